@@ -126,9 +126,10 @@ impl Members {
     pub fn taken_over(&self, take_over: &TakeOver) -> Members {
         let TakeOver { voters, is_forced } = take_over;
         let all = self.ids();
-        let voters = match all.is_disjoint(voters) {
-            true => voters,
-            false => &voters.intersection(&all).copied().collect(),
+        let voters = if all.is_disjoint(voters) {
+            voters
+        } else {
+            &voters.intersection(&all).copied().collect()
         };
         let mut after = Members {
             voters: voters.clone(),

@@ -305,12 +305,13 @@ impl Rights {
             let above = cib.parent(e).and_then(|parent| all.get(&parent));
             let above = above.copied().unwrap_or_default();
             let has = |kind| own.get(&e).is_some_and(|kinds| kinds.contains(&kind));
-            let access = match has(Kind::Deny) {
-                true => Access::default(),
-                false => Access {
+            let access = if has(Kind::Deny) {
+                Access::default()
+            } else {
+                Access {
                     read: above.read || has(Kind::Read) || has(Kind::Write),
                     write: above.write || has(Kind::Write),
-                },
+                }
             };
             all.insert(e, access);
         }

@@ -38,9 +38,10 @@ impl Lsb {
     fn script(&self, kind: &str) -> Option<PathBuf> {
         let path = Path::new(kind);
         let plain = !kind.is_empty() && !kind.contains('/') && !kind.starts_with('.');
-        match path.is_absolute() {
-            true => Some(path.to_owned()),
-            false => plain.then(|| self.site.services.init_folder.join(path)),
+        if path.is_absolute() {
+            Some(path.to_owned())
+        } else {
+            plain.then(|| self.site.services.init_folder.join(path))
         }
     }
 

@@ -241,10 +241,7 @@ pub fn read_result(operation: &Operation, finished: Finished) -> Outcome {
         }
         Ended::NotStarted(error) => Outcome::error(format!("'{agent}' cannot be run: {error}")),
     };
-    match outcome.is_no_failure() {
-        true => outcome,
-        false => outcome.with_output(&finished.stderr),
-    }
+    if outcome.is_no_failure() { outcome } else { outcome.with_output(&finished.stderr) }
 }
 
 /// The agent's reason for its failure: the last line after `ocf-exit-reason:` in its standard error

@@ -41,10 +41,8 @@ impl Reload {
             return Self::default();
         }
         let parameters = metadata.parameters.iter();
-        let restarting = parameters.filter(|parameter| match is_legacy {
-            true => parameter.unique,
-            false => !parameter.reloadable,
-        });
+        let restarting = parameters
+            .filter(|parameter| if is_legacy { parameter.unique } else { !parameter.reloadable });
         let names: Vec<_> = restarting.map(|parameter| parameter.name.clone()).collect();
         let is_short = names.iter().map(String::len).sum::<usize>() <= MAX_NAMES;
         Self { restart_for: is_short.then_some(names), is_legacy }

@@ -201,11 +201,10 @@ async fn with_on_fail_block_a_timeout_ends_only_the_agent() {
                 tokio::task::yield_now().await;
             }
         };
-        match survives {
-            true => assert!(database.kill(), "it runs on"),
-            false => {
-                tokio::time::timeout(Duration::from_secs(10), gone).await.expect("it is killed")
-            }
+        if survives {
+            assert!(database.kill(), "it runs on")
+        } else {
+            tokio::time::timeout(Duration::from_secs(10), gone).await.expect("it is killed")
         }
     }
 }

@@ -56,10 +56,7 @@ fn look_up(host: &str) -> Result<Vec<IpAddr>, String> {
     let answer = String::from_utf8_lossy(&asked.stdout);
     let words = answer.lines().filter_map(|l| l.split_whitespace().next());
     let found: Vec<IpAddr> = words.filter_map(|word| word.parse().ok()).collect();
-    match found.is_empty() {
-        true => Err(unknown(host)),
-        false => Ok(found),
-    }
+    if found.is_empty() { Err(unknown(host)) } else { Ok(found) }
 }
 
 fn unknown(host: &str) -> String {

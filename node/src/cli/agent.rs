@@ -113,10 +113,7 @@ impl OptionalConfig {
         let program = std::env::current_exe().map_err(|error| {
             Failure::new(Exit::OsError, format!("cannot find this program: {error}"))
         })?;
-        let config = match self.file.config.exists() {
-            true => Some(self.file.read()?),
-            false => None,
-        };
+        let config = if self.file.config.exists() { Some(self.file.read()?) } else { None };
         let settings = config.as_ref().map(|config| config.agents.clone());
         let AgentSettings { ocf_root, state_dir, .. } = settings.unwrap_or_default();
         let folder = config.as_ref().map(|config| config.data_dir.join("agents"));
@@ -292,9 +289,10 @@ fn unknown(text: &str, installed: &[AgentName]) -> String {
         let known = installed.iter().map(|agent| agent.kind.as_str());
         meant = nearest(kind, known).map(same).unwrap_or_default();
     }
-    let instead = match meant.is_empty() {
-        true => "; `lockstep agent list` shows all".to_owned(),
-        false => format!(": did you mean {}?", meant.join(" or ")),
+    let instead = if meant.is_empty() {
+        "; `lockstep agent list` shows all".to_owned()
+    } else {
+        format!(": did you mean {}?", meant.join(" or "))
     };
     format!("unknown agent '{text}'{instead}")
 }
@@ -303,10 +301,8 @@ fn unknown(text: &str, installed: &[AgentName]) -> String {
 pub(super) fn checked(name: &AgentName) -> Result<Metadata, Failure> {
     described(name).map_err(|failure| {
         let all = site().and_then(|site| installed(&site)).unwrap_or_default();
-        let why = match all.contains(name) {
-            true => failure.message,
-            false => unknown(&name.to_string(), &all),
-        };
+        let why =
+            if all.contains(name) { failure.message } else { unknown(&name.to_string(), &all) };
         let hint = "If it is only installed on other machines, add --unchecked.";
         Failure::new(failure.exit, format!("{why}\n{hint}"))
     })

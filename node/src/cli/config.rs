@@ -273,10 +273,7 @@ fn half_cannot_go_on(cib: &Document, target: &Target) -> Option<String> {
 
 /// Explains why a configuration was refused, and where the problem is.
 fn not_admitted(name: &str, refused: &NotAdmitted) -> Failure {
-    let exit = match refused.malformed {
-        true => Exit::BadData,
-        false => Exit::Config,
-    };
+    let exit = if refused.malformed { Exit::BadData } else { Exit::Config };
     let hint = refused.hint.as_ref().map(|hint| format!("\n{hint}"));
     Failure::new(exit, format!("{name}: {refused}{}", hint.unwrap_or_default()))
 }

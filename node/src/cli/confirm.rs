@@ -41,9 +41,10 @@ fn ask(danger: &str, input: &mut impl BufRead, output: &mut impl Write) -> Outco
     let mut answer = String::new();
     let read = input.read_line(&mut answer);
     let answer = answer.trim();
-    match read.is_ok() && (answer.eq_ignore_ascii_case("y") || answer.eq_ignore_ascii_case("yes")) {
-        true => Ok(()),
-        false => Err(Failure::new(Exit::NotSafe, "nothing was changed")),
+    if read.is_ok() && (answer.eq_ignore_ascii_case("y") || answer.eq_ignore_ascii_case("yes")) {
+        Ok(())
+    } else {
+        Err(Failure::new(Exit::NotSafe, "nothing was changed"))
     }
 }
 

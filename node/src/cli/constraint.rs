@@ -152,9 +152,10 @@ fn make(
         replaced = before.difference(&ids(cib)).cloned().collect();
         Ok(made)
     })?;
-    let replaced = match replaced.is_empty() {
-        true => String::new(),
-        false => format!(", and replaces {}", replaced.join(", ")),
+    let replaced = if replaced.is_empty() {
+        String::new()
+    } else {
+        format!(", and replaces {}", replaced.join(", "))
     };
     let done = format!("constraint {} is in force{replaced}", changed.result);
     done_with(&live, then, &done, changed)

@@ -79,9 +79,10 @@ fn folder(
     let Some(folder) = given else {
         let mut builder = tempfile::Builder::new();
         let made = builder.prefix("lockstep-demo-");
-        let made = match nodes > IN_MEMORY_FROM && has_room(Path::new(MEMORY)) {
-            true => made.tempdir_in(MEMORY),
-            false => made.tempdir(),
+        let made = if nodes > IN_MEMORY_FROM && has_room(Path::new(MEMORY)) {
+            made.tempdir_in(MEMORY)
+        } else {
+            made.tempdir()
         };
         let made = made.map_err(|error| failed(format!("cannot create a folder: {error}")))?;
         return Ok((made.path().to_owned(), Some(made)));

@@ -195,9 +195,10 @@ impl Answer {
         // Writing to a String does not fail.
         let _ = write_problems(&mut text, &problems, Look::of_stdout());
         if self.text.is_empty() {
-            self.text = match problems.iter().any(|problem| problem.severity == "error") {
-                true => "The cluster cannot solve this by itself.\n",
-                false => "Nothing to do.\n",
+            self.text = if problems.iter().any(|problem| problem.severity == "error") {
+                "The cluster cannot solve this by itself.\n"
+            } else {
+                "Nothing to do.\n"
             }
             .to_owned();
         }

@@ -278,13 +278,12 @@ fn show(which: &Which, json: bool) -> Outcome {
 }
 
 fn replay(which: &Which, every: bool) -> Outcome {
-    let (live, chosen) = match every {
-        true => {
-            let live = Live::new(&which.target)?;
-            let chosen = all(&live)?;
-            (live, chosen)
-        }
-        false => find(which).map(|(live, entry)| (live, vec![entry]))?,
+    let (live, chosen) = if every {
+        let live = Live::new(&which.target)?;
+        let chosen = all(&live)?;
+        (live, chosen)
+    } else {
+        find(which).map(|(live, entry)| (live, vec![entry]))?
     };
     let mut different = 0;
     for entry in chosen {
@@ -297,12 +296,13 @@ fn replay(which: &Which, every: bool) -> Outcome {
             None => "refused".to_owned(),
         };
         let (number, theirs) = (saved.entry.transition, shown(&saved.entry.digest));
-        output::print(&match equal {
-            true => format!("plan {number} [{theirs}]: equal\n"),
-            false => format!(
+        output::print(&if equal {
+            format!("plan {number} [{theirs}]: equal\n")
+        } else {
+            format!(
                 "plan {number}: DIFFERENT: the controller has {theirs}, this program {}\n",
                 shown(&computed)
-            ),
+            )
         })?;
     }
     match different {

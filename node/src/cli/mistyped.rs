@@ -180,8 +180,9 @@ fn improved(mut error: clap::Error, typed: &[&str]) -> clap::Error {
 fn quoted(word: &str) -> String {
     let is_plain = |c: char| c.is_alphanumeric() || "-_=:.,/@%+…".contains(c);
     let word: String = word.chars().map(|c| if c.is_control() { '\u{FFFD}' } else { c }).collect();
-    match !word.is_empty() && word.chars().all(is_plain) {
-        true => word,
-        false => format!("'{}'", word.replace('\'', r"'\''")),
+    if !word.is_empty() && word.chars().all(is_plain) {
+        word
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
     }
 }

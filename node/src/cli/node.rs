@@ -165,9 +165,10 @@ pub(super) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
             let value = Some("on".to_owned());
             let changes = [("standby", value, lifetime.into())];
             change(&node, &changes, &then, "is standby: everything moves off it")?;
-            match then.waiting.wait {
-                true => Wish::Empty(&node).check(&Live::new(&then.target)?),
-                false => Ok(()),
+            if then.waiting.wait {
+                Wish::Empty(&node).check(&Live::new(&then.target)?)
+            } else {
+                Ok(())
             }
         }
         Command::Online { node, then } => {

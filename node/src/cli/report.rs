@@ -160,10 +160,7 @@ impl Report {
     }
 
     fn scope(&self) -> Scope {
-        match self.has_shared {
-            true => Scope::Machine,
-            false => Scope::All,
-        }
+        if self.has_shared { Scope::Machine } else { Scope::All }
     }
 
     fn ask_here(&mut self, client: &Client) -> std::io::Result<()> {
@@ -291,14 +288,13 @@ fn put(
         let others = &mut learnt.nodes;
         others.extend(nodes.filter_map(|node| Some(node["name"].as_str()?.to_owned())));
     }
-    match name.starts_with(SHARED) {
-        true => archive.add(&name, &bytes),
-        false => {
-            told.files += 1;
-            let plain = |c: char| if c == '/' { '-' } else { c };
-            let folder: String = node.chars().map(plain).collect();
-            archive.add(&format!("{folder}/{name}"), &bytes)
-        }
+    if name.starts_with(SHARED) {
+        archive.add(&name, &bytes)
+    } else {
+        told.files += 1;
+        let plain = |c: char| if c == '/' { '-' } else { c };
+        let folder: String = node.chars().map(plain).collect();
+        archive.add(&format!("{folder}/{name}"), &bytes)
     }
 }
 

@@ -195,10 +195,7 @@ pub(super) fn check_node(cib: &Document, node: &str) -> Outcome {
 pub(super) fn check_node_or_member(live: &Live, cib: &Document, node: &str) -> Outcome {
     check_node(cib, node).or_else(|unknown| {
         let MembersAnswer { members, .. } = live.get("/v1/members")?;
-        match members.iter().any(|member| member.node == node) {
-            true => Ok(()),
-            false => Err(unknown),
-        }
+        if members.iter().any(|member| member.node == node) { Ok(()) } else { Err(unknown) }
     })
 }
 
@@ -242,12 +239,11 @@ pub(super) fn finish(
         let already = if changed.index.is_none() { " already" } else { "" };
         output::print(&format!("{done}{already}\n"))?;
     }
-    let status: Option<Status> = match then.waiting.wait {
-        true => {
-            let index = changed.index.unwrap_or(0);
-            Some(live.settle(index, &then.waiting.patience, then.json)?)
-        }
-        false => None,
+    let status: Option<Status> = if then.waiting.wait {
+        let index = changed.index.unwrap_or(0);
+        Some(live.settle(index, &then.waiting.patience, then.json)?)
+    } else {
+        None
     };
     if then.json {
         let resources = status.as_ref().map(|status| &status.resources);

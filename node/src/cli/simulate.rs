@@ -224,10 +224,7 @@ fn execute(args: &Args) -> Outcome {
             cib_file::write(path, &text)?;
         }
     }
-    let result_to = match args.in_place {
-        true => &args.xml_file,
-        false => &args.save_output,
-    };
+    let result_to = if args.in_place { &args.xml_file } else { &args.save_output };
     if let Some(path) = result_to {
         cib_file::write(path, &cib.to_xml())?;
     }

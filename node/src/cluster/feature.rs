@@ -85,9 +85,6 @@ impl Feature {
 
     /// The exit code that decides what a result means, as a group of this level understands it.
     pub const fn meaning(code: ResultCode, level: u16) -> ResultCode {
-        match Self::DegradedSucceeds.is_in(level) {
-            true => code.effective(),
-            false => code,
-        }
+        if Self::DegradedSucceeds.is_in(level) { code.effective() } else { code }
     }
 }

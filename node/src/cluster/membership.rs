@@ -121,10 +121,8 @@ impl Cluster {
             _ => acknowledged,
         };
         let remote = self.is_remote(&node);
-        let (id, new) = match remote {
-            true => (node.clone(), false),
-            false => status::ensure_node(&mut self.cib, &node),
-        };
+        let (id, new) =
+            if remote { (node.clone(), false) } else { status::ensure_node(&mut self.cib, &node) };
         if new {
             self.configuration_changed(news);
         }
@@ -192,9 +190,10 @@ impl Cluster {
         if !clean && Feature::AttributesComeBack.is_in(self.versions.level()) {
             attributes::put_aside(&mut self.cib, node);
         }
-        match keeps {
-            true => status::node_is_gone(&mut self.cib, &id, node, clean),
-            false => status::node_left(&mut self.cib, &id, node, clean),
+        if keeps {
+            status::node_is_gone(&mut self.cib, &id, node, clean)
+        } else {
+            status::node_left(&mut self.cib, &id, node, clean)
         }
         status::bump(&mut self.cib, "num_updates");
         news.push(What::NodeLost { node: node.to_owned(), clean });

@@ -218,9 +218,10 @@ fn targets(cib: &Document, node: &str, resource: &str) -> Vec<String> {
         seen_in > sent_in || (entry.task() == "migrate_from" && seen_in == sent_in)
     };
     let there = status::resource_history(cib, &target, resource);
-    match there.is_some_and(|there| entries(cib, there).any(is_newer)) {
-        true => Vec::new(),
-        false => vec![target],
+    if there.is_some_and(|there| entries(cib, there).any(is_newer)) {
+        Vec::new()
+    } else {
+        vec![target]
     }
 }
 

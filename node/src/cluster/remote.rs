@@ -80,9 +80,10 @@ impl Cluster {
 
     /// The remote nodes of the configuration, according to the group's level.
     pub(super) fn remote_nodes_in_force(&self) -> BTreeMap<String, Reached> {
-        match Feature::Connections.is_in(self.versions.level()) {
-            true => self.policy.remote_nodes(&self.cib),
-            false => BTreeMap::new(),
+        if Feature::Connections.is_in(self.versions.level()) {
+            self.policy.remote_nodes(&self.cib)
+        } else {
+            BTreeMap::new()
         }
     }
 
@@ -177,9 +178,10 @@ impl Cluster {
 
 /// The outcome of checking or awaiting a connection.
 pub fn outcome_of(connected: bool) -> Outcome {
-    match connected {
-        true => Outcome::new(ResultCode::OK, Status::Done, ""),
-        false => Outcome::new(ResultCode::NOT_RUNNING, Status::Done, "Remote connection inactive"),
+    if connected {
+        Outcome::new(ResultCode::OK, Status::Done, "")
+    } else {
+        Outcome::new(ResultCode::NOT_RUNNING, Status::Done, "Remote connection inactive")
     }
 }
 

@@ -63,9 +63,10 @@ impl Cluster {
             let forget = history && (what.everything || failed) && !remains;
             if forget {
                 cleaned.append(&mut migrations::forget_targets(&mut self.cib, &node, &resource));
-                match new_way {
-                    true => unasked::forget(&mut self.cib, &node, &resource),
-                    false => status::forget_resource(&mut self.cib, &node, &resource),
+                if new_way {
+                    unasked::forget(&mut self.cib, &node, &resource)
+                } else {
+                    status::forget_resource(&mut self.cib, &node, &resource)
                 }
             }
             if forget || counted {

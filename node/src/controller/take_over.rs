@@ -356,10 +356,8 @@ impl Controller {
         };
         let to_fence = absent.values().map(String::as_str);
         let to_fence: BTreeSet<&str> = to_fence.filter(|node| !is_down(node)).collect();
-        let planned = match to_fence.is_empty() {
-            true => Vec::new(),
-            false => self.fencing_actions(now, &to_fence)?,
-        };
+        let planned =
+            if to_fence.is_empty() { Vec::new() } else { self.fencing_actions(now, &to_fence)? };
         let target = |(controller, node): (&ControllerId, &String)| {
             let (action, order) = if to_fence.contains(node.as_str()) {
                 let planned = planned.iter().find(|action| is_about(action, node));

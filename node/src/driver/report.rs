@@ -165,9 +165,10 @@ impl<'c> View<'c> {
             let record = known.get(&node.name).filter(|_| is_member);
             NodeStatus {
                 online: record.map_or(node.online && !is_member, |record| record.online),
-                connected: match is_member {
-                    true => self.core.controller.is_connected(&node.name),
-                    false => node.online,
+                connected: if is_member {
+                    self.core.controller.is_connected(&node.name)
+                } else {
+                    node.online
                 },
                 states: node.states.into_iter().map(str::to_owned).collect(),
                 name: node.name,

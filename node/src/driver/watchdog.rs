@@ -79,11 +79,12 @@ impl Watchdog {
             Some(GuardAct::Arm { timeout_ms }) => {
                 let armed = self.device.arm_for(timeout_ms);
                 let armed = armed.and_then(|actual_ms| {
-                    match self.guard.armed(actual_ms, timeout_ms, asked_ms) {
-                        true => Ok(()),
-                        false => Err(io::Error::other(format!(
+                    if self.guard.armed(actual_ms, timeout_ms, asked_ms) {
+                        Ok(())
+                    } else {
+                        Err(io::Error::other(format!(
                             "its timeout is {actual_ms} ms, and has to be {timeout_ms} ms at least"
-                        ))),
+                        )))
                     }
                 });
                 if let Err(error) = armed {
@@ -101,10 +102,7 @@ impl Watchdog {
     /// # Errors
     /// If the device cannot be written to.
     pub(super) fn left(&mut self) -> io::Result<()> {
-        match self.guard.left() {
-            true => self.disarm(),
-            false => Ok(()),
-        }
+        if self.guard.left() { self.disarm() } else { Ok(()) }
     }
 
     /// Resets the timer, unless the machine is meant to be reset.
@@ -112,17 +110,11 @@ impl Watchdog {
     /// # Errors
     /// If the device cannot be written to.
     pub(super) fn put_off(&mut self, now_ms: u64) -> io::Result<()> {
-        match !self.let_go && self.guard.lets_run(now_ms) {
-            true => self.device.put_off(),
-            false => Ok(()),
-        }
+        if !self.let_go && self.guard.lets_run(now_ms) { self.device.put_off() } else { Ok(()) }
     }
 
     /// A node that failed to stop its resources is not spared later.
     fn disarm(&mut self) -> io::Result<()> {
-        match self.let_go {
-            true => Ok(()),
-            false => self.device.disarm(),
-        }
+        if self.let_go { Ok(()) } else { self.device.disarm() }
     }
 }

@@ -61,10 +61,8 @@ pub fn create(cib: &mut Document, scope: Option<&str>, object: &Document) -> Res
         return modify(cib, scope, object, false);
     }
     let within = find_or_new(cib, scope);
-    let all: Vec<ElementId> = match scope == Some(object.name(new)) {
-        true => object.children(new).collect(),
-        false => vec![new],
-    };
+    let all: Vec<ElementId> =
+        if scope == Some(object.name(new)) { object.children(new).collect() } else { vec![new] };
     for new in all {
         if counterpart(cib, within, object, new).is_some() {
             return Err(NotDone::Exists);
@@ -113,10 +111,11 @@ pub fn replace(cib: &mut Document, scope: Option<&str>, object: &Document) -> Re
         return Ok(());
     }
     let is_scope = scope == Some(name);
-    let within = match is_scope {
+    let within = if is_scope {
         // Empty sections may be missing.
-        true => return replace_at(cib, scope, object, new),
-        false => find(cib, scope).ok_or(NotDone::Missing)?,
+        return replace_at(cib, scope, object, new);
+    } else {
+        find(cib, scope).ok_or(NotDone::Missing)?
     };
     let id = object.id(new);
     let found = cib
@@ -154,9 +153,10 @@ pub fn exchange(cib: &mut Document, old: ElementId, object: &Document, new: Elem
 /// If the object is a whole CIB that lacks the section.
 pub fn delete(cib: &mut Document, scope: Option<&str>, object: &Document) -> Result<(), NotDone> {
     let wanted = given(object, scope)?;
-    let all: Vec<ElementId> = match scope == Some(object.name(wanted)) {
-        true => object.children(wanted).collect(),
-        false => vec![wanted],
+    let all: Vec<ElementId> = if scope == Some(object.name(wanted)) {
+        object.children(wanted).collect()
+    } else {
+        vec![wanted]
     };
     for wanted in all {
         let Some(within) = find(cib, scope) else {

@@ -360,10 +360,7 @@ fn parse(path: &Path, bytes: &[u8]) -> Result<Contents, JournalError> {
     while at < bytes.len() {
         let Some(payload) = frame_at(bytes, at) else {
             // Only what was not durable may be torn; a whole frame behind it knows.
-            return match was_durable(bytes, at) {
-                true => Err(damaged(at)),
-                false => Ok(contents),
-            };
+            return if was_durable(bytes, at) { Err(damaged(at)) } else { Ok(contents) };
         };
         let payload = payload.1;
         if contents.header.is_none() {

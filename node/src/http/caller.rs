@@ -162,14 +162,12 @@ async fn refuse(request: Request, uid: Option<u32>, is_near: bool) -> Response {
     // A client that is still sending would not read the answer.
     let mut rest = Limited::new(request.into_body(), MAX_CIB);
     while let Some(Ok(_)) = rest.frame().await {}
-    let what = match reads {
-        true => "read the configuration, which may contain passwords",
-        false => "change the cluster",
+    let what = if reads {
+        "read the configuration, which may contain passwords"
+    } else {
+        "change the cluster"
     };
-    let how = match is_near {
-        true => "use sudo",
-        false => "`sudo lockstep login` creates a link for root",
-    };
+    let how = if is_near { "use sudo" } else { "`sudo lockstep login` creates a link for root" };
     let hint = format!("that is for root, hacluster and the user that runs the controller: {how}");
     problem(StatusCode::FORBIDDEN, format!("{who} may not {what}"), Some(&hint))
 }

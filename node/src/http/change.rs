@@ -276,10 +276,8 @@ async fn apply(core: &CoreHandle, command: Command) -> Response {
 }
 
 fn not_admitted(refused: &NotAdmitted) -> Response {
-    let code = match refused.malformed {
-        true => StatusCode::BAD_REQUEST,
-        false => StatusCode::UNPROCESSABLE_ENTITY,
-    };
+    let code =
+        if refused.malformed { StatusCode::BAD_REQUEST } else { StatusCode::UNPROCESSABLE_ENTITY };
     problem(code, refused.to_string(), refused.hint.as_deref())
 }
 

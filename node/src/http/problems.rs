@@ -114,9 +114,10 @@ fn headline(problems: &[Problem], starting: &[String], status: &Status) -> Headl
 /// Controllers whose disks are full confirm nothing, so they count as missing.
 fn no_quorum(why: &str, is_disk_full: bool) -> Problem {
     let problem = Problem::new(Severity::Error, "NO QUORUM").because(why);
-    match is_disk_full {
-        true => problem.advised("free some space: the cluster then continues by itself"),
-        false => problem.helped_by("systemctl start lockstep").advised("on the missing machines:"),
+    if is_disk_full {
+        problem.advised("free some space: the cluster then continues by itself")
+    } else {
+        problem.helped_by("systemctl start lockstep").advised("on the missing machines:")
     }
 }
 

@@ -165,10 +165,7 @@ pub async fn answer(core: CoreHandle, asked: Asked) -> Answer {
         // Agents do not read the reason why it is behind.
         let _ = core.behind(Asker::Agent).await;
     }
-    let method = match asked.change {
-        true => Method::POST,
-        false => Method::GET,
-    };
+    let method = if asked.change { Method::POST } else { Method::GET };
     let request = Request::builder().method(method).uri(&asked.path).body(Body::from(asked.body));
     let Ok(request) = request else {
         return Answer::problem(StatusCode::BAD_REQUEST.as_u16(), "malformed request");
@@ -276,9 +273,12 @@ struct Detail {
 #[utoipa::path(get, path = "/v1/cib", params(Detail),
     responses((status = 200, body = String, content_type = "application/xml")))]
 async fn cib(State(core): State<CoreHandle>, Parameters(detail): Parameters<Detail>) -> Response {
-    core.ask(move |view| match detail.pending {
-        true => view.cluster().cib_with_pending().to_xml(),
-        false => view.cluster().cib().to_xml(),
+    core.ask(move |view| {
+        if detail.pending {
+            view.cluster().cib_with_pending().to_xml()
+        } else {
+            view.cluster().cib().to_xml()
+        }
     })
     .await
     .map_or_else(stopping, xml)

@@ -60,9 +60,10 @@ fn told(events: &[EventText]) -> Vec<Event> {
     let with_next = events.iter().zip(next.chain([None]));
     let told = with_next.map(|(event, next)| {
         let data = serde_json::to_string(event).unwrap_or_default();
-        match next == Some(event.index) {
-            true => Event::default().data(data),
-            false => Event::default().data(data).id(event.index.to_string()),
+        if next == Some(event.index) {
+            Event::default().data(data)
+        } else {
+            Event::default().data(data).id(event.index.to_string())
         }
     });
     told.collect()

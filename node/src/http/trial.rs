@@ -188,9 +188,10 @@ fn supposed(mut cib: Document, now: Timestamp, wanted: Supposition) -> Result<Su
             attributes::set_permanent(&mut cib, node, "standby", value);
         }
     }
-    let config = match wanted.resource.is_some() || wanted.unset.is_some() {
-        true => Some(changed(&mut cib, &wanted, now)?),
-        false => None,
+    let config = if wanted.resource.is_some() || wanted.unset.is_some() {
+        Some(changed(&mut cib, &wanted, now)?)
+    } else {
+        None
     };
     let settings = Settings {
         schedule: true,

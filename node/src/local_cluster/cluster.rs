@@ -60,10 +60,7 @@ pub fn from_file(path: &Path) -> Result<LocalClusterConfig, LocalClusterError> {
         |exit, text: String| LocalClusterError::new(exit, format!("{}: {text}", path.display()));
     let bytes = std::fs::read(path).map_err(|error| named(Exit::NoInput, error.to_string()))?;
     let admitted = policy::admit(&bytes, Clock::start().local()).map_err(|error| {
-        let exit = match error.malformed {
-            true => Exit::BadData,
-            false => Exit::Config,
-        };
+        let exit = if error.malformed { Exit::BadData } else { Exit::Config };
         let hint = error.hint.as_ref().map(|hint| format!("\n{hint}"));
         named(exit, format!("{error}{}", hint.unwrap_or_default()))
     })?;

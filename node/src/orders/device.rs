@@ -96,9 +96,10 @@ impl<'p> Device<'p> {
 
     fn names(self, target: &str) -> Reach {
         let list = self.get("pcmk_host_list").unwrap_or_default();
-        match !self.mapped(target).is_empty() || lists(list.as_bytes(), target) {
-            true => Reach::Yes,
-            false => Reach::No,
+        if !self.mapped(target).is_empty() || lists(list.as_bytes(), target) {
+            Reach::Yes
+        } else {
+            Reach::No
         }
     }
 

@@ -102,9 +102,10 @@ impl Operation {
     /// `SVC_ACTION_LEAVE_GROUP`).
     pub fn kill_scope(&self) -> KillScope {
         let on_fail = self.parameter("CRM_meta_on_fail");
-        match on_fail.is_some_and(|on_fail| on_fail.eq_ignore_ascii_case("block")) {
-            true => KillScope::Agent,
-            false => KillScope::Group,
+        if on_fail.is_some_and(|on_fail| on_fail.eq_ignore_ascii_case("block")) {
+            KillScope::Agent
+        } else {
+            KillScope::Group
         }
     }
 

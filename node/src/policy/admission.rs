@@ -138,10 +138,7 @@ pub fn admit(bytes: &[u8], now: Timestamp) -> Result<Admitted, NotAdmitted> {
     });
     let missing = support::missing(&cib);
     let undone = missing.iter().map(|missing| Note {
-        severity: match missing.is_harmful {
-            true => Severity::Error,
-            false => Severity::Warning,
-        },
+        severity: if missing.is_harmful { Severity::Error } else { Severity::Warning },
         place: missing.place,
         text: missing.text.clone(),
     });

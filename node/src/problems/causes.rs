@@ -127,10 +127,8 @@ fn described(seen: &Seen<'_>, down: &Down) -> Problem {
                 .helped_by(explains(resource)),
         },
         Cause::Own(reasons) => {
-            let problem = match reasons.is_empty() {
-                true => problem,
-                false => problem.because(&together(reasons)),
-            };
+            let problem =
+                if reasons.is_empty() { problem } else { problem.because(&together(reasons)) };
             let nodes = reasons.iter().flat_map(|reason| reason.nodes.iter().cloned());
             let problem = Problem { nodes: nodes.collect(), ..problem };
             let has = |kind| reasons.iter().any(|reason| reason.kind == kind);

@@ -346,11 +346,10 @@ fn reason(explained: &ResourceExplanation, why: &Why) -> Reason {
             failure(format!("the {} of {} failed", last.task, last.resource), last.said.clone())
         }
         Why::Score(Influence::Location { id, score, .. }) if score.is_minus_infinite() => {
-            match id.starts_with(BAN) {
-                true => {
-                    Reason { kind: Kind::Ban, ..Reason::other("an operator banned it".to_owned()) }
-                }
-                false => Reason::other(format!("location constraint {id} forbids it")),
+            if id.starts_with(BAN) {
+                Reason { kind: Kind::Ban, ..Reason::other("an operator banned it".to_owned()) }
+            } else {
+                Reason::other(format!("location constraint {id} forbids it"))
             }
         }
         why => match why.failure() {

@@ -73,9 +73,10 @@ fn described(seen: &Seen<'_>, past: &Past, name: &str, all: &[Failure]) -> Probl
         task => format!("{}{times} on {on}", failed(task)),
     };
     let running = running(seen, name);
-    let (severity, outcome) = match blocked {
-        true => (Severity::Error, ", and is left alone until that is cleaned up".to_owned()),
-        false => (Severity::Warning, outcome(seen, name, &nodes, &running)),
+    let (severity, outcome) = if blocked {
+        (Severity::Error, ", and is left alone until that is cleaned up".to_owned())
+    } else {
+        (Severity::Warning, outcome(seen, name, &nodes, &running))
     };
     let is_down = blocked && running.is_empty();
     let affects = is_down.then(|| name.to_owned()).into_iter().collect();

@@ -55,9 +55,10 @@ fn left_alone(seen: &Seen<'_>, id: &str, state: &str) -> Problem {
     let parts = found.into_iter().flat_map(|found| down::parts(seen, found));
     let affects: Vec<String> = left_down(seen, parts).into_iter().collect();
     let text = format!("{id} {state}");
-    let problem = match affects.is_empty() {
-        true => Problem::new(Severity::Notice, text).because("nothing is done with it"),
-        false => Problem::new(Severity::Warning, format!("{text}, and does not run")),
+    let problem = if affects.is_empty() {
+        Problem::new(Severity::Notice, text).because("nothing is done with it")
+    } else {
+        Problem::new(Severity::Warning, format!("{text}, and does not run"))
     };
     Problem { affects, ..problem.of(id) }
 }
@@ -125,10 +126,11 @@ fn cluster_wide(seen: &Seen<'_>) -> Vec<Problem> {
     ] {
         if holds {
             let problem = Problem::new(Severity::Warning, text).because(why);
-            let affects = match options.stop_all_resources {
+            let affects = if options.stop_all_resources {
                 // All of them are down on purpose.
-                true => Vec::new(),
-                false => left_down(seen, all()).into_iter().collect(),
+                Vec::new()
+            } else {
+                left_down(seen, all()).into_iter().collect()
             };
             let problem = Problem { affects, ..problem };
             found.push(problem.helped_by(format!("lockstep option unset {name}")));

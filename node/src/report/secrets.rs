@@ -179,9 +179,10 @@ impl Secrets {
         let lines = text.split_inclusive('\n').map(|line| {
             let small = line.to_ascii_lowercase();
             let may_have = SECRET_NAMES.iter().any(|name| small.contains(name));
-            match may_have || small.contains("_key") {
-                true => replaced(&ASSIGNMENT, line, &format!("${{1}}{TAKEN_OUT}")),
-                false => line.to_owned(),
+            if may_have || small.contains("_key") {
+                replaced(&ASSIGNMENT, line, &format!("${{1}}{TAKEN_OUT}"))
+            } else {
+                line.to_owned()
             }
         });
         lines.collect()
@@ -203,10 +204,7 @@ fn without(text: &str, value: &str) -> String {
         let begins = before.chars().next_back().or(out.chars().next_back());
         let stands_alone = !begins.is_some_and(is_word) && !after.starts_with(is_word);
         out += before;
-        out += match value.len() >= NO_WORD || stands_alone {
-            true => TAKEN_OUT,
-            false => value,
-        };
+        out += if value.len() >= NO_WORD || stands_alone { TAKEN_OUT } else { value };
         rest = after;
     }
     out + rest

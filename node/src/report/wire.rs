@@ -82,10 +82,7 @@ pub(crate) async fn serve(
 async fn hand_in(mut stream: TlsStream<TcpStream>, source: Source) -> io::Result<()> {
     let request = within(CONNECT_TIME, read_frame(&mut stream, MAX_REQUEST)).await?;
     let Request { shared } = serde_json::from_slice(&request).map_err(io::Error::other)?;
-    let scope = match shared {
-        true => Scope::All,
-        false => Scope::Machine,
-    };
+    let scope = if shared { Scope::All } else { Scope::Machine };
     let (parts, mut made) = mpsc::channel::<Part>(AHEAD);
     let runtime = tokio::runtime::Handle::current();
     let gathering = tokio::task::spawn_blocking(move || {

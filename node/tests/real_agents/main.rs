@@ -44,10 +44,7 @@ impl Host {
     fn start(resources: &str, agents: Option<&Path>, namespaces: bool) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let at = |name: &str| folder.path().join(name);
-        let port = |fixed: u16| match namespaces {
-            true => fixed,
-            false => free(1).unwrap()[0],
-        };
+        let port = |fixed: u16| if namespaces { fixed } else { free(1).unwrap()[0] };
         let cib = format!(
             r#"<cib validate-with="pacemaker-4.0" admin_epoch="0" epoch="1" num_updates="0">
               <configuration>
@@ -77,13 +74,12 @@ impl Host {
         }
         std::fs::write(&config, text.to_string()).unwrap();
         let log = std::fs::File::create(at("log")).unwrap();
-        let mut command = match namespaces {
-            true => {
-                let mut command = Command::new("unshare");
-                command.args(["--net", "--mount", "sh", "-c", PREPARE, "sh", PROGRAM]);
-                command
-            }
-            false => Command::new(PROGRAM),
+        let mut command = if namespaces {
+            let mut command = Command::new("unshare");
+            command.args(["--net", "--mount", "sh", "-c", PREPARE, "sh", PROGRAM]);
+            command
+        } else {
+            Command::new(PROGRAM)
         };
         command
             .args(["node", "--exit-with-stdin", "--config"])
@@ -323,10 +319,7 @@ fn primitive(agent: &Real) -> String {
         let _ = write!(text, "<nvpair id=\"{id}-{name}\" name=\"{name}\" value=\"{value}\"/>");
     }
     text += "</instance_attributes><operations>";
-    let roles: &[&str] = match agent.promotable {
-        true => &["Promoted", "Unpromoted"],
-        false => &["Started"],
-    };
+    let roles: &[&str] = if agent.promotable { &["Promoted", "Unpromoted"] } else { &["Started"] };
     for (every, role) in (5..).zip(roles) {
         let _ = write!(
             text,
@@ -338,13 +331,14 @@ fn primitive(agent: &Real) -> String {
             write!(text, "<op id=\"{id}-{task}\" name=\"{task}\" interval=\"0\" timeout=\"40s\"/>");
     }
     text += "</operations></primitive>";
-    match agent.promotable {
-        true => format!(
+    if agent.promotable {
+        format!(
             "<clone id=\"{id}-clone\"><meta_attributes id=\"{id}-c\"><nvpair id=\"{id}-cp\" \
-             name=\"promotable\" value=\"true\"/><nvpair id=\"{id}-cn\" name=\"notify\" \
-             value=\"true\"/></meta_attributes>{text}</clone>"
-        ),
-        false => text,
+         name=\"promotable\" value=\"true\"/><nvpair id=\"{id}-cn\" name=\"notify\" \
+         value=\"true\"/></meta_attributes>{text}</clone>"
+        )
+    } else {
+        text
     }
 }
 
@@ -378,10 +372,7 @@ fn real_agents_run_full_cycles() {
     let resources: String = agents.iter().map(primitive).collect();
     let host = Host::start(&resources, None, true);
     for agent in &agents {
-        let role = match agent.promotable {
-            true => "promoted",
-            false => "started",
-        };
+        let role = if agent.promotable { "promoted" } else { "started" };
         host.until_is(agent.id, role);
         assert!(host.inside(&agent.evidence), "{}: {}", agent.id, agent.evidence);
     }

@@ -195,10 +195,7 @@ impl Bench<'_> {
 
     /// As many hosts and virtual machines as an orchestrator has, too many for the peer.
     fn clouds(&self) -> io::Result<()> {
-        let (hosts, machines) = match self.settings.quick {
-            true => (100, 1_000),
-            false => (1_000, 10_000),
-        };
+        let (hosts, machines) = if self.settings.quick { (100, 1_000) } else { (1_000, 10_000) };
         for (moment, name, times) in [
             (Moment::Start, "started", 1),
             (Moment::Start, "started", 2),

@@ -83,9 +83,10 @@ impl Claims {
         for holder in holders.iter().filter(|holder| **holder != testimony.node) {
             let (what, node) = (what.clone(), testimony.node.clone());
             let (holder, at_us) = (holder.clone(), testimony.at_us);
-            self.found.push(match self.off.contains(&holder) {
-                true => Violation::BeforeFencing { what, node, holder, at_us },
-                false => Violation::ActiveTwice { what, node, holder, at_us },
+            self.found.push(if self.off.contains(&holder) {
+                Violation::BeforeFencing { what, node, holder, at_us }
+            } else {
+                Violation::ActiveTwice { what, node, holder, at_us }
             });
         }
         holders.insert(testimony.node.clone());

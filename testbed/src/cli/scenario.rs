@@ -246,10 +246,7 @@ fn is_found(scenario: &Scenario, how: &How, seed: u64, plant: Plant) -> io::Resu
     }
     let broken = run_one(scenario, how, seed, Some(plant))?;
     let found = matches!(&broken, Some(Broken::Wrong(_) | Broken::InVain { .. }));
-    let (verdict, preposition) = match found {
-        true => ("FOUND", "by"),
-        false => ("MISSED", "in"),
-    };
+    let (verdict, preposition) = if found { ("FOUND", "by") } else { ("MISSED", "in") };
     say!("{verdict} {bug} ({about}) {preposition} {name} --seed {seed}");
     Ok(found)
 }

@@ -97,10 +97,7 @@ pub(crate) fn run(args: Args) -> io::Result<ExitCode> {
     }
     if let Some(seed) = args.replay {
         let until_us = args.until.map(|seconds| (seconds * 1e6) as u64);
-        let tracing = match args.trace {
-            true => Tracing::Print,
-            false => Tracing::Last,
-        };
+        let tracing = if args.trace { Tracing::Print } else { Tracing::Last };
         let settings = SimSettings { until_us, tracing, ..args.settings(seed, bug) };
         return replay(&settings, args.cib.as_deref());
     }

@@ -270,9 +270,10 @@ impl Switch {
             let link = locked(&self.links).get(&(from, to)).cloned().unwrap_or_default();
             let line = self.lines.entry((from, to)).or_default();
             for at_ms in line.arrivals(&link, frame.len(), now_ms, &mut self.random) {
-                match at_ms <= now_ms {
-                    true => self.send(to, frame),
-                    false => self.waiting.push(at_ms, to, frame.to_vec()),
+                if at_ms <= now_ms {
+                    self.send(to, frame)
+                } else {
+                    self.waiting.push(at_ms, to, frame.to_vec())
                 }
             }
         }

@@ -157,9 +157,10 @@ impl fmt::Display for Round {
             }
             write!(f, " for {down_ms} ms")?;
         }
-        match self.write_while_down && self.keeps_quorum() {
-            true => write!(f, "; another change meanwhile"),
-            false => Ok(()),
+        if self.write_while_down && self.keeps_quorum() {
+            write!(f, "; another change meanwhile")
+        } else {
+            Ok(())
         }
     }
 }

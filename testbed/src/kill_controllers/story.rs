@@ -159,9 +159,10 @@ impl<'t> Story<'t> {
             whole.status.controller.applied,
             short(&whole.digest),
             whole.plan(),
-            match self.unanswered > unanswered {
-                true => "acknowledged when asked again",
-                false => "acknowledged at once",
+            if self.unanswered > unanswered {
+                "acknowledged when asked again"
+            } else {
+                "acknowledged at once"
             },
         ));
         Ok(whole)

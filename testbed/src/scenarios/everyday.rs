@@ -134,12 +134,11 @@ pub(super) async fn near_quorum(story: &mut Story) -> Told {
     for _ in 0..FLIPS {
         let number = any(story);
         on[number] = !on[number];
-        match on[number] {
-            true => story.start_controller(number)?,
-            false => {
-                story.signal(number, Signal::SIGTERM)?;
-                story.controller_ended(number, STOPS_WITHIN).await?;
-            }
+        if on[number] {
+            story.start_controller(number)?
+        } else {
+            story.signal(number, Signal::SIGTERM)?;
+            story.controller_ended(number, STOPS_WITHIN).await?;
         }
         let running = on.iter().skip(1).filter(|on| **on).count();
         if 2 * running > all {

@@ -78,10 +78,7 @@ pub type Told<T = ()> = Result<T, Broken>;
 /// # Errors
 /// If it is not.
 pub fn ensure(right: bool, wrong: impl Display) -> Told {
-    match right {
-        true => Ok(()),
-        false => Err(Broken::Wrong(wrong.to_string())),
-    }
+    if right { Ok(()) } else { Err(Broken::Wrong(wrong.to_string())) }
 }
 
 /// A cluster on hosts, and what is known about it. Hosts are known by their numbers, from 1.
@@ -235,10 +232,7 @@ impl Story {
             seen.check().map_err(|violation| Broken::Wrong(violation.to_string()))?;
             Ok::<_, Broken>(is_so(seen))
         });
-        match found.await? {
-            true => Ok(()),
-            false => Err(self.in_vain(what, bound)),
-        }
+        if found.await? { Ok(()) } else { Err(self.in_vain(what, bound)) }
     }
 
     /// Waits until something was witnessed that was not before the line `from`.
@@ -490,10 +484,7 @@ impl Story {
     pub(super) fn broken_by(&self, broken: Broken) -> Broken {
         let found = self.broken_rules().unwrap_or_default().join("\n");
         let told = broken.to_string();
-        match told.starts_with(&found) {
-            true => broken,
-            false => Broken::Wrong(format!("{found}\n{told}")),
-        }
+        if told.starts_with(&found) { broken } else { Broken::Wrong(format!("{found}\n{told}")) }
     }
 
     /// Panics in the log of a host's controller. No fault of a host excuses one.

@@ -285,9 +285,10 @@ impl Configuration {
 /// Draws a value for `no-quorum-policy`. Without `any` only values that end no service: for runs in
 /// which only controllers are in trouble, also where they see no quorum.
 fn policy_without_quorum(random: &mut Random, any: bool) -> &'static str {
-    let policies = match any {
-        true => ["stop", "stop", "stop", "freeze", "demote", "ignore", "fence"].as_slice(),
-        false => ["freeze", "ignore"].as_slice(),
+    let policies = if any {
+        ["stop", "stop", "stop", "freeze", "demote", "ignore", "fence"].as_slice()
+    } else {
+        ["freeze", "ignore"].as_slice()
     };
     random.pick(policies).copied().unwrap_or("stop")
 }
@@ -296,9 +297,10 @@ impl Resource {
     /// Another value for one of its parameters: of a promotable by turns for one that it reloads.
     pub(super) fn change_parameter(&mut self, may_reload: bool) {
         let reloads = may_reload && matches!(self.shape, Shape::Promotable(_));
-        match reloads && self.favourite <= self.version as usize {
-            true => self.favourite += 1,
-            false => self.version += 1,
+        if reloads && self.favourite <= self.version as usize {
+            self.favourite += 1
+        } else {
+            self.version += 1
         }
     }
 

@@ -80,10 +80,7 @@ impl World {
             self.kill_run(machine, orphan.process);
         }
         let written = journal.append(&recovered.records, true).and_then(|()| {
-            match journal.size() > COMPACT_FROM {
-                true => journal.compact(&core.checkpoint()),
-                false => Ok(()),
-            }
+            if journal.size() > COMPACT_FROM { journal.compact(&core.checkpoint()) } else { Ok(()) }
         });
         if written.is_err() {
             // As a process that ends with an error and is started again.

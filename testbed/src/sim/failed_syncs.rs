@@ -52,9 +52,10 @@ impl World {
         let machine = failed.random.below(among as u64) as MachineId;
         let power_cut = (may_lose_machines && failed.random.chance(500))
             .then(|| failed.random.below(POWER_CUT_US));
-        let (disk, name) = match is_log {
-            true => (&self.machines[machine].log_disk, "a controller's disk fails to sync"),
-            false => (&self.machines[machine].journal_disk, "an executor's disk fails to sync"),
+        let (disk, name) = if is_log {
+            (&self.machines[machine].log_disk, "a controller's disk fails to sync")
+        } else {
+            (&self.machines[machine].journal_disk, "an executor's disk fails to sync")
         };
         disk.fail_next_sync();
         note!(self, "FAULT: {name}, on n{}", machine + 1);

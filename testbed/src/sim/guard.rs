@@ -29,12 +29,11 @@ impl World {
             return;
         };
         let knows = controller.knows_decided_at_ms;
-        let act = match controller.has_heard_all() {
-            true => {
-                let cluster = controller.core.cluster();
-                knows.and_then(|since_ms| controller.guard.in_touch(cluster, since_ms))
-            }
-            false => None,
+        let act = if controller.has_heard_all() {
+            let cluster = controller.core.cluster();
+            knows.and_then(|since_ms| controller.guard.in_touch(cluster, since_ms))
+        } else {
+            None
         };
         controller.asked.insert(id, asked_ms);
         self.after(50, Event::GroupInput(process, GroupInput::ReadIndex { id }));

@@ -155,9 +155,10 @@ impl<'d> Evaluator<'d> {
     /// Compares the text of a node with a value, which may stand before it.
     fn compare_text(&self, operator: Operator, text: &str, other: &Value, swapped: bool) -> bool {
         let text = Value::Text(text.to_owned());
-        match swapped {
-            true => self.compare_plain(operator, other, &text),
-            false => self.compare_plain(operator, &text, other),
+        if swapped {
+            self.compare_plain(operator, other, &text)
+        } else {
+            self.compare_plain(operator, &text, other)
         }
     }
 
@@ -268,14 +269,13 @@ impl<'d> Evaluator<'d> {
                 return Vec::new();
             };
             let all = document.nodes(above);
-            match follow {
-                true => all.skip_while(|e| *e != own).skip(1).map(|e| self.node(e)).collect(),
-                false => {
-                    let before = all.take_while(|e| *e != own).map(|e| self.node(e));
-                    let mut before: Vec<_> = before.collect();
-                    before.reverse();
-                    before
-                }
+            if follow {
+                all.skip_while(|e| *e != own).skip(1).map(|e| self.node(e)).collect()
+            } else {
+                let before = all.take_while(|e| *e != own).map(|e| self.node(e));
+                let mut before: Vec<_> = before.collect();
+                before.reverse();
+                before
             }
         };
         let place = |e: ElementId| self.order[e.index()];

@@ -111,10 +111,7 @@ pub(super) fn read(text: &str) -> Result<Expression, XPathError> {
     }
     let mut reader = Reader { text, at: 0, depth: 0 };
     let expression = reader.expression()?;
-    match reader.rest().is_empty() {
-        true => Ok(expression),
-        false => Err(reader.wanted("the end")),
-    }
+    if reader.rest().is_empty() { Ok(expression) } else { Err(reader.wanted("the end")) }
 }
 
 struct Reader<'t> {

@@ -281,9 +281,10 @@ impl Remedies {
             }
             Influence::Location { id, score, .. } if score.is_minus_infinite() => {
                 let purpose = format!("To allow it on {}", node.unwrap_or("more nodes"));
-                match id.starts_with("cli-") {
-                    true => self.add(&purpose, &["resource", "clear", of]),
-                    false => self.add(&purpose, &["constraint", "delete", id]),
+                if id.starts_with("cli-") {
+                    self.add(&purpose, &["resource", "clear", of])
+                } else {
+                    self.add(&purpose, &["constraint", "delete", id])
                 }
             }
             _ => {}

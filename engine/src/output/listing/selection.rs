@@ -54,9 +54,10 @@ fn find(state: &State, among: &[ResourceId], wanted: &str) -> Option<ResourceId>
         let is_number = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
         let instance = resource.id.rsplit_once(':').filter(|(_, number)| is_number(number));
         let names = [Some(resource.id.as_str()), history, instance.map(|(name, _)| name)];
-        match names.contains(&Some(wanted)) {
-            true => Some(id),
-            false => find(state, &resource.children, wanted),
+        if names.contains(&Some(wanted)) {
+            Some(id)
+        } else {
+            find(state, &resource.children, wanted)
         }
     })
 }

@@ -71,9 +71,10 @@ pub(super) fn create(arguments: &Create) -> Outcome {
         found.push(remote.look()?);
     }
     let config = ConfigFile::default().config;
-    let known = match config.exists() {
-        true => Some(Config::read(&config).map_err(|error| Failure::new(error.exit(), error))?),
-        false => None,
+    let known = if config.exists() {
+        Some(Config::read(&config).map_err(|error| Failure::new(error.exit(), error))?)
+    } else {
+        None
     };
     let own = Found {
         version: env!("CARGO_PKG_VERSION").to_owned(),

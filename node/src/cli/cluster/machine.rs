@@ -216,9 +216,10 @@ pub(super) fn init(arguments: &Init) -> Outcome {
 
 /// The option that names this configuration file to other commands; empty for the default.
 fn config_option(file: &ConfigFile) -> String {
-    match file.config == ConfigFile::default().config {
-        true => String::new(),
-        false => format!(" --config {}", output::shell_word(&file.config.to_string_lossy())),
+    if file.config == ConfigFile::default().config {
+        String::new()
+    } else {
+        format!(" --config {}", output::shell_word(&file.config.to_string_lossy()))
     }
 }
 

@@ -161,12 +161,11 @@ pub(super) fn remove(arguments: &Remove) -> Outcome {
         let message = format!(
             "'{node}' stays on the list of nodes: it is here, or has to be fenced first. Type this again when it is off"
         );
-        return match is_member {
-            true => {
-                output::remark(&message);
-                Ok(())
-            }
-            false => Err(Failure::new(Exit::NotSafe, message)),
+        return if is_member {
+            output::remark(&message);
+            Ok(())
+        } else {
+            Err(Failure::new(Exit::NotSafe, message))
         };
     }
     let unlist = |cib: &mut Document| {

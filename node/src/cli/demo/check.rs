@@ -131,9 +131,10 @@ impl Story {
     }
 
     fn claim(&self, holds: bool, text: &str) -> Result<(), Failure> {
-        match holds {
-            true => self.say(&format!("  holds: {text}")),
-            false => broken(&format!("it does NOT hold: {text}")),
+        if holds {
+            self.say(&format!("  holds: {text}"))
+        } else {
+            broken(&format!("it does NOT hold: {text}"))
         }
     }
 

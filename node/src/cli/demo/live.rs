@@ -75,9 +75,10 @@ fn introduce(local: &LocalCluster) -> Result<(), Failure> {
         0..=NAMED => format!("{}, as processes on this machine", local.nodes.join(", ")),
         _ => format!("{count} nodes, as processes on this machine"),
     };
-    let simulated = match local.stand_in {
-        true => "All of its resources and fence devices are only simulated.\n",
-        false => "",
+    let simulated = if local.stand_in {
+        "All of its resources and fence devices are only simulated.\n"
+    } else {
+        ""
     };
     print(&format!("A cluster of {nodes}.\n{simulated}\n{}\n", addresses(local)))
 }
@@ -169,12 +170,11 @@ fn places(status: &Status) -> String {
     let active = status.resources.iter().filter(is_active).count();
     let all = status.resources.len();
     let mut text = String::new();
-    let listed: Vec<_> = match all > LISTED {
-        true => {
-            text += &format!("           {active} of {all} resources are running\n");
-            status.resources.iter().filter(|resource| !is_active(resource)).take(LISTED).collect()
-        }
-        false => status.resources.iter().collect(),
+    let listed: Vec<_> = if all > LISTED {
+        text += &format!("           {active} of {all} resources are running\n");
+        status.resources.iter().filter(|resource| !is_active(resource)).take(LISTED).collect()
+    } else {
+        status.resources.iter().collect()
     };
     let width = listed.iter().map(|resource| resource.id.len()).max().unwrap_or(0).max(20);
     for resource in listed {

@@ -115,12 +115,11 @@ impl Printer {
             if is_active {
                 return Line::Shared(What::Found, format!("{resource} on {node}"));
             }
-            return match self.probes_of == event.transition {
-                true => Line::None,
-                false => {
-                    self.probes_of = event.transition;
-                    Line::Own("checking which resources are running already".to_owned())
-                }
+            return if self.probes_of == event.transition {
+                Line::None
+            } else {
+                self.probes_of = event.transition;
+                Line::Own("checking which resources are running already".to_owned())
             };
         }
         if event.expected != Some(true) {

@@ -69,9 +69,10 @@ fn in_words_of(saved: &Document, mut cib: Document, force: bool) -> Result<Docum
 
 /// Ends this machine's part in the cluster.
 fn leave(config: &Config) -> Outcome {
-    match members::is_last(config)? {
-        true => units::stop(&[LOCKSTEP]),
-        false => members::Leaving::begin(config)?.finish().map(drop),
+    if members::is_last(config)? {
+        units::stop(&[LOCKSTEP])
+    } else {
+        members::Leaving::begin(config)?.finish().map(drop)
     }
 }
 
@@ -80,10 +81,7 @@ fn set_aside(path: &Path) -> Outcome {
     let mut old = path.as_os_str().to_owned();
     old.push(".old");
     let old = PathBuf::from(old);
-    let removed = match old.is_dir() {
-        true => fs::remove_dir_all(&old),
-        false => fs::remove_file(&old),
-    };
+    let removed = if old.is_dir() { fs::remove_dir_all(&old) } else { fs::remove_file(&old) };
     let removed = removed.or_else(|error| match error.kind() {
         ErrorKind::NotFound => Ok(()),
         _ => Err(error),

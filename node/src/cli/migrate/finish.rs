@@ -7,9 +7,10 @@ use super::{Failure, Outcome, is_ours, review, step};
 use crate::exit::Exit;
 
 pub(super) fn finish(force: bool) -> Outcome {
-    let (name, system): (_, Box<dyn System>) = match is_ours() {
-        true => ("Lockstep", Box::new(lockstep()?)),
-        false => ("Pacemaker", Box::new(Pacemaker::running()?)),
+    let (name, system): (_, Box<dyn System>) = if is_ours() {
+        ("Lockstep", Box::new(lockstep()?))
+    } else {
+        ("Pacemaker", Box::new(Pacemaker::running()?))
     };
     // What it found last is to be known.
     system.maintain(true)?;

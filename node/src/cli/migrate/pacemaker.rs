@@ -47,12 +47,11 @@ impl Pacemaker {
     /// Pacemaker, if it runs here.
     pub(super) fn running() -> Result<Self, Failure> {
         let pacemaker = Self::installed()?;
-        match units::PACEMAKER.into_iter().all(units::is_active) {
-            true => Ok(pacemaker),
-            false => {
-                let message = "Pacemaker does not run here (systemctl status pacemaker)";
-                Err(Failure::new(Exit::Unavailable, message))
-            }
+        if units::PACEMAKER.into_iter().all(units::is_active) {
+            Ok(pacemaker)
+        } else {
+            let message = "Pacemaker does not run here (systemctl status pacemaker)";
+            Err(Failure::new(Exit::Unavailable, message))
         }
     }
 
@@ -108,10 +107,7 @@ impl System for Pacemaker {
 
     fn maintain(&self, is_on: bool) -> Outcome {
         let mut arguments = vec!["--type", "crm_config", "--name", MAINTENANCE];
-        arguments.extend(match is_on {
-            true => &["--update", "true"][..],
-            false => &["--delete"],
-        });
+        arguments.extend(if is_on { &["--update", "true"][..] } else { &["--delete"] });
         self.ask("crm_attribute", &arguments)?;
         self.ask("crm_resource", &["--wait", "--timeout=180s"]).map(drop)
     }

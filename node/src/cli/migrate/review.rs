@@ -51,12 +51,13 @@ pub(super) fn look_at(cib: &Document, force: bool) -> Outcome {
     }
     let mut harm: Vec<String> = admitted.harmful.iter().map(ToString::to_string).collect();
     harm.extend(immovable(cib));
-    match harm.is_empty() || force {
-        true => Ok(()),
-        false => Err(Failure::new(
+    if harm.is_empty() || force {
+        Ok(())
+    } else {
+        Err(Failure::new(
             Exit::NotSafe,
             format!("services would not run on undisturbed:\n  {}", harm.join("\n  ")),
-        )),
+        ))
     }
 }
 

@@ -40,9 +40,10 @@ impl System for Live {
 
     fn maintain(&self, is_on: bool) -> Outcome {
         let changed = self.change(|cib| {
-            match is_on {
-                true => option::set(cib, MAINTENANCE, "true"),
-                false => option::unset(cib, MAINTENANCE),
+            if is_on {
+                option::set(cib, MAINTENANCE, "true")
+            } else {
+                option::unset(cib, MAINTENANCE)
             }
             Ok(())
         })?;
@@ -94,9 +95,10 @@ pub(super) fn hand_over(before: &Document, new: &dyn System, node: &str) -> Outc
         }
     }
     let names: Vec<&str> = wanted.iter().map(|(id, _)| id.as_str()).collect();
-    output::print(&match names.is_empty() {
-        true => "  nothing\n".to_owned(),
-        false => format!("  {}\n", names.join(", ")),
+    output::print(&if names.is_empty() {
+        "  nothing\n".to_owned()
+    } else {
+        format!("  {}\n", names.join(", "))
     })
 }
 

@@ -16,12 +16,13 @@ pub(super) const PACEMAKER: [&str; 2] = ["corosync.service", "pacemaker.service"
 
 /// Fails where units cannot be started and stopped.
 pub(super) fn ensure_systemd() -> Outcome {
-    match Path::new(SETTINGS).exists() {
-        true => Ok(()),
-        false => Err(Failure::new(
+    if Path::new(SETTINGS).exists() {
+        Ok(())
+    } else {
+        Err(Failure::new(
             Exit::Unavailable,
             "systemd does not run here: it has to start and stop the units of both systems",
-        )),
+        ))
     }
 }
 
@@ -108,13 +109,12 @@ fn systemctl(arguments: &[&str]) -> Result<String, Failure> {
     let output = Command::new("systemctl").args(arguments).output();
     let output =
         output.map_err(|error| Failure::new(Exit::OsError, format!("{command}: {error}")))?;
-    match output.status.success() {
-        true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
-        false => {
-            let told = String::from_utf8_lossy(&output.stderr);
-            let message = format!("{command}: {}\n{}", output.status, told.trim());
-            Err(Failure::new(Exit::Error, message.trim_end()))
-        }
+    if output.status.success() {
+        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    } else {
+        let told = String::from_utf8_lossy(&output.stderr);
+        let message = format!("{command}: {}\n{}", output.status, told.trim());
+        Err(Failure::new(Exit::Error, message.trim_end()))
     }
 }
 

@@ -203,12 +203,13 @@ fn attempt(file: &ConfigFile, conf: &Path, may_found: bool) -> Result<Option<Str
         Step::Found(first) => {
             let mut controllers = Vec::new();
             for FirstMember { id, node, address: host } in &first.nodes {
-                let address = match *node == me.node {
-                    true => own_address(me, &others)?,
-                    false => match address::of_cluster(host) {
+                let address = if *node == me.node {
+                    own_address(me, &others)?
+                } else {
+                    match address::of_cluster(host) {
                         Ok(address) => address,
                         Err(error) => return Ok(Some(error)),
-                    },
+                    }
                 };
                 controllers.push(ControllerAddress { id: *id, node: node.clone(), address });
             }

@@ -145,9 +145,10 @@ pub(super) fn run(arguments: &CreateArgs) -> Outcome {
         lacks_fencing = policy::lacks_fencing(cib, Live::now());
         Ok(())
     })?;
-    let mut done = match outermost == *id {
-        true => format!("{id} is configured"),
-        false => format!("{id} is configured, as {outermost}"),
+    let mut done = if outermost == *id {
+        format!("{id} is configured")
+    } else {
+        format!("{id} is configured, as {outermost}")
     };
     if lacks_fencing {
         done += &format!(", but {}", policy::LACKS_FENCING);
@@ -187,9 +188,10 @@ pub(super) fn delete(arguments: &DeleteArgs) -> Outcome {
         gone = edit::delete(cib, resource);
         Ok(())
     })?;
-    let done = match gone.is_empty() {
-        true => format!("{id} is deleted"),
-        false => format!("{id} is deleted, with {}", gone.join(", ")),
+    let done = if gone.is_empty() {
+        format!("{id} is deleted")
+    } else {
+        format!("{id} is deleted, with {}", gone.join(", "))
     };
     finish(&live, then, &done, &changed, None)
 }

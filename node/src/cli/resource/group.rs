@@ -99,9 +99,10 @@ fn change(
         deleted = edit(cib)?;
         Ok(())
     })?;
-    let done = match deleted.is_empty() {
-        true => done.to_owned(),
-        false => format!("{done}; deleted, because a group became empty: {}", deleted.join(", ")),
+    let done = if deleted.is_empty() {
+        done.to_owned()
+    } else {
+        format!("{done}; deleted, because a group became empty: {}", deleted.join(", "))
     };
     finish(&live, then, &done, &changed, None)
 }

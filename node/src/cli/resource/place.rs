@@ -82,10 +82,7 @@ pub(in crate::cli) fn to_node(
 ) -> Option<String> {
     let found = edit::resource(cib, wish.resource).map(|e| whereabouts(cib, e));
     let now = found.unwrap_or_default();
-    let only = match wish.promoted || !now.promoted.is_empty() {
-        true => &now.promoted,
-        false => &now.active,
-    };
+    let only = if wish.promoted || !now.promoted.is_empty() { &now.promoted } else { &now.active };
     // Its present node, if there is exactly one.
     let current = only.iter().next().filter(|_| only.len() == 1);
     let is_there = current.is_some_and(|current| current == wish.node);
@@ -134,9 +131,10 @@ fn constrain(
     let done = match id {
         None => format!("{resource} already runs on {node}"),
         Some(id) => {
-            let what = match id.starts_with("cli-ban-") {
-                true => format!("{resource} is banned from {node}"),
-                false => format!("{resource} prefers {node}"),
+            let what = if id.starts_with("cli-ban-") {
+                format!("{resource} is banned from {node}")
+            } else {
+                format!("{resource} prefers {node}")
             };
             let how_long = match until {
                 Some(until) => until.to_string(),
@@ -198,8 +196,5 @@ pub(super) fn clear(arguments: &ClearArgs) -> Outcome {
         let index = changed.index.unwrap_or(0);
         live.settle(index, &then.waiting.patience, then.json)?;
     }
-    match then.json {
-        true => output::json(&serde_json::json!({ "removed": changed.result })),
-        false => Ok(()),
-    }
+    if then.json { output::json(&serde_json::json!({ "removed": changed.result })) } else { Ok(()) }
 }

@@ -98,10 +98,7 @@ pub(in crate::cli) fn write_problems(
             write_help(out, problem, look)?;
         }
     }
-    match problems.is_empty() {
-        true => Ok(()),
-        false => writeln!(out),
-    }
+    if problems.is_empty() { Ok(()) } else { writeln!(out) }
 }
 
 /// Writes text whose further lines are indented; `begun` takes that many columns.

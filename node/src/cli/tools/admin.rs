@@ -53,9 +53,8 @@ pub(super) fn run(arguments: &Args, answer: &mut Answer) -> Outcome {
         return list_nodes(arguments, kinds, answer);
     }
     let status = arguments.place.cluster()?.status()?;
-    let said = |long: String, short: &str| match arguments.quiet {
-        true => format!("{short}\n"),
-        false => format!("{long}\n"),
+    let said = |long: String, short: &str| {
+        if arguments.quiet { format!("{short}\n") } else { format!("{long}\n") }
     };
     match &arguments.status {
         Some(node) => {

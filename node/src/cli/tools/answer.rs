@@ -238,9 +238,10 @@ impl Answer {
             }
             Format::Text | Format::Html => {
                 let text = self.whole.unwrap_or(self.text);
-                let printed = match text.is_empty() && self.file.is_none() {
-                    true => Ok(()),
-                    false => output::print_to(self.file.as_deref(), &text),
+                let printed = if text.is_empty() && self.file.is_none() {
+                    Ok(())
+                } else {
+                    output::print_to(self.file.as_deref(), &text)
                 };
                 (printed, error)
             }

@@ -148,10 +148,7 @@ fn section(arguments: &Args, store: &Store) -> Result<Section, Failure> {
         let named = arguments.node.as_deref();
         arguments.place.attribute_node(store, named)
     };
-    let sets = match arguments.utilization {
-        true => "utilization",
-        false => "instance_attributes",
-    };
+    let sets = if arguments.utilization { "utilization" } else { "instance_attributes" };
     let asked = arguments.lifetime.as_deref().or(arguments.section.as_deref());
     Ok(match asked {
         Some("reboot" | "status") => Section::Status(node()?),

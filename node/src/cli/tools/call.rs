@@ -50,10 +50,7 @@ pub(super) fn parse<P: Parser>(
         let takes_one = matches!(argument.get_action(), ArgAction::Set | ArgAction::Append);
         // One that may be left out would take the next option.
         let must = argument.get_num_args().is_none() && !argument.is_positional();
-        match takes_one && must {
-            true => argument.allow_hyphen_values(true),
-            false => argument,
-        }
+        if takes_one && must { argument.allow_hyphen_values(true) } else { argument }
     });
     let read = command.try_get_matches_from(arguments);
     let error = match read.and_then(|matches| P::from_arg_matches(&matches)) {

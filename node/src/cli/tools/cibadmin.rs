@@ -346,9 +346,10 @@ fn upgrade(arguments: &Args, answer: &mut Answer) -> Outcome {
         }
         Ok(())
     })?;
-    match upgraded {
-        true => Ok(()),
-        false => answer.say("Upgrade unnecessary: Schema is already the latest available\n"),
+    if upgraded {
+        Ok(())
+    } else {
+        answer.say("Upgrade unnecessary: Schema is already the latest available\n")
     }
 }
 
@@ -390,10 +391,7 @@ pub(super) fn digest(mut xml: Document, on_disk: bool) -> String {
         }
     }
     let compact: String = xml.to_xml().lines().map(str::trim_start).collect();
-    let digest = match on_disk {
-        true => Md5::digest(format!(" {compact}\n")),
-        false => Md5::digest(compact),
-    };
+    let digest = if on_disk { Md5::digest(format!(" {compact}\n")) } else { Md5::digest(compact) };
     hex(&digest)
 }
 

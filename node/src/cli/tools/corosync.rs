@@ -125,11 +125,12 @@ pub(super) fn quorum(arguments: &Quorum) -> Outcome {
     let membership = Membership::ask(&arguments.place.cluster()?)?;
     let votes = membership.members.len();
     if let Some(expected) = &arguments.expected {
-        return match expected.parse() == Ok(votes) {
-            true => Ok(()),
-            false => refuse(
+        return if expected.parse() == Ok(votes) {
+            Ok(())
+        } else {
+            refuse(
                 "every controller has a vote (`lockstep cluster take-over` goes on without those that are gone for good)",
-            ),
+            )
         };
     }
     let is_quorate = membership.leader.is_some();
@@ -140,10 +141,7 @@ pub(super) fn quorum(arguments: &Quorum) -> Outcome {
         let leader = leader.and_then(|leader| membership.named(leader));
         let ring = leader.and_then(|leader| leader.id.parse::<u64>().ok()).unwrap_or(0);
         let present = membership.present().count();
-        let (quorate, flags) = match is_quorate {
-            true => ("Yes", "Quorate "),
-            false => ("No", ""),
-        };
+        let (quorate, flags) = if is_quorate { ("Yes", "Quorate ") } else { ("No", "") };
         let blocked = if is_quorate { "" } else { "Activity blocked" };
         let now = clock::zone().ctime(Clock::start().unix_s());
         // Writing to a String does not fail.
@@ -171,17 +169,15 @@ pub(super) fn quorum(arguments: &Quorum) -> Outcome {
         _ => present.sort_by_key(|member| member.id.parse::<u64>().ok()),
     }
     for member in present {
-        let name = match arguments.addresses {
-            true => &member.address,
-            false => &member.name,
-        };
+        let name = if arguments.addresses { &member.address } else { &member.name };
         let own = if member.name == membership.own { " (local)" } else { "" };
         let _ = writeln!(text, "{:>10} {:>10}{device} {}{own}", member.id, 1, name);
     }
     output::print(&text)?;
-    match is_quorate || arguments.list {
-        true => Ok(()),
-        false => Err(Failure::new(Exit::INVALID_PARAMETER, "")),
+    if is_quorate || arguments.list {
+        Ok(())
+    } else {
+        Err(Failure::new(Exit::INVALID_PARAMETER, ""))
     }
 }
 
@@ -352,9 +348,10 @@ pub(super) fn map(arguments: &Map) -> Outcome {
     let lines = keys.iter().filter(|(key, ..)| wanted(key));
     let text: String =
         lines.map(|(key, kind, value)| format!("{key} ({kind}) = {value}\n")).collect();
-    match text.is_empty() {
-        false => output::print(&text),
-        true => Err(Failure::new(Exit::Error, "Can't get key: CS_ERR_NOT_EXIST")),
+    if !text.is_empty() {
+        output::print(&text)
+    } else {
+        Err(Failure::new(Exit::Error, "Can't get key: CS_ERR_NOT_EXIST"))
     }
 }
 
@@ -377,9 +374,10 @@ pub(super) fn daemon(arguments: &Daemon) -> Outcome {
     if arguments.version {
         return output::print(&format!("Corosync Cluster Engine, version '{VERSION}'\n"));
     }
-    match arguments.test && Path::new(copies::COROSYNC).exists() {
-        true => Ok(()),
-        false => refuse("`systemctl start lockstep` starts it"),
+    if arguments.test && Path::new(copies::COROSYNC).exists() {
+        Ok(())
+    } else {
+        refuse("`systemctl start lockstep` starts it")
     }
 }
 

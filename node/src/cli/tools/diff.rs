@@ -61,10 +61,8 @@ pub(super) fn run(arguments: &Args, answer: &mut Answer) -> Outcome {
     if arguments.no_version {
         take_counters(&old, &mut new);
     }
-    let difference = match arguments.cib {
-        true => patch::make(&old, &new),
-        false => patch::make_ordered(&old, &new),
-    };
+    let difference =
+        if arguments.cib { patch::make(&old, &new) } else { patch::make_ordered(&old, &new) };
     let Some(mut diff) = difference else {
         return Ok(());
     };

@@ -35,17 +35,16 @@ pub(super) struct Args {
 type Meaning = (i32, String, String);
 
 pub(super) fn run(arguments: &Args, answer: &mut Answer) -> Outcome {
-    let found: Vec<Meaning> = match arguments.list || arguments.codes.is_empty() {
-        true => all(arguments),
-        false => {
-            let codes = arguments.codes.iter().map(|text| {
-                let code = text
-                    .parse()
-                    .map_err(|_| Failure::new(Exit::Usage, format!("'{text}' is not a number")))?;
-                Ok(meaning(arguments, code))
-            });
-            codes.collect::<Result<_, Failure>>()?
-        }
+    let found: Vec<Meaning> = if arguments.list || arguments.codes.is_empty() {
+        all(arguments)
+    } else {
+        let codes = arguments.codes.iter().map(|text| {
+            let code = text
+                .parse()
+                .map_err(|_| Failure::new(Exit::Usage, format!("'{text}' is not a number")))?;
+            Ok(meaning(arguments, code))
+        });
+        codes.collect::<Result<_, Failure>>()?
     };
     let is_list = arguments.list || arguments.codes.is_empty();
     let lines = found.iter().map(|(code, name, text)| match (is_list, arguments.name) {

@@ -155,10 +155,7 @@ pub(super) fn run(arguments: &Args, answer: &mut Answer) -> Outcome {
         Args { validate: true, .. } => validate(arguments, answer),
         Args { query: Some(device), .. } => {
             let all = registered(arguments, None)?;
-            match all.iter().any(|one| one == device) {
-                true => Ok(()),
-                false => Err(no_such()),
-            }
+            if all.iter().any(|one| one == device) { Ok(()) } else { Err(no_such()) }
         }
         Args { list_targets: Some(device), .. } => targets(arguments, device, answer),
         Args { list: Some(node), .. } => devices(arguments, Some(node), answer),
@@ -225,10 +222,7 @@ fn validate(arguments: &Args, answer: &mut Answer) -> Outcome {
     operation.parameters.extend(parameters);
     let can = agent::description(&agent)?.contains("name=\"validate-all\"");
     let patience = Duration::from_secs(arguments.timeout.unwrap_or(PATIENCE));
-    let acted = match can {
-        true => agent::act(operation, patience)?,
-        false => Acted::default(),
-    };
+    let acted = if can { agent::act(operation, patience)? } else { Acted::default() };
     let Acted { code, stdout, stderr } = &acted;
     let how = if *code == 0 { "succeeded" } else { "failed" };
     let text = format!("Validation of {} {how}\n{stdout}{stderr}", agent.kind);
@@ -352,9 +346,10 @@ fn events(answer: &mut Answer, shown: &[&Fenced]) {
 
 fn last(arguments: &Args, node: &str, answer: &mut Answer) -> Outcome {
     let live = arguments.place.cluster()?;
-    let name = match arguments.as_node_id {
-        true => Some(name_of(&live.cib()?, node).ok_or_else(no_such)?),
-        false => None,
+    let name = if arguments.as_node_id {
+        Some(name_of(&live.cib()?, node).ok_or_else(no_such)?)
+    } else {
+        None
     };
     let node = name.as_deref().unwrap_or(node);
     let fenced = fenced(&live.status()?);

@@ -196,15 +196,16 @@ fn show(arguments: &Args, store: &Store) -> Result<String, Failure> {
         // Whatever is asked for: without a leader nothing else may be true.
         page.sections.insert(Section::Dc);
     }
-    let shown = match arguments.is_xml {
-        true => page_xml(&cib, &asked, &page).map(|mut document| {
+    let shown = if arguments.is_xml {
+        page_xml(&cib, &asked, &page).map(|mut document| {
             if arguments.as_xml {
                 as_before(&mut document);
             }
             installed::fit(&mut document);
             document.to_xml()
-        }),
-        false => page_text(&cib, &asked, &page),
+        })
+    } else {
+        page_text(&cib, &asked, &page)
     };
     shown.map_err(|error| Failure::new(Exit::Config, error))
 }
@@ -253,9 +254,8 @@ fn dc(cib: &Document) -> Option<String> {
 
 /// The sections and details that the arguments ask for.
 fn page(arguments: &Args) -> Result<Page<'_>, Failure> {
-    let usual = || match arguments.is_xml {
-        true => BTreeSet::from(Section::ALL),
-        false => BTreeSet::from(Section::USUAL),
+    let usual = || {
+        if arguments.is_xml { BTreeSet::from(Section::ALL) } else { BTreeSet::from(Section::USUAL) }
     };
     let mut sections = usual();
     let mut bans = arguments.neg_locations.as_deref().unwrap_or_default();
@@ -323,15 +323,16 @@ fn page(arguments: &Args) -> Result<Page<'_>, Failure> {
 
 fn named(name: &str, option: &str) -> Result<&'static [Section], Failure> {
     let found = Section::named(name);
-    match found.is_empty() {
-        false => Ok(found),
-        true => Err(Failure::new(
+    if !found.is_empty() {
+        Ok(found)
+    } else {
+        Err(Failure::new(
             Exit::Usage,
             format!(
                 "{option} {name}: there is no such section, but all, attributes, bans:PREFIX, counts, dc, default, \
-                 failcounts, failures, fencing, fencing-failed, fencing-pending, fencing-succeeded, maint-mode, \
-                 nodes, none, operations, options, resources, stack, summary, tickets, times"
+             failcounts, failures, fencing, fencing-failed, fencing-pending, fencing-succeeded, maint-mode, \
+             nodes, none, operations, options, resources, stack, summary, tickets, times"
             ),
-        )),
+        ))
     }
 }

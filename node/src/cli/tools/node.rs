@@ -122,9 +122,10 @@ pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
     if arguments.partition || arguments.list {
         let mut nodes = members(&cib);
         nodes.retain(|node| arguments.list || node.is_member);
-        let text = match arguments.partition {
-            true => nodes.iter().map(|node| format!("{} ", node.name)).collect(),
-            false => nodes.iter().map(Member::line).collect::<String>(),
+        let text = if arguments.partition {
+            nodes.iter().map(|node| format!("{} ", node.name)).collect()
+        } else {
+            nodes.iter().map(Member::line).collect::<String>()
         };
         return answer.tell(&format!("{}\n", text.trim_end()), |answer| {
             answer.within("nodes", &[], |answer| {

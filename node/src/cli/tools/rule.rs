@@ -144,9 +144,10 @@ fn check(cib: &Document, id: &str, at: Timestamp) -> State {
     }
     let start = cib.attr(date, "start").and_then(|text| Date::parse(text, at).ok());
     let is_before = start.is_some_and(|start| now.compare(&start).is_lt());
-    match is_before || cib.attr(date, "operation") == Some("gt") {
-        true => State::NotYet,
-        false => State::Expired,
+    if is_before || cib.attr(date, "operation") == Some("gt") {
+        State::NotYet
+    } else {
+        State::Expired
     }
 }
 

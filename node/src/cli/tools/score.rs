@@ -131,12 +131,11 @@ pub(super) fn standby(arguments: Standby, answer: &mut Answer) -> Outcome {
         }
         let was_set = attributes::permanent(&before, &node, NAME).is_some();
         let lasts = lifetimes.contains(&LifetimeText::Forever);
-        return match arguments.delete && was_set && lasts {
-            true => {
-                let id = status::node_id(&before, &node).unwrap_or_default();
-                answer.say(&format!("Deleted nodes attribute: id=nodes-{id}-{NAME} name={NAME}\n"))
-            }
-            false => Ok(()),
+        return if arguments.delete && was_set && lasts {
+            let id = status::node_id(&before, &node).unwrap_or_default();
+            answer.say(&format!("Deleted nodes attribute: id=nodes-{id}-{NAME} name={NAME}\n"))
+        } else {
+            Ok(())
         };
     }
     let cib = store.cib()?;
@@ -209,9 +208,10 @@ pub(super) fn fail_count(arguments: FailCount, answer: &mut Answer) -> Outcome {
         return Err(Failure::new(Exit::Usage, "must specify a command"));
     }
     let (name, count) = count(&store, &node, &arguments, interval_ms)?;
-    answer.say(&match arguments.quiet {
-        true => format!("{count}\n"),
-        false => format!("scope=status  name={name} value={count}\n"),
+    answer.say(&if arguments.quiet {
+        format!("{count}\n")
+    } else {
+        format!("scope=status  name={name} value={count}\n")
     })
 }
 

@@ -124,11 +124,12 @@ fn about_active(arguments: &Args, answer: &mut Answer) -> Outcome {
         return if is_same { Ok(()) } else { Err(Failure::new(Exit::Error, "")) };
     }
     let path = arguments.place.shadow_file(name).display().to_string();
-    match arguments.file {
-        true => answer.tell(&format!("{path}\n"), |answer| {
+    if arguments.file {
+        answer.tell(&format!("{path}\n"), |answer| {
             answer.element("shadow", &[("instance", name), ("file", &path)]);
-        }),
-        false => answer.tell(&format!("{name}\n"), |answer| answer.element("shadow", &instance)),
+        })
+    } else {
+        answer.tell(&format!("{name}\n"), |answer| answer.element("shadow", &instance))
     }
 }
 

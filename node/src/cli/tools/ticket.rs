@@ -118,10 +118,7 @@ impl Args {
 
     fn sure(&self, danger: &str) -> Outcome {
         let message = format!("{danger}\nIf you really want to do it, use --force.");
-        match self.force {
-            true => Ok(()),
-            false => Err(Failure::new(Exit::NotSafe, message)),
-        }
+        if self.force { Ok(()) } else { Err(Failure::new(Exit::NotSafe, message)) }
     }
 }
 

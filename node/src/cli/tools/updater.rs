@@ -111,10 +111,7 @@ pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
         }
     };
     if value.is_none() && !arguments.delete {
-        let nodes = match arguments.all {
-            true => status::node_names(&cib),
-            false => vec![node],
-        };
+        let nodes = if arguments.all { status::node_names(&cib) } else { vec![node] };
         let mut found = Vec::new();
         for name in &names {
             for node in &nodes {

@@ -95,9 +95,10 @@ impl Device {
             let state = device.says("state").unwrap_or_default();
             state.trim() == "active" && device.runs_for_good()
         };
-        match !std::mem::replace(&mut self.looked, true) && is_running(self) {
-            true => self.arm(),
-            false => Ok(()),
+        if !std::mem::replace(&mut self.looked, true) && is_running(self) {
+            self.arm()
+        } else {
+            Ok(())
         }
     }
 

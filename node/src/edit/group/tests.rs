@@ -20,9 +20,10 @@ fn layout(cib: &Document) -> String {
     let id = |e| cib.id(e).unwrap_or_default();
     let all = cib.children(resources).map(|e| {
         let members: Vec<&str> = cib.children_named(e, "primitive").map(id).collect();
-        match members.is_empty() {
-            true => id(e).to_owned(),
-            false => format!("{}({})", id(e), members.join(" ")),
+        if members.is_empty() {
+            id(e).to_owned()
+        } else {
+            format!("{}({})", id(e), members.join(" "))
         }
     });
     all.collect::<Vec<_>>().join(" ")

@@ -148,10 +148,8 @@ impl Holdings {
         // (its disk is not mounted yet) must not have it stopped, which may fail, and the node fenced
         // for that, again and again.
         let unseen = self.unseen.remove(resource);
-        let runs = match unseen && self.booted {
-            true => says_running(outcome),
-            false => !says_stopped(outcome),
-        };
+        let runs =
+            if unseen && self.booted { says_running(outcome) } else { !says_stopped(outcome) };
         if !runs {
             self.held.remove(resource);
         }
@@ -186,10 +184,7 @@ impl Holdings {
         let asked = is_probe && (is_other || !own(held).eq(own(operation)));
         let own = own(held).cloned().collect();
         hand_over(operation, held.agent.clone(), own);
-        match asked {
-            true => Recipient::Holder,
-            false => Recipient::Final,
-        }
+        if asked { Recipient::Holder } else { Recipient::Final }
     }
 
     /// The monitor operation that asks the agent which started a resource whether it still runs.

@@ -286,10 +286,11 @@ fn a_hung_monitor_does_not_hold_up_a_stop() {
 
         let killed = rig.end(hung, Outcome::new(ResultCode(1), Status::Cancelled, ""));
         assert_eq!(killed.runs[0].operation.task, "stop", "at once");
-        let answered = match repeated {
-            true => vec![],
+        let answered = if repeated {
+            vec![]
+        } else {
             // The leader waits for the first result. It does not count as a failure.
-            false => vec![(ResultCode::OK, Status::Cancelled)],
+            vec![(ResultCode::OK, Status::Cancelled)]
         };
         let told: Vec<_> = reports(&killed).iter().map(|report| (report.3, report.4)).collect();
         assert_eq!(told, answered);

@@ -322,9 +322,10 @@ impl FolderFile for FailingFile {
         self.0.set_len(len)
     }
     fn sync(&mut self) -> io::Result<()> {
-        match self.1.load(Ordering::Relaxed) {
-            true => Err(io::Error::other("the disk fails")),
-            false => self.0.sync(),
+        if self.1.load(Ordering::Relaxed) {
+            Err(io::Error::other("the disk fails"))
+        } else {
+            self.0.sync()
         }
     }
 }

@@ -96,10 +96,7 @@ impl Page {
 fn labelled(labels: &[(&str, &str)]) -> String {
     let pairs: Vec<String> =
         labels.iter().map(|(name, value)| format!("{name}=\"{}\"", escaped(value))).collect();
-    match pairs.is_empty() {
-        true => String::new(),
-        false => format!("{{{}}}", pairs.join(",")),
-    }
+    if pairs.is_empty() { String::new() } else { format!("{{{}}}", pairs.join(",")) }
 }
 
 /// Escapes a value: names of resources can contain any character.

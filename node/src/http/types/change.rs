@@ -59,9 +59,10 @@ pub(in crate::http) fn natural<'de, D: Deserializer<'de>>(input: D) -> Result<u6
         fn visit_f64<E: Error>(self, number: f64) -> Result<u64, E> {
             // Higher floating-point numbers cannot represent every whole number.
             let exact = 0.0..=(1_u64 << 53) as f64;
-            match number.fract() == 0.0 && exact.contains(&number) {
-                true => Ok(number as u64),
-                false => Err(E::invalid_value(Unexpected::Float(number), &self)),
+            if number.fract() == 0.0 && exact.contains(&number) {
+                Ok(number as u64)
+            } else {
+                Err(E::invalid_value(Unexpected::Float(number), &self))
             }
         }
     }

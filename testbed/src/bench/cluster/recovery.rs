@@ -158,10 +158,8 @@ impl MeasuredCluster {
             let begun = self.half_done(node).await?;
             let killed_us = self.clock.unix_us();
             self.story.signal(leader, Signal::SIGKILL)?;
-            let ordered_us = match begun {
-                true => self.ordered_after(leader, killed_us).await?,
-                false => None,
-            };
+            let ordered_us =
+                if begun { self.ordered_after(leader, killed_us).await? } else { None };
             self.story.controller_ended(leader, SETTLES_WITHIN).await?;
             self.story.start_controller(leader)?;
             self.story.operator(node, &["node", "online", &name, "--wait"]).await?;

@@ -62,9 +62,10 @@ fn build(this: &Path) -> io::Result<()> {
             build.env_remove(&name);
         }
     }
-    match build.status()?.success() {
-        true => Ok(()),
-        false => Err(io::Error::other("`lockstep` could not be built")),
+    if build.status()?.success() {
+        Ok(())
+    } else {
+        Err(io::Error::other("`lockstep` could not be built"))
     }
 }
 

@@ -369,10 +369,8 @@ pub(super) fn shared_set(random: &mut Random, cib: &mut Element) -> Done {
 pub(super) fn default(random: &mut Random, cib: &mut Element) -> Done {
     let id = fresh_id(cib, "default");
     let operations = random.chance(40);
-    let (section, table) = match operations {
-        true => ("op_defaults", OPERATION),
-        false => ("rsc_defaults", META),
-    };
+    let (section, table) =
+        if operations { ("op_defaults", OPERATION) } else { ("rsc_defaults", META) };
     let (name, values) = random.pick(table)?;
     let value = random.word(values);
     let mut set = Element::new("meta_attributes").with("id", &id);

@@ -71,9 +71,10 @@ pub(super) fn bundle(random: &mut Random, cib: &mut Element) -> Done {
     let table: &[Words] = if network { &NETWORK } else { &CONTAINER };
     let (name, values) = random.pick(table)?;
     let value = random.word(values);
-    let part = match network {
-        true => bundle.children.iter_mut().find(|e| e.name == "network"),
-        false => bundle.children.iter_mut().find(|e| is_container(e)),
+    let part = if network {
+        bundle.children.iter_mut().find(|e| e.name == "network")
+    } else {
+        bundle.children.iter_mut().find(|e| is_container(e))
     };
     part?.set(name, value);
     Some(format!("{id} has {name}={value}"))

@@ -162,16 +162,13 @@ fn providers(kind: Option<&str>, answer: &mut Answer) -> Outcome {
     let all = all.filter(|agent| agent.provider.as_deref() != Some("lockstep"));
     let wanted = all.filter(|agent| kind.is_none_or(|kind| agent.kind == kind));
     let found: BTreeSet<String> = wanted.filter_map(|agent| agent.provider).collect();
-    match found.is_empty() {
-        false => {
-            let mut attributes = vec![("standard", "ocf")];
-            attributes.extend(kind.map(|kind| ("agent", kind)));
-            lines(&found, ("providers", "provider"), &attributes, answer)
-        }
-        true => {
-            let of = kind.map_or_else(String::new, |kind| format!(" for {kind}"));
-            Err(Failure::new(Exit::NoSuch, format!("No OCF providers found{of}")))
-        }
+    if !found.is_empty() {
+        let mut attributes = vec![("standard", "ocf")];
+        attributes.extend(kind.map(|kind| ("agent", kind)));
+        lines(&found, ("providers", "provider"), &attributes, answer)
+    } else {
+        let of = kind.map_or_else(String::new, |kind| format!(" for {kind}"));
+        Err(Failure::new(Exit::NoSuch, format!("No OCF providers found{of}")))
     }
 }
 
@@ -189,17 +186,14 @@ fn list(wanted: &str, answer: &mut Answer) -> Outcome {
         of_class(agent) && provider.is_none_or(|wanted| agent.provider.as_deref() == Some(wanted))
     });
     let kinds: BTreeSet<String> = found.map(|agent| agent.kind).collect();
-    match kinds.is_empty() {
-        false => {
-            let mut attributes = vec![("standard", class)];
-            attributes.extend(provider.map(|provider| ("provider", provider)));
-            lines(&kinds, ("agents", "agent"), &attributes, answer)
-        }
-        true => {
-            let of = provider.map_or_else(String::new, |name| format!(" and provider '{name}'"));
-            let message = format!("No agents found for standard '{class}'{of}");
-            Err(Failure::new(Exit::Error, message))
-        }
+    if !kinds.is_empty() {
+        let mut attributes = vec![("standard", class)];
+        attributes.extend(provider.map(|provider| ("provider", provider)));
+        lines(&kinds, ("agents", "agent"), &attributes, answer)
+    } else {
+        let of = provider.map_or_else(String::new, |name| format!(" and provider '{name}'"));
+        let message = format!("No agents found for standard '{class}'{of}");
+        Err(Failure::new(Exit::Error, message))
     }
 }
 

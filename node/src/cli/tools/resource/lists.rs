@@ -323,9 +323,10 @@ fn locate(all: &super::Args, answer: &mut Answer) -> Outcome {
     }
     let lines = nodes.iter().map(|(node, role)| {
         let role = if *role == Role::Promoted { " Promoted" } else { "" };
-        match all.quiet {
-            true => format!("{node}\n"),
-            false => format!("resource {id} is running on: {node}{role}\n"),
+        if all.quiet {
+            format!("{node}\n")
+        } else {
+            format!("resource {id} is running on: {node}{role}\n")
         }
     });
     let text: String = lines.collect();

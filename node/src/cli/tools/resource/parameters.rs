@@ -169,13 +169,12 @@ fn in_force(cib: &Document, id: &str, name: &str, meta: bool) -> Result<Option<S
     let now = Live::now();
     let cluster = read(cib, now)?;
     let resource = resolved(&cluster, id)?;
-    let value = match meta {
-        true => resource.meta_text.get(name).map(ToString::to_string),
-        false => {
-            let nowhere: Option<&Attributes> = None;
-            let told = resource.parameters_on(&mut Evaluation::new(cib, now), nowhere);
-            told.get(name).map(ToString::to_string)
-        }
+    let value = if meta {
+        resource.meta_text.get(name).map(ToString::to_string)
+    } else {
+        let nowhere: Option<&Attributes> = None;
+        let told = resource.parameters_on(&mut Evaluation::new(cib, now), nowhere);
+        told.get(name).map(ToString::to_string)
     };
     Ok(value)
 }

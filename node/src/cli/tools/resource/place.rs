@@ -92,10 +92,7 @@ fn constrain(all: &super::Args, answer: &mut Answer) -> Outcome {
 
 fn clear(all: &super::Args, answer: &mut Answer) -> Outcome {
     let arguments = &all.location;
-    let resource = match arguments.expired {
-        true => all.resource.as_deref(),
-        false => Some(all.id()?),
-    };
+    let resource = if arguments.expired { all.resource.as_deref() } else { Some(all.id()?) };
     let node = all.node.as_deref();
     let remove = |cib: &mut Document| {
         if let Some(resource) = resource {

@@ -141,10 +141,7 @@ fn fail(all: &super::Args, answer: &mut Answer) -> Outcome {
     };
     let request = FailRequest { resource: resource.to_owned(), node };
     let _: AppliedAnswer = live.apply("/v1/fail", &request)?;
-    match all.quiet {
-        true => Ok(()),
-        false => answer.say(&replies(1)),
-    }
+    if all.quiet { Ok(()) } else { answer.say(&replies(1)) }
 }
 
 /// Members of groups and instances of clones are cleaned up with the others, unless that is not

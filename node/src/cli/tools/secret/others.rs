@@ -42,9 +42,10 @@ impl Others {
             if name == own {
                 continue;
             }
-            match status.nodes.iter().any(is_online) {
-                true => others.here.push(name),
-                false => others.down.push(name),
+            if status.nodes.iter().any(is_online) {
+                others.here.push(name)
+            } else {
+                others.down.push(name)
             }
         }
         Ok(others)
@@ -96,10 +97,7 @@ impl Others {
                 Some(format!("{node} has not taken it over, ssh says: {why}"))
             })
             .collect();
-        match failed.is_empty() {
-            true => Ok(()),
-            false => Err(Failure::new(Exit::Error, failed.join("\n"))),
-        }
+        if failed.is_empty() { Ok(()) } else { Err(Failure::new(Exit::Error, failed.join("\n"))) }
     }
 
     /// Runs a command on a machine; says why it has failed.

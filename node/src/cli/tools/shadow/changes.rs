@@ -9,9 +9,10 @@ pub(super) fn text(diff: &Document) -> String {
         counters.unwrap_or_default().map(|counter| counter.to_string()).join(".")
     };
     let (from, to) = (version(patch::source(diff)), version(patch::target(diff)));
-    let mut text = match from == to {
-        true => format!("Local-only Change: {to}\n"),
-        false => format!("Diff: --- {from} 2\nDiff: +++ {to} (no digest)\n"),
+    let mut text = if from == to {
+        format!("Local-only Change: {to}\n")
+    } else {
+        format!("Diff: --- {from} 2\nDiff: +++ {to} (no digest)\n")
     };
     for change in diff.children_named(diff.root(), "change") {
         text += &line(diff, change);
@@ -48,9 +49,12 @@ fn line(diff: &Document, change: ElementId) -> String {
                     None => unset.push(format!("@{name}")),
                 }
             }
-            let told = |sign: &str, names: &[String]| match names.is_empty() {
-                true => String::new(),
-                false => format!("{sign} {path}:  {}\n", names.join(", ")),
+            let told = |sign: &str, names: &[String]| {
+                if names.is_empty() {
+                    String::new()
+                } else {
+                    format!("{sign} {path}:  {}\n", names.join(", "))
+                }
             };
             told("+ ", &set) + &told("--", &unset)
         }
