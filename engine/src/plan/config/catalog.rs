@@ -48,7 +48,7 @@ pub enum OptionOwner {
     Clone,
     /// Fence devices have this option.
     Device,
-    /// An operation, an alert or a node has this option.
+    /// An operation, an alert or a node has this option, or only Lockstep knows it.
     Other,
 }
 

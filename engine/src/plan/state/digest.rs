@@ -43,7 +43,7 @@ impl Cache {
 pub(crate) struct Digests {
     pub(crate) all: Digest,
     /// Set only if the first entry that was compared has a restart digest.
-    restart: Option<Digest>,
+    pub(crate) restart: Option<Digest>,
     pub(crate) not_secret: Digest,
     /// The latest result. Before the first comparison: the least that a difference in `all` means.
     verdict: ParameterChange,
@@ -205,6 +205,12 @@ impl<'s, 'd> Subject<'s, 'd> {
             Some(_) => ParameterChange::Mismatch,
         };
         now.verdict
+    }
+
+    /// All current digests for the operation of a history entry.
+    pub(crate) fn of_entry(&mut self, entry: &HistoryEntry<'_>) -> Digests {
+        let reference = Reference { document: self.evaluation.document(), entry, restart: true };
+        self.calculate(entry.operation.unwrap_or_default(), entry.interval_ms, Some(&reference))
     }
 
     pub(crate) fn key(&self, entry: &HistoryEntry<'_>) -> (NodeId, ResourceId, Box<str>, u32) {

@@ -1,10 +1,13 @@
 //! Compares the parameters of operations when the nodes of containers are known, and those of
 //! devices that unfence nodes.
 
+use std::collections::BTreeMap;
+
 use super::World;
 use crate::base::id::{NodeId, ResourceId};
 use crate::base::time::Earliest;
-use crate::cib::parse::names;
+use crate::cib::parse::{ElementId, names};
+use crate::cib::places;
 use crate::plan::config::Evaluation;
 use crate::plan::state::current_node;
 use crate::plan::state::digest::{Cache, Digest, ParameterChange, Subject};
@@ -39,6 +42,36 @@ pub fn compare(
         }
         _ => verdict,
     }
+}
+
+/// The digests that history entries would have if their operations ran with the current parameters:
+/// each with its entry, and the name of the attribute. Entries of unknown resources are left out.
+#[must_use]
+pub fn current_digests(world: World<'_>) -> Vec<(ElementId, &'static str, Digest)> {
+    let World { document, state, .. } = world;
+    let configured = state.resources.enumerate().filter(|(_, resource)| !resource.removed);
+    let by_name: BTreeMap<&str, ResourceId> = configured
+        .flat_map(|(id, resource)| [(resource.id.as_str(), id), (resource.config_id.as_str(), id)])
+        .collect();
+    let histories = state.node_states.enumerate().flat_map(|(node, seen)| {
+        let histories = seen.element.into_iter().flat_map(|e| places::histories(document, e));
+        histories.map(move |history| (node, history))
+    });
+    let mut evaluation = Evaluation::new(document, world.now);
+    let mut found = Vec::new();
+    for (node, history) in histories {
+        let Some(&resource) = document.id(history).and_then(|name| by_name.get(name)) else {
+            continue;
+        };
+        let mut subject = Subject::new(world.config, state, resource, node, &mut evaluation);
+        for element in document.children(history) {
+            let digests = subject.of_entry(&HistoryEntry::read(document, element));
+            found.push((element, "op-digest", digests.all));
+            found.push((element, "op-secure-digest", digests.not_secret));
+            found.extend(digests.restart.map(|digest| (element, "op-restart-digest", digest)));
+        }
+    }
+    found
 }
 
 /// The state of the devices that unfence a node.

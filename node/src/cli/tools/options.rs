@@ -84,7 +84,10 @@ impl List {
 
     fn options(self) -> Vec<Listed> {
         match self {
-            Self::Cluster => Listed::all(DESCRIPTIVE_OPTIONS).chain(Listed::all(OPTIONS)).collect(),
+            Self::Cluster => Listed::all(DESCRIPTIVE_OPTIONS)
+                .chain(Listed::all(OPTIONS))
+                .filter(|listed| listed.option.owner != OptionOwner::Other)
+                .collect(),
             Self::Primitive => Listed::all(RESOURCE_OPTIONS)
                 .filter(|listed| listed.option.owner == OptionOwner::Resource)
                 .collect(),

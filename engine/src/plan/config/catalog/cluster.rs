@@ -1,7 +1,7 @@
 //! Cluster options.
 
 use super::super::value_names::{HEALTH_STRATEGIES, NO_QUORUM_POLICIES, PLACEMENT_STRATEGIES};
-use super::OptionOwner::{Controller, Storage};
+use super::OptionOwner::{Controller, Other, Storage};
 use super::OptionValues::{
     Any, Boolean, Duration, FencingAction, Integer, Lenient, OneOf, Percentage, Positive,
 };
@@ -33,7 +33,7 @@ pub const DESCRIPTIVE_OPTIONS: &[OptionSpec] = &[
         .deprecated(),
 ];
 
-/// All cluster options that Pacemaker checks, in its order.
+/// All cluster options that Pacemaker checks, in its order, followed by Lockstep's own.
 pub const OPTIONS: &[OptionSpec] = &[
     option("dc-deadtime", Duration, "20s", "Time to wait for other nodes at startup")
         .of(Controller),
@@ -259,4 +259,11 @@ pub const OPTIONS: &[OptionSpec] = &[
         "default",
         "How utilization affects the choice of nodes",
     ),
+    option(
+        "drill-policy",
+        OneOf(|| vec!["off", "warn", "refuse"]),
+        "warn",
+        "What to do about a change after which a failure is no longer survived",
+    )
+    .of(Other),
 ];

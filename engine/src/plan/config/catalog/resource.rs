@@ -94,6 +94,12 @@ pub const RESOURCE_OPTIONS: &[OptionSpec] = &[
         .deprecated(),
     option("provides", Any, "", "What the device provides, for example unfencing").of(Device),
     option("lockstep-cuts-power", Any, "", "Whether the device surely cuts the power").of(Device),
+    option(
+        "lockstep-expendable",
+        Boolean,
+        "false",
+        "Whether drills accept that it does not come back",
+    ),
 ];
 
 /// Attributes and meta attributes of operations, and of `op_defaults`.
