@@ -8,6 +8,7 @@ mod config;
 mod confirm;
 mod constraint;
 mod demo;
+mod drill;
 mod executor;
 mod explain;
 mod fence;
@@ -89,6 +90,8 @@ enum Command {
     Ticket(ticket::Args),
     /// Show past plans and their reasons, and replay them
     History(history::Args),
+    /// Predict what would happen if machines or services failed, and how long recovery would take
+    Drill(drill::Args),
     /// Create a login link for the web page
     Login(login::Args),
     /// Collect logs and configuration into one archive for support
@@ -286,6 +289,7 @@ pub fn main_with(policy: Arc<dyn Policy>) -> ExitCode {
         Command::Node(arguments) => node::run(arguments, policy),
         Command::Ticket(arguments) => ticket::run(arguments),
         Command::History(arguments) => history::run(arguments),
+        Command::Drill(arguments) => drill::run(&arguments),
         Command::Login(arguments) => login::run(&arguments),
         Command::Report(arguments) => report::run(&arguments),
         Command::Executor(arguments) => executor::run(arguments),

@@ -21,6 +21,7 @@ pub mod policy;
 mod remains;
 pub mod remote;
 mod results;
+pub(crate) mod sandbox;
 pub mod self_fencing;
 pub mod snapshot;
 pub mod status;

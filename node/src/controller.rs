@@ -22,6 +22,7 @@ mod duplicates;
 #[cfg(test)]
 mod engine_tests;
 pub mod fencing;
+pub(crate) mod forecast;
 mod guard;
 mod invariants;
 mod leading;

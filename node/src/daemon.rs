@@ -365,6 +365,7 @@ impl Running {
         }
         let (cluster, is_described) = (config.cluster.clone(), admissions.is_described());
         tasks.spawn(copies::keep(core.clone(), membership.clone(), cluster, is_described));
+        tasks.spawn(core.clone().keep_drilling());
         tasks.spawn(tick(core.clone()));
         tasks
     }

@@ -11,6 +11,7 @@
 //! alive meanwhile. Sockets, timers and processes belong to [`crate::daemon`].
 
 pub(crate) mod core;
+mod drills;
 mod event_log;
 mod first_cib;
 mod freshness;

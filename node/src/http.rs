@@ -24,6 +24,7 @@ mod change;
 pub mod client;
 pub(crate) mod connections;
 mod description;
+mod drill;
 mod history;
 mod login;
 mod members;

@@ -24,6 +24,7 @@
 //! - [`fabric`]: connections between controllers and executors.
 //! - [`security`]: enrols machines and authenticates nodes.
 //! - [`founding`]: makes a machine a member of the cluster that its `corosync.conf` describes.
+//! - [`drill`]: plays failures through before they happen.
 //! - `driver`: the thread that runs a controller, and answers queries about it.
 //! - `report`: collects information for support.
 //! - [`daemon`]: the shell around these: sockets, timers, processes.
@@ -40,6 +41,7 @@ pub mod codec;
 pub mod config;
 pub mod controller;
 pub mod daemon;
+pub mod drill;
 mod driver;
 pub mod edit;
 pub mod executor;

@@ -205,7 +205,7 @@ impl Overview {
 }
 
 /// Names in a sentence: `n1, n2 and n3`.
-fn listed(names: &[String]) -> String {
+pub(crate) fn listed(names: &[String]) -> String {
     match names {
         [] => String::new(),
         [only] => only.clone(),

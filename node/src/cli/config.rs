@@ -12,6 +12,7 @@ use clap::Subcommand;
 use lockstep_engine::Severity;
 use lockstep_engine::parse::{Document, Limits};
 
+use super::drill::guard;
 use super::live::Live;
 use super::revise::{self, NewErrors};
 use super::{Failure, Outcome, Target, cib_file, output};
@@ -121,9 +122,15 @@ enum Command {
 
 #[derive(Clone, Copy, Debug, clap::Args)]
 struct Insist {
-    /// Apply it even if it causes an error, or if ignored options can do damage
+    /// Apply it even if it causes an error, reduces the reserve, or if ignored options can do damage
     #[arg(long)]
     force: bool,
+}
+
+impl From<Insist> for revise::Force {
+    fn from(Insist { force }: Insist) -> Self {
+        Self { force }
+    }
 }
 
 impl From<Insist> for NewErrors {
@@ -204,6 +211,7 @@ fn replace(
     }
     revise::check(&caused, insist.into())
         .map_err(|failure| Failure::new(failure.exit, format!("{name}: {}", failure.message)))?;
+    guard::configuration(&live, &before, &cib, insist.into())?;
     let answer = live.replace(expected, cib).map_err(|error| {
         let Failure { exit, message } = error.into();
         Failure::new(exit, format!("{}: {message}", file.display()))

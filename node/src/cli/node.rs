@@ -13,7 +13,9 @@ use serde::Serialize;
 pub(super) use run::{exit_with_stdin, signals};
 
 use super::confirm::{Unattended, confirm};
+use super::drill::guard;
 use super::live::{Live, Waiting};
+use super::revise::Force;
 use super::status::node_state;
 use super::wish::Wish;
 use super::{Failure, Outcome, Target, output};
@@ -62,6 +64,8 @@ enum Command {
         /// `forever`, or until the node leaves the cluster (`reboot`)
         #[arg(long, value_enum, default_value = "forever")]
         lifetime: Lifetime,
+        #[command(flatten)]
+        force: Force,
         #[command(flatten)]
         then: Then,
     },
@@ -161,7 +165,9 @@ pub(super) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
     };
     match command {
         Command::List { json, target } => list(&target, json),
-        Command::Standby { node, lifetime, then } => {
+        Command::Standby { node, lifetime, force, then } => {
+            let live = Live::new(&then.target)?;
+            guard::attribute(&live, &node, ("standby", Some("on")), lifetime.into(), force)?;
             let value = Some("on".to_owned());
             let changes = [("standby", value, lifetime.into())];
             change(&node, &changes, &then, "is standby: everything moves off it")?;

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use lockstep_engine::Severity;
 use lockstep_engine::parse::Document;
 
+use super::drill::guard;
 use super::live::{Changed, Live};
 use super::{Failure, agent, output};
 use crate::agent::Metadata;
@@ -19,7 +20,7 @@ use crate::policy::{self, Note};
 // Whether to apply a change that causes errors.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub(super) struct Force {
-    /// Apply the change even if it causes an error
+    /// Apply the change even if it causes an error, or reduces the reserve
     #[arg(long)]
     pub(super) force: bool,
 }
@@ -42,16 +43,30 @@ impl From<Force> for NewErrors {
 pub(super) fn revise<T>(
     live: &Live,
     errors: NewErrors,
+    edit: impl FnMut(&mut Document) -> Result<T, Failure>,
+) -> Result<Changed<T>, Failure> {
+    revise_with(live, errors, Force { force: errors == NewErrors::Accept }, edit)
+}
+
+/// The same for commands that accept errors in any case. `force` overrides `drill-policy`.
+pub(super) fn revise_with<T>(
+    live: &Live,
+    errors: NewErrors,
+    force: Force,
     mut edit: impl FnMut(&mut Document) -> Result<T, Failure>,
 ) -> Result<Changed<T>, Failure> {
     let mut caused: Vec<Note> = Vec::new();
     let changed = live.change(|cib| {
-        let before = cib.to_xml();
+        let before = cib.clone();
         let result = edit(cib)?;
+        let (old, new) = (before.to_xml(), cib.to_xml());
         // The operator has not seen the text that places refer to.
-        let notes = caused_notes(&before, &cib.to_xml()).into_iter();
+        let notes = caused_notes(&old, &new).into_iter();
         caused = notes.map(|note| Note { place: None, ..note }).collect();
         check(&caused, errors)?;
+        if old != new {
+            guard::configuration(live, &before, new.as_bytes(), force)?;
+        }
         Ok(result)
     })?;
     Ok(Changed { notes: caused.into_iter().map(NoteText::from).collect(), ..changed })

@@ -164,6 +164,10 @@ fn check(status: &Status) -> Outcome {
         // A monitoring system takes what follows a `|` for numbers.
         _ => severe.join("; ").replace('|', "/"),
     };
+    let line = match &status.reserve {
+        Some(reserve) if severe.is_empty() => format!("{line}; {}", reserve.text),
+        _ => line,
+    };
     output::print(&format!("{word}: {line}\n"))?;
     match exit {
         Exit::Ok => Ok(()),

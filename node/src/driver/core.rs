@@ -8,6 +8,7 @@ use lockstep_consensus::types::Role;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::Silence;
+use super::drills::DrillBoard;
 use super::event_log::EventLog;
 use super::first_cib;
 use super::freshness::{Freshness, Leadership};
@@ -90,6 +91,7 @@ pub(crate) fn start(
             clock: about.clock,
         },
         silence: Silence::default(),
+        drills: DrillBoard::default(),
         others: Arc::default(),
         waits: true,
     };

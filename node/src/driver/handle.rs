@@ -7,6 +7,7 @@ use lockstep_consensus::runtime::{Event as GroupEvent, GroupStatus};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::Silence;
+use super::drills::DrillBoard;
 use super::event_log::EventLog;
 use super::freshness::{Asker, Behind, Freshness, Leadership};
 use super::proposer::Forwarder;
@@ -71,6 +72,7 @@ pub struct CoreHandle {
     pub(super) proposals: Arc<Mutex<Option<mpsc::Receiver<Entry>>>>,
     pub(super) freshness: Freshness,
     pub(super) silence: Silence,
+    pub(super) drills: DrillBoard,
     /// The connections to other controllers, once they are kept.
     pub(super) others: Arc<OnceLock<Forwarder>>,
     /// Whether a command waits if there is no leader.
@@ -89,6 +91,7 @@ impl CoreHandle {
             proposals: Arc::default(),
             freshness: Freshness::played(news),
             silence: Silence::default(),
+            drills: DrillBoard::default(),
             others: Arc::default(),
             waits: true,
         }

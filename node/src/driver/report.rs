@@ -149,6 +149,7 @@ impl<'c> View<'c> {
             },
             headline: None,
             amiss: None,
+            reserve: None,
         };
         if status.no_quorum.is_some() {
             self.only_this_node(&mut status);

@@ -14,6 +14,7 @@ const PARTS: &[(&str, &str, &str)] = &[
     ("/cluster.js", SCRIPT, include_str!("page/cluster.js")),
     ("/confirm.js", SCRIPT, include_str!("page/confirm.js")),
     ("/dom.js", SCRIPT, include_str!("page/dom.js")),
+    ("/drills.js", SCRIPT, include_str!("page/drills.js")),
     ("/fresh.js", SCRIPT, include_str!("page/fresh.js")),
     ("/headline.js", SCRIPT, include_str!("page/headline.js")),
     ("/history.js", SCRIPT, include_str!("page/history.js")),

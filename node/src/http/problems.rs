@@ -3,7 +3,7 @@
 use lockstep_engine::Severity;
 use lockstep_engine::parse::Document;
 
-use super::types::{Headline, ResourceStatus, Status, TroubleText, severity_text};
+use super::types::{Headline, Reserve, ResourceStatus, Status, TroubleText, severity_text};
 use crate::driver::{CoreHandle, OwnFacts, Voters};
 use crate::problems::{self, Overview, Past, Problem};
 
@@ -17,6 +17,9 @@ pub(super) async fn with_problems(
     mut status: Status,
     seen: Option<Document>,
 ) -> Status {
+    // Drills are about the whole cluster, and say nothing while it has no quorum.
+    let is_shown = seen.is_none() && status.no_quorum.is_none();
+    let reserve = core.reserve().await.filter(|_| is_shown);
     let asked = core.ask(|view| {
         let past = match seen {
             // The reasons may be what this user must not see.
@@ -32,7 +35,8 @@ pub(super) async fn with_problems(
     // On a thread of its own, because the engine needs some time for a large cluster.
     let found = tokio::task::spawn_blocking(move || problems::overview(&cib, now, &past));
     let (overview, facts) = tokio::join!(found, core.facts());
-    let known = Known { overview: overview.unwrap_or_default(), voters: core.voters(), facts };
+    let known =
+        Known { overview: overview.unwrap_or_default(), voters: core.voters(), facts, reserve };
     known.judge(&mut status);
     status
 }
@@ -44,12 +48,14 @@ pub(crate) struct Known {
     pub(crate) voters: Voters,
     /// What each controller knows about itself.
     pub(crate) facts: Vec<OwnFacts>,
+    /// The result of the latest drills, with its problems.
+    pub(crate) reserve: Option<(Reserve, Vec<Problem>)>,
 }
 
 impl Known {
     /// Adds the problems, the headline, what is down, and why actions have to wait.
     pub(crate) fn judge(self, status: &mut Status) {
-        let Self { overview, voters, facts } = self;
+        let Self { overview, voters, facts, reserve } = self;
         let Overview { problems, down, starting } = overview;
         let mut all = of_controller(status);
         let is_full = facts.iter().any(|facts| facts.disk_full);
@@ -74,6 +80,10 @@ impl Known {
         }
         all.extend(problems);
         add_silent(&mut all, &voters);
+        if let Some((reserve, problems)) = reserve {
+            status.reserve = Some(reserve);
+            all.extend(problems);
+        }
         all.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
         for resource in &mut status.resources {
             resource.why = down.get(&resource.id).cloned();

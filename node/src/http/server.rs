@@ -26,8 +26,8 @@ use super::types::{
     natural,
 };
 use super::{
-    Login, author, behalf, caller, change, description, history, login, members, metrics, page,
-    plan, stream, trial,
+    Login, author, behalf, caller, change, description, drill, history, login, members, metrics,
+    page, plan, stream, trial,
 };
 use crate::cluster::event::Event;
 use crate::driver::{Asker, Behind, CoreHandle, Membership};
@@ -137,6 +137,9 @@ pub(super) fn operators() -> OpenApiRouter<CoreHandle> {
         .routes(routes!(plan::plan))
         .routes(routes!(trial::explain))
         .routes(routes!(trial::what_if))
+        .routes(routes!(drill::list))
+        .routes(routes!(drill::conditions))
+        .routes(routes!(drill::one))
         .routes(routes!(history::list))
         .routes(routes!(history::one))
         .routes(routes!(history::cib))

@@ -4,25 +4,27 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use lockstep_engine::Cluster;
 use lockstep_engine::explain::{Explainer, NodeExplanation, ResourceExplanation, report};
 use lockstep_engine::parse::Document;
 use lockstep_engine::simulate::{self, Injections, Settings};
 use lockstep_engine::time::Timestamp;
+use lockstep_engine::{Cluster, Severity};
 use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::history;
 use super::query::Parameters;
 use super::server::{problem, stopping};
-use super::types::{ConfigText, Explained, PlannedGraph, Supposed};
+use super::types::{ConfigText, DrillConditions, Explained, PlannedGraph, Supposed, TroubleText};
+use crate::clock::Clock;
 use crate::cluster::history::SavedPlan;
 use crate::cluster::policy::guarded;
 use crate::cluster::{attributes, status, view};
+use crate::drill::reserve::{DrillPolicy, Impact, PATIENCE, impact};
 use crate::driver::CoreHandle;
 use crate::edit;
 use crate::edit::constrain::{self, is_score};
-use crate::problems::problems;
+use crate::problems::{Problem, problems};
 
 mod operation;
 
@@ -122,8 +124,14 @@ pub(super) async fn what_if(
         let hint = "use a number, INFINITY or -INFINITY";
         return problem(StatusCode::BAD_REQUEST, text, Some(hint));
     }
+    let conditions = core.drill_conditions().await;
     with_engine(move || {
-        supposed(cib, now, supposition).map(|supposed| Json(supposed).into_response())
+        let warnings =
+            conditions.and_then(|known| reserve_warnings(&cib, now, &supposition, &known));
+        let mut supposed = supposed(cib, now, supposition)?;
+        let severe = supposed.amiss.partition_point(|problem| problem.severity != "notice");
+        supposed.amiss.splice(severe..severe, warnings.unwrap_or_default());
+        Ok(Json(supposed).into_response())
     })
     .await
 }
@@ -175,29 +183,59 @@ pub(crate) fn happening(nodes: &[NodeExplanation], resources: &[ResourceExplanat
     texts.collect::<Vec<_>>().join("\n")
 }
 
-fn supposed(mut cib: Document, now: Timestamp, wanted: Supposition) -> Result<Supposed, String> {
-    let Supposition { off, standby, online, node, .. } = &wanted;
+/// Applies the assumed change. Returns the configuration, if the page has to replace it for that.
+fn assume(
+    cib: &mut Document,
+    now: Timestamp,
+    wanted: &Supposition,
+) -> Result<Option<ConfigText>, String> {
+    let Supposition { standby, online, node, .. } = wanted;
     let scored = node.as_ref().filter(|_| wanted.operation.is_none());
     for node in [standby.as_ref(), online.as_ref(), scored].into_iter().flatten() {
-        if status::node_id(&cib, node).is_none() {
+        if status::node_id(cib, node).is_none() {
             return Err(format!("there is no node '{node}'"));
         }
     }
     for (node, value) in [(standby, Some("on")), (online, None)] {
         if let Some(node) = node {
-            attributes::set_permanent(&mut cib, node, "standby", value);
+            attributes::set_permanent(cib, node, "standby", value);
         }
     }
-    let config = if wanted.resource.is_some() || wanted.unset.is_some() {
-        Some(changed(&mut cib, &wanted, now)?)
-    } else {
-        None
+    (wanted.resource.is_some() || wanted.unset.is_some())
+        .then(|| changed(cib, wanted, now))
+        .transpose()
+}
+
+/// The failures that are no longer survived after the assumed change, as far as drills find them in time.
+fn reserve_warnings(
+    cib: &Document,
+    now: Timestamp,
+    wanted: &Supposition,
+    conditions: &DrillConditions,
+) -> Option<Vec<TroubleText>> {
+    let mut after = cib.clone();
+    let is_change = assume(&mut after, now, wanted).ok()?.is_some() || wanted.standby.is_some();
+    if !is_change || DrillPolicy::of(cib) == DrillPolicy::Off {
+        return None;
+    }
+    let clock = Clock::start();
+    let found = impact([cib.clone(), after], now, conditions, || clock.elapsed() < PATIENCE);
+    let Ok(Impact::Known(warnings)) = found else {
+        return None;
     };
+    let problem = |why: String| {
+        Problem::new(Severity::Warning, "This reduces the reserve").because(&why).into()
+    };
+    Some(warnings.into_iter().map(problem).collect())
+}
+
+fn supposed(mut cib: Document, now: Timestamp, wanted: Supposition) -> Result<Supposed, String> {
+    let config = assume(&mut cib, now, &wanted)?;
     let settings = Settings {
         schedule: true,
         execute: true,
         injections: Injections {
-            node_fail: off.iter().cloned().collect(),
+            node_fail: wanted.off.into_iter().collect(),
             ..Injections::default()
         },
         wall_clock: now.seconds,

@@ -11,10 +11,12 @@ use crate::fabric::Answer;
 
 pub(crate) mod behalf;
 mod change;
+mod drill;
 mod event;
 mod problem;
 
 pub use change::*;
+pub use drill::*;
 pub use event::*;
 pub use problem::*;
 
@@ -73,6 +75,9 @@ pub struct Status {
     /// All problems, one for each cause, the worst first; only if requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amiss: Option<Vec<TroubleText>>,
+    /// Whether the loss of any one machine is survived; only with `amiss`, once drills were played.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reserve: Option<Reserve>,
 }
 
 /// A fencing that succeeded or failed.

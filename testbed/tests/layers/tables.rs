@@ -94,6 +94,7 @@ const NODE: Layers = &[
     ("controller", "what a controller does, and when"),
     ("alerts", "whom to tell what happened"),
     ("http/types", "what the API says"),
+    ("drill", "failures, played through before they happen"),
     ("http/connections", "serving HTTP within limits"),
     ("executor", "what runs on a node"),
     ("http/client", "asking it"),

@@ -8,6 +8,7 @@ use lockstep_engine::Severity;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
 
+use super::super::drill::guard;
 use super::super::live::{Live, epoch};
 use super::super::revise;
 use super::super::{Failure, Outcome, Target, output};
@@ -35,7 +36,7 @@ pub(super) fn run(insist: Insist, target: &Target) -> Outcome {
         if text == before.as_bytes() {
             return output::print("no changes\n");
         }
-        let refused = match review(&before, &text, insist) {
+        let refused = match review(&live, &before, &text, insist) {
             Err(refused) => refused,
             Ok(None) => return output::print("no changes\n"),
             Ok(Some(caused)) => match live.replace(Some(&expected), text) {
@@ -55,7 +56,12 @@ pub(super) fn run(insist: Insist, target: &Target) -> Outcome {
 }
 
 /// The warnings that an edited text causes; `None` if it changes nothing.
-fn review(before: &str, text: &[u8], insist: Insist) -> Result<Option<Vec<NoteText>>, Failure> {
+fn review(
+    live: &Live,
+    before: &str,
+    text: &[u8],
+    insist: Insist,
+) -> Result<Option<Vec<NoteText>>, Failure> {
     policy::admit(text, Live::now())
         .map_err(|error| not_admitted("the edited configuration", &error))?;
     if !has_changed(before, text) {
@@ -68,6 +74,7 @@ fn review(before: &str, text: &[u8], insist: Insist) -> Result<Option<Vec<NoteTe
         caused.extend(revise::unread_parameters(&before, &after, Severity::Error));
     }
     revise::check(&caused, insist.into())?;
+    guard::configuration(live, &live.cib()?, text, insist.into())?;
     Ok(Some(caused.into_iter().map(NoteText::from).collect()))
 }
 

@@ -2,7 +2,9 @@
 
 use serde::Serialize;
 
+use super::super::drill::guard;
 use super::super::live::Live;
+use super::super::revise::Force;
 use super::super::{Failure, Outcome, Target, output};
 use super::Lifetime;
 use crate::cluster::{attributes, status};
@@ -51,6 +53,8 @@ enum Command {
         #[arg(long, value_enum, default_value = "forever")]
         lifetime: Lifetime,
         #[command(flatten)]
+        force: Force,
+        #[command(flatten)]
         target: Target,
     },
     /// Delete an attribute
@@ -61,6 +65,8 @@ enum Command {
         /// Which one: `forever`, or until the node leaves the cluster (`reboot`)
         #[arg(long, value_enum, default_value = "forever")]
         lifetime: Lifetime,
+        #[command(flatten)]
+        force: Force,
         #[command(flatten)]
         target: Target,
     },
@@ -97,11 +103,11 @@ pub(in crate::cli) fn run(arguments: Args) -> Outcome {
                 )),
             }
         }
-        Command::Set { node, name, value, lifetime, target } => {
-            set(&target, node, name, Some(value), lifetime)
+        Command::Set { node, name, value, lifetime, force, target } => {
+            set(&target, node, name, Some(value), lifetime, force)
         }
-        Command::Delete { node, name, lifetime, target } => {
-            set(&target, node, name, None, lifetime)
+        Command::Delete { node, name, lifetime, force, target } => {
+            set(&target, node, name, None, lifetime, force)
         }
     }
 }
@@ -112,7 +118,15 @@ fn set(
     name: String,
     value: Option<String>,
     lifetime: Lifetime,
+    force: Force,
 ) -> Outcome {
+    guard::attribute(
+        &Live::new(target)?,
+        &node,
+        (&name, value.as_deref()),
+        lifetime.into(),
+        force,
+    )?;
     let request = AttributeRequest { node, name, value, lifetime: lifetime.into() };
     Live::new(target)?.apply("/v1/attribute", &request).map(drop)
 }

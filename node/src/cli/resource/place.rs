@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use lockstep_engine::parse::Document;
 
 use super::super::live::{Live, until};
-use super::super::revise::{self, NewErrors, revise};
+use super::super::revise::{self, Force, NewErrors, revise, revise_with};
 use super::super::wish::{Promoted, Wish};
 use super::super::{Failure, Outcome, output};
 use super::{Then, check_node, find, finish, whereabouts};
@@ -30,7 +30,7 @@ pub(super) struct MoveArgs {
     node: Option<String>,
     #[command(flatten)]
     limits: Limits,
-    /// Ban it from its present node, too; prefer a node even if it already runs there
+    /// Ban it from its present node, too; prefer a node even if it already runs there; accept a reduced reserve
     #[arg(long)]
     force: bool,
     #[command(flatten)]
@@ -44,6 +44,9 @@ pub(super) struct BanArgs {
     node: Option<String>,
     #[command(flatten)]
     limits: Limits,
+    /// Ban it even if that reduces the reserve
+    #[arg(long)]
+    force: bool,
     #[command(flatten)]
     then: Then,
 }
@@ -68,9 +71,11 @@ type Made = (Option<String>, String);
 pub(super) fn move_to(arguments: &MoveArgs) -> Outcome {
     let MoveArgs { resource, node, limits, force, then } = arguments;
     let Some(node) = node else {
-        return constrain(resource, None, limits, then, |cib, wish| Some(place::ban(cib, wish)));
+        return constrain(resource, None, limits, *force, then, |cib, wish| {
+            Some(place::ban(cib, wish))
+        });
     };
-    constrain(resource, Some(node), limits, then, |cib, wish| to_node(cib, wish, *force))
+    constrain(resource, Some(node), limits, *force, then, |cib, wish| to_node(cib, wish, *force))
 }
 
 /// Makes a resource prefer a node. Returns `None` if it already runs there, unless this is forced:
@@ -98,8 +103,10 @@ pub(in crate::cli) fn to_node(
 }
 
 pub(super) fn ban(arguments: &BanArgs) -> Outcome {
-    let BanArgs { resource, node, limits, then } = arguments;
-    constrain(resource, node.as_deref(), limits, then, |cib, wish| Some(place::ban(cib, wish)))
+    let BanArgs { resource, node, limits, force, then } = arguments;
+    constrain(resource, node.as_deref(), limits, *force, then, |cib, wish| {
+        Some(place::ban(cib, wish))
+    })
 }
 
 /// Creates a constraint for a node, or for the one where the resource runs now.
@@ -107,26 +114,28 @@ fn constrain(
     resource: &str,
     node: Option<&str>,
     limits: &Limits,
+    force: bool,
     then: &Then,
     mut make: impl FnMut(&mut Document, &place::Wish<'_>) -> Option<String>,
 ) -> Outcome {
     let until = until(limits.lifetime.as_deref())?;
     let live = Live::new(&then.target)?;
-    let changed = revise(&live, NewErrors::Accept, |cib| -> Result<Made, Failure> {
-        let element = find(cib, resource)?;
-        let promoted = limits.promoted;
-        if promoted && !edit::is_promotable(cib, element) {
-            let message = format!("{resource} cannot be promoted: omit --promoted");
-            return Err(Failure::new(Exit::Usage, message));
-        }
-        let node = match node {
-            Some(node) => node.to_owned(),
-            None => only_node(cib, resource)?,
-        };
-        check_node(cib, &node)?;
-        let wish = place::Wish { resource, node: &node, promoted, until };
-        Ok((make(cib, &wish), node))
-    })?;
+    let changed =
+        revise_with(&live, NewErrors::Accept, Force { force }, |cib| -> Result<Made, Failure> {
+            let element = find(cib, resource)?;
+            let promoted = limits.promoted;
+            if promoted && !edit::is_promotable(cib, element) {
+                let message = format!("{resource} cannot be promoted: omit --promoted");
+                return Err(Failure::new(Exit::Usage, message));
+            }
+            let node = match node {
+                Some(node) => node.to_owned(),
+                None => only_node(cib, resource)?,
+            };
+            check_node(cib, &node)?;
+            let wish = place::Wish { resource, node: &node, promoted, until };
+            Ok((make(cib, &wish), node))
+        })?;
     let (id, node) = &changed.result;
     let done = match id {
         None => format!("{resource} already runs on {node}"),

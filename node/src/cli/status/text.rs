@@ -203,6 +203,10 @@ fn write_text(out: &mut String, status: &Status, look: Look) -> std::fmt::Result
         controller.id, controller.node, controller.role, controller.applied, controller.commit
     );
     write_after(out, "", 0, &this, look)?;
+    if let Some(reserve) = &status.reserve {
+        let outdated = if reserve.outdated { " (checking the latest change)" } else { "" };
+        write_after(out, "", 0, &format!("The cluster {}{outdated}", reserve.text), look)?;
+    }
     writeln!(out, "\nNodes")?;
     for node in &status.nodes {
         let begun = format!("  {:20} ", node.name);

@@ -15,6 +15,7 @@ fn yes(is: bool) -> f64 {
 
 pub(super) fn write(page: &mut Page, seen: &Seen) {
     write_problems(page, seen);
+    write_reserve(page, seen);
     write_controller(page, seen);
     write_members(page, seen);
     write_totals(page, seen);
@@ -42,6 +43,24 @@ fn write_problems(page: &mut Page, Seen { status, .. }: &Seen) {
     let down = status.resources.iter().filter(|resource| resource.down).count();
     let help = "Resources that should run, do not, and will not by themselves";
     page.gauge("lockstep_resources_down", help, real(down as u64));
+}
+
+/// The results of the drills of single machines.
+fn write_reserve(page: &mut Page, Seen { status, .. }: &Seen) {
+    let Some(reserve) = &status.reserve else {
+        return;
+    };
+    let (mut survived, mut recovery) = (Family::default(), Family::default());
+    for machine in &reserve.machines {
+        let labels = [("machine", machine.node.as_str())];
+        survived.add(labels, yes(machine.survived));
+        recovery.add(labels, real(machine.recovery_ms) / 1000.0);
+    }
+    let help = "Whether the cluster would survive the loss of this machine";
+    page.gauges("lockstep_drill_survived", help, survived);
+    let help =
+        "Predicted time from the loss of this machine until the last interrupted service is back";
+    page.gauges("lockstep_drill_recovery_seconds", help, recovery);
 }
 
 fn write_controller(page: &mut Page, Seen { status, certified_until, .. }: &Seen) {

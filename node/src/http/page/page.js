@@ -3,6 +3,7 @@
 import { ask } from "./api.js";
 import { machinesOf, servicesOf } from "./cluster.js";
 import { at } from "./dom.js";
+import { readDrills, showDrills } from "./drills.js";
 import { answered, watch } from "./fresh.js";
 import { showHeadline } from "./headline.js";
 import { describeChanges, idleSince, readEvents, showHistory } from "./history.js";
@@ -34,6 +35,7 @@ function showAll() {
   showProblems(now);
   showNow(now, idleSince());
   showMachines(services, machines);
+  showDrills(now);
   showHistory(now);
   refresh(services, [...now.nodes, ...(now.remote_nodes ?? [])]);
 }
@@ -44,7 +46,7 @@ async function look() {
   now = await ask("/v1/status?amiss=true");
   const took = performance.now() - began;
   answered(now);
-  await readPlan(now);
+  await Promise.all([readPlan(now), readDrills(now)]);
   return performance.now() + Math.max(LOOK_MS, took * REST);
 }
 
@@ -75,10 +77,11 @@ async function run() {
 
 document.addEventListener("click", async ({ target }) => {
   const button = target.closest("button");
-  const { resource, node, plan, run: command, copy, fold: machine } = button?.dataset ?? {};
+  const { resource, node, plan, drill, run: command, copy, fold: machine } = button?.dataset ?? {};
   if (resource) location.hash = addressOf("resource", resource);
   if (node) location.hash = addressOf("node", node);
   if (plan) location.hash = addressOf("plan", plan);
+  if (drill) location.hash = addressOf("drill", drill);
   if (command) operate(operationOf(command));
   if (machine) {
     fold(machine, button.ariaExpanded === "true");

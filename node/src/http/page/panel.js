@@ -1,9 +1,11 @@
-// The panel about one service, machine or plan. Its address can be sent to others: #resource=web, #node=n1, #plan=7.
+// The panel about one service, machine, plan or drill. Its address can be sent to others: #resource=web, #node=n1,
+// #plan=7, #drill=n2.
 
 import { ask, askEngine } from "./api.js";
 import { conditionOf, membersOf, runs } from "./cluster.js";
 import { confirm, forget } from "./confirm.js";
 import { at, made, show } from "./dom.js";
+import { showDrill } from "./drills.js";
 import { OPERATIONS } from "./operations.js";
 import { showPast } from "./past.js";
 import { clock, described, listed, parsed } from "./words.js";
@@ -26,7 +28,7 @@ export const addressOf = (kind, name) => `#${new URLSearchParams({ [kind]: name 
 /** Shows what the address asks for. */
 export function follow() {
   const [[kind, name] = []] = [...new URLSearchParams(location.hash.slice(1))];
-  if (!["resource", "node", "plan"].includes(kind)) {
+  if (!["resource", "node", "plan", "drill"].includes(kind)) {
     if (at("panel").open) at("panel").close();
     return;
   }
@@ -36,7 +38,7 @@ export function follow() {
 function open(kind, name) {
   subject = { kind, name };
   forget();
-  for (const part of ["operations", "failure", "changed", "done", "scores"]) at(part).hidden = true;
+  for (const part of ["operations", "failure", "changed", "done", "predicted", "scores"]) at(part).hidden = true;
   at("subject").textContent = name;
   at("reasons").textContent = "…";
   show(at("buttons"), []);
@@ -44,6 +46,7 @@ function open(kind, name) {
   const mine = subject;
   const isWanted = () => subject === mine;
   if (kind === "plan") return void showPast(Number(name), isWanted);
+  if (kind === "drill") return void showDrill(name, isWanted);
   refresh(known.services, known.nodes);
   explain(kind, name, isWanted);
   if (kind === "resource") showFailure(name, isWanted);

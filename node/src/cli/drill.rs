@@ -1,0 +1,122 @@
+//! `lockstep drill`: predicts what would happen if machines or services failed.
+
+pub(super) mod guard;
+pub(super) mod text;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use lockstep_engine::parse::Document;
+use lockstep_engine::schema;
+use lockstep_engine::simulate::execution_date;
+
+use super::cib_file::{self, Source, Unreadable};
+use super::live::Live;
+use super::{Failure, Outcome, Target, output};
+use crate::clock;
+use crate::drill::{Baseline, DrillError};
+use crate::exit::Exit;
+use crate::http::types::{Drill, DrillConditions, DrillKind, Drills};
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:\n  \
+    lockstep drill                        play all failures; nothing is changed\n  \
+    lockstep drill --what n2,n3           play one failure, and show its steps\n  \
+    lockstep drill --what rack=7          lose all machines with this attribute\n  \
+    lockstep drill --cib new.xml --check  test a configuration without a cluster")]
+pub(super) struct Args {
+    /// Play only this failure: machines, an attribute of machines, a service or a saved incident
+    #[arg(long, value_name = "FAILURE")]
+    what: Option<String>,
+    /// Use the CIB in FILE instead of the running cluster
+    #[arg(long, value_name = "FILE")]
+    cib: Option<PathBuf>,
+    /// Exit with code 1 unless the loss of any one machine (or the failure of --what) is survived
+    #[arg(long)]
+    check: bool,
+    /// Print as JSON
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+impl From<DrillError> for Failure {
+    fn from(error: DrillError) -> Self {
+        let exit = match error {
+            DrillError::Config(_) => Exit::Config,
+            DrillError::Unknown(_) => Exit::NoSuch,
+            DrillError::Engine => Exit::Software,
+        };
+        Self::new(exit, error)
+    }
+}
+
+pub(super) fn run(arguments: &Args) -> Outcome {
+    let Args { what, cib, check, json, target } = arguments;
+    let (baseline, played) = match cib {
+        Some(file) => {
+            let cib = read_cib(file)?;
+            let now = execution_date(&cib).map_or_else(Live::now, clock::local);
+            (Baseline::new(cib, now, DrillConditions::default())?, Drills::default())
+        }
+        None => {
+            let live = Live::new(target)?;
+            (Baseline::new(live.cib()?, Live::now(), conditions(&live)?)?, live.get("/v1/drills")?)
+        }
+    };
+    let drills = match what {
+        Some(what) => vec![baseline.play(&baseline.scenario(what)?)?],
+        None => play_missing(&baseline, played.current)?,
+    };
+    match (what, json) {
+        (_, true) => output::json(&drills)?,
+        (Some(_), false) => output::print(&text::one(&drills[0]))?,
+        (None, false) => output::print(&text::all(&drills))?,
+    }
+    let mut required =
+        drills.iter().filter(|drill| what.is_some() || drill.kind == DrillKind::Machine);
+    if *check && !required.all(Drill::is_survived) {
+        return Err(Failure::new(Exit::Error, ""));
+    }
+    Ok(())
+}
+
+/// All drills. Those that the controller has not got to yet are played here.
+fn play_missing(baseline: &Baseline, played: Vec<Drill>) -> Result<Vec<Drill>, DrillError> {
+    let mut played: BTreeMap<_, _> =
+        played.into_iter().map(|drill| (drill.what.clone(), drill)).collect();
+    let scenarios = baseline.scenarios();
+    let results = scenarios.iter().map(|scenario| match played.remove(&scenario.what) {
+        Some(drill) => Ok(drill),
+        None => Ok(Drill { steps: Vec::new(), ..baseline.play(scenario)? }),
+    });
+    results.collect()
+}
+
+pub(super) fn conditions(live: &Live) -> Result<DrillConditions, Failure> {
+    live.get("/v1/drills/conditions")
+}
+
+/// Reads a CIB, and upgrades it to the latest schema.
+pub(super) fn read_cib(file: &Path) -> Result<Document, Failure> {
+    let mut cib = cib_file::read(&Source::file(file)).map_err(|error| {
+        let exit =
+            if matches!(error, Unreadable::Io { .. }) { Exit::NoInput } else { Exit::BadData };
+        Failure::new(exit, error)
+    })?;
+    // Handwritten CIBs may lack these counters.
+    for counter in lockstep_engine::patch::COUNTERS {
+        if cib.attr(cib.root(), counter).is_none() {
+            cib.set_attr(cib.root(), counter, "0");
+        }
+    }
+    schema::upgrade(&mut cib).map_err(|error| {
+        let name = file.display();
+        Failure::new(
+            Exit::Config,
+            format!("{name}: {error}; `lockstep config verify {name}` has details"),
+        )
+    })?;
+    Ok(cib)
+}
