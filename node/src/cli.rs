@@ -13,6 +13,7 @@ mod executor;
 mod explain;
 mod fence;
 mod history;
+mod incident;
 mod live;
 mod login;
 mod manual;
@@ -26,6 +27,7 @@ mod remoted;
 mod report;
 mod resource;
 mod revise;
+mod shadow;
 mod simulate;
 mod status;
 #[cfg(test)]
@@ -92,6 +94,10 @@ enum Command {
     History(history::Args),
     /// Predict what would happen if machines or services failed, and how long recovery would take
     Drill(drill::Args),
+    /// Save an outage as a file, and replay it with other settings
+    Incident(incident::Args),
+    /// Compare Lockstep's decisions with those of a running cluster, without changing anything
+    Shadow(shadow::Args),
     /// Create a login link for the web page
     Login(login::Args),
     /// Collect logs and configuration into one archive for support
@@ -290,6 +296,8 @@ pub fn main_with(policy: Arc<dyn Policy>) -> ExitCode {
         Command::Ticket(arguments) => ticket::run(arguments),
         Command::History(arguments) => history::run(arguments),
         Command::Drill(arguments) => drill::run(&arguments),
+        Command::Incident(arguments) => incident::run(arguments),
+        Command::Shadow(arguments) => shadow::run(&arguments),
         Command::Login(arguments) => login::run(&arguments),
         Command::Report(arguments) => report::run(&arguments),
         Command::Executor(arguments) => executor::run(arguments),

@@ -60,6 +60,11 @@ impl Clock {
     }
 }
 
+/// The processor time that the calling thread has used.
+pub(crate) fn thread_time() -> Duration {
+    rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime).try_into().unwrap_or_default()
+}
+
 /// A time with its offset from UTC in this process's time zone.
 pub fn local(seconds: i64) -> Timestamp {
     zone().at(seconds)

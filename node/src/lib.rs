@@ -27,6 +27,8 @@
 //! - [`drill`]: plays failures through before they happen.
 //! - `driver`: the thread that runs a controller, and answers queries about it.
 //! - `report`: collects information for support.
+//! - [`decisions`]: compares two plans.
+//! - [`incident`]: saves the plans around an event as a file, and replays it.
 //! - [`daemon`]: the shell around these: sockets, timers, processes.
 //! - [`support`]: lists which parts of a configuration this version supports.
 //! - [`local_cluster`]: runs a whole cluster on one machine, for the demo and for tests.
@@ -41,6 +43,7 @@ pub mod codec;
 pub mod config;
 pub mod controller;
 pub mod daemon;
+pub mod decisions;
 pub mod drill;
 mod driver;
 pub mod edit;
@@ -50,6 +53,7 @@ pub mod fabric;
 pub mod founding;
 pub mod hex;
 pub mod http;
+pub mod incident;
 pub mod local_cluster;
 pub mod lock;
 pub mod moment;

@@ -15,6 +15,7 @@ use bincode::{Decode, Encode};
 
 pub(crate) use disk::Left;
 pub(crate) use gather::{Scope, gather};
+pub(crate) use secrets::Secrets;
 
 /// Folder for files that all controllers share. The others belong to one machine.
 pub(crate) const SHARED: &str = "cluster/";

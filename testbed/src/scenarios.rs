@@ -5,6 +5,7 @@
 //! of the cluster.
 
 pub mod cib;
+mod drills;
 mod everyday;
 mod founding;
 mod levers;
@@ -114,6 +115,15 @@ pub fn all() -> Vec<Scenario> {
         spare: 1,
         ..scenario
     }));
+    all.extend(written! {
+        "drill-machine", "a host dies: it ends as its drill predicts", drills::machine;
+        "drill-service", "a service dies: it ends as its drill predicts", drills::service;
+    });
+    let of_five = written! {
+        "drill-pair", "two of five hosts die: it ends as their drill predicts", drills::pair;
+        "drill-rack", "the hosts of a rack die: it ends as their drill predicts", drills::rack;
+    };
+    all.extend(of_five.into_iter().map(|scenario| Scenario { nodes: Some(5), ..scenario }));
     all.push(Scenario {
         name: "canary".to_owned(),
         about: "the power switch lies: the checkers must find what follows".to_owned(),

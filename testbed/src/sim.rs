@@ -20,6 +20,8 @@ mod check;
 mod cib;
 mod controller;
 mod disk;
+#[cfg(test)]
+mod drills;
 mod executor;
 mod failed_syncs;
 mod faults;

@@ -14,7 +14,7 @@ use crate::cluster::view::Role;
 use crate::http::types::{Drill, DrillConditions, DrillKind, LostService, MachineReserve, Reserve};
 use crate::problems::Problem;
 
-/// How long a change waits for drills that can only lead to a warning.
+/// Processor time for the drills before a change, if they can only lead to a warning.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(3);
 
 /// The cluster option `drill-policy`.

@@ -10,11 +10,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use rustix::time::{ClockId, clock_gettime};
 use tokio::sync::oneshot;
 
 use super::{CoreHandle, View, Voters};
-use crate::clock::Clock;
+use crate::clock::{Clock, thread_time};
 use crate::cluster::command::Epoch;
 use crate::cluster::status;
 use crate::drill::reserve::{self, DrillPolicy, Onset};
@@ -282,13 +281,13 @@ impl Pace {
             // On Linux this concerns only the calling thread. If it fails, the pauses still apply.
             let _ = rustix::process::nice(NICENESS);
             let result = work();
-            drop(reply.send((result, clock_gettime(ClockId::ThreadCPUTime))));
+            drop(reply.send((result, thread_time())));
         });
         thread
             .inspect_err(|error| tracing::warn!(%error, "cannot start a thread for drills"))
             .ok()?;
         let (result, used) = answer.await.ok()?;
-        self.charge(began, used.try_into().unwrap_or_default());
+        self.charge(began, used);
         result.inspect_err(|error| tracing::warn!(%error, "cannot play a drill")).ok()
     }
 

@@ -30,7 +30,7 @@ pub(super) async fn plan(State(core): State<CoreHandle>) -> Response {
 
 impl PlannedGraph {
     /// A plan, and the progress of each of its actions in the same order.
-    pub(super) fn of(transition: u64, graph: &Graph, progress: &[Progress]) -> Self {
+    pub(crate) fn of(transition: u64, graph: &Graph, progress: &[Progress]) -> Self {
         let number = |input: &u32| graph.synapses[*input as usize].action.id;
         let actions = graph.synapses.iter().enumerate().map(|(at, synapse)| {
             let Synapse { action, inputs, .. } = synapse;

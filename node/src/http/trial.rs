@@ -16,7 +16,7 @@ use super::history;
 use super::query::Parameters;
 use super::server::{problem, stopping};
 use super::types::{ConfigText, DrillConditions, Explained, PlannedGraph, Supposed, TroubleText};
-use crate::clock::Clock;
+use crate::clock::thread_time;
 use crate::cluster::history::SavedPlan;
 use crate::cluster::policy::guarded;
 use crate::cluster::{attributes, status, view};
@@ -218,8 +218,8 @@ fn reserve_warnings(
     if !is_change || DrillPolicy::of(cib) == DrillPolicy::Off {
         return None;
     }
-    let clock = Clock::start();
-    let found = impact([cib.clone(), after], now, conditions, || clock.elapsed() < PATIENCE);
+    let until = thread_time() + PATIENCE;
+    let found = impact([cib.clone(), after], now, conditions, || thread_time() < until);
     let Ok(Impact::Known(warnings)) = found else {
         return None;
     };

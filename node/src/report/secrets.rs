@@ -66,7 +66,7 @@ fn is_secret(name: &str) -> bool {
 
 /// The secrets found so far.
 #[derive(Debug, Default)]
-pub(super) struct Secrets {
+pub(crate) struct Secrets {
     values: BTreeSet<String>,
     /// The parameters that contained them.
     names: BTreeSet<String>,
@@ -74,7 +74,7 @@ pub(super) struct Secrets {
 
 impl Secrets {
     /// Secrets that are kept in files of this machine; the configuration only refers to them.
-    pub(super) fn of_this_machine() -> Self {
+    pub(crate) fn of_this_machine() -> Self {
         let mut secrets = Self::default();
         secrets.learn_files(Path::new(FOLDER));
         secrets
@@ -103,7 +103,7 @@ impl Secrets {
     }
 
     /// Removes the secrets from a CIB, and remembers them. A CIB that cannot be read is omitted.
-    pub(super) fn take_out_of_cib(&mut self, xml: &str) -> String {
+    pub(crate) fn take_out_of_cib(&mut self, xml: &str) -> String {
         let mut cib = match Document::parse(xml.as_bytes(), &Limits::default()) {
             Ok(cib) => cib,
             Err(error) => return format!("<!-- omitted: {} -->\n", error.message()),
@@ -160,7 +160,7 @@ impl Secrets {
     }
 
     /// Removes the known secrets from any text.
-    pub(super) fn take_out(&self, text: &str) -> String {
+    pub(crate) fn take_out(&self, text: &str) -> String {
         let mut text = text.to_owned();
         // The longest first, because it may contain another one.
         let mut values: Vec<&String> = self.values.iter().collect();

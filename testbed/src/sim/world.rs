@@ -404,6 +404,15 @@ impl World {
         Ok(())
     }
 
+    /// Lets one more event happen after the end of a run.
+    #[cfg(test)]
+    pub(super) fn step(&mut self) {
+        let Reverse(Scheduled { at, event }) = self.queue.pop().expect("clocks keep ticking");
+        self.now = at.0;
+        self.happen(event);
+        assert_eq!(self.violation, None);
+    }
+
     pub(super) fn begin_trouble(&mut self) {
         self.phase = Phase::Trouble;
         self.begin_upgrade();

@@ -101,6 +101,8 @@ const NODE: Layers = &[
     ("driver", "the thread of a controller, and what may be asked of it"),
     ("http", "the API"),
     ("report", "collects information for support"),
+    ("decisions", "comparison of two plans"),
+    ("incident", "the plans around an event, as a file"),
     ("daemon", "a controller with its sockets, timers and processes"),
     ("local_cluster", "a whole cluster on one host"),
     ("cli", "the command line"),

@@ -5,7 +5,7 @@ use lockstep_engine::parse::Document;
 use crate::cli::live::Live;
 use crate::cli::revise::Force;
 use crate::cli::{Failure, Outcome, output};
-use crate::clock::Clock;
+use crate::clock::thread_time;
 use crate::cluster::attributes;
 use crate::drill::reserve::{DrillPolicy, Impact, PATIENCE, impact};
 use crate::drill::with_configuration;
@@ -62,9 +62,9 @@ fn check(
         return Ok(());
     };
     let may_refuse = policy == DrillPolicy::Refuse && !force;
-    let clock = Clock::start();
+    let until = thread_time() + PATIENCE;
     let found = super::conditions(live).and_then(|conditions| {
-        let has_time = || may_refuse || clock.elapsed() < PATIENCE;
+        let has_time = || may_refuse || thread_time() < until;
         Ok(impact([before.clone(), after], Live::now(), &conditions, has_time)?)
     });
     let mut warnings = match found {

@@ -1,0 +1,166 @@
+<transition_graph cluster-delay="60s" fencing-timeout="60s" failed-stop-offset="INFINITY" failed-start-offset="INFINITY" batch-limit="0" transition_id="1">
+  <synapse id="0">
+    <action_set>
+      <rsc_op id="10" operation="start" operation_key="power_start_0" on_node="n3" on_node_uuid="3">
+        <primitive id="power" class="stonith" type="fence_story"/>
+        <attributes CRM_meta_on_node="n3" CRM_meta_on_node_uuid="3" CRM_meta_timeout="20000" crm_feature_set="3.20.5" device="power" pcmk_host_list="n1 n2 n3"/>
+      </rsc_op>
+    </action_set>
+    <inputs>
+      <trigger>
+        <rsc_op id="1" operation="monitor" operation_key="power_monitor_0" on_node="n1" on_node_uuid="1"/>
+      </trigger>
+      <trigger>
+        <rsc_op id="4" operation="monitor" operation_key="power_monitor_0" on_node="n2" on_node_uuid="2"/>
+      </trigger>
+      <trigger>
+        <rsc_op id="7" operation="monitor" operation_key="power_monitor_0" on_node="n3" on_node_uuid="3"/>
+      </trigger>
+    </inputs>
+  </synapse>
+  <synapse id="1">
+    <action_set>
+      <rsc_op id="7" operation="monitor" operation_key="power_monitor_0" on_node="n3" on_node_uuid="3">
+        <primitive id="power" class="stonith" type="fence_story"/>
+        <attributes CRM_meta_on_node="n3" CRM_meta_on_node_uuid="3" CRM_meta_op_target_rc="7" CRM_meta_timeout="20000" crm_feature_set="3.20.5" device="power" pcmk_host_list="n1 n2 n3"/>
+      </rsc_op>
+    </action_set>
+    <inputs/>
+  </synapse>
+  <synapse id="2">
+    <action_set>
+      <rsc_op id="4" operation="monitor" operation_key="power_monitor_0" on_node="n2" on_node_uuid="2">
+        <primitive id="power" class="stonith" type="fence_story"/>
+        <attributes CRM_meta_on_node="n2" CRM_meta_on_node_uuid="2" CRM_meta_op_target_rc="7" CRM_meta_timeout="20000" crm_feature_set="3.20.5" device="power" pcmk_host_list="n1 n2 n3"/>
+      </rsc_op>
+    </action_set>
+    <inputs/>
+  </synapse>
+  <synapse id="3">
+    <action_set>
+      <rsc_op id="1" operation="monitor" operation_key="power_monitor_0" on_node="n1" on_node_uuid="1">
+        <primitive id="power" class="stonith" type="fence_story"/>
+        <attributes CRM_meta_on_node="n1" CRM_meta_on_node_uuid="1" CRM_meta_op_target_rc="7" CRM_meta_timeout="20000" crm_feature_set="3.20.5" device="power" pcmk_host_list="n1 n2 n3"/>
+      </rsc_op>
+    </action_set>
+    <inputs/>
+  </synapse>
+  <synapse id="4">
+    <action_set>
+      <rsc_op id="12" operation="monitor" operation_key="db_monitor_2000" on_node="n1" on_node_uuid="1">
+        <primitive id="db" class="ocf" provider="story" type="Service"/>
+        <attributes CRM_meta_interval="2000" CRM_meta_name="monitor" CRM_meta_on_node="n1" CRM_meta_on_node_uuid="1" CRM_meta_timeout="20000" crm_feature_set="3.20.5"/>
+      </rsc_op>
+    </action_set>
+    <inputs>
+      <trigger>
+        <rsc_op id="11" operation="start" operation_key="db_start_0" on_node="n1" on_node_uuid="1"/>
+      </trigger>
+    </inputs>
+  </synapse>
+  <synapse id="5">
+    <action_set>
+      <rsc_op id="11" operation="start" operation_key="db_start_0" on_node="n1" on_node_uuid="1">
+        <primitive id="db" class="ocf" provider="story" type="Service"/>
+        <attributes CRM_meta_on_node="n1" CRM_meta_on_node_uuid="1" CRM_meta_timeout="20000" crm_feature_set="3.20.5"/>
+      </rsc_op>
+    </action_set>
+    <inputs>
+      <trigger>
+        <rsc_op id="2" operation="monitor" operation_key="db_monitor_0" on_node="n1" on_node_uuid="1"/>
+      </trigger>
+      <trigger>
+        <rsc_op id="5" operation="monitor" operation_key="db_monitor_0" on_node="n2" on_node_uuid="2"/>
+      </trigger>
+      <trigger>
+        <rsc_op id="8" operation="monitor" operation_key="db_monitor_0" on_node="n3" on_node_uuid="3"/>
+      </trigger>
+    </inputs>
+  </synapse>
+  <synapse id="6">
+    <action_set>
+      <rsc_op id="8" operation="monitor" operation_key="db_monitor_0" on_node="n3" on_node_uuid="3">
+        <primitive id="db" class="ocf" provider="story" type="Service"/>
+        <attributes CRM_meta_on_node="n3" CRM_meta_on_node_uuid="3" CRM_meta_op_target_rc="7" CRM_meta_timeout="20000" crm_feature_set="3.20.5"/>
+      </rsc_op>
+    </action_set>
+    <inputs/>
+  </synapse>
+  <synapse id="7">
+    <action_set>
+      <rsc_op id="5" operation="monitor" operation_key="db_monitor_0" on_node="n2" on_node_uuid="2">
+        <primitive id="db" class="ocf" provider="story" type="Service"/>
+        <attributes CRM_meta_on_node="n2" CRM_meta_on_node_uuid="2" CRM_meta_op_target_rc="7" CRM_meta_timeout="20000" crm_feature_set="3.20.5"/>
+      </rsc_op>
+    </action_set>
+    <inputs/>
+  </synapse>
+  <synapse id="8">
+    <action_set>
+      <rsc_op id="2" operation="monitor" operation_key="db_monitor_0" on_node="n1" on_node_uuid="1">
+        <primitive id="db" class="ocf" provider="story" type="Service"/>
+        <attributes CRM_meta_on_node="n1" CRM_meta_on_node_uuid="1" CRM_meta_op_target_rc="7" CRM_meta_timeout="20000" crm_feature_set="3.20.5"/>
+      </rsc_op>
+    </action_set>
+    <inputs/>
+  </synapse>
+  <synapse id="9">
+    <action_set>
+      <rsc_op id="14" operation="monitor" operation_key="web_monitor_2000" on_node="n2" on_node_uuid="2">
+        <primitive id="web" class="ocf" provider="story" type="Service"/>
+        <attributes CRM_meta_interval="2000" CRM_meta_name="monitor" CRM_meta_on_node="n2" CRM_meta_on_node_uuid="2" CRM_meta_timeout="20000" crm_feature_set="3.20.5"/>
+      </rsc_op>
+    </action_set>
+    <inputs>
+      <trigger>
+        <rsc_op id="13" operation="start" operation_key="web_start_0" on_node="n2" on_node_uuid="2"/>
+      </trigger>
+    </inputs>
+  </synapse>
+  <synapse id="10">
+    <action_set>
+      <rsc_op id="13" operation="start" operation_key="web_start_0" on_node="n2" on_node_uuid="2">
+        <primitive id="web" class="ocf" provider="story" type="Service"/>
+        <attributes CRM_meta_on_node="n2" CRM_meta_on_node_uuid="2" CRM_meta_timeout="20000" crm_feature_set="3.20.5"/>
+      </rsc_op>
+    </action_set>
+    <inputs>
+      <trigger>
+        <rsc_op id="3" operation="monitor" operation_key="web_monitor_0" on_node="n1" on_node_uuid="1"/>
+      </trigger>
+      <trigger>
+        <rsc_op id="6" operation="monitor" operation_key="web_monitor_0" on_node="n2" on_node_uuid="2"/>
+      </trigger>
+      <trigger>
+        <rsc_op id="9" operation="monitor" operation_key="web_monitor_0" on_node="n3" on_node_uuid="3"/>
+      </trigger>
+    </inputs>
+  </synapse>
+  <synapse id="11">
+    <action_set>
+      <rsc_op id="9" operation="monitor" operation_key="web_monitor_0" on_node="n3" on_node_uuid="3">
+        <primitive id="web" class="ocf" provider="story" type="Service"/>
+        <attributes CRM_meta_on_node="n3" CRM_meta_on_node_uuid="3" CRM_meta_op_target_rc="7" CRM_meta_timeout="20000" crm_feature_set="3.20.5"/>
+      </rsc_op>
+    </action_set>
+    <inputs/>
+  </synapse>
+  <synapse id="12">
+    <action_set>
+      <rsc_op id="6" operation="monitor" operation_key="web_monitor_0" on_node="n2" on_node_uuid="2">
+        <primitive id="web" class="ocf" provider="story" type="Service"/>
+        <attributes CRM_meta_on_node="n2" CRM_meta_on_node_uuid="2" CRM_meta_op_target_rc="7" CRM_meta_timeout="20000" crm_feature_set="3.20.5"/>
+      </rsc_op>
+    </action_set>
+    <inputs/>
+  </synapse>
+  <synapse id="13">
+    <action_set>
+      <rsc_op id="3" operation="monitor" operation_key="web_monitor_0" on_node="n1" on_node_uuid="1">
+        <primitive id="web" class="ocf" provider="story" type="Service"/>
+        <attributes CRM_meta_on_node="n1" CRM_meta_on_node_uuid="1" CRM_meta_op_target_rc="7" CRM_meta_timeout="20000" crm_feature_set="3.20.5"/>
+      </rsc_op>
+    </action_set>
+    <inputs/>
+  </synapse>
+</transition_graph>
