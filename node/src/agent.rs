@@ -282,7 +282,10 @@ impl Agents {
             "ocf" if remote::is(agent) => Ok(remote::METADATA.to_owned()),
             "systemd" => Ok(self.systemd.metadata(kind).await),
             "lsb" => self.lsb.metadata(kind),
-            "stonith" => return self.ask_for_metadata(agent, "metadata").await,
+            "stonith" => match self.fence.built_in_metadata(kind) {
+                Some(text) => Ok(text.to_owned()),
+                None => return self.ask_for_metadata(agent, "metadata").await,
+            },
             _ => return self.ask_for_metadata(agent, "meta-data").await,
         };
         let text = text.map_err(|outcome| MetadataError::NotGiven(outcome.reason))?;

@@ -23,6 +23,7 @@ pub mod remote;
 mod results;
 pub(crate) mod sandbox;
 pub mod self_fencing;
+mod shared_disks;
 pub mod snapshot;
 pub mod status;
 #[cfg(test)]

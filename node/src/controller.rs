@@ -17,6 +17,7 @@ mod boot_grace;
 mod changed_agent_tests;
 mod connections;
 mod delays;
+mod disk_guard;
 mod dispatch;
 mod duplicates;
 #[cfg(test)]
@@ -50,6 +51,7 @@ use boot_grace::FollowedTerms;
 use duplicates::Duplicate;
 use leading::Leading;
 
+pub use disk_guard::{DiskAct, DiskGuard, Promise};
 pub use dispatch::Wait;
 pub(crate) use fencing::halves;
 pub use guard::{Guard, GuardAct};

@@ -180,7 +180,13 @@ pub async fn run(
     let clock = crate::clock::Clock::start();
     let incarnation = clock.unix_us();
     let began = clock.unix_s();
-    let about = core::About { config: config.clone(), me: me.clone(), incarnation, clock };
+    let about = core::About {
+        config: config.clone(),
+        me: me.clone(),
+        incarnation,
+        clock,
+        is_machine: !executor.inherit_stdin,
+    };
     let controller = controller(&config, me.id, incarnation, policy);
     let (core, core_ended) =
         core::start(about, controller, group.clone(), group_events).map_err(DaemonError::Thread)?;

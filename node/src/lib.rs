@@ -18,6 +18,7 @@
 //!   propose.
 //! - [`executor`]: carries out the leader's orders at most once, and continues when its controller restarts.
 //! - [`agent`]: calls resource agents and fence agents.
+//! - [`sbd`]: reads and writes the shared disks through which nodes are fenced.
 //! - `alerts`: runs alert agents after events.
 //! - [`acl`]: decides which users may read and change which parts of the configuration.
 //! - [`edit`]: edits configurations for operators' commands.
@@ -62,6 +63,7 @@ pub mod policy;
 pub mod problems;
 pub mod process;
 mod report;
+pub mod sbd;
 pub mod security;
 pub mod support;
 

@@ -5,6 +5,7 @@
 //! because of it.
 
 mod causes;
+pub(crate) mod disks;
 mod down;
 mod failures;
 mod nodes;
@@ -157,7 +158,10 @@ pub(crate) fn overview(cib: &Document, now: Timestamp, past: &Past) -> Overview 
             decided: &decided,
             explainer: &Explainer::new(&cluster, cib, &decided, now),
         };
-        Some(seen.overview(past))
+        let mut overview = seen.overview(past);
+        overview.problems.extend(disks::all(&seen, now));
+        overview.problems.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
+        Some(overview)
     });
     found.flatten().unwrap_or_default()
 }

@@ -8,10 +8,14 @@
 //!
 //! | file | question |
 //! |---|---|
+//! | `disks.rs` | how shared disks replace an agent |
+//! | `glue.rs` | how plug-ins of cluster-glue are called |
 //! | `input.rs` | what the agent reads |
 //! | `reach.rs` | whether a device can fence a node |
 //! | `switch.rs` | when a node is fenced |
 
+mod disks;
+pub(crate) mod glue;
 mod input;
 mod reach;
 mod switch;
@@ -34,6 +38,7 @@ use super::{Agent, Pending, Run, Site, power};
 use crate::clock::Clock;
 use crate::orders::{AgentName, Device, Operation, Outcome, ResultCode, Status, WATCHDOG_AGENT};
 use crate::process::KillScope;
+use crate::sbd;
 pub use input::standard_input;
 use reach::Listed;
 
@@ -56,6 +61,7 @@ pub(super) struct Fence {
     devices: Mutex<BTreeMap<String, Registered>>,
     /// Meta-data of agents, by type.
     known: Mutex<BTreeMap<String, Arc<Metadata>>>,
+    disks: disks::Sender,
 }
 
 /// The state of a device on this node.
@@ -75,7 +81,27 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl Fence {
     pub(super) fn new(site: Arc<Site>) -> Self {
-        Self { site, clock: Clock::start(), devices: Mutex::default(), known: Mutex::default() }
+        Self {
+            site,
+            clock: Clock::start(),
+            devices: Mutex::default(),
+            known: Mutex::default(),
+            disks: disks::Sender::default(),
+        }
+    }
+
+    /// Whether this program does the agent's work, with shared disks.
+    fn uses_disks(&self, kind: &str) -> bool {
+        sbd::is_agent(kind) && !self.site.stand_in
+    }
+
+    fn is_plugin(&self, kind: &str) -> bool {
+        glue::is_plugin(kind) && !self.site.stand_in
+    }
+
+    /// The metadata of an agent that is not installed, and need not be.
+    pub(super) fn built_in_metadata(&self, kind: &str) -> Option<&'static str> {
+        (self.uses_disks(kind) && self.program(kind).is_err()).then_some(disks::METADATA)
     }
 
     /// The program and its arguments before standard input, or why there is none.
@@ -83,17 +109,15 @@ impl Fence {
         if kind == power::NAME || self.site.stand_in {
             return Ok((self.site.program.clone(), vec!["agent".into(), power::NAME.into()]));
         }
-        if let Some((family @ ("external" | "rhcs"), _)) = kind.split_once('/') {
-            return Err(Outcome::not_installed(format!(
-                "{family} plug-ins of cluster-glue are not called: use a fence_* agent for {kind}"
-            )));
-        }
-        if kind.contains('/') || !kind.starts_with("fence_") {
-            return Err(Outcome::not_installed(format!("'{kind}' is not the name of an agent")));
-        }
+        let name = if glue::is_plugin(kind) {
+            let plugins = glue::installed(self.site.fence_folder.as_deref());
+            plugins.iter().any(|plugin| plugin == kind).then_some(glue::PROGRAM)
+        } else {
+            (!kind.contains('/')).then_some(kind)
+        };
         let folders = self.site.fence_folder.iter().cloned();
         let folders = folders.chain(FOLDERS.map(PathBuf::from));
-        match folders.map(|folder| folder.join(kind)).find(|path| path.is_file()) {
+        match folders.filter_map(|folder| Some(folder.join(name?))).find(|path| path.is_file()) {
             Some(path) => Ok((path, Vec::new())),
             None => Err(Outcome::not_installed(format!("no fence agent {kind} is installed"))),
         }
@@ -125,12 +149,20 @@ impl Fence {
         metadata: Option<&Metadata>,
         order: &str,
     ) -> Result<Invocation, Outcome> {
-        let (program, arguments) = self.program(&operation.agent.kind)?;
+        let (program, mut arguments) = self.program(&operation.agent.kind)?;
+        let mut environment = self.environment(order);
+        let mut input = String::new();
+        if self.is_plugin(&operation.agent.kind) {
+            arguments = glue::arguments(operation, action)?;
+            environment.extend(glue::environment(operation));
+        } else {
+            input = standard_input(operation, action, metadata);
+        }
         Ok(Invocation {
             program,
             arguments,
-            environment: self.environment(order),
-            input: standard_input(operation, action, metadata).into_bytes(),
+            environment,
+            input: input.into_bytes(),
             timeout: super::ocf::timeout(operation),
             kill_scope: KillScope::Group,
             keep: None,
@@ -153,6 +185,12 @@ impl Fence {
 
     /// The meta-data of an agent, if it can be had.
     async fn metadata(&self, agent: &AgentName) -> Option<Arc<Metadata>> {
+        if self.uses_disks(&agent.kind) {
+            return Metadata::parse(disks::METADATA.as_bytes()).ok().map(Arc::new);
+        }
+        if self.is_plugin(&agent.kind) {
+            return Some(Arc::new(glue::abilities()));
+        }
         if let Some(known) = locked(&self.known).get(&agent.kind) {
             return Some(known.clone());
         }
@@ -206,6 +244,9 @@ impl Fence {
                 "monitor" | "validate-all" => Outcome::new(ResultCode::OK, Status::Done, ""),
                 _ => Outcome::not_supported("nodes reset themselves by their watchdogs"),
             };
+        }
+        if self.uses_disks(&operation.agent.kind) {
+            return self.disks.call(operation, action, &self.site.node).await;
         }
         let device = Device::new(&operation.parameters);
         let clock = Clock::start();

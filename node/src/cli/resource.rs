@@ -1,6 +1,7 @@
 //! `lockstep resource`: one module per group of subcommands.
 
 mod create;
+mod disks;
 mod group;
 mod log;
 pub(super) mod place;

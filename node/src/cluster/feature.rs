@@ -48,6 +48,8 @@ pub enum Feature {
     SuspectsOpenStarts,
     /// A new configuration does not make the cluster forget that its nodes have watchdogs.
     KeepsWatchdogs,
+    /// Nodes watch shared disks, and are fenced through them.
+    FencesThroughDisks,
 }
 
 impl Feature {
@@ -74,6 +76,7 @@ impl Feature {
             | Self::ControllersAsk
             | Self::SeparatesRemoteNodes
             | Self::SuspectsOpenStarts
+            | Self::FencesThroughDisks
             | Self::KeepsWatchdogs => 4,
         }
     }

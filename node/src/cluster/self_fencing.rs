@@ -31,6 +31,7 @@ impl Cluster {
     ///
     /// If half of the controllers can continue once the others are off, they need more time than a
     /// watchdog leaves them. Such a cluster needs fence devices.
+    /// With shared disks, a node that is not trusted runs on as long as it can read them.
     pub fn counts_on_watchdogs(&self) -> Option<u64> {
         let cib = &self.cib;
         let wait = status::option(cib, "fencing-watchdog-timeout");
@@ -40,6 +41,7 @@ impl Cluster {
         let counts = Feature::CountsOnWatchdogs.is_in(self.versions.level())
             && self.voters > 2
             && !is_off
+            && !self.has_shared_disks()
             && !half_goes_on;
         // A negative value means: as long as the watchdogs need.
         counts.then(|| u64::try_from(wait_ms).unwrap_or(0))

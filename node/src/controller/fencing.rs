@@ -10,12 +10,14 @@
 //! |---|---|
 //! | `devices.rs` | the devices of a configuration |
 //! | `agents.rs` | what well-known agents do to a machine |
+//! | `disks.rs` | devices that use shared disks |
 //! | `retry.rs` | retries of failed fencing |
 //! | `resets.rs` | nodes that no device fences |
 //! | `halves.rs` | the warning where half of the controllers cannot take over |
 
 mod agents;
 mod devices;
+pub(super) mod disks;
 pub(crate) mod halves;
 pub(super) mod resets;
 pub(super) mod retry;
@@ -37,6 +39,7 @@ use crate::cluster::action::parameter;
 use crate::cluster::{Cluster, attributes, status};
 use crate::edit;
 use crate::orders::{Attempt, Device, FENCE, Fencing, Operation, Reach, TARGET, Work};
+use crate::sbd;
 use devices::{Configured, devices, share_a_plug};
 
 /// Time limit for one device unless the configuration has another, in milliseconds.
@@ -66,8 +69,9 @@ pub(super) fn switch_off(
         return Err("fencing is disabled".to_owned());
     }
     let devices = devices(cluster.cib(), planned_for(cluster));
+    let voters = cluster.voter_count();
     let is_enough =
-        |level: &[Attempt]| level.iter().any(|attempt| ends_processes(&devices, attempt));
+        |level: &[Attempt]| level.iter().any(|attempt| ends_processes(&devices, attempt, voters));
     match assign_with(&devices, action, cluster, |node| node == own, is_enough) {
         Assignment::Executor { work, .. } => Ok(work),
         Assignment::Impossible(reason) => Err(reason),
@@ -78,11 +82,11 @@ fn is_disabled(cib: &Document) -> bool {
     status::option(cib, "fencing-enabled").and_then(boolean) == Some(false)
 }
 
-/// Whether nothing runs on a machine any more when this was done to it.
-fn ends_processes(devices: &[Configured], attempt: &Attempt) -> bool {
+/// Whether nothing runs on a machine any more when half of these voters did this to it.
+fn ends_processes(devices: &[Configured], attempt: &Attempt, voters: usize) -> bool {
     let id = &attempt.operation.resource;
     let device = devices.iter().find(|device| device.id == *id);
-    attempt.required && device.is_some_and(Configured::ends_processes)
+    attempt.required && device.is_some_and(|device| device.ends_processes(voters))
 }
 
 /// Assigns fencing with those levels only that `is_enough` accepts.
@@ -116,7 +120,10 @@ fn assign_with(
             priority_delay.and_then(|ms| u64::try_from(ms).ok()).unwrap_or(0);
     }
     let only = match levels.as_mut_slice() {
-        [level] if level.len() == 1 => level.pop(),
+        // A single operation would wait for the device's other pills, and go to the agent that started the device.
+        [level] if level.len() == 1 && level[0].operation.agent.kind != sbd::BUILT_IN => {
+            level.pop()
+        }
         _ => None,
     };
     let work = match only {
@@ -291,7 +298,7 @@ fn attempt(cib: &Document, device: &Configured, target: &str, action: &str) -> O
     parameters.extend(is_usual.then_some(("plug".into(), plug)));
     parameters.push(("action".into(), action.to_owned()));
     parameters.push((TARGET.into(), target.to_owned()));
-    let operation = Operation {
+    let mut operation = Operation {
         resource: device.id.clone(),
         agent: device.agent.clone(),
         task: FENCE.to_owned(),
@@ -300,6 +307,9 @@ fn attempt(cib: &Document, device: &Configured, target: &str, action: &str) -> O
         start_delay_ms: 0,
         parameters,
     };
+    if device.uses_disks() {
+        disks::complete_order(&mut operation, cib, target);
+    }
     Some(Attempt { operation, required: true })
 }
 

@@ -38,6 +38,11 @@ const AGAIN_MS: u64 = 60_000;
 /// The unit of watchdog timeouts, in milliseconds.
 const SECOND_MS: u64 = 1_000;
 
+/// The minimum timeout of a watchdog whose controller starts an election after `election_ms` without a leader.
+pub(super) fn shortest_timeout_ms(election_ms: u64) -> u64 {
+    election_ms.saturating_mul(ELECTIONS).next_multiple_of(SECOND_MS)
+}
+
 /// The state machine for one machine's watchdog. It does not access the device.
 #[derive(Debug)]
 pub struct Guard {
@@ -75,10 +80,9 @@ pub enum GuardAct {
 impl Guard {
     /// For a node whose controller starts an election after `election_ms` without a leader.
     pub fn new(node: &str, election_ms: u64) -> Self {
-        let shortest_ms = election_ms.saturating_mul(ELECTIONS);
         Self {
             node: node.to_owned(),
-            shortest_ms: shortest_ms.next_multiple_of(SECOND_MS),
+            shortest_ms: shortest_timeout_ms(election_ms),
             armed: None,
             pauses_until_ms: 0,
         }

@@ -365,6 +365,7 @@ impl Controller {
                 let action =
                     planned.cloned().unwrap_or_else(|| action::fencing(self.cluster.cib(), node));
                 let key = self.key_of(attempt, node);
+                self.check_own_announcement(own)?;
                 let work = fencing::switch_off(&action, &self.cluster, own)?;
                 let action = parameter(&action, "stonith_action").unwrap_or("reboot");
                 (action.to_owned(), Some(Order { key, work }))

@@ -18,12 +18,12 @@ use super::metrics::Metrics;
 use super::report::{Cached, View};
 use super::submissions::Submissions;
 use super::teller::Alerts;
-use super::watchdog::Watchdog;
+use super::watchdog::SelfFencing;
 use crate::clock::Clock;
 use crate::cluster::command::{Command, Entry};
 use crate::cluster::event::{Event, What};
 use crate::config::{Config, ControllerAddress};
-use crate::controller::{Controller, Effect, Guard, Input, Reaction};
+use crate::controller::{Controller, Effect, Input, Reaction};
 use crate::fabric::FromController;
 use crate::orders::ConnectionId;
 
@@ -46,6 +46,8 @@ pub(crate) struct About {
     /// The id of this process.
     pub incarnation: u64,
     pub clock: Clock,
+    /// Whether the node has its machine to itself. In a trial it does not.
+    pub is_machine: bool,
 }
 
 /// Why a core ended by itself.
@@ -95,12 +97,10 @@ pub(crate) fn start(
         others: Arc::default(),
         waits: true,
     };
-    let watchdog = about.config.watchdog.as_deref().map(|path| {
-        let freshness = handle.freshness.clone();
-        tokio::spawn(freshness.keep_in_touch(inbox.downgrade()));
-        let election_ms = about.config.timers.election_ms;
-        Watchdog::new(path, Guard::new(&about.me.node, election_ms))
-    });
+    let runtime = tokio::runtime::Handle::current();
+    let touch = handle.freshness.clone().keep_in_touch(inbox.downgrade());
+    let watchdog =
+        SelfFencing::new(&about.config, about.is_machine, move || drop(runtime.spawn(touch)))?;
     let alerts = Alerts::new(&about, &group);
     let core = Core {
         watchdog,
@@ -170,7 +170,7 @@ pub(super) struct Core {
     /// Index of the latest snapshot.
     snapshot_at: u64,
     offered_first_cib: bool,
-    watchdog: Option<Watchdog>,
+    watchdog: Option<SelfFencing>,
     /// Start of this process, in seconds since the epoch.
     began: i64,
     /// What to do if this node was fenced but is still running.
@@ -189,7 +189,9 @@ impl Core {
                     if let Input::Tick = &input {
                         let now_ms = self.about.clock.monotonic_ms();
                         let watchdog = self.watchdog.as_mut();
-                        warn_of_watchdog(watchdog.map(|watchdog| watchdog.put_off(now_ms)));
+                        warn_of_watchdog(
+                            watchdog.map(|watchdog| watchdog.tick(&self.controller, now_ms)),
+                        );
                     }
                     if let Input::Closed(connection) = &input {
                         self.connections.remove(connection);
@@ -234,11 +236,12 @@ impl Core {
         let Some(watchdog) = &mut self.watchdog else {
             return;
         };
-        match watchdog.in_touch(self.controller.cluster(), asked_ms) {
-            Ok(None) => {}
-            Ok(Some(command)) => {
+        match watchdog.in_touch(&self.controller, asked_ms) {
+            Ok(commands) => {
                 let at = self.about.clock.unix_s();
-                self.propose(Entry { at, request: None, command });
+                for command in commands {
+                    self.propose(Entry { at, request: None, command });
+                }
             }
             Err(error) => warn_of_watchdog(Some(Err(error))),
         }
@@ -338,7 +341,7 @@ impl Core {
                  remove its data folder, and have it join under a name of its own"
             ),
             Effect::WithoutQuorum(fate) => {
-                without_quorum(&fate, self.watchdog.is_some());
+                without_quorum(&fate, self.watchdog.as_ref().is_some_and(SelfFencing::is_in_use));
                 let counted_on = self.controller.cluster().counts_on_watchdogs().is_some();
                 let watchdog = self.watchdog.as_mut();
                 let taken = watchdog.map(|watchdog| watchdog.take(&fate, counted_on));
@@ -377,7 +380,8 @@ impl Core {
         if let What::NodeLost { node, clean: true } = &event.what
             && *node == self.about.me.node
         {
-            warn_of_watchdog(self.watchdog.as_mut().map(Watchdog::left));
+            let (cluster, now_ms) = (self.controller.cluster(), self.about.clock.monotonic_ms());
+            warn_of_watchdog(self.watchdog.as_mut().map(|watchdog| watchdog.left(cluster, now_ms)));
         }
         self.alerts.tell(&event, &self.controller);
         let event = Event { what: event.what.abridged(), ..event };

@@ -8,9 +8,13 @@
 //! resources are being stopped, the timer is reset. The watchdog is disarmed when all have stopped
 //! or quorum is back, if the device supports that. If they cannot be stopped, the timer runs out.
 //!
+//! With shared disks, other rules apply: [`SelfFencing`] chooses.
+//!
 //! All of this happens in the core's own thread, so that a core that hangs also ends in a reset.
 
 mod device;
+mod disks;
+mod self_fencing;
 #[cfg(test)]
 mod tests;
 
@@ -21,10 +25,11 @@ use crate::cluster::Cluster;
 use crate::cluster::command::Command;
 use crate::controller::{Guard, GuardAct, WithoutQuorum};
 use device::Device;
+pub(super) use self_fencing::SelfFencing;
 
 /// This machine's watchdog, or a file that stands in for one.
 #[derive(Debug)]
-pub(super) struct Watchdog {
+struct Watchdog {
     device: Device,
     guard: Guard,
     /// Its timer is never reset again.
@@ -33,7 +38,7 @@ pub(super) struct Watchdog {
 
 impl Watchdog {
     /// A watchdog that is not armed yet.
-    pub(super) fn new(path: &Path, guard: Guard) -> Self {
+    fn new(path: &Path, guard: Guard) -> Self {
         Self { device: Device::new(path), guard, let_go: false }
     }
 
@@ -43,7 +48,7 @@ impl Watchdog {
     ///
     /// # Errors
     /// If the device cannot be opened or written to.
-    pub(super) fn take(&mut self, fate: &WithoutQuorum, is_counted_on: bool) -> io::Result<()> {
+    fn take(&mut self, fate: &WithoutQuorum, is_counted_on: bool) -> io::Result<()> {
         match fate {
             WithoutQuorum::FenceSelf(_) if self.guard.is_armed() => {
                 self.let_go = true;
@@ -66,11 +71,7 @@ impl Watchdog {
     ///
     /// # Errors
     /// If the device cannot be used.
-    pub(super) fn in_touch(
-        &mut self,
-        cluster: &Cluster,
-        asked_ms: u64,
-    ) -> io::Result<Option<Command>> {
+    fn in_touch(&mut self, cluster: &Cluster, asked_ms: u64) -> io::Result<Option<Command>> {
         match self.guard.in_touch(cluster, asked_ms) {
             None if cluster.counts_on_watchdogs().is_none() => self.device.take_up().map(|()| None),
             None => Ok(None),
@@ -101,7 +102,7 @@ impl Watchdog {
     ///
     /// # Errors
     /// If the device cannot be written to.
-    pub(super) fn left(&mut self) -> io::Result<()> {
+    fn left(&mut self) -> io::Result<()> {
         if self.guard.left() { self.disarm() } else { Ok(()) }
     }
 
@@ -109,7 +110,7 @@ impl Watchdog {
     ///
     /// # Errors
     /// If the device cannot be written to.
-    pub(super) fn put_off(&mut self, now_ms: u64) -> io::Result<()> {
+    fn put_off(&mut self, now_ms: u64) -> io::Result<()> {
         if !self.let_go && self.guard.lets_run(now_ms) { self.device.put_off() } else { Ok(()) }
     }
 

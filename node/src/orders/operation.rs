@@ -33,7 +33,9 @@ impl std::str::FromStr for AgentName {
             ["ocf", provider, kind] => ("ocf", Some(*provider), *kind),
             ["ocf", kind] => ("ocf", Some("heartbeat"), *kind),
             [class, kind] => (*class, None, *kind),
-            [kind] if kind.starts_with("fence_") => ("stonith", None, *kind),
+            [kind] if kind.starts_with("fence_") || kind.starts_with("external/") => {
+                ("stonith", None, *kind)
+            }
             _ => return Err(NoAgentName(text.to_owned())),
         };
         if [class, kind].contains(&"") || provider == Some("") {

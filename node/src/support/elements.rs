@@ -1,6 +1,6 @@
 //! The elements and agents of a configuration, and whether Lockstep supports them.
 
-use super::Fate::{Done, Harmful, Not};
+use super::Fate::{Done, Not};
 use super::Item;
 
 /// Agents, as `class:provider:type`.
@@ -18,20 +18,16 @@ pub(super) const AGENTS: &[Item] = &[
     ("ocf:pacemaker:controld", Not("it does not start: the lock manager `dlm` needs Corosync")),
     ("service:*", Done),
     ("stonith:*", Done),
-    ("stonith:external/*", Harmful(GLUE)),
-    ("stonith:fence_sbd", Harmful(SBD)),
+    ("stonith:external/*", Done),
+    ("stonith:fence_sbd", Done),
     ("stonith:fence_watchdog", Done),
-    ("stonith:rhcs/*", Harmful(GLUE)),
+    ("stonith:rhcs/*", Done),
     ("systemd:*", Done),
     ("upstart:*", Not("its actions fail, as under Pacemaker 3")),
 ];
 
 const CLUSTER_MON: &str =
     "it does not start, because `crm_mon` does not stay in the background: use alerts";
-const GLUE: &str =
-    "plug-ins of cluster-glue are not called, so the device cannot fence: use a fence_* agent";
-const SBD: &str =
-    "Lockstep does not watch the disk for messages, so a node that runs on would count as fenced";
 
 /// Elements, from every schema that is read.
 pub(super) const ELEMENTS: &[Item] = &[

@@ -126,12 +126,6 @@ fn what_is_not_carried_out_is_named_with_its_place() {
             "cluster option 'pe-input-series-max' is ignored: the latest 1,000 plans are kept",
         ),
         (
-            5,
-            true,
-            "agent 'stonith:external/ssh' of 'p' is ignored: plug-ins of cluster-glue are not \
-             called, so the device cannot fence: use a fence_* agent",
-        ),
-        (
             6,
             false,
             "fence device parameter 'pcmk_hostlist' of 'p' is ignored: there is no such parameter",

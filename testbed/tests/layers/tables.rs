@@ -77,6 +77,7 @@ const NODE: Layers = &[
     ("clock", "the clock of the shells"),
     ("lock", "one process a folder"),
     ("orders", "what controllers and executors say to each other"),
+    ("sbd", "shared disks for fencing"),
     ("fabric", "messages between machines"),
     ("config", "a machine's configuration file"),
     ("security", "who belongs to the cluster"),

@@ -21,12 +21,9 @@ pub fn standard_input(operation: &Operation, action: &str, metadata: Option<&Met
         !value.contains(['\n', '\0']) && !name.contains(['=', '\n', '\0'])
     };
     for (name, value) in &operation.parameters {
-        let ours = ["CRM_meta_", "pcmk_", "crm_feature_set", "lockstep_"]
-            .iter()
-            .any(|p| name.starts_with(p));
         let is_said = ["action", TARGET].contains(&name.as_str());
         let is_plug = target.is_some() && name == argument || is_added && name == "plug";
-        if !ours && !is_said && !is_plug && one_line(name, value) {
+        if !is_for_cluster(name) && !is_said && !is_plug && one_line(name, value) {
             let _ = writeln!(input, "{name}={value}");
         }
     }
@@ -40,6 +37,12 @@ pub fn standard_input(operation: &Operation, action: &str, metadata: Option<&Met
         }
     }
     input
+}
+
+/// Whether a parameter is only for the cluster.
+pub(super) fn is_for_cluster(name: &str) -> bool {
+    let prefixes = ["CRM_meta_", "pcmk_", "crm_feature_set", "lockstep_"];
+    prefixes.iter().any(|prefix| name.starts_with(prefix))
 }
 
 /// The key with which a node writes to shared disks. `fence_scsi` itself would make one from

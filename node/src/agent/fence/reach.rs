@@ -31,6 +31,8 @@ impl Fence {
         let ask = match device.reach(target) {
             Reach::Yes => return true,
             Reach::No => return false,
+            // The target's announcement decides.
+            Reach::Ask(_) if self.uses_disks(&operation.agent.kind) => return true,
             Reach::Ask(ask) => ask,
         };
         let metadata = self.metadata(&operation.agent).await;

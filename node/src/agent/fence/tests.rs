@@ -345,3 +345,36 @@ async fn a_device_counts_as_started_once_it_answers() {
     assert_eq!(device("stop").await.code, ResultCode::OK);
     assert_eq!(device("monitor").await.code, ResultCode::NOT_RUNNING);
 }
+
+#[tokio::test]
+async fn plugins_get_arguments_and_variables_as_from_pacemaker() {
+    let shed = Shed::new("reboot", "plug");
+    std::fs::create_dir(shed.path("external")).unwrap();
+    shed.put("external/board", "");
+    std::fs::rename(shed.path("fence_b"), shed.path("stonith")).unwrap();
+    let script =
+        r#"printf -- '--\n%s\n' "$* $port$plug$pcmk_delay_max" >>"${0%/*}/log"; echo $hosts"#;
+    shed.put("stonith", &format!("#!/bin/sh\n{script}"));
+    let parameters = [("hosts", "n2"), ("port", "623"), ("plug", "n2"), ("pcmk_delay_max", "0")];
+    assert_eq!(shed.fence("external/board", "reboot", &parameters).await.code, ResultCode::OK);
+    assert_eq!(
+        shed.calls(),
+        ["-t external/board -E -l 623", "-t external/board -E -T reset n2 623"]
+    );
+    let of_another = shed.fence("external/board", "off", &[("hosts", "n3")]).await;
+    assert_eq!(of_another.status, Status::NoFenceDevice);
+    let missing = shed.fence("external/none", "off", &[("pcmk_host_list", "n2")]).await;
+    assert_eq!(missing.status, Status::NotInstalled);
+}
+
+#[tokio::test]
+async fn a_node_that_does_not_watch_is_not_fenced_through_disks() {
+    let shed = Shed::new("reboot", "plug");
+    std::fs::rename(shed.path("fence_b"), shed.path("fence_sbd")).unwrap();
+    for kind in ["fence_sbd", "external/sbd", sbd::BUILT_IN] {
+        let outcome = shed.fence(kind, "reboot", &[]).await;
+        assert_eq!(outcome.reason, "n2 has not announced that it watches the shared disks");
+        assert_ne!(outcome.code, ResultCode::OK);
+    }
+    assert!(shed.calls().is_empty(), "the installed agent would report success");
+}

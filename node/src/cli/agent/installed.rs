@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use crate::agent::fence::glue;
 use crate::agent::process::is_program;
 use crate::agent::{Site, power};
 use crate::orders::AgentName;
@@ -43,6 +44,9 @@ pub(super) fn all(site: &Site, units: Vec<String>) -> Vec<AgentName> {
         }
     }
     add("stonith", None, power::NAME);
+    for kind in glue::installed(site.fence_folder.as_deref()) {
+        add("stonith", None, &kind);
+    }
     for kind in units {
         add("systemd", None, &kind);
     }

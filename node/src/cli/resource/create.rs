@@ -10,14 +10,17 @@ use super::super::live::Live;
 use super::super::revise::{Force, revise};
 use super::super::wish::Wish;
 use super::super::{Failure, Outcome, agent};
+use super::disks::{DiskArgs, wait_for_watchers};
 use super::{Then, find, finish};
 use crate::agent::Metadata;
+use crate::cluster::status;
 use crate::edit::create::{CannotCreate, New, Place, create};
 use crate::edit::operation::{self, OperationSetting};
 use crate::edit::{self, constrain};
 use crate::exit::Exit;
-use crate::orders::AgentName;
+use crate::orders::{AgentName, Device};
 use crate::policy;
+use crate::sbd;
 use crate::support::{self, Kind};
 
 #[derive(Debug, clap::Args)]
@@ -202,10 +205,11 @@ pub(in crate::cli) struct FenceArgs {
     /// Name of the new device
     id: String,
     /// Fence agent, for example fence_ipmilan (`lockstep agent list stonith`)
-    #[arg(value_parser = agent::by_name)]
-    agent: AgentName,
-    /// Node that it can fence; several are separated by commas
-    nodes: String,
+    #[arg(value_parser = agent::by_name, required_unless_present = "disks")]
+    agent: Option<AgentName>,
+    /// Node that it can fence; several are separated by commas (default with --disk: all)
+    #[arg(required_unless_present = "disks")]
+    nodes: Option<String>,
     /// Parameters of the agent (`lockstep agent metadata AGENT`)
     #[arg(value_name = "NAME=VALUE")]
     parameters: Vec<String>,
@@ -217,20 +221,56 @@ pub(in crate::cli) struct FenceArgs {
     #[arg(long)]
     cuts_power: bool,
     #[command(flatten)]
+    shared: DiskArgs,
+    #[command(flatten)]
     force: Force,
     #[command(flatten)]
     then: Then,
 }
 
-pub(in crate::cli) fn fence(arguments: &FenceArgs) -> Outcome {
-    let FenceArgs { id, agent, nodes, then, .. } = arguments;
-    if agent.class != "stonith" {
-        let message = format!("{agent} is not a fence agent; use one like fence_ipmilan");
-        return Err(Failure::new(Exit::Usage, message));
+impl FenceArgs {
+    fn agent(&self) -> Result<AgentName, Failure> {
+        let for_disks =
+            || AgentName { class: "stonith".into(), provider: None, kind: sbd::AGENT.into() };
+        let agent = self.agent.clone().unwrap_or_else(for_disks);
+        let message = if agent.class != "stonith" {
+            format!("{agent} is not a fence agent; use one like fence_ipmilan")
+        } else if !self.shared.disks.is_empty() && agent.kind != sbd::AGENT {
+            format!("--disk is for {}, not for {agent}: leave the agent out", sbd::AGENT)
+        } else {
+            return Ok(agent);
+        };
+        Err(Failure::new(Exit::Usage, message))
     }
-    let nodes: Vec<String> = nodes.split(',').map(str::to_owned).collect();
-    let mut parameters = pairs(&arguments.parameters)?;
-    parameters.insert("pcmk_host_list".to_owned(), nodes.join(" "));
+
+    /// The parameters of a device for these nodes.
+    fn parameters(&self, nodes: &[String]) -> Result<BTreeMap<String, String>, Failure> {
+        let mut parameters = pairs(&self.parameters)?;
+        if self.nodes.is_some() {
+            parameters.insert("pcmk_host_list".to_owned(), nodes.join(" "));
+        }
+        if !self.shared.disks.is_empty() {
+            parameters.insert("devices".to_owned(), self.shared.disks.join(","));
+            // Two nodes that lose contact would reset each other.
+            if let [first, _] = nodes
+                && !parameters.keys().any(|name| name.starts_with("pcmk_delay_"))
+            {
+                parameters.insert("pcmk_delay_base".to_owned(), format!("{first}:5s"));
+            }
+        }
+        Ok(parameters)
+    }
+}
+
+pub(in crate::cli) fn fence(arguments: &FenceArgs) -> Outcome {
+    let FenceArgs { id, shared, then, .. } = arguments;
+    let agent = &arguments.agent()?;
+    let live = Live::new(&then.target)?;
+    let nodes: Vec<String> = match &arguments.nodes {
+        Some(nodes) => nodes.split(',').map(str::to_owned).collect(),
+        None => status::node_names(&live.cib()?),
+    };
+    let parameters = arguments.parameters(&nodes)?;
     let metadata = (!arguments.unchecked).then(|| agent::checked(agent)).transpose()?;
     let new = New {
         id,
@@ -240,16 +280,27 @@ pub(in crate::cli) fn fence(arguments: &FenceArgs) -> Outcome {
         options: &device_options(metadata.as_ref(), arguments.cuts_power),
         place: Place::Alone,
     };
-    let live = Live::new(&then.target)?;
     let changed = revise(&live, arguments.force.into(), |cib| {
         for node in &nodes {
             super::check_node_or_member(&live, cib, node)?;
         }
-        make_device(cib, &new, &nodes)?;
-        Ok(())
+        // A device for all nodes is also for those that join later.
+        make_device(cib, &new, if arguments.nodes.is_some() { &nodes } else { &[] })?;
+        shared.prepare(&plugs(&parameters, &nodes))
     })?;
-    let done = format!("{id} fences {}", nodes.join(" and "));
-    finish(&live, then, &done, &changed, Some(Wish::Runs(id)))
+    if !shared.disks.is_empty() && then.waiting.wait {
+        wait_for_watchers(&live, then, &nodes).map_err(|failure| {
+            Failure::new(failure.exit, format!("{id} is configured, but {}", failure.message))
+        })?;
+    }
+    let whom = if arguments.nodes.is_some() { nodes.join(" and ") } else { "all nodes".to_owned() };
+    finish(&live, then, &format!("{id} fences {whom}"), &changed, Some(Wish::Runs(id)))
+}
+
+/// A device's names for these nodes.
+fn plugs(parameters: &BTreeMap<String, String>, nodes: &[String]) -> Vec<String> {
+    let parameters = Vec::from_iter(parameters.clone());
+    nodes.iter().map(|node| Device::new(&parameters).plug(node).into_owned()).collect()
 }
 
 /// The meta attributes of a new fence device.

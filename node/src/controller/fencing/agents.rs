@@ -7,6 +7,16 @@ use lockstep_engine::value::boolean;
 
 /// Agents that end everything that runs on their target: they cut its power, reset it, or stop the virtual machine.
 const POWER_AGENTS: &[&str] = &[
+    "external/drac5",
+    "external/ec2",
+    "external/hmchttp",
+    "external/ibmrsa",
+    "external/ipmi",
+    "external/libvirt",
+    "external/rackpdu",
+    "external/riloe",
+    "external/sbd",
+    "external/vcenter",
     "fence_aliyun",
     "fence_alom",
     "fence_amt",
@@ -74,6 +84,7 @@ const POWER_AGENTS: &[&str] = &[
     "fence_rhevm",
     "fence_rsa",
     "fence_rsb",
+    "fence_sbd",
     "fence_shelly_gen2",
     "fence_skalar",
     "fence_tripplite_snmp",

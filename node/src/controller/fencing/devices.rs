@@ -14,6 +14,7 @@ use lockstep_engine::value::{Score, boolean};
 use super::agents;
 use crate::cluster::policy;
 use crate::orders::{AgentName, CUTS_POWER, Device, WATCHDOG_AGENT};
+use crate::sbd;
 
 /// A fence device as it is configured.
 pub(super) struct Configured {
@@ -29,9 +30,17 @@ pub(super) struct Configured {
 }
 
 impl Configured {
-    /// Whether nothing runs any more on a machine that it has fenced.
-    pub(super) fn ends_processes(&self) -> bool {
-        self.cuts_power
+    /// Whether nothing runs any more on a machine that half of these voters have fenced with it.
+    ///
+    /// Shared disks count only for two. Of more controllers, a majority may have changed the announcements, or may
+    /// trust the target, without the knowledge of the one that fences.
+    pub(super) fn ends_processes(&self, voters: usize) -> bool {
+        self.cuts_power && (!self.uses_disks() || voters == 2)
+    }
+
+    /// Whether it fences through shared disks.
+    pub(super) fn uses_disks(&self) -> bool {
+        sbd::is_agent(&self.agent.kind)
     }
 
     /// Whether it stands for nodes' own watchdogs, which no other node operates.

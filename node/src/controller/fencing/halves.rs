@@ -21,9 +21,9 @@ pub(crate) fn warning(cib: &Document, now: Timestamp, controllers: &[&str]) -> O
     let devices = if is_disabled(cib) { Vec::new() } else { devices(cib, now) };
     let is_switched_off = |target: &str| {
         let levels = levels(cib, &devices, target, "reboot");
-        let mut enough = levels
-            .iter()
-            .filter(|level| level.iter().any(|attempt| ends_processes(&devices, attempt)));
+        let mut enough = levels.iter().filter(|level| {
+            level.iter().any(|attempt| ends_processes(&devices, attempt, controllers.len()))
+        });
         enough.any(|level| {
             let mut others = controllers.iter().filter(|name| **name != target);
             others.any(|name| can_be_had(&devices, level, name))
@@ -40,7 +40,8 @@ pub(crate) fn warning(cib: &Document, now: Timestamp, controllers: &[&str]) -> O
          Configure one for each machine, or add a witness (`lockstep cluster join TOKEN --witness`)"
     );
     let is_doubtful = |device: &&Configured| {
-        !device.ends_processes()
+        !device.ends_processes(controllers.len())
+            && !device.uses_disks()
             && !device.is_watchdog()
             && alone.iter().any(|node| can_fence(device, node))
     };
@@ -51,6 +52,9 @@ pub(crate) fn warning(cib: &Document, now: Timestamp, controllers: &[&str]) -> O
              attribute {CUTS_POWER}=true",
             device.id, device.agent.kind
         );
+    }
+    if controllers.len() > 2 && devices.iter().any(Configured::uses_disks) {
+        text.push_str(". Without a majority, shared disks count only in a cluster of two");
     }
     Some(text)
 }
@@ -101,6 +105,14 @@ mod tests {
             let said = said.expect("there is something to say");
             assert!(said.starts_with(node), "{said}");
         }
+    }
+
+    #[test]
+    fn shared_disks_count_for_two_controllers_only() {
+        let disks = [("fence_sbd", "n1"), ("external/sbd", "n2")];
+        assert_eq!(said("", &disks, "", &["n1", "n2"]), None);
+        let of_four = said("", &disks, "", &["n1", "n2", "n3", "n4"]).expect("a warning");
+        assert!(of_four.starts_with("if n1 or n2") && of_four.ends_with("of two"), "{of_four}");
     }
 
     #[test]

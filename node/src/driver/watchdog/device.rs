@@ -12,6 +12,8 @@ use rustix::fs::{major, minor};
 const ALIVE: &[u8] = b"\0";
 /// Written before closing, it disarms the device.
 const MAGIC_CLOSE: &[u8] = b"V";
+/// The flag of drivers that stop only after that byte (`WDIOF_MAGICCLOSE`).
+const HAS_MAGIC_CLOSE: u32 = 0x100;
 /// The number of `/dev/watchdog`, which is an alias of the first device.
 const FIRST: (u32, u32) = (10, 130);
 
@@ -39,7 +41,22 @@ impl Device {
         self
     }
 
-    #[cfg(test)]
+    pub(super) fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Refuses a device that stops when its process dies. Older kernels do not report that.
+    pub(super) fn check_outlasts_process(&self) -> io::Result<()> {
+        let options = self.says("options").unwrap_or_default();
+        let options = u32::from_str_radix(options.trim().trim_start_matches("0x"), 16);
+        if options.is_ok_and(|options| options & HAS_MAGIC_CLOSE == 0) && !self.runs_for_good() {
+            return Err(io::Error::other(
+                "it stops when it is closed; load its driver with nowayout=1",
+            ));
+        }
+        Ok(())
+    }
+
     pub(super) fn is_armed(&self) -> bool {
         self.open.is_some()
     }
