@@ -36,6 +36,7 @@ pub(crate) mod policy;
 mod scenario;
 pub mod seed_list;
 pub mod selection;
+mod shared_disks;
 mod situations;
 mod supplies;
 mod trace;
@@ -70,6 +71,8 @@ pub struct SimSettings {
     pub halves: bool,
     /// Whether each machine has a watchdog that the others count on, and no device fences any.
     pub watchdogs: bool,
+    /// Whether machines are fenced through shared disks.
+    pub disks: bool,
     /// Whether faults also strike when something is half done, not only at random times.
     pub aimed: bool,
     /// When to stop and look, in virtual microseconds.
@@ -87,6 +90,7 @@ impl SimSettings {
             profile: None,
             halves: false,
             watchdogs: false,
+            disks: false,
             aimed: false,
             until_us: None,
             tracing: Tracing::Last,

@@ -40,6 +40,9 @@ pub(crate) struct Args {
     /// Without fence devices: machines reset themselves
     #[arg(long, conflicts_with = "halves")]
     watchdogs: bool,
+    /// Fence through shared disks, which fail, hang and answer late
+    #[arg(long, conflicts_with = "watchdogs")]
+    disks: bool,
     /// Let faults also strike when something is half done, not only at random times
     #[arg(long)]
     aimed: bool,
@@ -126,8 +129,8 @@ pub(crate) fn run(args: Args) -> io::Result<ExitCode> {
 
 impl Args {
     fn settings(&self, seed: u64, bug: Option<Bug>) -> SimSettings {
-        let Self { halves, watchdogs, aimed, .. } = *self;
-        SimSettings { bug, halves, watchdogs, aimed, ..SimSettings::new(seed) }
+        let Self { halves, watchdogs, disks, aimed, .. } = *self;
+        SimSettings { bug, halves, watchdogs, disks, aimed, ..SimSettings::new(seed) }
     }
 }
 

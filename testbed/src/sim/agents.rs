@@ -98,7 +98,9 @@ impl World {
             self.agent_is_half_done(machine, &operation);
         }
         self.summary.runs += 1;
+        let sends_pill = self.shared_disks.is_some() && operation.task == FENCE;
         let (effects, ends, ended) = match fencing {
+            _ if sends_pill => (Vec::new(), 0, Ending::Honest),
             Some(fencing) => self.play_in_turn(machine, &fencing),
             None => {
                 let (effect, ends, ended) = self.play(machine, &operation);
@@ -120,10 +122,22 @@ impl World {
                 troubles: Vec::new(),
             },
         );
-        self.next_step(number);
+        if sends_pill {
+            self.send_pill(number);
+        } else {
+            self.next_step(number);
+        }
         // After what its executor does now.
         if let Some(executor) = self.machines[machine].executor.as_mut() {
             executor.inbox.push_back(Input::Started { run, process });
+        }
+    }
+
+    /// Ends a run that has sent a pill.
+    pub(super) fn end_pill(&mut self, number: RunNumber, outcome: Outcome) {
+        if let Some(run) = self.runs.get_mut(&number) {
+            run.ended = Ending::Says(outcome);
+            self.next_step(number);
         }
     }
 

@@ -29,6 +29,26 @@ pub enum Bug {
     FirstPlug,
     /// A machine's watchdog is put off whatever the others think of it.
     TrustItself,
+    /// A pill counts although its target has not announced that it watches.
+    TrustUnwatched,
+    /// A pill counts although it was never read back.
+    SkipReadBack,
+    /// A pill counts on a minority of the disks.
+    OneDiskIsEnough,
+    /// The sender of a pill waits for half of the announced time.
+    WaitTooShort,
+    /// A pill counts although it was erased.
+    SkipConfirmation,
+    /// A restarted controller behaves as if its machine had booted.
+    ForgetPromise,
+    /// A node that can read no disk and is not trusted feeds its watchdog.
+    FeedWithoutLease,
+    /// A disk's answer counts from when it arrives.
+    LateReadIsFresh,
+    /// A node that loses its disks is reset although a majority trusts it.
+    IgnoreTrust,
+    /// A pill from before the boot is never cleared.
+    KeepOldPill,
     /// Executors forget what they did when a new leader comes.
     ForgetJournal,
     /// A running service is stopped by the agent that is configured now, not by the one that
@@ -78,6 +98,36 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
         "trust-itself",
         "a machine's watchdog is put off whatever the others think of it",
     ),
+    (
+        Bug::TrustUnwatched,
+        "trust-unwatched",
+        "a pill counts although its target has not announced that it watches",
+    ),
+    (Bug::SkipReadBack, "skip-read-back", "a pill counts although it was never read back"),
+    (Bug::OneDiskIsEnough, "one-disk-is-enough", "a pill counts on a minority of the disks"),
+    (
+        Bug::WaitTooShort,
+        "wait-too-short",
+        "the sender of a pill waits for half of the announced time",
+    ),
+    (Bug::SkipConfirmation, "skip-confirmation", "a pill counts although it was erased"),
+    (
+        Bug::ForgetPromise,
+        "forget-promise",
+        "a restarted controller behaves as if its machine had booted",
+    ),
+    (
+        Bug::FeedWithoutLease,
+        "feed-without-lease",
+        "a node that can read no disk and is not trusted feeds its watchdog",
+    ),
+    (Bug::LateReadIsFresh, "late-read-is-fresh", "a disk's answer counts from when it arrives"),
+    (
+        Bug::IgnoreTrust,
+        "ignore-trust",
+        "a node that loses its disks is reset although a majority trusts it",
+    ),
+    (Bug::KeepOldPill, "keep-old-pill", "a pill from before the boot is never cleared"),
     (
         Bug::ForgetJournal,
         "forget-journal",

@@ -74,6 +74,8 @@ pub(super) struct Configuration {
     pub(super) double_supplies: bool,
     /// Whether machines reset themselves, and no device fences them.
     pub(super) watchdogs: bool,
+    /// The shared disks that replace the fence devices.
+    pub(super) shared_disks: Option<String>,
     /// The value of `no-quorum-policy`.
     without_quorum: &'static str,
     pub(super) maintenance: bool,
@@ -96,6 +98,7 @@ impl Configuration {
             fence_in_turn: random.chance(500),
             double_supplies: false,
             watchdogs: false,
+            shared_disks: None,
             without_quorum: policy_without_quorum(random, dated),
             maintenance: false,
             limits: BTreeMap::new(),
@@ -227,7 +230,9 @@ impl Configuration {
             let _ = write!(xml, r#"<node id="{number}" uname="{node}"/>"#);
         }
         xml.push_str("</nodes><resources>");
-        let devices = if self.watchdogs { 0 } else { self.fence_devices };
+        xml.extend(self.shared_disks.as_deref().map(super::shared_disks::fence_device));
+        let devices =
+            if self.watchdogs || self.shared_disks.is_some() { 0 } else { self.fence_devices };
         for device in 0..devices {
             self.fence_device(&mut xml, device);
         }

@@ -25,7 +25,7 @@ use writes::open_log;
 
 pub(super) const CLUSTER: &str = "sim";
 /// Time without a leader after which a controller asks for an election, in milliseconds.
-const ELECTION_MS: u64 = 1_000;
+pub(super) const ELECTION_MS: u64 = 1_000;
 
 /// The one who waits for the result of a proposal to the group.
 enum Open {

@@ -18,7 +18,7 @@ pub(super) const WAIT: &str = "10s";
 impl World {
     /// Checks whether the cluster trusts this machine, and asks the group for the current decisions.
     pub(super) fn guard(&mut self, machine: MachineId) {
-        if !self.configuration.watchdogs {
+        if !self.configuration.watchdogs && self.shared_disks.is_none() {
             return;
         }
         let at = self.date(machine);
@@ -37,6 +37,7 @@ impl World {
         };
         controller.asked.insert(id, asked_ms);
         self.after(50, Event::GroupInput(process, GroupInput::ReadIndex { id }));
+        self.guard_disks(machine);
         match act {
             Some(GuardAct::Arm { timeout_ms }) => {
                 note!(self, "the watchdog of n{} is armed", machine + 1);
@@ -93,6 +94,7 @@ impl World {
 
     /// A controller hears what happened to nodes.
     pub(super) fn hears_of_nodes(&mut self, machine: MachineId, what: &What) {
+        self.disk_guard_hears(machine, what);
         if !self.configuration.watchdogs {
             return;
         }

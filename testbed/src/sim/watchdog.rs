@@ -19,6 +19,14 @@ impl World {
             self.passes(Moment::QuorumLoss, machine, None);
         }
         let let_go = self.machines[machine].reset_at.is_some_and(|at| !at.1);
+        if self.is_watchdog_for_disks(machine) {
+            match fate {
+                WithoutQuorum::FenceSelf(_) => self.give_up_disks(machine),
+                WithoutQuorum::Done => self.check_stopped(machine),
+                _ => {}
+            }
+            return;
+        }
         if self.is_counted_on(machine) {
             match fate {
                 WithoutQuorum::FenceSelf(_) if self.is_guarded(machine) => {
@@ -88,7 +96,7 @@ impl World {
 
     /// A controller that is alive says so.
     pub(super) fn put_off_reset(&mut self, machine: MachineId) {
-        if !self.lets_run(machine) {
+        if !self.lets_run(machine) || self.is_watchdog_for_disks(machine) {
             return;
         }
         let state = &mut self.machines[machine];
@@ -102,6 +110,7 @@ impl World {
             Some((at, _)) if at <= self.now => {
                 note!(self, "the watchdog of n{} resets it", machine + 1);
                 self.summary.resets += 1;
+                self.check_reset(machine);
                 self.power_off(machine);
                 let wait = 500_000 + self.random.below(2_000_000);
                 self.after(wait, Event::PowerOn(machine));

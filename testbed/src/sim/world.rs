@@ -23,6 +23,7 @@ use super::network::{Link, LinkId, Network};
 use super::operations::Client;
 use super::overtaken::Overtaking;
 use super::scenario::{Profile, Scenario};
+use super::shared_disks::{DiskEvent, SharedDisks};
 use super::situations::Situations;
 use super::supplies;
 use super::trace::Trace;
@@ -180,6 +181,7 @@ pub(super) enum Event {
     Leave(Process),
     /// A watchdog may have run down.
     Watchdog(MachineId),
+    SharedDisks(DiskEvent),
     Operate,
     Fault,
     FaultEnds(super::faults::Ending),
@@ -255,6 +257,7 @@ pub(super) struct World {
     pub(super) overtaking: Option<Overtaking>,
     pub(super) failed_syncs: Option<FailedSyncs>,
     pub(super) aim: Option<Aim>,
+    pub(super) shared_disks: Option<SharedDisks>,
     pub(super) situations: Situations,
     pub(super) configuration: Configuration,
     pub(super) client: Client,
@@ -305,6 +308,7 @@ impl World {
             }
             scenario = scenario.halved(&mut random.fork());
         }
+        let shared_disks = SharedDisks::of(settings, &mut scenario);
         let mut clocks = random.fork();
         let count = scenario.controllers + scenario.workers;
         let mut machines: Vec<Machine> = (1..=count)
@@ -328,6 +332,7 @@ impl World {
         let mut configuration = Configuration::new(&mut random.fork(), nodes, !quiet);
         configuration.double_supplies = supplies::are_double(settings.seed);
         configuration.watchdogs = watchdogs;
+        configuration.shared_disks = shared_disks.as_ref().map(SharedDisks::paths);
         let checks = Checks::new(scenario.compare_every);
         let upgrade = Upgrade::of(settings.seed);
         if upgrade.is_some() {
@@ -362,6 +367,7 @@ impl World {
             failed_syncs: FailedSyncs::of(settings.seed),
             aim: settings.aimed.then(|| Aim::new(settings.seed)),
             situations: Situations::default(),
+            shared_disks,
         }
     }
 
@@ -384,6 +390,7 @@ impl World {
             self.begin_upgrade();
             self.after(self.scenario.trouble_us, Event::Heal);
         }
+        self.plan_disk_fault();
         self.configure_first();
         while self.phase != Phase::Done {
             let Some(Reverse(Scheduled { at, event })) = self.queue.pop() else {
@@ -509,6 +516,7 @@ impl World {
                 }
             }
             Event::Watchdog(machine) => self.watchdog_looks(machine),
+            Event::SharedDisks(event) => self.disk_event(event),
             Event::Operate => self.operate(),
             Event::Fault => self.strike(),
             Event::FaultEnds(ending) => self.fault_ends(ending),
@@ -626,6 +634,7 @@ impl World {
         let mut random = self.random.fork();
         self.leave_half_open(machine);
         self.drop_processes(machine, false);
+        self.forget_disks(machine);
         let state = &mut self.machines[machine];
         state.on = false;
         state.log_disk.lose_power(&mut random);
@@ -658,6 +667,7 @@ impl World {
         }
         match part {
             Part::Controller => {
+                self.end_disk_guard(machine);
                 self.machines[machine].controller = None;
                 self.half_open.retain(|(writer, _), _| *writer != machine);
                 self.machines[machine].log_disk.lose_process();

@@ -101,6 +101,9 @@ impl World {
         if level != VERSION && self.phase != Phase::Settling {
             return Some(format!("all are upgraded, and still at version {level}"));
         }
+        if let Some(node) = self.unwatched_node(cluster) {
+            return Some(format!("{node} does not watch all shared disks"));
+        }
         if let Some(wanted) = cluster.wanted() {
             return Some(format!("a plan is wanted: {wanted}"));
         }
