@@ -8,6 +8,7 @@
 //! - this module runs them like a person, who tries again if there is no controller yet.
 
 pub mod page;
+mod shared_disks;
 mod surroundings;
 
 use std::fmt;
@@ -22,6 +23,7 @@ use crate::hosts::host::Inside;
 use crate::hosts::{Machines, system};
 use crate::report::chronicle::Chronicle;
 use page::Step;
+use shared_disks::SharedDisks;
 
 /// Time for which a person would repeat a command, in milliseconds.
 const PATIENCE_MS: u64 = 30_000;
@@ -91,6 +93,8 @@ pub fn run(
     let count = count.ok_or_else(|| io::Error::other("nothing is to be typed on any machine"))?;
     let machines = Machines::make(folder, count, 1, program, &Chronicle::begin(false))?;
     surroundings::share(&machines.shared)?;
+    let has_disks = steps.iter().any(|step| step.command.contains(shared_disks::PATH));
+    let disks = has_disks.then(|| SharedDisks::attach(&machines)).transpose()?;
     let has_containers = steps.iter().any(|step| step.command.contains("podman"));
     for number in machines.numbers() {
         let inside = surroundings::boot(&machines, number, has_containers)?;
@@ -102,7 +106,8 @@ pub fn run(
             inside.run(&["rm", "-rf", "/usr/lib/ocf/resource.d/suse"])?;
         }
     }
-    Ok(type_all(steps, &|machine| machines.host(machine).inside(), say))
+    let work = || type_all(steps, &|machine| machines.host(machine).inside(), say);
+    disks.map_or_else(|| Ok(work()), |disks| disks.guard(&machines, work))
 }
 
 /// The number of machines that a step needs. One that makes a cluster is typed on one machine, and names the others.
