@@ -21,9 +21,11 @@ Summary:        Pacemaker's command-line tools for a cluster that Lockstep manag
 Requires:       lockstep = %{version}-%{release}
 # crmsh and pcs read them.
 Recommends:     pacemaker-schemas
+# It reads the key of a quorum device.
+Recommends:     openssl
 # What needs Corosync's daemon, and not only its tools, would be installed in vain.
 Provides:       corosync = %{corosync}, pacemaker = %{pacemaker}, pacemaker-cli = %{pacemaker}, pacemaker-cli-utils = %{pacemaker}
-Conflicts:      corosync, corosync-qdevice, dlm, pacemaker, pacemaker-cli, pacemaker-cli-utils
+Conflicts:      corosync, dlm, pacemaker, pacemaker-cli, pacemaker-cli-utils
 Requires(pre):  /usr/sbin/groupadd, /usr/sbin/useradd
 
 %description tools
@@ -95,6 +97,8 @@ fi
 /usr/lib/ocf/resource.d/pacemaker
 /usr/share/pacemaker/alerts
 /usr/lib/systemd/system/corosync.service
+/usr/lib/systemd/system/corosync-qdevice.service.d
+/usr/lib/systemd/system/corosync-qnetd.service.d
 /usr/lib/systemd/system/lockstep.service.d
 /usr/lib/systemd/system/pacemaker.service
 /usr/libexec/pacemaker

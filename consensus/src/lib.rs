@@ -16,7 +16,7 @@
 //! - [`log`] stores log, hard state and snapshots, and reads them back: it cuts a torn tail, and refuses damaged data
 //!   with the place of the damage.
 //! - [`transport`] connects members; it drops and counts connections and messages that do not belong to the group.
-//!   [`tls`] authenticates them.
+//!   [`tls`] authenticates them, and [`routes`] chooses among their addresses.
 //! - [`runtime`] is the thin tokio shell around these three, and the interface for applications: [`runtime::start`], a
 //!   [`runtime::Handle`], and a stream of [`runtime::Event`]s.
 //! - [`sim`] runs whole groups in one thread, with simulated time, network and disks, from a seed.
@@ -36,6 +36,7 @@ pub mod log;
 pub mod message;
 pub mod random;
 mod rejected_connections;
+pub mod routes;
 pub mod runtime;
 pub mod sim;
 pub mod sockets;

@@ -8,6 +8,7 @@
 
 mod authority;
 pub mod browsers;
+mod common_name;
 mod credentials;
 mod pinned;
 pub mod port;

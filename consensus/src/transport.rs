@@ -42,6 +42,7 @@ pub use handshake::VERSIONS;
 use queue::Queue;
 
 use crate::message::Message;
+use crate::routes::Routes;
 use crate::tls::port::{Connections, Port};
 use crate::tls::{Credentials, PEERS};
 use crate::types::NodeId;
@@ -140,6 +141,7 @@ pub struct Peering {
     /// Count of callers that did not even get a connection.
     rejected: Arc<RejectedConnections>,
     port: Option<Port>,
+    routes: Routes,
 }
 
 impl Peering {
@@ -148,12 +150,23 @@ impl Peering {
         let mut port = Port::open(listener, credentials, &[PEERS]);
         // There is one protocol, so there is one receiver.
         let connections = port.connections.remove(0);
-        Peering { connections, rejected: port.rejected.clone(), port: Some(port) }
+        Peering {
+            connections,
+            rejected: port.rejected.clone(),
+            port: Some(port),
+            routes: Routes::default(),
+        }
     }
 
     /// Takes connections of [`PEERS`] from a port that others use as well.
     pub fn shared(connections: Connections, rejected: Arc<RejectedConnections>) -> Self {
-        Peering { connections, rejected, port: None }
+        Peering { connections, rejected, port: None, routes: Routes::default() }
+    }
+
+    /// Calls peers on these routes, and moves connections away from those that are down.
+    #[must_use]
+    pub fn with_routes(self, routes: Routes) -> Self {
+        Peering { routes, ..self }
     }
 }
 
@@ -165,6 +178,7 @@ struct Shared {
     counters: Counters,
     folders: Folders,
     roster: watch::Sender<Roster>,
+    routes: Routes,
     peers: Mutex<BTreeMap<NodeId, Peer>>,
 }
 
@@ -196,6 +210,7 @@ impl Transport {
             counters: Counters::new(peering.rejected),
             folders,
             roster: watch::Sender::default(),
+            routes: peering.routes,
             peers: Mutex::default(),
         });
         let accepting =

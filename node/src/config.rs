@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::exit::Exit;
 
+pub(crate) mod network;
 #[cfg(test)]
 mod tests;
 

@@ -310,6 +310,12 @@ impl Controller {
         self
     }
 
+    /// Changes the times after which a node, and the quorum, count as lost.
+    pub(crate) fn set_timeouts(&mut self, node_lost_ms: u64, quorum_lost_ms: u64) {
+        self.settings.node_lost_ms = node_lost_ms;
+        self.patience.lost_ms = quorum_lost_ms;
+    }
+
     /// Makes it behave like a program that understands commands up to version `knows`, in a group
     /// whose founders understood them up to `founded`.
     #[must_use]

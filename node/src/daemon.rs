@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `identity.rs` | is this data folder the one of this controller |
 //! | `listener.rs` | who connects, and what do they want |
+//! | `network.rs` | further links, and timers that change |
 //! | `supervisor.rs` | how is the node's executor kept running |
 //! | `leave.rs` | how does a node leave the cluster in order |
 //! | `deadline.rs` | the time limit for that |
@@ -18,6 +19,7 @@ mod deadline;
 mod identity;
 mod leave;
 mod listener;
+mod network;
 mod supervisor;
 
 use std::future::Future;
@@ -27,7 +29,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lockstep_consensus::runtime::{self, RuntimeConfig};
-use lockstep_consensus::tls::port::{Connections, Port};
+use lockstep_consensus::tls::port::{Connections, Entrance, Port};
 use lockstep_consensus::tls::{Credentials, PEERS};
 use lockstep_consensus::transport::{Peering, RejectedConnections};
 use tokio::net::TcpListener;
@@ -39,8 +41,12 @@ use self::leave::Why;
 use crate::cluster::policy::Policy;
 use crate::config::{Config, ControllerAddress};
 use crate::controller::{Controller, Patience, Reaction, Settings};
+use crate::driver::links::Links;
+use crate::driver::withdrawal::Forwarded;
 use crate::driver::{core, proposer};
 use crate::exit::Exit;
+use crate::fabric::address_book::AddressBook;
+use crate::founding::QDEVICE;
 use crate::founding::ask::ADMISSIONS;
 use crate::http::{self, Login};
 use crate::lock::{FolderLock, LockError};
@@ -169,8 +175,10 @@ pub async fn run(
     files.confirm()?;
     let credentials = Arc::new(files.credentials()?);
     let joined = identity::check(&config, me.id)?;
-    let (port, peers, sockets) = open_ports(&config, &me, credentials.clone()).await?;
-    let peering = Peering::shared(peers, port.rejected.clone());
+    let links = Links::new(me.address, &network::links(&path), AddressBook::open(&config.data_dir));
+    let (port, peers, sockets) = open_ports(&config, &me, &links, credentials.clone()).await?;
+    let peering =
+        Peering::shared(peers, port.rejected.clone()).with_routes(links.others.routes.clone());
     let group_config = group_config(&config, &me, joined, credentials.clone());
     let (group, group_events) = runtime::start_through(group_config, peering).await?;
     if config.witness {
@@ -196,6 +204,7 @@ pub async fn run(
         credentials: credentials.clone(),
         heartbeat: config.heartbeat(),
         silence: core.silence(),
+        links,
     });
     core.connect(forwarder.clone());
     let running = Running {
@@ -261,10 +270,20 @@ fn give_way(config: &Config, reaction: Reaction, is_machine: bool) {
 async fn open_ports(
     config: &Config,
     me: &ControllerAddress,
+    links: &Links,
     credentials: Arc<Credentials>,
 ) -> Result<(Port, Connections, Sockets), DaemonError> {
     let address = config.listen.unwrap_or(me.address);
-    let listener = listen("the cluster's nodes (`address`)", address).await?;
+    let purpose = "the cluster's nodes (`address`)";
+    let listener = if links.own.borrow().len() > 1 {
+        network::listen_on_link(address).map_err(|error| DaemonError::Listen {
+            purpose,
+            address,
+            error,
+        })?
+    } else {
+        listen(purpose, address).await?
+    };
     let api = listen("the API (`api`)", config.api).await?;
     let metrics = match config.metrics {
         Some(address) => Some(listen("monitoring (`metrics`)", address).await?),
@@ -281,7 +300,9 @@ async fn open_ports(
         unreachable!("five protocols have five receivers");
     };
     let rejected = port.rejected.clone();
-    let sockets = Sockets { nodes, joins, reports, admissions, api, metrics, page, rejected };
+    let entrance = port.entrance();
+    let sockets =
+        Sockets { entrance, nodes, joins, reports, admissions, api, metrics, page, rejected };
     Ok((port, peers, sockets))
 }
 
@@ -292,6 +313,7 @@ async fn listen(purpose: &'static str, address: SocketAddr) -> Result<TcpListene
 
 /// The sockets for everybody but the peers of the group.
 struct Sockets {
+    entrance: Entrance,
     nodes: Connections,
     joins: Connections,
     reports: Connections,
@@ -337,6 +359,7 @@ impl Running {
             group: group.clone(),
             core: core.clone(),
             rejected: sockets.rejected.clone(),
+            forwarded: Forwarded::default(),
         };
         let mut tasks = JoinSet::new();
         let source = report::wire::Source {
@@ -370,8 +393,13 @@ impl Running {
             tasks.spawn(supervisor::run(config.clone(), executor, stays));
         }
         let (cluster, is_described) = (config.cluster.clone(), admissions.is_described());
-        tasks.spawn(copies::keep(core.clone(), membership.clone(), cluster, is_described));
-        tasks.spawn(core.clone().keep_drilling());
+        // The host of a quorum device serves many clusters, and is a node of none.
+        if config.node != QDEVICE {
+            tasks.spawn(copies::keep(core.clone(), membership.clone(), cluster, is_described));
+            tasks.spawn(core.clone().keep_drilling());
+        }
+        let path = admissions.path.clone();
+        tasks.spawn(network::follow(config.clone(), path, sockets.entrance, core.clone()));
         tasks.spawn(tick(core.clone()));
         tasks
     }

@@ -16,6 +16,7 @@ mod event_log;
 mod first_cib;
 mod freshness;
 pub(crate) mod handle;
+pub(crate) mod links;
 mod log_lines;
 pub(crate) mod membership;
 pub(crate) mod metrics;
@@ -27,6 +28,7 @@ mod submissions;
 mod take_over;
 mod teller;
 mod watchdog;
+pub(crate) mod withdrawal;
 
 pub(crate) use freshness::{Asker, Behind};
 pub use handle::{CoreHandle, SubmitError};

@@ -6,6 +6,7 @@
 //! certificate; otherwise the connection is closed and counted. Then both sides send messages with
 //! a length prefix. An empty frame is a heartbeat, and silence ends the connection.
 
+pub(crate) mod address_book;
 mod frame;
 mod link;
 #[cfg(test)]

@@ -26,3 +26,5 @@ mod tests;
 
 /// The file that describes a cluster.
 pub const COROSYNC_CONF: &str = "/etc/corosync/corosync.conf";
+/// The name of the witness that stands for a quorum device, as `corosync-quorumtool` lists it.
+pub const QDEVICE: &str = "Qdevice";

@@ -26,6 +26,7 @@ pub(crate) mod connections;
 mod description;
 mod drill;
 mod history;
+mod links;
 mod login;
 mod members;
 mod metrics;

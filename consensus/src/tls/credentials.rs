@@ -14,6 +14,7 @@ use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
+use super::common_name::CommonName;
 use super::{Protocol, TlsError, certificate, not_a};
 
 /// A node's certificate and key, and its cluster's authority.
@@ -24,6 +25,7 @@ pub struct Credentials(RwLock<Arc<Configs>>);
 struct Configs {
     client: ClientConfig,
     server: ServerConfig,
+    roots: Arc<RootCertStore>,
 }
 
 /// The one provider of cryptography: named, because there may be others in a process.
@@ -63,6 +65,23 @@ impl Credentials {
         Ok(connected.await?.into())
     }
 
+    /// Makes an encrypted connection, which fails unless the subject of the peer's certificate is `CN=name`.
+    pub async fn connect_by_common_name(
+        &self,
+        stream: TcpStream,
+        name: &'static str,
+        protocol: Protocol,
+    ) -> io::Result<TlsStream<TcpStream>> {
+        let current = self.current();
+        let algorithms = provider().signature_verification_algorithms;
+        let verifier = CommonName { name, roots: current.roots.clone(), algorithms };
+        let mut config = current.client.clone();
+        config.dangerous().set_certificate_verifier(Arc::new(verifier));
+        config.alpn_protocols = vec![protocol.name.into()];
+        let host = ServerName::from(stream.peer_addr()?.ip());
+        Ok(TlsConnector::from(Arc::new(config)).connect(host, stream).await?.into())
+    }
+
     /// Answers a connection that is for one of these protocols.
     pub(super) async fn accept(
         &self,
@@ -96,7 +115,7 @@ impl Configs {
         client.resumption = Resumption::disabled();
 
         // Those without a certificate get no further than to the protocols that are for them.
-        let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider())
+        let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider())
             .allow_unauthenticated()
             .build()
             .map_err(|error| rustls::Error::General(error.to_string()))?;
@@ -105,6 +124,6 @@ impl Configs {
             .with_client_cert_verifier(verifier)
             .with_single_cert(chain, key()?)?;
         server.send_tls13_tickets = 0;
-        Ok(Configs { client, server })
+        Ok(Configs { client, server, roots })
     }
 }

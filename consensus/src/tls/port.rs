@@ -55,6 +55,18 @@ pub struct Port {
     pub rejected: Arc<RejectedConnections>,
     /// Aborted when it is dropped.
     accepting: JoinSet<()>,
+    entrance: Entrance,
+}
+
+/// Lets connections to further addresses into a [`Port`].
+#[derive(Clone, Debug)]
+pub struct Entrance(Arc<Door>);
+
+impl Entrance {
+    /// Accepts connections until this future is dropped.
+    pub async fn serve(self, listener: TcpListener) {
+        accept(listener, self.0).await;
+    }
 }
 
 impl Port {
@@ -79,8 +91,13 @@ impl Port {
             rejected: rejected.clone(),
         });
         let mut accepting = JoinSet::new();
-        accepting.spawn(accept(listener, door));
-        Port { connections, rejected, accepting }
+        accepting.spawn(accept(listener, door.clone()));
+        Port { connections, rejected, accepting, entrance: Entrance(door) }
+    }
+
+    /// The entrance for further addresses of this machine.
+    pub fn entrance(&self) -> Entrance {
+        self.entrance.clone()
     }
 
     /// Closes it. The address is free when this returns.
@@ -89,6 +106,7 @@ impl Port {
     }
 }
 
+#[derive(Debug)]
 struct Door {
     credentials: Arc<Credentials>,
     protocols: Vec<Protocol>,

@@ -18,6 +18,7 @@ use super::queue::{Arrival, Queue, Work};
 use super::{NetworkEvent, Shared, times};
 use crate::message::{Body, Message};
 use crate::random::Random;
+use crate::routes::should_leave;
 use crate::sockets;
 use crate::tls::{self, member_name};
 use crate::types::NodeId;
@@ -83,7 +84,7 @@ fn reason(error: &HandshakeError) -> Option<String> {
 
 /// Uses a connection until it ends, or until the process that answered on it is known to be gone.
 async fn stay_connected(
-    stream: TlsStream<TcpStream>,
+    mut stream: TlsStream<TcpStream>,
     shared: &Shared,
     (peer, there): (NodeId, Arrival),
     address: &str,
@@ -94,22 +95,52 @@ async fn stay_connected(
     queue.open();
     // The receiver only goes away when the member stops; here and below.
     let _ = shared.events.send(NetworkEvent::PeerOpened(peer)).await;
-    let silence = silence(watched(stream.get_ref().0), shared.config.silence);
-    let error = tokio::select! {
-        error = send_all(stream, shared, peer, queue) => error,
-        () = silence => io::Error::other("the peer's system acknowledges nothing"),
-        () = queue.outlived(there) => io::Error::other("the peer was restarted"),
+    let error = loop {
+        let socket = stream.get_ref().0;
+        let silence = silence(watched(socket), shared.config.silence);
+        let detour = detour(socket.peer_addr().ok(), shared, (peer, there), address, queue);
+        let next = tokio::select! {
+            error = send_all(stream, shared, peer, queue) => Err(error),
+            () = silence => Err(io::Error::other("the peer's system acknowledges nothing")),
+            () = queue.outlived(there) => Err(io::Error::other("the peer was restarted")),
+            stream = detour => Ok(stream),
+        };
+        // A snapshot that is lost with the connection is reported, so that the group sends it again.
+        if queue.close() {
+            report_snapshot(shared, peer, false).await;
+        }
+        stream = match next {
+            Ok(stream) => stream,
+            Err(error) => break error,
+        };
+        // To the group, only some messages were lost. A closed connection would start an election.
+        tracing::info!(peer, "the connection has moved to another link");
+        queue.open();
     };
-    // A snapshot that is lost with the connection is reported, so that the group sends it again.
-    if queue.close() {
-        report_snapshot(shared, peer, false).await;
-    }
     let why = match error.kind() {
         io::ErrorKind::UnexpectedEof => "the peer closed it".to_owned(),
         _ => error.to_string(),
     };
     tracing::info!(peer, why, "the connection is closed");
     let _ = shared.events.send(NetworkEvent::PeerClosed(peer)).await;
+}
+
+/// Waits until the address that a connection has `used` is down, and the same process answers on a new connection.
+async fn detour(
+    used: Option<SocketAddr>,
+    shared: &Shared,
+    (peer, there): (NodeId, Arrival),
+    address: &str,
+    queue: &Queue,
+) -> TlsStream<TcpStream> {
+    let Some(used) = used else { return std::future::pending().await };
+    loop {
+        shared.routes.wait_for(address, |routes| should_leave(routes, used)).await;
+        match timeout(times::CONNECT, connect(shared, peer, address, queue)).await {
+            Ok(Ok((stream, process))) if process == there.process => return stream,
+            _ => tokio::time::sleep(times::LOOK).await,
+        }
+    }
 }
 
 /// Waits until the peer's system has left unanswered what it was sent for about `limit`.
@@ -151,7 +182,7 @@ async fn connect(
     queue: &Queue,
 ) -> Result<(TlsStream<TcpStream>, Option<u64>), HandshakeError> {
     let stream = tokio::select! {
-        stream = timeout(times::CALL, TcpStream::connect(address)) => {
+        stream = timeout(times::CALL, shared.routes.connect(address)) => {
             stream.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??
         }
         // A machine that was away is not called again for seconds by a call that it missed.

@@ -4,13 +4,17 @@
 //! |---|---|
 //! | `create.rs` | makes a cluster of several machines at once, which `ssh.rs` reaches |
 //! | `machine.rs` | makes this machine a node: init, token, join, renew |
+//! | `links.rs` | lists and changes the links between controllers |
+//! | `qdevice.rs` | makes a witness of a quorum device |
 //! | `platform.rs` | detects where this machine runs, and chooses timers |
 //! | `members.rs` | lists and changes the controllers: members, transfer, remove, take-over, leave |
 
 mod create;
+pub(super) mod links;
 pub(super) mod machine;
 pub(super) mod members;
 pub(super) mod platform;
+mod qdevice;
 mod ssh;
 
 use clap::Subcommand;
@@ -36,10 +40,13 @@ enum Command {
     Join(machine::Join),
     Renew(machine::Renew),
     Members(members::List),
+    Links(links::Args),
     Transfer(members::Transfer),
     Remove(members::Remove),
     TakeOver(members::TakeOver),
     Leave(members::Leave),
+    Qdevice(qdevice::client::Args),
+    Qnetd(qdevice::server::Args),
 }
 
 pub(super) fn run(arguments: Args) -> Outcome {
@@ -51,9 +58,12 @@ pub(super) fn run(arguments: Args) -> Outcome {
         Command::Join(arguments) => machine::join(&arguments),
         Command::Renew(arguments) => machine::renew(&arguments),
         Command::Members(arguments) => members::list(&arguments),
+        Command::Links(arguments) => links::run(&arguments),
         Command::Transfer(arguments) => members::transfer(&arguments),
         Command::Remove(arguments) => members::remove(&arguments),
         Command::TakeOver(arguments) => members::take_over(&arguments),
         Command::Leave(arguments) => members::leave(&arguments),
+        Command::Qdevice(arguments) => qdevice::client::run(&arguments),
+        Command::Qnetd(arguments) => qdevice::server::run(&arguments),
     }
 }

@@ -77,7 +77,8 @@ pub(super) fn run(arguments: Args) -> Outcome {
                     let cib = cib(&client).await?;
                     as_crm_mon(&cib, &status, form)?
                 }
-                None => shape(&status, arguments.json)?,
+                None if arguments.json => shape(&status, true)?,
+                None => shape(&status, false)? + &super::cluster::links::summary(&client).await,
             };
             // The controller's own problems may change without an event.
             if shown.as_ref() != Some(&text) {

@@ -13,6 +13,7 @@ use lockstep_consensus::transport::RejectedConnections;
 use lockstep_consensus::types::Members;
 use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, mpsc};
+use tokio::task::JoinSet;
 use tokio_rustls::TlsStream;
 
 use crate::clock::Clock;
@@ -21,6 +22,8 @@ use crate::controller::{Input, Joined};
 use crate::driver::handle::{CoreHandle, Message};
 use crate::driver::membership::{self, Membership};
 use crate::driver::proposer::{self, NotProposed};
+use crate::driver::withdrawal::{Forwarded, Withdrawal};
+use crate::fabric::address_book::announce;
 use crate::fabric::{
     self, Answer, Asked, FromController, Greeter, GreetingError, Heartbeat, Link, ToController,
     Welcome,
@@ -47,6 +50,7 @@ pub(super) struct About {
     pub(super) group: Handle,
     pub(super) core: CoreHandle,
     pub(super) rejected: Arc<RejectedConnections>,
+    pub(super) forwarded: Forwarded,
 }
 
 /// Takes connections for as long as the port is open.
@@ -122,15 +126,16 @@ async fn attend(
     }
     let controller = about.id;
     fabric::welcome(&mut stream, &Welcome::Yes { controller }).await?;
+    let link = Link::new(stream, about.heartbeat);
+    // Aborted when the connection ends.
+    let mut announcing = JoinSet::new();
+    announcing.spawn(announce(about.core.links().own.subscribe(), link.send.downgrade()));
     match hello.greeter {
         Greeter::Executor { node, journal, incarnation, acknowledged } => {
             let executor = Joined { node, journal, incarnation, acknowledged };
-            let link = Link::new(stream, about.heartbeat);
             attend_executor(link, connection, executor, about).await;
         }
-        Greeter::Controller { .. } => {
-            attend_controller(Link::new(stream, about.heartbeat), about).await;
-        }
+        Greeter::Controller { .. } => attend_controller(link, about).await,
     }
     Ok(())
 }
@@ -292,11 +297,15 @@ async fn attend_controller(link: Link<FromController, ToController>, about: &Abo
     let Link { send, mut receive } = link;
     while let Some(message) = receive.recv().await {
         let (group, send) = (about.group.clone(), send.clone());
+        let forwarded = about.forwarded.clone();
         let number = match &message {
             ToController::Ask { number, asked } => {
                 let (number, asked, core) = (*number, asked.clone(), about.core.clone());
                 tokio::spawn(async move {
-                    let answer = core.answer_controller(asked).await;
+                    let answer = match Withdrawal::of(&asked) {
+                        Some(withdrawal) => forwarded.answer(withdrawal, &group.status()),
+                        None => core.answer_controller(asked).await,
+                    };
                     let _ = send.send(FromController::Answered { number, answer }).await;
                 });
                 continue;
@@ -307,7 +316,7 @@ async fn attend_controller(link: Link<FromController, ToController>, about: &Abo
         tokio::spawn(async move {
             let outcome = match message {
                 ToController::Propose { entry, .. } => {
-                    proposer::propose_passed_on(group, entry).await
+                    proposer::propose_passed_on(group, entry, &forwarded).await
                 }
                 ToController::Group { request, .. } => membership::carry_out(&group, request).await,
                 _ => return,
@@ -359,6 +368,7 @@ mod tests {
             group,
             core: CoreHandle::played(inbox),
             rejected: Arc::default(),
+            forwarded: Forwarded::default(),
         };
         (about, core, events)
     }

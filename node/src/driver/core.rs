@@ -207,6 +207,10 @@ impl Core {
                 Message::Ask(question) => question(&View::new(&self)),
                 Message::NotProposed(entry, reason) => self.not_proposed(entry, reason)?,
                 Message::InTouch(asked_ms) => self.in_touch(asked_ms),
+                Message::Timers(timers) => {
+                    self.controller.set_timeouts(timers.node_lost_ms, timers.quorum_lost_ms);
+                    self.about.config.timers = timers;
+                }
             }
         }
         Ok(())

@@ -16,6 +16,7 @@ use crate::cluster::Refusal;
 use crate::cluster::command::{Command, Entry};
 use crate::cluster::event::Event;
 use crate::cluster::versions::TooEarly;
+use crate::config::Timers;
 use crate::controller::{Input, Joined};
 use crate::fabric::FromController;
 use crate::orders::ConnectionId;
@@ -60,6 +61,8 @@ pub(crate) enum Message {
     /// This controller has applied everything that was committed at this time, in milliseconds by
     /// its clock.
     InTouch(u64),
+    /// The timers have changed.
+    Timers(Timers),
 }
 
 /// Access to the core's thread.

@@ -12,6 +12,7 @@ use super::handle::CoreHandle;
 use super::proposer::Forwarder;
 use crate::cluster::feature::Feature;
 use crate::fabric::{Answer, Asked};
+use crate::http::types::ControllerLinks;
 use crate::security::files::Files;
 
 /// The path of the request. It is not part of the API.
@@ -31,6 +32,8 @@ pub(crate) struct OwnFacts {
     pub(crate) refused: Vec<(String, String)>,
     /// Actions that are due and have to wait, by their orders, with the reasons.
     pub(crate) held: BTreeMap<String, String>,
+    /// The state of its links to the other controllers.
+    pub(crate) links: Vec<ControllerLinks>,
 }
 
 impl CoreHandle {
@@ -76,6 +79,7 @@ impl CoreHandle {
             disk_full: self.is_disk_full(),
             certificate_left: until.map(|until| until - now),
             refused: self.refused_connections(),
+            links: self.link_states(),
             held,
         }
     }

@@ -11,7 +11,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use lockstep_consensus::group::Rejection;
-use lockstep_consensus::runtime::{Handle, ProposeError};
+use lockstep_consensus::runtime::{GroupStatus, Handle, ProposeError};
 use lockstep_consensus::tls::{Credentials, member_name};
 use lockstep_consensus::types::NodeId;
 use tokio::net::TcpStream;
@@ -20,8 +20,11 @@ use tokio::task::AbortHandle;
 
 use super::Silence;
 use super::handle::{CoreHandle, Message};
+use super::links::{self, Links};
+use super::withdrawal::{Forwarded, WITHDRAWN, Withdrawal};
 use crate::clock::Clock;
 use crate::cluster::command::Entry;
+use crate::fabric::address_book::ANNOUNCEMENT;
 use crate::fabric::{
     self, Answer, Asked, FromController, Greeter, GroupRequest, Heartbeat, Hello, Link,
     ToController,
@@ -29,7 +32,7 @@ use crate::fabric::{
 use crate::security::NODES;
 
 /// Pause before connecting again to a controller that cannot be reached.
-const RECONNECT: Duration = Duration::from_millis(200);
+pub(super) const RECONNECT: Duration = Duration::from_millis(200);
 /// Time limit for the answer to a forwarded proposal.
 const ANSWER_TIME: Duration = Duration::from_secs(10);
 
@@ -65,9 +68,10 @@ pub(crate) async fn run(me: u64, group: Handle, forwarder: Forwarder, core: Core
     };
     while let Some(entry) = proposals.recv().await {
         let bytes = entry.encode();
-        let leader = group.status().leader;
+        let GroupStatus { leader, term, .. } = group.status();
+        let withdrawal = entry.request.map(|request| Withdrawal { term, request });
         let mut outcome: Outcome = match leader {
-            Some(leader) if leader != me => forwarder.pass_on(leader, bytes),
+            Some(leader) if leader != me => forwarder.pass_on(leader, bytes, withdrawal),
             _ => Box::pin(propose(group.clone(), bytes)),
         };
         // Submitting happens here, to keep the order; waiting for the commit happens in the
@@ -103,10 +107,17 @@ pub(super) async fn propose(group: Handle, bytes: Vec<u8>) -> Result<(), NotProp
 
 /// Proposes what another controller forwarded. An invalid entry in the log would stop every
 /// controller that reads it, now and at each start.
-pub(crate) async fn propose_passed_on(group: Handle, bytes: Vec<u8>) -> Result<(), NotProposed> {
-    if Entry::decode(&bytes).is_err() {
+pub(crate) async fn propose_passed_on(
+    group: Handle,
+    bytes: Vec<u8>,
+    forwarded: &Forwarded,
+) -> Result<(), NotProposed> {
+    let Ok(entry) = Entry::decode(&bytes) else {
         let reason = "the leader does not understand the proposal".to_owned();
         return Err(NotProposed::Invalid(reason));
+    };
+    if entry.request.is_some_and(|request| !forwarded.admits(request)) {
+        return Err(NotProposed::Refused("the proposal was withdrawn".into()));
     }
     propose(group, bytes).await
 }
@@ -148,6 +159,8 @@ pub(crate) struct Dialling {
     pub(crate) heartbeat: Heartbeat,
     /// Learns which controllers do not answer.
     pub(crate) silence: Silence,
+    /// Learns the addresses of other controllers, and which of them work.
+    pub(crate) links: Links,
 }
 
 /// Connections to all other controllers.
@@ -193,9 +206,44 @@ impl Forwarder {
         }
     }
 
+    pub(super) fn links(&self) -> &Links {
+        &self.dialling.links
+    }
+
     /// Forwards a proposal to another controller.
-    fn pass_on(&self, leader: NodeId, entry: Vec<u8>) -> Outcome {
-        self.send(leader, |number| ToController::Propose { number, entry })
+    fn pass_on(&self, leader: NodeId, entry: Vec<u8>, withdrawal: Option<Withdrawal>) -> Outcome {
+        let outcome = self.send(leader, |number| ToController::Propose { number, entry });
+        let forwarder = self.clone();
+        Box::pin(async move {
+            match (outcome.await, withdrawal) {
+                (Err(NotProposed::Unknown(reason)), Some(withdrawal))
+                    if forwarder.withdraws(leader, withdrawal).await =>
+                {
+                    Err(NotProposed::Refused(reason))
+                }
+                (outcome, _) => outcome,
+            }
+        })
+    }
+
+    /// Whether the leader confirms, on the next connection, that a proposal was lost on its way.
+    async fn withdraws(&self, leader: NodeId, withdrawal: Withdrawal) -> bool {
+        let address = lock(&self.others).get(&leader).map(|other| other.address.clone());
+        // A controller that has announced links is new enough for this request.
+        if address.is_none_or(|address| self.links().others.routes.to(&address).is_empty()) {
+            return false;
+        }
+        let answer = async {
+            loop {
+                if let Some(pending) = self.question(leader, withdrawal.asked())
+                    && let Ok(answer) = pending.await
+                {
+                    return answer.code;
+                }
+                tokio::time::sleep(RECONNECT / 4).await;
+            }
+        };
+        tokio::time::timeout(ANSWER_TIME, answer).await == Ok(WITHDRAWN)
     }
 
     /// Has the leader change the group.
@@ -268,6 +316,7 @@ impl PlayedLeader {
                 silence: Duration::from_secs(3600),
             },
             silence: Silence::default(),
+            links: Links::default(),
         });
         let (send, asked) = mpsc::channel(8);
         let line = Arc::new(Mutex::new(Line { send: Some(send), ..Line::default() }));
@@ -289,7 +338,9 @@ impl PlayedLeader {
 impl Other {
     fn new(id: NodeId, address: String, dialling: Arc<Dialling>) -> Self {
         let line = Arc::<Mutex<Line>>::default();
-        let task = keep(id, address.clone(), line.clone(), dialling);
+        let watching = links::watch_all(id, address.clone(), dialling.clone());
+        let keeping = keep(id, address.clone(), line.clone(), dialling);
+        let task = async { tokio::join!(keeping, watching) };
         Self { address, line, keeping: tokio::spawn(task).abort_handle() }
     }
 }
@@ -297,7 +348,8 @@ impl Other {
 async fn keep(id: NodeId, address: String, line: Arc<Mutex<Line>>, dialling: Arc<Dialling>) {
     let clock = Clock::start();
     loop {
-        if let Ok(link) = connect(id, &address, &dialling).await {
+        let stream = dialling.links.others.routes.connect(&address);
+        if let Ok(link) = connect(id, stream, dialling.heartbeat, &dialling).await {
             dialling.silence.ends(id);
             let Link { send, mut receive } = link;
             lock(&line).send = Some(send);
@@ -305,6 +357,10 @@ async fn keep(id: NodeId, address: String, line: Arc<Mutex<Line>>, dialling: Arc
                 let (number, refused, is_final) = match message {
                     FromController::Proposed { number, refused, is_final } => {
                         (number, refused, is_final)
+                    }
+                    FromController::Answered { number: ANNOUNCEMENT, answer } => {
+                        dialling.links.others.record(&answer);
+                        continue;
                     }
                     FromController::Answered { number, answer } => {
                         if let Some(reply) = lock(&line).asked.remove(&number) {
@@ -333,13 +389,14 @@ async fn keep(id: NodeId, address: String, line: Arc<Mutex<Line>>, dialling: Arc
     }
 }
 
-async fn connect(
+pub(super) async fn connect(
     id: NodeId,
-    address: &str,
+    stream: impl Future<Output = std::io::Result<TcpStream>>,
+    heartbeat: Heartbeat,
     dialling: &Dialling,
 ) -> Result<Link<ToController, FromController>, fabric::GreetingError> {
     let connect = async {
-        let stream = TcpStream::connect(address).await?;
+        let stream = stream.await?;
         // From now on, each message counts.
         stream.set_nodelay(true)?;
         let name = member_name(id);
@@ -353,5 +410,5 @@ async fn connect(
         greeter: Greeter::Controller { id: dialling.me },
     };
     fabric::greet(&mut stream, &hello).await?;
-    Ok(Link::new(stream, dialling.heartbeat))
+    Ok(Link::new(stream, heartbeat))
 }

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lockstep_consensus::tls::{ANY_MEMBER, Credentials};
-use tokio::net::TcpStream;
 use tokio::sync::{mpsc, watch};
 
 use super::core::Input;
 use super::directory::Directory;
 use super::relay::Relay;
 use super::shell::Event;
+use crate::fabric::address_book::{ANNOUNCEMENT, AddressBook};
 use crate::fabric::{self, FromController, Heartbeat, Hello, Link, ToController};
 use crate::orders::ConnectionId;
 use crate::security::NODES;
@@ -44,6 +44,7 @@ pub(super) struct Dialers {
     /// those in the configuration.
     list: PathBuf,
     directory: Directory,
+    links: AddressBook,
     /// Number of dialers so far.
     count: u64,
     /// One sender for each address that is dialled. A dialer whose sender is gone ends by itself,
@@ -58,6 +59,7 @@ impl Dialers {
         let noted = noted.lines().map(str::to_owned);
         let mut dialers = Self {
             dialling,
+            links: AddressBook::open(list.parent().unwrap_or(&list)),
             list,
             directory: Directory::new(configured.into_iter().chain(noted)),
             count: 0,
@@ -108,6 +110,7 @@ impl Dialers {
         let dialer = Dialer {
             dialling: self.dialling.clone(),
             address: address.clone(),
+            links: self.links.clone(),
             is_wanted,
             number: self.count,
         };
@@ -121,6 +124,7 @@ impl Dialers {
 struct Dialer {
     dialling: Dialling,
     address: String,
+    links: AddressBook,
     /// Its other end is dropped when the connection is not wanted any more.
     is_wanted: watch::Receiver<()>,
     number: u64,
@@ -163,7 +167,7 @@ impl Dialer {
         &self,
     ) -> Result<(u64, Link<ToController, FromController>), fabric::GreetingError> {
         let connect = async {
-            let stream = TcpStream::connect(&self.address).await?;
+            let stream = self.links.routes.connect(&self.address).await?;
             // Each message matters now.
             stream.set_nodelay(true)?;
             self.dialling.credentials.connect(stream, ANY_MEMBER, NODES).await
@@ -207,6 +211,10 @@ impl Dialer {
                     }
                     continue;
                 }
+                FromController::Answered { number: ANNOUNCEMENT, answer } => {
+                    self.links.record(&answer);
+                    continue;
+                }
                 FromController::Answered { number, answer } => {
                     self.dialling.relay.answered(number, answer);
                     continue;
@@ -243,7 +251,13 @@ mod tests {
             files,
             events,
         };
-        let dialer = Dialer { dialling, address: String::new(), is_wanted, number: 0 };
+        let dialer = Dialer {
+            dialling,
+            address: String::new(),
+            links: AddressBook::default(),
+            is_wanted,
+            number: 0,
+        };
         let (near, _far) = tokio::io::duplex(1 << 10);
         let connection = ConnectionId(7);
         let gives_up = async {

@@ -1,12 +1,14 @@
 //! Parses `corosync.conf`, as pcs, crmsh and people write it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
 /// Corosync's default for `totem.token`, in milliseconds.
 const TOKEN_MS: u64 = 3_000;
 /// Corosync's default for `totem.token_coefficient`: the time added for each node beyond the second.
 const TOKEN_COEFFICIENT_MS: u64 = 650;
+/// Corosync's default for `quorum.device.net.port`.
+pub const QNETD_PORT: u16 = 5403;
 /// Larger files are not lists of machines.
 const MAX_BYTES: usize = 1 << 20;
 
@@ -19,8 +21,19 @@ pub struct CorosyncConf {
     pub nodes: Vec<ListedNode>,
     /// Time without a sign of life after which a node counts as lost.
     pub token_ms: u64,
+    /// The quorum device, if there is one.
+    pub device: Option<QuorumDevice>,
     /// Settings that people rely on and that Lockstep does not have.
     pub unused: Vec<&'static str>,
+}
+
+/// The machine that gives a cluster a further vote.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct QuorumDevice {
+    /// Its host name or IP address.
+    pub host: String,
+    /// The port of `corosync-qnetd`.
+    pub port: u16,
 }
 
 /// A node in the file.
@@ -32,6 +45,8 @@ pub struct ListedNode {
     pub name: Option<String>,
     /// Its address on the first link: a host name or an IP address.
     pub address: String,
+    /// Its addresses on further links, in the order of their numbers.
+    pub links: Vec<String>,
 }
 
 /// An error in the file.
@@ -56,13 +71,15 @@ struct Draft {
     line: usize,
     id: Option<u64>,
     name: Option<String>,
-    address: Option<String>,
+    /// By the number of the link.
+    addresses: BTreeMap<u8, String>,
 }
 
 impl Draft {
     fn finish(self) -> Result<ListedNode, ConfError> {
-        let Self { line, id, name, address } = self;
-        let Some(address) = address else {
+        let Self { line, id, name, addresses } = self;
+        let mut addresses = addresses.into_values();
+        let Some(address) = addresses.next() else {
             return Err(ConfError::new(line, "this node has no `ring0_addr`"));
         };
         // Without a nodeid, Corosync uses the IPv4 address as a number.
@@ -70,7 +87,7 @@ impl Draft {
         let Some(id) = id else {
             return Err(ConfError::new(line, "this node has no `nodeid`"));
         };
-        Ok(ListedNode { id, name, address })
+        Ok(ListedNode { id, name, address, links: addresses.collect() })
     }
 }
 
@@ -80,6 +97,8 @@ struct Settings {
     cluster: Option<String>,
     token_ms: Option<u64>,
     token_coefficient_ms: Option<u64>,
+    device_host: Option<String>,
+    device_port: Option<u16>,
     unused: BTreeSet<&'static str>,
 }
 
@@ -93,11 +112,16 @@ impl Settings {
             ("totem", "cluster_name") => self.cluster = Some(value.to_owned()),
             ("totem", "token") => self.token_ms = Some(milliseconds()?),
             ("totem", "token_coefficient") => self.token_coefficient_ms = Some(milliseconds()?),
-            ("nodelist.node", "ring1_addr") => {
-                self.unused.insert("a second link (ring1_addr)");
+            ("quorum.device.net", "host") => self.device_host = Some(value.to_owned()),
+            ("quorum.device.net", "port") => {
+                let wrong = |_| ConfError::new(line, "`port` must be a number up to 65535");
+                self.device_port = Some(value.parse().map_err(wrong)?);
             }
-            ("quorum.device", "model") => {
-                self.unused.insert("a quorum device");
+            ("quorum.device.net", "algorithm") if value == "lms" => {
+                self.unused.insert("the algorithm `lms` for its quorum device");
+            }
+            ("quorum.device.heuristics", "mode") if value != "off" => {
+                self.unused.insert("heuristics for its quorum device");
             }
             _ => {}
         }
@@ -157,10 +181,12 @@ impl CorosyncConf {
         let beyond_two = u64::try_from(nodes.len()).unwrap_or(u64::MAX).saturating_sub(2);
         let added = settings.token_coefficient_ms.unwrap_or(TOKEN_COEFFICIENT_MS);
         let token_ms = settings.token_ms.unwrap_or(TOKEN_MS);
+        let port = settings.device_port.unwrap_or(QNETD_PORT);
         Ok(Self {
             cluster: settings.cluster.unwrap_or_else(|| "cluster".into()),
             nodes,
             token_ms: token_ms.saturating_add(added.saturating_mul(beyond_two)),
+            device: settings.device_host.map(|host| QuorumDevice { host, port }),
             unused: settings.unused.into_iter().collect(),
         })
     }
@@ -174,11 +200,15 @@ impl Draft {
                 _ => return Err(ConfError::new(line, "`nodeid` must be a number from 1")),
             },
             "name" => self.name = Some(value.to_owned()),
-            "ring0_addr" => self.address = Some(value.to_owned()),
-            _ => {}
+            _ => self.addresses.extend(link_number(key).map(|number| (number, value.to_owned()))),
         }
         Ok(())
     }
+}
+
+/// The number in a key such as `ring1_addr`.
+fn link_number(key: &str) -> Option<u8> {
+    key.strip_prefix("ring")?.strip_suffix("_addr")?.parse().ok()
 }
 
 /// Checks that there are nodes, and that no two are the same.
@@ -232,6 +262,18 @@ mod tests {
         let conf = CorosyncConf::parse(CRM).expect("a valid file");
         assert_eq!(conf.cluster, "hacluster");
         assert_eq!(names(&conf), [(1, None, "10.0.0.1")]);
+    }
+
+    #[test]
+    fn further_links_and_a_quorum_device_are_read() {
+        let text = PCS
+            .replace("name: n1", "ring2_addr: c\nring1_addr: b\nname: n1")
+            .replace("two_node: 1", "device {\nnet {\nhost: q\nalgorithm: lms\n}\n}");
+        let conf = CorosyncConf::parse(&text).expect("a valid file");
+        assert_eq!(conf.nodes[0].address, "n1");
+        assert_eq!(conf.nodes[0].links, ["b", "c"]);
+        assert_eq!(conf.device, Some(QuorumDevice { host: "q".into(), port: 5403 }));
+        assert!(conf.unused[0].contains("lms"));
     }
 
     #[test]

@@ -116,11 +116,13 @@ mod tests {
             id,
             name: name.map(str::to_owned),
             address: format!("10.0.0.{id}"),
+            links: Vec::new(),
         };
         CorosyncConf {
             cluster: "shop".into(),
             nodes: vec![node(2, names[1]), node(1, names[0])],
             token_ms: 3_000,
+            device: None,
             unused: Vec::new(),
         }
     }

@@ -84,6 +84,7 @@ impl Known {
             status.reserve = Some(reserve);
             all.extend(problems);
         }
+        all.extend(super::links::problems(&facts));
         all.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
         for resource in &mut status.resources {
             resource.why = down.get(&resource.id).cloned();

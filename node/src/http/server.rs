@@ -124,6 +124,7 @@ pub(super) fn shared() -> OpenApiRouter<CoreHandle> {
         .routes(routes!(change::config))
         .routes(routes!(change::attribute))
         .routes(routes!(change::cleanup))
+        .merge(super::links::routes())
 }
 
 /// The part of the API for people and programs on this machine. [`caller`] checks their

@@ -13,11 +13,13 @@ pub(crate) mod behalf;
 mod change;
 mod drill;
 mod event;
+mod links;
 mod problem;
 
 pub use change::*;
 pub use drill::*;
 pub use event::*;
+pub use links::*;
 pub use problem::*;
 
 /// The header of an answer that may be out of date.

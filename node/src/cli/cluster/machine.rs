@@ -7,8 +7,10 @@ use lockstep_consensus::durable::{self, Access};
 use lockstep_consensus::tls::Authority;
 
 use super::super::{ConfigFile, Failure, Outcome, Target, address, output, runtime};
+use super::links;
 use super::platform::Platform;
 use crate::clock::Clock;
+use crate::config::network::NetworkSettings;
 use crate::config::{AgentSettings, Config, ControllerAddress, Timers, is_name};
 use crate::daemon::{IdentityError, claim_new};
 use crate::exit::Exit;
@@ -30,6 +32,9 @@ pub(in crate::cli) struct Machine {
     /// Address at which the other nodes reach this one: name or IP address, and a port if it is not 4748
     #[arg(long, value_name = "HOST[:PORT]", value_parser = address::of_cluster)]
     address: SocketAddr,
+    /// Address of this machine on a further network, which is used when the first one fails; can be repeated
+    #[arg(long = "link", value_name = "HOST[:PORT]", value_parser = address::of_cluster)]
+    links: Vec<SocketAddr>,
     /// Address to listen on, if it differs (for example behind address translation)
     #[arg(long, value_name = "HOST[:PORT]", value_parser = address::of_cluster)]
     listen: Option<SocketAddr>,
@@ -52,6 +57,7 @@ impl Machine {
         Self {
             node: Some(node),
             address,
+            links: Vec::new(),
             listen: None,
             data_dir: Self::DATA.into(),
             api: Target::local().api,
@@ -67,6 +73,16 @@ impl Machine {
         }
         machine.file.config.clone_from(&file.config);
         machine
+    }
+
+    /// The same machine with addresses on further networks.
+    pub(in crate::cli) fn with_links(self, links: Vec<SocketAddr>) -> Self {
+        Self { links, ..self }
+    }
+
+    /// The same machine with another address for its API.
+    pub(super) fn with_api(self, api: SocketAddr) -> Self {
+        Self { api, ..self }
     }
 
     /// The folder for its durable data.
@@ -104,6 +120,7 @@ impl Machine {
             let message = format!("--address {address}: others cannot connect to that");
             return Err(Failure::new(Exit::Usage, message));
         }
+        links::check_new(address, &self.links)?;
         if !self.api.ip().is_loopback() {
             let message = format!("--api {}: it must be on loopback", self.api);
             return Err(Failure::new(Exit::Usage, message));
@@ -157,6 +174,8 @@ impl Machine {
             agents: AgentSettings::default(),
             timers,
         };
+        let network = NetworkSettings { links: self.links.clone(), token_ms: None };
+        network.write(&self.file.config).map_err(|error| self.not_written(&error))?;
         let text = toml::to_string(&config).map_err(|error| self.not_written(&error))?;
         durable::replace(&self.file.config, text.as_bytes(), Access::Shared)
             .map_err(|error| self.not_written(&error))

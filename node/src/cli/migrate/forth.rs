@@ -22,7 +22,7 @@ pub(super) fn begin(force: bool) -> Outcome {
     review::look_at(&pacemaker.cib()?, force)?;
     step("Pacemaker leaves all services as they are")?;
     pacemaker.maintain(true)?;
-    let Here { cluster, node, address, token_ms } = pacemaker.here()?;
+    let Here { cluster, node, address, links, token_ms } = pacemaker.here()?;
     if !is_ours() {
         step(&format!("cluster '{cluster}' is founded, with node '{node}' at {address}"))?;
         let timers = match token_ms {
@@ -32,7 +32,7 @@ pub(super) fn begin(force: bool) -> Outcome {
             }
             None => Platform::detect().timers(),
         };
-        machine::found(&cluster, &Machine::new(node.clone(), address), timers)?;
+        machine::found(&cluster, &Machine::new(node.clone(), address).with_links(links), timers)?;
     }
     units::start(&[LOCKSTEP])?;
     let live = lockstep()?.insisting(force);
@@ -55,10 +55,10 @@ pub(super) fn join(token: &str) -> Outcome {
             "Pacemaker still looks after services: `lockstep migrate begin` on the first machine";
         return Err(Failure::new(Exit::NotSafe, message));
     }
-    let Here { node, address, .. } = pacemaker.here()?;
+    let Here { node, address, links, .. } = pacemaker.here()?;
     if !is_ours() {
         step(&format!("node '{node}' joins, at {address}"))?;
-        machine::enter(token, false, &Machine::new(node.clone(), address))?;
+        machine::enter(token, false, &Machine::new(node.clone(), address).with_links(links))?;
     }
     units::start(&[LOCKSTEP])?;
     change_over(&pacemaker, &lockstep()?, &node)

@@ -3,6 +3,7 @@
 //! Lockstep has tools with the same names: never one of those is called.
 
 use std::io::{Seek, Write};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -14,6 +15,7 @@ use super::system::{MAINTENANCE, System};
 use super::{Failure, Outcome, units};
 use crate::daemon::copies::{CIBS, TOOLS_FOLDER, is_link_to_lockstep};
 use crate::exit::Exit;
+use crate::fabric::address_book::MAX_LINKS;
 
 /// What a tool is told besides its arguments: it would work on something else than the cluster.
 const ASIDE: [&str; 3] = ["CIB_file", "CIB_shadow", "CIB_user"];
@@ -24,7 +26,9 @@ pub(super) struct Pacemaker(());
 pub(super) struct Here {
     pub(super) cluster: String,
     pub(super) node: String,
-    pub(super) address: std::net::SocketAddr,
+    pub(super) address: SocketAddr,
+    /// Its addresses on further links.
+    pub(super) links: Vec<SocketAddr>,
     /// Time without the token after which Corosync takes a node for lost.
     pub(super) token_ms: Option<u64>,
 }
@@ -69,13 +73,14 @@ impl Pacemaker {
             Failure::new(Exit::Config, message)
         };
         let at = value("nodelist.local_node_pos").ok_or_else(|| missing("which node this is"))?;
-        let ring = value(&format!("nodelist.node.{at}.ring0_addr"));
-        let ring = ring.ok_or_else(|| missing("this machine's address"))?;
+        let addresses = addresses(&known, at).map_err(|why| Failure::new(Exit::Config, why))?;
+        let (address, links) =
+            addresses.split_first().ok_or_else(|| missing("this machine's address"))?;
         Ok(Here {
             cluster: value("totem.cluster_name").unwrap_or("cluster").to_owned(),
             node: self.ask("crm_node", &["--name"])?.trim().to_owned(),
-            address: address::of_cluster(ring)
-                .map_err(|why| Failure::new(Exit::Config, format!("ring0_addr {ring}: {why}")))?,
+            address: *address,
+            links: links.to_vec(),
             token_ms: token_ms(&known),
         })
     }
@@ -164,6 +169,15 @@ fn value<'t>(known: &'t str, key: &str) -> Option<&'t str> {
     })
 }
 
+/// The addresses of the node at a position in the list, on all its links.
+fn addresses(known: &str, at: &str) -> Result<Vec<SocketAddr>, String> {
+    let on_link = |number| {
+        let host = value(known, &format!("nodelist.node.{at}.ring{number}_addr"))?;
+        Some(address::of_cluster(host).map_err(|why| format!("ring{number}_addr {host}: {why}")))
+    };
+    (0..MAX_LINKS).filter_map(on_link).collect()
+}
+
 /// The token that is in force: Corosync adds to the configured one for each node.
 fn token_ms(known: &str) -> Option<u64> {
     let keys = ["runtime.config.totem.token", "totem.token"];
@@ -173,7 +187,14 @@ fn token_ms(known: &str) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::{token_ms, value};
+    use super::{addresses, token_ms, value};
+
+    #[test]
+    fn all_links_of_this_machine_are_taken_over() {
+        let known = "nodelist.node.0.ring1_addr (str) = 10.1.0.1\nnodelist.node.1.ring0_addr (str) = 10.0.0.2\n\
+                     nodelist.node.1.ring3_addr (str) = 10.3.0.2\n";
+        assert_eq!(format!("{:?}", addresses(known, "1")), "Ok([10.0.0.2:4748, 10.3.0.2:4748])");
+    }
 
     #[test]
     fn the_token_in_force_counts() {

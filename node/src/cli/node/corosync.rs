@@ -3,6 +3,8 @@
 //! pcs, crmsh and Ansible roles write that file and start Corosync and Pacemaker, which are Lockstep here. They also throw a
 //! cluster away by deleting the files: a new secret without Pacemaker's configuration is a new cluster.
 
+mod settings;
+
 use std::fs;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
@@ -35,6 +37,12 @@ fn describes(conf: &Path) -> bool {
 
 /// Makes this machine a member if a `corosync.conf` says so and it is none. Waits as long as the others have no quorum.
 pub(super) fn ensure_member(file: &ConfigFile, conf: &Path) -> Outcome {
+    enrol(file, conf)?;
+    settings::follow(&file.config, conf);
+    Ok(())
+}
+
+fn enrol(file: &ConfigFile, conf: &Path) -> Outcome {
     let path = &file.config;
     let failed = |error| Failure::new(Exit::CannotCreate, error);
     let origin = Origin::read(path).map_err(|error| {
@@ -61,15 +69,18 @@ pub(super) fn ensure_member(file: &ConfigFile, conf: &Path) -> Outcome {
                 tracing::warn!(
                     "corosync.conf describes a new cluster: the data of the former one is set aside"
                 );
+                set_aside(&[path, &config.data_dir, &origin::path(path)]).map_err(failed)?;
             } else if Files::of_config(&config).ensure_new().is_ok() {
                 tracing::warn!("the data of this machine is lost: it joins its cluster again");
+                prepare_to_rejoin(origin, path, &config.data_dir).map_err(failed)?;
                 may_found = false;
             } else {
                 return Ok(());
             }
-            set_aside(path, &config.data_dir).map_err(failed)?;
         }
-        _ => {}
+        // An earlier process has ended while it waited.
+        Some(origin) => may_found = origin.first.is_some() || was_thrown_away(&origin, conf)?,
+        None => {}
     }
     become_member(file, conf, may_found)
 }
@@ -77,16 +88,15 @@ pub(super) fn ensure_member(file: &ConfigFile, conf: &Path) -> Outcome {
 /// Makes a machine that its cluster removed a member again, if its `corosync.conf` still lists it, or one that waited for a
 /// cluster that will not begin. Returns whether it is one.
 pub(super) fn rejoin(file: &ConfigFile, conf: &Path) -> Result<bool, Failure> {
-    let origin = Origin::read(&file.config).ok().flatten();
-    if origin.is_none() || !describes(conf) {
+    let Some(origin) = Origin::read(&file.config).ok().flatten().filter(|_| describes(conf)) else {
         return Ok(false);
-    }
+    };
     let config = file.read()?;
     // Services keep running, and the new executor finds them.
     if let Some(executor) = crate::lock::holder(&config.executor_dir()) {
         executor.kill();
     }
-    set_aside(&file.config, &config.data_dir)
+    prepare_to_rejoin(origin, &file.config, &config.data_dir)
         .map_err(|error| Failure::new(Exit::CannotCreate, error))?;
     become_member(file, conf, false)?;
     Ok(true)
@@ -102,9 +112,16 @@ fn was_thrown_away(origin: &Origin, conf: &Path) -> Result<bool, Failure> {
     Ok(now.secret.fingerprint() != origin.secret)
 }
 
+/// Ends a membership, and records that this machine must not found the cluster again, even after a restart.
+fn prepare_to_rejoin(mut origin: Origin, config: &Path, data_dir: &Path) -> std::io::Result<()> {
+    origin.first = None;
+    origin.write(config)?;
+    set_aside(&[config, data_dir])
+}
+
 /// Renames what makes this machine a member. Nothing is deleted.
-fn set_aside(config: &Path, data_dir: &Path) -> std::io::Result<()> {
-    for path in [&origin::path(config), config, data_dir] {
+fn set_aside(paths: &[&Path]) -> std::io::Result<()> {
+    for path in paths {
         match fs::rename(path, free_name(path)) {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
             _ => {}
@@ -233,9 +250,6 @@ fn attempt(file: &ConfigFile, conf: &Path, may_found: bool) -> Result<Option<Str
                 cluster = first.cluster,
                 "a first member of the cluster of corosync.conf"
             );
-            for unused in &described.conf.unused {
-                tracing::warn!("corosync.conf has {unused}, which Lockstep does not use");
-            }
             Ok(None)
         }
     }

@@ -2,6 +2,7 @@
 //! vote.
 
 pub(super) mod keygen;
+mod link_status;
 mod reload;
 
 use std::fmt::Write;
@@ -17,8 +18,9 @@ use crate::clock::{self, Clock};
 use crate::cluster::status;
 use crate::daemon::copies::{self, Voter};
 use crate::exit::Exit;
+use crate::founding::QDEVICE;
 use crate::founding::origin::Origin;
-use crate::http::types::MembersAnswer;
+use crate::http::types::{LinksAnswer, MembersAnswer};
 
 /// Where Corosync 3 and 2 keep their members. crmsh 4 reads the latter.
 const MEMBERS_KEYS: [&str; 2] = ["runtime.members", "runtime.totem.pg.mrp.srp.members"];
@@ -29,6 +31,9 @@ const VERSION: &str = "3.1.10";
 pub(super) struct Membership {
     cluster: String,
     members: Vec<Member>,
+    /// The witness on a quorum device, which votes but is not a node.
+    device: Option<Member>,
+    network: LinksAnswer,
     own: String,
     leader: Option<String>,
     term: u64,
@@ -52,9 +57,14 @@ impl Membership {
                 is_here: member.connected.unwrap_or(true),
             }
         });
+        let (mut devices, members): (Vec<_>, _) =
+            members.partition(|member| member.voter.name == QDEVICE);
         Ok(Self {
             cluster: present.cluster,
-            members: members.collect(),
+            members,
+            device: devices.pop(),
+            // An older controller does not know this request.
+            network: live.get("/v1/links").unwrap_or_default(),
             own: present.controller.node,
             leader: present.controller.leader_node,
             term: answer.term,
@@ -123,7 +133,8 @@ pub(super) fn quorum(arguments: &Quorum) -> Outcome {
         return output::print(&format!("corosync-quorumtool version: {VERSION}\n"));
     }
     let membership = Membership::ask(&arguments.place.cluster()?)?;
-    let votes = membership.members.len();
+    let device_votes = membership.device.as_ref().map(|device| usize::from(device.is_here));
+    let votes = membership.members.len() + usize::from(device_votes.is_some());
     if let Some(expected) = &arguments.expected {
         return if expected.parse() == Ok(votes) {
             Ok(())
@@ -142,6 +153,8 @@ pub(super) fn quorum(arguments: &Quorum) -> Outcome {
         let ring = leader.and_then(|leader| leader.id.parse::<u64>().ok()).unwrap_or(0);
         let present = membership.present().count();
         let (quorate, flags) = if is_quorate { ("Yes", "Quorate ") } else { ("No", "") };
+        let total = present + device_votes.unwrap_or(0);
+        let device = if device_votes.is_some() { "Qdevice " } else { "" };
         let blocked = if is_quorate { "" } else { "Activity blocked" };
         let now = clock::zone().ctime(Clock::start().unix_s());
         // Writing to a String does not fail.
@@ -151,13 +164,30 @@ pub(super) fn quorum(arguments: &Quorum) -> Outcome {
              Quorum provider:  corosync_votequorum\nNodes:            {present}\nNode ID:          {id}\n\
              Ring ID:          {ring:x}.{:x}\nQuorate:          {quorate}\n\n\
              Votequorum information\n----------------------\nExpected votes:   {votes}\nHighest expected: {votes}\n\
-             Total votes:      {present}\nQuorum:           {} {blocked} \nFlags:            {flags}\n",
+             Total votes:      {total}\nQuorum:           {} {blocked} \nFlags:            {flags}{device}\n",
             membership.term,
             votes / 2 + 1,
         );
     }
-    let column = if arguments.parseable { "    Qdevice" } else { "" };
-    let device = if arguments.parseable { "         NR" } else { "" };
+    output::print(&(text + &member_table(&membership, arguments)))?;
+    if is_quorate || arguments.list {
+        Ok(())
+    } else {
+        Err(Failure::new(Exit::INVALID_PARAMETER, ""))
+    }
+}
+
+/// The members that are present, with their votes.
+fn member_table(membership: &Membership, arguments: &Quorum) -> String {
+    // Alive, voting or not, and without `master_wins`; or not registered.
+    let device = match &membership.device {
+        Some(Member { is_here: true, .. }) => "    A,V,NMW",
+        Some(_) => "   A,NV,NMW",
+        None if arguments.parseable => "         NR",
+        None => "",
+    };
+    let column = if device.is_empty() { "" } else { "    Qdevice" };
+    let mut text = String::new();
     let _ = write!(
         text,
         "\nMembership information\n----------------------\n    Nodeid      Votes{column} Name\n"
@@ -173,12 +203,10 @@ pub(super) fn quorum(arguments: &Quorum) -> Outcome {
         let own = if member.name == membership.own { " (local)" } else { "" };
         let _ = writeln!(text, "{:>10} {:>10}{device} {}{own}", member.id, 1, name);
     }
-    output::print(&text)?;
-    if is_quorate || arguments.list {
-        Ok(())
-    } else {
-        Err(Failure::new(Exit::INVALID_PARAMETER, ""))
+    if let Some(device) = &membership.device {
+        let _ = writeln!(text, "{:>10} {:>10}            {QDEVICE}", 0, u8::from(device.is_here));
     }
+    text
 }
 
 /// Displays the status of the links between members
@@ -229,47 +257,13 @@ pub(super) fn links(arguments: &Links) -> Outcome {
         );
     }
     let membership = Membership::ask(&arguments.place.cluster()?)?;
-    let own = membership.named(&membership.own);
-    let (id, address) = own.map_or(("", ""), |own| (&own.id, &own.address));
-    if let Some(wanted) = &arguments.addresses {
-        let mut voters = membership.members.iter().map(|member| &member.voter);
-        let found = voters.find(|voter| voter.id == *wanted);
-        let unknown = "The nodeid was not valid, try a positive number";
-        let found = found.ok_or_else(|| Failure::new(Exit::Error, unknown))?;
-        return output::print(&format!("{}\n", found.address));
-    }
-    let mut text = format!("Local node ID {id}, transport knet\n");
-    if arguments.nodes {
-        for Voter { id, address: to, .. } in
-            membership.present().filter(|voter| voter.name != membership.own)
-        {
-            text += &format!(
-                "nodeid: {id} reachable\n   LINK: 0 udp ({address}->{to}) enabled connected\n\n"
-            );
-        }
-        return output::print(&text);
-    }
-    text += &format!("LINK ID 0 udp\n\taddr\t= {address}\n");
-    if arguments.brief {
-        // `n` is the node itself, 3 one that is connected, 1 one that is not.
-        let states = membership.members.iter().map(|member| match member.is_here {
-            _ if member.voter.name == membership.own => 'n',
-            true => '3',
-            false => '1',
-        });
-        text += &format!("\tstatus\t= {}\n", states.collect::<String>());
-        return output::print(&text);
-    }
-    text += "\tstatus:\n";
-    for Member { voter, is_here } in &membership.members {
-        let state = match is_here {
-            _ if voter.name == membership.own => "localhost",
-            true => "connected",
-            false => "disconnected",
-        };
-        text += &format!("\t\tnodeid: {:>10}:\t{state}\n", voter.id);
-    }
-    output::print(&text)
+    output::print(&match &arguments.addresses {
+        Some(id) => link_status::addresses(&membership, id).ok_or_else(|| {
+            Failure::new(Exit::Error, "The nodeid was not valid, try a positive number")
+        })?,
+        None if arguments.nodes => link_status::by_node(&membership),
+        None => link_status::by_link(&membership, arguments.brief),
+    })
 }
 
 /// Answers a request to read `corosync.conf` again. A file as Lockstep has written it is in force already; an edited
@@ -324,7 +318,9 @@ pub(super) fn map(arguments: &Map) -> Outcome {
         let node = format!("nodelist.node.{at}");
         keys.push((format!("{node}.name"), "str", name.clone()));
         keys.push((format!("{node}.nodeid"), "u32", id.clone()));
-        keys.push((format!("{node}.ring0_addr"), "str", address.clone()));
+        for (number, link) in link_status::links(&membership, member).into_iter().enumerate() {
+            keys.push((format!("{node}.ring{number}_addr"), "str", link.host));
+        }
         let state = if member.is_here { "joined" } else { "left" };
         for members in MEMBERS_KEYS {
             let runtime = format!("{members}.{id}");
@@ -337,6 +333,9 @@ pub(super) fn map(arguments: &Map) -> Outcome {
             let own = "nodelist.local_node_pos".to_owned();
             keys.push((own, "u32", at.to_string()));
         }
+    }
+    if let token @ 1.. = membership.network.node_lost_ms {
+        keys.push(("runtime.config.totem.token".to_owned(), "u32", token.to_string()));
     }
     keys.sort();
     let wanted = |key: &str| match (&arguments.get, &arguments.prefixes) {

@@ -1,16 +1,18 @@
 //! `corosync-cfgtool -R`: applies a `corosync.conf` that pcs, crmsh or an operator has changed.
 //!
-//! Machines that the file no longer lists stop being members. Those that it adds join when they are started.
+//! Machines that the file no longer lists stop being members. Those that it adds join when they are started. Each machine
+//! applies links and token from its own copy of the file.
 
+use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
 use super::super::super::live::Live;
 use super::super::super::{Failure, Outcome, output};
 use crate::exit::Exit;
+use crate::founding::QDEVICE;
 use crate::founding::members::FirstMembers;
 use crate::founding::origin::Description;
-use crate::http::types::behalf::encoded;
 use crate::http::types::{MemberAnswer, MemberText, MembersAnswer};
 
 /// Pause between two looks whether a controller has stopped.
@@ -43,13 +45,32 @@ impl<'m> Changes<'m> {
                 added.join(", ")
             ));
         }
-        let removed: Vec<&MemberText> =
-            members.iter().filter(|member| listed.named(&member.node).is_none()).collect();
-        if removed.len() == members.len() {
+        if let Some(MemberText { node, address, .. }) =
+            members.iter().find(|member| has_moved(member, listed))
+        {
+            return Err(format!(
+                "the first address of {node} cannot change from {address}: remove the node, and add it again"
+            ));
+        }
+        let nodes = members.iter().filter(|member| member.node != QDEVICE);
+        let (removed, kept): (Vec<_>, Vec<_>) =
+            nodes.partition(|member| listed.named(&member.node).is_none());
+        if kept.is_empty() {
             return Err("corosync.conf lists no member of this cluster".into());
         }
         Ok(Self { removed })
     }
+}
+
+/// Whether the file has another IP address for a member.
+fn has_moved(member: &MemberText, listed: &FirstMembers) -> bool {
+    let wanted = listed.named(&member.node).and_then(|node| node.address.parse::<IpAddr>().ok());
+    let present = member.address.parse::<SocketAddr>().ok();
+    wanted.zip(present).is_some_and(|(wanted, present)| wanted != present.ip())
+}
+
+fn remove(live: &Live, member: &MemberText) -> Outcome {
+    live.post::<MemberAnswer>(&format!("/v1/members/remove?who={}", member.id)).map(drop)
 }
 
 /// Applies the file.
@@ -58,7 +79,10 @@ pub(super) fn apply(live: &Live, conf: &Path) -> Outcome {
     let wrong = |error: String| {
         Failure::new(Exit::Error, format!("Could not reload configuration: {error}"))
     };
-    let listed = Description::read(conf).map_err(wrong)?.members;
+    let Description { conf, members: listed, .. } = Description::read(conf).map_err(wrong)?;
+    for unused in conf.unused {
+        output::remark(&format!("corosync.conf has {unused}, which Lockstep does not use"));
+    }
     let mut answer: MembersAnswer = live.get("/v1/members")?;
     for _ in 0..LOOKS {
         let removed = Changes::of(&listed, &answer.members).map_err(wrong)?.removed;
@@ -73,8 +97,12 @@ pub(super) fn apply(live: &Live, conf: &Path) -> Outcome {
             let stop = format!("{} still runs: stop the cluster there first", member.node);
             return Err(wrong(stop));
         }
-        let path = format!("/v1/members/remove?who={}", encoded(&member.id.to_string()));
-        let _: MemberAnswer = live.post(&path)?;
+        remove(live, member)?;
+    }
+    if conf.device.is_none()
+        && let Some(witness) = answer.members.iter().find(|member| member.node == QDEVICE)
+    {
+        remove(live, witness)?;
     }
     output::print("Done\n")
 }
@@ -112,11 +140,19 @@ mod tests {
 
     #[test]
     fn who_is_no_longer_listed_is_removed() {
-        let members = members(&["n1", "n2", "n3"]);
+        let members = members(&["n1", "n2", "n3", QDEVICE]);
         let listed = listed(&["n1", "n2", "n4"]);
         let changes = Changes::of(&listed, &members).expect("a possible change");
         let removed: Vec<_> = changes.removed.iter().map(|member| member.node.as_str()).collect();
         assert_eq!(removed, ["n3"]);
+    }
+
+    #[test]
+    fn a_new_first_address_is_not_said_to_be_in_force() {
+        let mut listed = listed(&["10.0.0.1"]);
+        listed.nodes[0].address = "10.1.0.1".into();
+        let refused = Changes::of(&listed, &members(&["10.0.0.1"])).expect_err("it has moved");
+        assert!(refused.contains("cannot change"), "{refused}");
     }
 
     #[test]

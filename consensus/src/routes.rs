@@ -1,0 +1,141 @@
+//! The addresses of members that are on several networks, and the choice among them.
+//!
+//! A member is known by its address in the log. Its further addresses are only hints: TLS authenticates the member on
+//! each of them. The application learns these addresses, and finds out which of them work.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use tokio::net::TcpStream;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+/// Time by which an attempt to connect is ahead of that on the next route.
+pub const HEAD_START: Duration = Duration::from_millis(50);
+
+/// One address of a member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Route {
+    pub address: SocketAddr,
+    /// Whether the member is known not to answer there.
+    pub is_down: bool,
+}
+
+/// The routes of each member that has several, by its address in the log. Clones share them.
+#[derive(Clone, Debug, Default)]
+pub struct Routes(watch::Sender<BTreeMap<String, Vec<Route>>>);
+
+impl Routes {
+    /// Sets all addresses of a member, the preferred one first.
+    pub fn set(&self, member: &str, addresses: &[SocketAddr]) {
+        self.0.send_modify(|all| {
+            let known = all.remove(member).unwrap_or_default();
+            let route = |&address| Route {
+                address,
+                is_down: known.contains(&Route { address, is_down: true }),
+            };
+            if addresses.len() > 1 {
+                all.insert(member.to_owned(), addresses.iter().map(route).collect());
+            }
+        });
+    }
+
+    /// Records the state of one of a member's routes.
+    pub fn report(&self, member: &str, route: Route) {
+        self.0.send_if_modified(|all| {
+            let mut known = all.get_mut(member).into_iter().flatten();
+            let known = known.find(|known| known.address == route.address);
+            known.is_some_and(|known| std::mem::replace(known, route) != route)
+        });
+    }
+
+    /// The routes to a member; none if it has a single address.
+    pub fn to(&self, member: &str) -> Vec<Route> {
+        self.0.borrow().get(member).cloned().unwrap_or_default()
+    }
+
+    /// The addresses of all members that have several.
+    pub fn addresses(&self) -> BTreeMap<String, Vec<SocketAddr>> {
+        let addresses = |routes: &[Route]| routes.iter().map(|route| route.address).collect();
+        self.0.borrow().iter().map(|(member, routes)| (member.clone(), addresses(routes))).collect()
+    }
+
+    /// Waits until the routes to a member meet a condition.
+    pub async fn wait_for(&self, member: &str, is_met: impl Fn(&[Route]) -> bool) {
+        let mut all = self.0.subscribe();
+        // Never fails: `self` is the sender.
+        let _ = all.wait_for(|all| is_met(all.get(member).map_or(&[], Vec::as_slice))).await;
+    }
+
+    /// Connects to a member on the route that answers first. Those that are down are tried last.
+    ///
+    /// # Errors
+    /// If all routes fail. The caller sets the time limit.
+    pub async fn connect(&self, member: &str) -> io::Result<TcpStream> {
+        let mut routes = self.to(member);
+        if routes.is_empty() {
+            return TcpStream::connect(member).await;
+        }
+        routes.sort_by_key(|route| route.is_down);
+        let mut attempts = JoinSet::new();
+        for (turn, route) in (0..).zip(routes) {
+            attempts.spawn(async move {
+                tokio::time::sleep(HEAD_START * turn).await;
+                TcpStream::connect(route.address).await
+            });
+        }
+        let mut failure = io::ErrorKind::NotConnected.into();
+        while let Some(attempt) = attempts.join_next().await {
+            match attempt? {
+                Ok(stream) => return Ok(stream),
+                Err(error) => failure = error,
+            }
+        }
+        Err(failure)
+    }
+}
+
+/// Whether a connection should leave the address that it uses: that route is down, and another one is not.
+pub fn should_leave(routes: &[Route], used: SocketAddr) -> bool {
+    routes.contains(&Route { address: used, is_down: true })
+        && routes.iter().any(|route| !route.is_down)
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::{TcpListener, TcpSocket};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_member_is_reached_on_any_route_even_if_that_is_said_to_be_down() {
+        let closed = TcpSocket::new_v4().expect("a socket");
+        closed.bind(([127, 0, 0, 1], 0).into()).expect("a free port");
+        let open = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+        let addresses = [closed.local_addr(), open.local_addr()].map(|at| at.expect("it is bound"));
+        let member = addresses[0].to_string();
+        let routes = Routes::default();
+        routes.connect(&member).await.expect_err("only the first address is known");
+        routes.set(&member, &addresses);
+        routes.report(&member, Route { address: addresses[1], is_down: true });
+        let stream = routes.connect(&member).await.expect("the second address answers");
+        assert_eq!(stream.peer_addr().ok(), Some(addresses[1]));
+    }
+
+    #[test]
+    fn a_route_is_left_only_for_a_better_one() {
+        let [first, second] = [1, 2].map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
+        let routes = Routes::default();
+        routes.set("n2", &[first, second]);
+        assert!(!should_leave(&routes.to("n2"), first));
+        routes.report("n2", Route { address: first, is_down: true });
+        // The member repeats its addresses on each new connection.
+        routes.set("n2", &[first, second]);
+        assert!(should_leave(&routes.to("n2"), first));
+        assert!(!should_leave(&routes.to("n2"), second));
+        routes.report("n2", Route { address: second, is_down: true });
+        assert!(!should_leave(&routes.to("n2"), first));
+    }
+}

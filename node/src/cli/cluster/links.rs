@@ -1,0 +1,109 @@
+//! `lockstep cluster links`: lists the links between controllers, and changes those of this machine.
+
+use std::net::SocketAddr;
+
+use super::super::live::Live;
+use super::super::{ConfigFile, Failure, Outcome, Target, address, output};
+use crate::config::network::{NetworkSettings, check_links};
+use crate::exit::Exit;
+use crate::founding::origin::{Origin, is_own};
+use crate::http::client::Client;
+use crate::http::types::{ControllerLinks, LinkText, LinksAnswer};
+
+/// List the links between controllers, or change those of this machine
+///
+/// With links on separate networks, the cluster keeps working when one network fails. A change needs no restart.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example: lockstep cluster links --add 10.1.0.1")]
+pub(super) struct Args {
+    /// Add this machine's address on a further network
+    #[arg(long, value_name = "HOST[:PORT]", value_parser = address::of_cluster)]
+    add: Vec<SocketAddr>,
+    /// Remove such an address
+    #[arg(long, value_name = "HOST[:PORT]", value_parser = address::of_cluster)]
+    remove: Vec<SocketAddr>,
+    #[command(flatten)]
+    file: ConfigFile,
+}
+
+pub(super) fn run(Args { add, remove, file }: &Args) -> Outcome {
+    let usage = |message: String| Failure::new(Exit::Usage, message);
+    let config = file.read()?;
+    let Some(me) = config.controller() else {
+        return Err(usage(
+            "a worker uses the links of the controllers: run this on one of them".into(),
+        ));
+    };
+    if add.is_empty() && remove.is_empty() {
+        let answer: LinksAnswer = Live::new(&Target { api: config.api })?.get("/v1/links")?;
+        return output::print(&table(&answer.controllers));
+    }
+    if let Ok(Some(Origin { conf, .. })) = Origin::read(&file.config) {
+        let conf = conf.display();
+        return Err(usage(format!(
+            "the links of this cluster come from {conf}: change `ring1_addr` there"
+        )));
+    }
+    let mut settings =
+        NetworkSettings::read(&file.config).map_err(|error| Failure::new(error.exit(), error))?;
+    if let Some(unknown) = remove.iter().find(|link| !settings.links.contains(link)) {
+        return Err(usage(format!(
+            "cannot remove {unknown}: it is not a further link of this machine"
+        )));
+    }
+    check_new(me.address, add)?;
+    settings.links.retain(|link| !remove.contains(link));
+    settings.links.extend(add);
+    check_links(&settings.links).map_err(usage)?;
+    settings.write(&file.config).map_err(|error| {
+        Failure::new(Exit::CannotCreate, format!("cannot save the links: {error}"))
+    })?;
+    let all = [me.address].into_iter().chain(settings.links).map(|link| link.to_string());
+    output::print(&format!("links of {}: {}\n", me.node, Vec::from_iter(all).join(", ")))
+}
+
+/// Checks the addresses that an operator wants to add to the `first` one of this machine.
+pub(super) fn check_new(first: SocketAddr, links: &[SocketAddr]) -> Outcome {
+    let usage = |message: String| Failure::new(Exit::Usage, message);
+    check_links(links).map_err(usage)?;
+    if links.contains(&first) {
+        return Err(usage(format!("{first} is link 0 already: use an address on another network")));
+    }
+    match links.iter().map(SocketAddr::ip).find(|ip| !ip.is_loopback() && !is_own(*ip)) {
+        Some(ip) => {
+            Err(usage(format!("{ip} is not an address of this machine: `ip address` lists them")))
+        }
+        None => Ok(()),
+    }
+}
+
+/// What `lockstep status` says about the network.
+pub(in crate::cli) async fn summary(client: &Client) -> String {
+    // An older controller does not know this request.
+    let Ok(answer) = client.get::<LinksAnswer>("/v1/links").await else { return String::new() };
+    let lost_ms = answer.silence_ms.saturating_add(answer.node_lost_ms);
+    let mut text = format!(
+        "A silent machine counts as lost after {}.{} s\n",
+        lost_ms / 1000,
+        lost_ms % 1000 / 100
+    );
+    if answer.controllers.iter().any(|controller| controller.links.len() > 1) {
+        text += &format!("\n{}", table(&answer.controllers));
+    }
+    text
+}
+
+fn table(controllers: &[ControllerLinks]) -> String {
+    let mut text = String::from("Links\n");
+    for ControllerLinks { node, links } in controllers {
+        for (number, LinkText { address, connected }) in links.iter().enumerate() {
+            let state = match connected {
+                None => "this machine",
+                Some(true) => "up",
+                Some(false) => "DOWN",
+            };
+            text += &format!("  {node:20} link {number}  {address:21} {state}\n");
+        }
+    }
+    text
+}

@@ -1,0 +1,119 @@
+//! The unit `corosync-qdevice`: asks the device's host for a witness whenever the cluster lacks one.
+
+use std::cell::RefCell;
+use std::error::Error;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use lockstep_consensus::tls::Credentials;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use super::super::machine::new_token;
+use super::certificates::{self, SERVER_NAME};
+use super::{PROTOCOL, REQUEST_TIME, Reply, Request, receive, send, status_socket};
+use crate::cli::{ConfigFile, Logging, Outcome, address, runtime};
+use crate::config::Config;
+use crate::founding::conf::CorosyncConf;
+use crate::founding::{COROSYNC_CONF, QDEVICE};
+use crate::http::client::Client;
+use crate::http::types::MembersAnswer;
+use crate::security::token::Admits;
+
+/// Pause between two checks.
+const AGAIN: Duration = Duration::from_secs(1);
+/// Time limit for making a connection.
+const CONNECT_TIME: Duration = Duration::from_secs(5);
+/// Validity of a join token, in minutes.
+const TOKEN_MINUTES: u16 = 2;
+
+/// Keep a witness on the quorum device of corosync.conf; run by the unit corosync-qdevice
+#[derive(Debug, clap::Args)]
+#[command(hide = true, after_help = "Example: lockstep cluster qdevice")]
+pub(in crate::cli) struct Args {
+    #[command(flatten)]
+    file: ConfigFile,
+    #[command(flatten)]
+    logging: Logging,
+}
+
+pub(in crate::cli) fn run(Args { file, logging }: &Args) -> Outcome {
+    logging.start()?;
+    let credentials = certificates::of_cluster()?;
+    let state = RefCell::new(String::from("Connecting"));
+    let status = |words: &[&str]| {
+        let head =
+            "Qdevice information\n-------------------\nModel:\t\t\tNet (a witness of Lockstep)";
+        matches!(words, ["status", ..]).then(|| format!("{head}\nState:\t\t\t{}\n", state.borrow()))
+    };
+    let keep = async {
+        loop {
+            let checked = ensure_witness(file, &credentials).await;
+            let now = checked.unwrap_or_else(|error| format!("Connect failed: {error}"));
+            if state.replace(now.clone()) != now {
+                tracing::info!(state = now, "quorum device");
+            }
+            tokio::time::sleep(AGAIN).await;
+        }
+    };
+    runtime(1)?.block_on(async {
+        tokio::select! {
+            ended = status_socket::serve("corosync-qdevice", status) => ended,
+            never = keep => never,
+        }
+    })
+}
+
+/// Takes the next step towards a witness that votes. Returns its state, for operators.
+async fn ensure_witness(
+    file: &ConfigFile,
+    credentials: &Credentials,
+) -> Result<String, Box<dyn Error>> {
+    let config = Config::read(&file.config)?;
+    let group: MembersAnswer = Client::new(config.api).get("/v1/members").await?;
+    let witness = group.members.iter().find(|member| member.node == QDEVICE);
+    if let Some(witness) = witness.filter(|witness| witness.connected == Some(true)) {
+        return Ok(if witness.role == "learner" { "Catching up" } else { "Connected" }.into());
+    }
+    let conf = CorosyncConf::parse(&std::fs::read_to_string(COROSYNC_CONF)?)?;
+    let device = conf.device.ok_or("corosync.conf has no quorum device")?;
+    let host = SocketAddr::new(address::of_cluster(&device.host)?.ip(), device.port);
+    if let Some(witness) = witness {
+        let (cluster, address) = (config.cluster.clone(), witness.address.clone());
+        let find = || Ok(Request::Find { cluster, id: witness.id, address });
+        if let Reply::Present = ask(host, credentials, find).await? {
+            return Ok(format!("Waiting for the witness at {}", witness.address));
+        }
+    }
+    if group.leader != Some(group.controller) {
+        return Ok("Waiting for the leader to add the witness".into());
+    }
+    let join = || {
+        let token =
+            new_token(&config, Admits::Controller, witness.map(|lost| lost.id), TOKEN_MINUTES);
+        Ok(Request::Join { token: token.map_err(|failure| failure.message)?.to_string() })
+    };
+    ask(host, credentials, join).await?;
+    Ok("Joining".into())
+}
+
+/// Sends a request, which is made only once the host is authenticated.
+async fn ask(
+    host: SocketAddr,
+    credentials: &Credentials,
+    request: impl FnOnce() -> Result<Request, String>,
+) -> Result<Reply, Box<dyn Error>> {
+    let connect = async {
+        let stream = TcpStream::connect(host).await?;
+        credentials.connect_by_common_name(stream, SERVER_NAME, PROTOCOL).await
+    };
+    let connected = timeout(CONNECT_TIME, connect).await.unwrap_or_else(|late| Err(late.into()));
+    let mut stream = connected.map_err(|error| {
+        format!("{host}: {error}; install lockstep-tools there, and restart corosync-qnetd")
+    })?;
+    send(&mut stream, &request()?).await?;
+    match timeout(REQUEST_TIME, receive(&mut stream)).await?? {
+        Reply::Failed(why) => Err(format!("{host}: {why}").into()),
+        reply => Ok(reply),
+    }
+}
