@@ -8,6 +8,7 @@ pub mod cib;
 mod drills;
 mod everyday;
 mod founding;
+mod harmless;
 mod levers;
 mod load;
 mod members;
@@ -86,6 +87,8 @@ pub fn all() -> Vec<Scenario> {
         "no-quorum", "no host hears any other: all stop what they run", everyday::no_quorum;
         "reattach", "all controllers die: services do not care", everyday::reattach;
         "resynchronise", "a controller misses changes of the configuration", everyday::resynchronise;
+        "pause", "hosts with the timers of a cloud are frozen for 10 s: nothing moves", harmless::pause;
+        "link-cut", "each of two links is cut during a plan: nothing else moves", harmless::link_cut;
         "hasty", "all are asked to stop and started, and asked again within the second", members::hasty;
         "rolling-upgrade", "hosts are upgraded one by one, from --program to this one", members::rolling_upgrade;
         "mixture", "faults of any kind, while clients change the configuration", load::mixture;
@@ -105,6 +108,8 @@ pub fn all() -> Vec<Scenario> {
         "two-flapping", "the cable between two hosts flaps for a minute", two_nodes::flapping;
         "two-blackout", "power fails for both of two hosts, and one comes back first", two_nodes::both_die;
         "two-survivor", "one of two hosts dies; the survivor is started again, alone", two_nodes::survivor_restarts;
+        "two-pause", "each of two hosts is frozen for 10 s, with the timers of a cloud", harmless::pause;
+        "two-link-cut", "each of two links between two hosts is cut during a plan", harmless::link_cut;
     };
     all.extend(of_two.into_iter().map(|scenario| Scenario { nodes: Some(2), ..scenario }));
     let with_witness = written! {

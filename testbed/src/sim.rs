@@ -27,6 +27,7 @@ mod failed_syncs;
 mod faults;
 mod guard;
 mod half_open;
+mod harmless;
 mod members;
 mod moments;
 mod network;
@@ -75,6 +76,8 @@ pub struct SimSettings {
     pub disks: bool,
     /// Whether faults also strike when something is half done, not only at random times.
     pub aimed: bool,
+    /// Whether the only faults are those that must do no harm: short pauses, or cuts of one of two links.
+    pub harmless: bool,
     /// When to stop and look, in virtual microseconds.
     pub until_us: Option<u64>,
     /// The lines of the trace that are kept or printed.
@@ -92,6 +95,7 @@ impl SimSettings {
             watchdogs: false,
             disks: false,
             aimed: false,
+            harmless: false,
             until_us: None,
             tracing: Tracing::Last,
         }

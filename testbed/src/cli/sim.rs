@@ -46,6 +46,9 @@ pub(crate) struct Args {
     /// Let faults also strike when something is half done, not only at random times
     #[arg(long)]
     aimed: bool,
+    /// Only pause machines briefly, or cut one of two links: no node may be lost
+    #[arg(long, conflicts_with_all = ["watchdogs", "aimed"])]
+    harmless: bool,
     /// Run the seeds in FILE
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "replay", "plants"])]
     from: Option<PathBuf>,
@@ -129,8 +132,8 @@ pub(crate) fn run(args: Args) -> io::Result<ExitCode> {
 
 impl Args {
     fn settings(&self, seed: u64, bug: Option<Bug>) -> SimSettings {
-        let Self { halves, watchdogs, disks, aimed, .. } = *self;
-        SimSettings { bug, halves, watchdogs, disks, aimed, ..SimSettings::new(seed) }
+        let Self { halves, watchdogs, disks, aimed, harmless, .. } = *self;
+        SimSettings { bug, halves, watchdogs, disks, aimed, harmless, ..SimSettings::new(seed) }
     }
 }
 

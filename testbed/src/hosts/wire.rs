@@ -38,6 +38,9 @@ const OUTGOING: u8 = 4;
 /// No frame is longer, in bytes: the cables do not take segments to be cut up later.
 const MAX_FRAME: usize = 65_536;
 
+/// The two networks on which hosts can have addresses. They share the cables, but can be cut separately.
+const SUBNETS: [[u8; 3]; 2] = [[10, 77, 0], [10, 78, 0]];
+
 /// The state of all links, by sender and receiver.
 type Links = BTreeMap<(usize, usize), Link>;
 
@@ -47,6 +50,8 @@ pub struct Wire {
     /// Holds the network; ends when its standard input does.
     holder: Child,
     links: Arc<Mutex<Links>>,
+    /// The network that carries nothing.
+    down: Arc<Mutex<Option<usize>>>,
     /// Interfaces changed: their numbers have to be looked up again.
     changed: Arc<AtomicBool>,
     stop: Arc<AtomicBool>,
@@ -67,6 +72,7 @@ impl Wire {
         let mut wire = Self {
             holder,
             links: Arc::default(),
+            down: Arc::default(),
             changed: Arc::default(),
             stop: Arc::default(),
             switch: None,
@@ -80,11 +86,12 @@ impl Wire {
         }
         let network = File::open(format!("/proc/{}/ns/net", wire.holder.id()))?;
         let (links, changed, stop) = (wire.links.clone(), wire.changed.clone(), wire.stop.clone());
+        let down = wire.down.clone();
         let switch = std::thread::Builder::new().name("switch".into());
         wire.switch = Some(switch.spawn(move || {
             // Of this thread only.
             setns(&network, CloneFlags::CLONE_NEWNET)?;
-            Switch::new(links, changed, seed)?.run(&stop)
+            Switch::new(links, down, changed, seed)?.run(&stop)
         })?);
         Ok(wire)
     }
@@ -124,9 +131,15 @@ impl Wire {
         locked(&self.links).insert((from, to), link);
     }
 
+    /// Cuts network 0 or 1 between all hosts.
+    pub(crate) fn cut_network(&self, network: usize) {
+        *locked(&self.down) = Some(network);
+    }
+
     /// All links are as they should be again.
     pub fn heal(&self) {
         locked(&self.links).clear();
+        *locked(&self.down) = None;
     }
 
     /// The links that are not as they should be.
@@ -152,7 +165,13 @@ impl Drop for Wire {
 /// A host's address in its network.
 #[must_use]
 pub fn address(host: usize) -> String {
-    format!("10.77.0.{host}")
+    address_on(0, host)
+}
+
+/// A host's address in network 0 or 1.
+pub(crate) fn address_on(network: usize, host: usize) -> String {
+    let [a, b, c] = SUBNETS[network];
+    format!("{a}.{b}.{c}.{host}")
 }
 
 fn cable(host: usize) -> String {
@@ -167,6 +186,7 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 struct Switch {
     socket: OwnedFd,
     links: Arc<Mutex<Links>>,
+    down: Arc<Mutex<Option<usize>>>,
     changed: Arc<AtomicBool>,
     /// The switch's end of each host's cable, by number of the host.
     ports: BTreeMap<usize, LinkAddr>,
@@ -179,7 +199,12 @@ struct Switch {
 }
 
 impl Switch {
-    fn new(links: Arc<Mutex<Links>>, changed: Arc<AtomicBool>, seed: u64) -> io::Result<Self> {
+    fn new(
+        links: Arc<Mutex<Links>>,
+        down: Arc<Mutex<Option<usize>>>,
+        changed: Arc<AtomicBool>,
+        seed: u64,
+    ) -> io::Result<Self> {
         let socket = socket(
             AddressFamily::Packet,
             SockType::Raw,
@@ -189,6 +214,7 @@ impl Switch {
         Ok(Self {
             socket,
             links,
+            down,
             changed,
             ports: BTreeMap::new(),
             hosts: BTreeMap::new(),
@@ -261,6 +287,9 @@ impl Switch {
     }
 
     fn forward(&mut self, from: usize, frame: &[u8]) {
+        if locked(&self.down).is_some_and(|down| frame::subnet(frame) == Some(SUBNETS[down])) {
+            return;
+        }
         let to: Vec<usize> = match frame::receiver(frame) {
             Some(host) => vec![host],
             None => self.ports.keys().copied().filter(|to| *to != from).collect(),

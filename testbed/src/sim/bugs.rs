@@ -72,6 +72,10 @@ pub enum Bug {
     ForgetPromotion,
     /// Controllers write on into the connection to a machine that lost its power, until TCP repeats itself.
     KeepHalfOpen,
+    /// Connections use only the first of two links.
+    FirstLinkOnly,
+    /// Machines that pause have the timers of bare metal.
+    ShortTimers,
 }
 
 /// All bugs, with the names by which they are called and what they stand for.
@@ -176,6 +180,8 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
         "keep-half-open",
         "a connection to a machine that lost its power is kept until TCP repeats itself",
     ),
+    (Bug::FirstLinkOnly, "first-link-only", "connections use only the first of two links"),
+    (Bug::ShortTimers, "short-timers", "machines that pause have the timers of bare metal"),
 ];
 
 impl Bug {

@@ -8,6 +8,7 @@ use lockstep_consensus::message::Message;
 use lockstep_node::fabric::{FromController, ToController};
 
 use super::bugs::Bug;
+use super::harmless::Cable;
 use super::world::{Event, MachineId, Part, Process, World};
 
 /// Time without any message after which a connection is over.
@@ -100,6 +101,8 @@ impl End {
 #[derive(Debug)]
 pub(super) struct Link {
     pub(super) ends: [Process; 2],
+    /// The network that carries it, if machines have two.
+    cable: Cable,
     /// Whether each end takes part.
     open: [bool; 2],
     heard_us: [u64; 2],
@@ -117,8 +120,9 @@ impl World {
     /// A message of one group's member to another's.
     pub(super) fn send_packet(&mut self, from: Process, message: Message) {
         let (sender, receiver) = (message.from as usize - 1, message.to as usize - 1);
-        let is_open =
-            receiver < self.scenario.controllers && self.network.is_open(sender, receiver, true);
+        let is_open = receiver < self.scenario.controllers
+            && self.network.is_open(sender, receiver, true)
+            && self.carries_packets(sender, receiver);
         let swallowed = self.is_half_open(sender, receiver);
         if swallowed && !message.is_snapshot() {
             return;
@@ -213,16 +217,17 @@ impl World {
             && self.network.is_open(to, caller.machine, between)
             && !self.stands_still(to, Part::Controller)
             && !self.stands_still(caller.machine, caller.part);
-        if !reachable {
+        let Some(cable) = self.working_cable(caller.machine, to).filter(|_| reachable) else {
             let wait = REDIAL_US + self.random.below(10 * REDIAL_US);
             self.after(wait, Event::Dial(caller, to));
             return;
-        }
+        };
         let link = self.number();
         self.links.insert(
             link,
             Link {
                 ends: [caller, callee],
+                cable,
                 open: [true, true],
                 heard_us: [self.now, self.now],
                 arrives_us: [self.now, self.now],
@@ -267,6 +272,7 @@ impl World {
         if !link.open[end as usize]
             || !self.lives(to)
             || self.stands_still(to.machine, to.part)
+            || !self.carries(link.cable, from.machine, to.machine)
             || !self.network.is_open(from.machine, to.machine, link.is_between_controllers())
         {
             return None;
@@ -362,6 +368,7 @@ impl World {
 
     /// Connections live by what is heard over them.
     pub(super) fn pulse(&mut self) {
+        self.disturb();
         let ids: Vec<LinkId> = self.links.keys().copied().collect();
         for id in ids {
             self.drain(id);
@@ -387,6 +394,7 @@ impl World {
         let speaks = link.open[end.other() as usize]
             && self.lives(there)
             && !self.stands_still(there.machine, there.part)
+            && self.carries(link.cable, there.machine, here.machine)
             && self.network.is_open(there.machine, here.machine, link.is_between_controllers());
         // A process that stood still has not listened: messages that came meanwhile wait for it.
         let listens = !self.stands_still(here.machine, here.part);

@@ -17,6 +17,7 @@ use super::disk::Disk;
 use super::executor::ExecutorProcess;
 use super::failed_syncs::FailedSyncs;
 use super::half_open::HalfOpen;
+use super::harmless::Harmless;
 use super::members::Membership;
 use super::moments::{Aim, Moment, Target};
 use super::network::{Link, LinkId, Network};
@@ -249,6 +250,7 @@ pub(super) struct World {
     pub(super) network: Network,
     pub(super) links: BTreeMap<LinkId, Link>,
     pub(super) half_open: HalfOpen,
+    pub(super) harmless: Option<Harmless>,
     pub(super) next_number: u64,
     pub(super) runs: BTreeMap<RunNumber, AgentRun>,
     /// The time until which no fence device can be reached.
@@ -309,6 +311,7 @@ impl World {
             scenario = scenario.halved(&mut random.fork());
         }
         let shared_disks = SharedDisks::of(settings, &mut scenario);
+        let harmless = Harmless::of(settings, &mut scenario);
         let mut clocks = random.fork();
         let count = scenario.controllers + scenario.workers;
         let mut machines: Vec<Machine> = (1..=count)
@@ -344,6 +347,7 @@ impl World {
             network: Network::default(),
             links: BTreeMap::new(),
             half_open: HalfOpen::new(),
+            harmless,
             next_number: 1,
             runs: BTreeMap::new(),
             no_fencing_until: 0,

@@ -6,6 +6,7 @@ const PREFIX: [u8; 5] = [0x02, 0x00, 0x0a, 0x4d, 0x00];
 const ETHERNET: usize = 14;
 /// IPv4, as an Ethernet type.
 const IPV4: [u8; 2] = [0x08, 0x00];
+const ARP: [u8; 2] = [0x08, 0x06];
 const TCP: u8 = 6;
 const UDP: u8 = 17;
 
@@ -23,6 +24,16 @@ pub(super) fn receiver(frame: &[u8]) -> Option<usize> {
         (host, prefix) if prefix == PREFIX => Some((*host).into()),
         _ => None,
     }
+}
+
+/// The first three bytes of the IPv4 address for which a frame is meant, also in an ARP request.
+pub(super) fn subnet(frame: &[u8]) -> Option<[u8; 3]> {
+    let at = match frame.get(12..14)?.try_into().ok()? {
+        IPV4 => ETHERNET + 16,
+        ARP => ETHERNET + 24,
+        _ => return None,
+    };
+    frame.get(at..)?.first_chunk().copied()
 }
 
 /// Fills in the checksum of TCP and UDP over IPv4: kernels leave it to the network card, which a

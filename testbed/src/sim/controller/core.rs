@@ -105,6 +105,7 @@ impl World {
     }
 
     pub(super) fn carry_out(&mut self, machine: MachineId, effect: Effect) {
+        self.check_unharmed(machine, &effect);
         match effect {
             Effect::Propose(entry) => self.propose(machine, entry),
             Effect::Tell { connection, message: ToExecutor::Alone { order } }
