@@ -15,7 +15,7 @@ use std::path::Path;
 pub enum Access {
     /// For the owner alone.
     Private,
-    /// For everybody whom the umask does not leave out.
+    /// For all users, within the umask.
     Shared,
 }
 

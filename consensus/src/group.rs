@@ -306,7 +306,7 @@ impl Group {
         self.writes.is_waiting() || log.persisted != log.last_index()
     }
 
-    /// After raft did anything: did it begin a new period of waiting for a leader?
+    /// Checks after each step of raft whether it began to wait for a leader again.
     fn watch_timer(&mut self) {
         let raft = &self.node.raft;
         self.timer.watch(raft.term, raft.state, raft.leader_id);

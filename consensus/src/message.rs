@@ -27,7 +27,7 @@ pub enum Body {
     /// A snapshot for a member whose next entries the leader no longer has.
     Snapshot(Snapshot),
     /// Before a take-over. Only programs that know take-overs can read it.
-    Muster(Muster),
+    Muster(TakeOverPoll),
 }
 
 /// The messages that fit one frame.
@@ -119,7 +119,7 @@ impl Plain {
 
 /// Messages between voters before some of them take over ([`crate::group::takeover`]).
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Muster {
+pub enum TakeOverPoll {
     /// The sender is about to have `absent` switched off, and asks whether this member hears one of
     /// them.
     Watch {
@@ -128,7 +128,7 @@ pub enum Muster {
         /// The voters to watch for.
         absent: BTreeSet<NodeId>,
     },
-    /// The answer to [`Muster::Watch`].
+    /// The answer to [`TakeOverPoll::Watch`].
     Watching {
         /// Mark of the attempt.
         mark: Payload,
@@ -155,6 +155,10 @@ pub enum Muster {
         commit_term: u64,
     },
 }
+
+/// The released name of [`TakeOverPoll`].
+#[doc(hidden)]
+pub use TakeOverPoll as Muster;
 
 impl Message {
     /// Rough size in memory and on the wire, in bytes: what queues are bounded by.

@@ -14,7 +14,7 @@ impl RejectedConnections {
     /// Counts one more.
     pub fn count(&self, from: &str, what: &str) {
         if let Some(times) = self.0.count() {
-            tracing::warn!(from, what, times, "dropped a stranger's connection");
+            tracing::warn!(from, what, times, "rejected a connection from outside the cluster");
         }
     }
 

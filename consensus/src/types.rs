@@ -121,8 +121,8 @@ impl Members {
         self.voters.contains(&id) || self.outgoing.contains(&id)
     }
 
-    /// The members after a take-over. Who takes part votes from then on, unless an entry before it,
-    /// which it has committed, removes them.
+    /// The members after a take-over. Participants vote from then on, unless an entry before it, which it has
+    /// committed, removes them.
     pub fn taken_over(&self, take_over: &TakeOver) -> Members {
         let TakeOver { voters, is_forced } = take_over;
         let all = self.ids();

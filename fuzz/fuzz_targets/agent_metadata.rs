@@ -1,5 +1,4 @@
-//! What agents say about themselves, any bytes: read or refused; what was understood, said again as
-//! XML with a document type in front, is understood the same.
+//! Parses arbitrary bytes as agent metadata. Accepted metadata means the same when it is written and parsed again.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

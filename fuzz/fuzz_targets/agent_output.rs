@@ -1,5 +1,5 @@
-//! What agents and fence devices answer: any exit, any bytes. What is kept is bounded, can stand in
-//! the CIB, and what a device reads has one parameter a line.
+//! Handles arbitrary exit codes and output of agents. Stored output is bounded and valid in a CIB, and a fence agent's
+//! input has one parameter per line.
 #![no_main]
 
 use std::os::unix::process::ExitStatusExt;

@@ -28,7 +28,7 @@ fuzz_target!(|draft: Draft| {
     }
     assert_eq!(graph_of(&document), graph_of(&read), "two plans for\n{before}");
 
-    // Packing the tables changes nothing that anybody can see.
+    // Packing the tables has no visible effect.
     let text = document.to_xml();
     document.compact();
     assert_eq!(text, document.to_xml());

@@ -1,5 +1,4 @@
-//! What operators and their programs send: bodies of requests, join tokens, configurations, and
-//! arguments of the command line. The first byte says which.
+//! Parses arbitrary request bodies, join tokens, configurations and command lines. The first byte selects which.
 #![no_main]
 
 use std::fmt::Debug;

@@ -43,12 +43,12 @@ pub struct Rights {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Permission {
-    kind: Kind,
+    kind: AccessKind,
     path: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Kind {
+enum AccessKind {
     Read,
     Write,
     Deny,
@@ -287,7 +287,7 @@ impl Rights {
     /// it.
     #[must_use]
     pub fn access(&self, cib: &Document) -> BTreeMap<ElementId, Access> {
-        let mut own: BTreeMap<ElementId, BTreeSet<Kind>> = BTreeMap::new();
+        let mut own: BTreeMap<ElementId, BTreeSet<AccessKind>> = BTreeMap::new();
         for Permission { kind, path } in &self.permissions {
             match select(cib, path) {
                 Ok(found) => {
@@ -296,7 +296,7 @@ impl Rights {
                     }
                 }
                 // It is unknown which elements this permission hides, so hide all of them.
-                Err(_) if *kind == Kind::Deny => return BTreeMap::new(),
+                Err(_) if *kind == AccessKind::Deny => return BTreeMap::new(),
                 Err(_) => {}
             }
         }
@@ -305,12 +305,12 @@ impl Rights {
             let above = cib.parent(e).and_then(|parent| all.get(&parent));
             let above = above.copied().unwrap_or_default();
             let has = |kind| own.get(&e).is_some_and(|kinds| kinds.contains(&kind));
-            let access = if has(Kind::Deny) {
+            let access = if has(AccessKind::Deny) {
                 Access::default()
             } else {
                 Access {
-                    read: above.read || has(Kind::Read) || has(Kind::Write),
-                    write: above.write || has(Kind::Write),
+                    read: above.read || has(AccessKind::Read) || has(AccessKind::Write),
+                    write: above.write || has(AccessKind::Write),
                 }
             };
             all.insert(e, access);
@@ -330,9 +330,9 @@ struct Protected {
 impl Permission {
     fn read(cib: &Document, e: ElementId) -> Option<Self> {
         let kind = match cib.attr(e, "kind")? {
-            "read" => Kind::Read,
-            "write" => Kind::Write,
-            "deny" => Kind::Deny,
+            "read" => AccessKind::Read,
+            "write" => AccessKind::Write,
+            "deny" => AccessKind::Deny,
             _ => return None,
         };
         let part = |name| cib.attr(e, name);

@@ -12,6 +12,7 @@ mod drill;
 mod executor;
 mod explain;
 mod fence;
+mod goal;
 mod history;
 mod incident;
 mod live;
@@ -35,7 +36,6 @@ mod tests;
 mod ticket;
 mod tools;
 mod verify;
-mod wish;
 
 use std::io::Write;
 use std::net::SocketAddr;

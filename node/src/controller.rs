@@ -1,8 +1,7 @@
 //! The controller: a state machine without I/O.
 //!
-//! [`Controller::step`] takes an input with the time, and returns effects. Every controller applies
-//! the log and reports the digests of the graphs that it computed. The leader also graphs that it
-//! computed. The one that leads also
+//! [`Controller::step`] takes an input with the time, and returns effects. Every controller applies the log and reports
+//! the digests of the graphs that it computed. The leader also
 //!
 //! - announces itself to every executor, and learns which orders are under way there;
 //! - proposes what it observes: nodes that come and go, results, actions without a result;
@@ -411,7 +410,7 @@ impl Controller {
             for peer in self.peers.values() {
                 out.push(tell(peer.connection, ToExecutor::Lead { term }));
             }
-            self.tell_who_is_off(now, out);
+            self.propose_switched_off(now, out);
         }
     }
 

@@ -311,7 +311,7 @@ async fn listen(purpose: &'static str, address: SocketAddr) -> Result<TcpListene
     bound.map_err(|error| DaemonError::Listen { purpose, address, error })
 }
 
-/// The sockets for everybody but the peers of the group.
+/// The sockets for all clients except the peers of the group.
 struct Sockets {
     entrance: Entrance,
     nodes: Connections,

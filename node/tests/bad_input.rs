@@ -1,5 +1,5 @@
-//! What an operator meets who gives the program something wrong: a message that names the place
-//! and says what to do, the right exit code, and nothing lost. The program itself is run.
+//! Runs the program with invalid input. It must name the place and the remedy, exit with the right code, and lose
+//! nothing.
 #![expect(clippy::disallowed_types, reason = "a test bounds how long it waits")]
 
 use std::io::{Read, Write};

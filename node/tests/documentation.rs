@@ -1,6 +1,5 @@
-//! What the documentation shows is what the program does: every `console` block of the pages
-//! below `docs/` is typed, and the output compared. A last line `…` stands for any lines.
-//! `LOCKSTEP_UPDATE=1` writes what is printed now.
+//! Checks the examples in the documentation: every `console` block of the pages below `docs/` is typed, and the output
+//! compared. A last line `…` stands for any lines. `LOCKSTEP_UPDATE=1` writes what is printed now.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,5 +1,4 @@
-//! What an operator sees of `lockstep explain`: answers, JSON, and what happens to names that
-//! nothing has. The program itself is run.
+//! Runs `lockstep explain`: text, JSON, and unknown names.
 
 use std::io::Write as _;
 use std::process::{Command, Output, Stdio};

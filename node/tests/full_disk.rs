@@ -1,4 +1,4 @@
-//! A disk without room, as a process that runs for years meets it.
+//! Tests a long-running process on a full disk.
 
 use std::fs::File;
 use std::net::{TcpListener, TcpStream};

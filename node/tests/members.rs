@@ -1,5 +1,4 @@
-//! Machines that come and go, as an operator has them do it. The program itself is run, over real
-//! sockets.
+//! Adds and removes machines with the real program, over real sockets.
 #![expect(clippy::disallowed_types, reason = "a test bounds how long it waits")]
 
 use std::io::Write;

@@ -1,5 +1,4 @@
-//! What operators do, typed as they type it: the program itself, against clusters of real
-//! controllers and executors whose resources bundled agents play.
+//! Runs operators' commands against clusters of real processes, with bundled agents.
 
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;

@@ -1,4 +1,4 @@
-//! What `lockstep simulate` shows besides the plan. The program itself is run.
+//! Tests the output of `lockstep simulate` besides the plan.
 
 use std::path::Path;
 use std::process::{Command, Output, Stdio};

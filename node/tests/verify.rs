@@ -1,5 +1,4 @@
-//! What an operator sees of `lockstep verify`: as much as asked for, in one place, with the exit
-//! codes that scripts for crm_verify know. The program itself is run.
+//! Tests the output of `lockstep verify`, and that its exit codes are those of `crm_verify`.
 
 use std::io::Write as _;
 use std::process::{Command, Output, Stdio};

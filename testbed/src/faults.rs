@@ -110,7 +110,7 @@ impl Which {
 }
 
 impl Fault {
-    /// Breaks it, keeps it so, and mends it.
+    /// Injects the fault, waits, and repairs it.
     ///
     /// # Errors
     /// If the testbed cannot.

@@ -103,7 +103,7 @@ pub fn run(settings: &KillSettings, tell: &dyn Fn(&str)) -> Result<(), Broken> {
     runtime.block_on(async {
         let local = LocalCluster::start(&settings.folder, &cluster)?;
         let mut story = Story::new(local, tell);
-        let ended = story.tell_all(&schedule).await;
+        let ended = story.play(&schedule).await;
         story.stop().await;
         ended
     })

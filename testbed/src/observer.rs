@@ -161,7 +161,7 @@ impl Seen {
     }
 }
 
-/// Asks everybody until it is dropped.
+/// Polls all controllers until it is dropped.
 #[derive(Debug)]
 pub struct Observer {
     seen: Arc<Mutex<Seen>>,
@@ -218,7 +218,7 @@ impl Observer {
         self.next().await;
     }
 
-    /// Waits until everybody was asked again.
+    /// Waits until all controllers were polled again.
     async fn next(&self) {
         let mut rounds = self.rounds.clone();
         rounds.mark_unchanged();

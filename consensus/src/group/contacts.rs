@@ -35,7 +35,7 @@ struct Contact {
 /// The peers that a member hears regularly.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Hears {
-    /// Everybody: it leads.
+    /// All members, because this one leads.
     All,
     /// This leader, which hears the others.
     Leader(NodeId),

@@ -27,7 +27,7 @@ impl Group {
         }
         self.heard_of(message.from);
         match message.body {
-            Body::Muster(muster) => self.handle_poll(message.from, message.term, muster),
+            Body::Muster(poll) => self.handle_poll(message.from, message.term, poll),
             _ => self.step_raft(message),
         }
         self.press_claim();

@@ -85,7 +85,7 @@ impl Requests {
         }
     }
 
-    /// The entry at `index` is committed, with this term: whose is it?
+    /// Finds the request of the entry that was committed at `index` with this term.
     pub(super) fn committed(
         &mut self,
         index: u64,

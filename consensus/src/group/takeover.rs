@@ -56,7 +56,7 @@ use super::electorate::{MAX_TOGETHER, all_of, members_at};
 use super::io::Rejection;
 use super::takeover_poll::Watch;
 use super::{Group, convert};
-use crate::message::{Body, Message, Muster, Plain};
+use crate::message::{Body, Message, Plain, TakeOverPoll};
 use crate::types::{Members, NodeId, TakeOver};
 
 /// Time limit for the answers of the others, in election timeouts.
@@ -361,7 +361,7 @@ impl Group {
         else {
             return message;
         };
-        let body = Body::Muster(Muster::RequestVote {
+        let body = Body::Muster(TakeOverPoll::RequestVote {
             mark: mark.clone().into(),
             last_index,
             last_term,

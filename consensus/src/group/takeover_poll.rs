@@ -12,7 +12,7 @@ use bytes::Bytes;
 
 use super::Group;
 use super::takeover::{NoTakeOver, Stage};
-use crate::message::{Body, Message, Muster, Plain};
+use crate::message::{Body, Message, Plain, TakeOverPoll};
 use crate::types::NodeId;
 
 /// Voters that this member watches for, because another voter asks before a take-over.
@@ -50,7 +50,7 @@ impl Group {
         };
         let mut waiting = attempt.prepared.voters.clone();
         waiting.retain(|id| *id != self.config.id && !attempt.watching.contains(id));
-        let watch = Muster::Watch {
+        let watch = TakeOverPoll::Watch {
             mark: attempt.mark.clone().into(),
             absent: attempt.prepared.absent.clone(),
         };
@@ -59,23 +59,23 @@ impl Group {
         }
     }
 
-    fn say(&mut self, to: NodeId, muster: Muster) {
+    fn say(&mut self, to: NodeId, poll: TakeOverPoll) {
         self.effects.send.push(Message {
             from: self.config.id,
             to,
             term: self.node.raft.term,
-            body: Body::Muster(muster),
+            body: Body::Muster(poll),
         });
     }
 
-    pub(super) fn handle_poll(&mut self, from: NodeId, term: u64, muster: Muster) {
-        match muster {
-            Muster::Watch { mark, absent } => self.watch_for(from, mark.0, absent),
-            Muster::Watching { mark, heard, may_itself, last_index, last_term } => {
+    pub(super) fn handle_poll(&mut self, from: NodeId, term: u64, poll: TakeOverPoll) {
+        match poll {
+            TakeOverPoll::Watch { mark, absent } => self.watch_for(from, mark.0, absent),
+            TakeOverPoll::Watching { mark, heard, may_itself, last_index, last_term } => {
                 let log = (last_term, last_index);
                 self.watches_too(from, &mark, heard, may_itself, log);
             }
-            Muster::RequestVote { mark, last_index, last_term, commit, commit_term } => {
+            TakeOverPoll::RequestVote { mark, last_index, last_term, commit, commit_term } => {
                 let watch = self.take_overs.watches.get(&from);
                 let has_heard_nobody =
                     watch.is_some_and(|watch| watch.mark == mark.0 && watch.heard.is_none());
@@ -110,7 +110,7 @@ impl Group {
             watches.insert(from, watch);
         }
         let heard = watches.get(&from).and_then(|watch| watch.heard);
-        let answer = Muster::Watching {
+        let answer = TakeOverPoll::Watching {
             mark: mark.into(),
             heard,
             may_itself: self.may_itself(),

@@ -4,7 +4,7 @@
 
 use super::convert::{members_change, take_over};
 use super::io::Malformed;
-use crate::message::{Body, MAX_MARK, Message, Muster, Plain};
+use crate::message::{Body, MAX_MARK, Message, Plain, TakeOverPoll};
 use crate::types::{Entry, EntryKind, MAX_INDEX, Members, NodeId, Role, Snapshot};
 
 /// The receiver's state, on which the rules depend.
@@ -44,25 +44,25 @@ pub(super) fn check(message: &Message, view: View) -> Check {
             check_snapshot(snapshot, message.term)
         }
         Body::Plain(plain) => check_plain(plain, message, view),
-        Body::Muster(muster) => check_poll(muster, message.term),
+        Body::Muster(poll) => check_poll(poll, message.term),
     }
 }
 
-fn check_poll(muster: &Muster, term: u64) -> Check {
+fn check_poll(poll: &TakeOverPoll, term: u64) -> Check {
     let in_log = |index: u64, at: u64| {
         ensure(index < MAX_INDEX, "an index is out of range")?;
         ensure(at <= term, "a term in the log is newer than the sender's")
     };
-    match muster {
-        Muster::Watch { mark, absent } => {
+    match poll {
+        TakeOverPoll::Watch { mark, absent } => {
             check_mark(mark, true)?;
             ensure(absent.len() <= MAX_MEMBERS, "too many members")
         }
-        Muster::Watching { mark, last_index, last_term, .. } => {
+        TakeOverPoll::Watching { mark, last_index, last_term, .. } => {
             check_mark(mark, true)?;
             in_log(*last_index, *last_term)
         }
-        Muster::RequestVote { mark, last_index, last_term, commit, commit_term } => {
+        TakeOverPoll::RequestVote { mark, last_index, last_term, commit, commit_term } => {
             check_mark(mark, true)?;
             in_log(*last_index, *last_term)?;
             in_log(*commit, *commit_term)

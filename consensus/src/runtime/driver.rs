@@ -421,7 +421,7 @@ impl Driver {
         for (from, what) in malformed {
             self.transport.malformed(from, &what.to_string());
         }
-        self.tell_members();
+        self.connect_members();
     }
 
     fn apply(&mut self, step: Apply) {
@@ -473,7 +473,7 @@ impl Driver {
     }
 
     /// Tells the transport the present members, so that it connects to them.
-    fn tell_members(&mut self) {
+    fn connect_members(&mut self) {
         let members = self.group.members();
         if !Arc::ptr_eq(&members, &self.members) {
             let both = |id: NodeId| {

@@ -384,8 +384,7 @@ async fn alone() -> (Member, FaultSwitch, MemoryFolder) {
     (member, switch, folder)
 }
 
-/// The next news of the disk. Who leads may be told again meanwhile, on a busy machine; nothing is
-/// committed.
+/// The next news of the disk. The leader may be reported again meanwhile, on a busy machine; nothing is committed.
 async fn of_the_disk(member: &mut Member) -> Event {
     loop {
         match soon("the news", member.events.recv()).await {

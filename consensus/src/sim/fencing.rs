@@ -238,7 +238,7 @@ impl World {
         self.step(by, vec![take_over])
     }
 
-    /// New members are in force: were they what the application of the node asked for?
+    /// Checks that new members are those that the node's application asked for.
     pub(super) fn taken_over(&mut self, id: NodeId, request: u64) {
         let Some(running) = self.running(id) else {
             return;

@@ -44,7 +44,7 @@ impl Counters {
         }
     }
 
-    pub(super) fn stranger(&self, from: &str, what: &str) {
+    pub(super) fn reject(&self, from: &str, what: &str) {
         self.rejected.count(from, what);
     }
 

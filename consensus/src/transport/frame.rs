@@ -6,7 +6,7 @@ use thiserror::Error;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use crate::codec::{self, CodecError, Decode, Encode, Payload};
-use crate::message::{Muster, Plain};
+use crate::message::{Plain, TakeOverPoll};
 use crate::types::{NodeId, SnapshotMeta};
 
 /// The longest frame, in bytes: a command of the greatest length with room around it.
@@ -65,7 +65,7 @@ pub enum Frame {
     Muster {
         /// The sender's term.
         term: u64,
-        muster: Muster,
+        muster: TakeOverPoll,
     },
 }
 

@@ -1,7 +1,6 @@
-//! The greeting on every connection, after TLS has authenticated both sides. cluster. The client
-//! sends [`Hello`]. The server compares it with the certificate, and answers with
-//! [`Frame::Welcome`] or a reason. From version 2 on, both then send the id of their process, so
-//! that connections of an earlier process can be recognised that were never closed.
+//! The greeting on every connection, after TLS has authenticated both sides. The client sends [`Hello`]. The server
+//! compares it with the certificate, and answers with [`Frame::Welcome`] or a reason. From version 2 on, both then send
+//! the id of their process, so that connections of an earlier process can be recognised that were never closed.
 
 use thiserror::Error;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
@@ -20,7 +19,7 @@ const PROCESSES: u16 = 2;
 pub(super) enum HandshakeError {
     /// It does not speak the protocol.
     #[error("not a peer: {0}")]
-    Stranger(String),
+    NotAPeer(String),
     /// It was refused, and told why.
     #[error("{0}")]
     Refused(Refusal),
@@ -42,10 +41,10 @@ pub(super) struct Caller {
     pub(super) process: Option<u64>,
 }
 
-fn stranger(error: FrameError) -> HandshakeError {
+fn not_a_peer(error: FrameError) -> HandshakeError {
     match error {
         FrameError::Io(error) => HandshakeError::Io(error),
-        error => HandshakeError::Stranger(error.to_string()),
+        error => HandshakeError::NotAPeer(error.to_string()),
     }
 }
 
@@ -67,15 +66,15 @@ pub(super) async fn introduce<S: AsyncRead + AsyncWrite + Unpin>(
     frame::write(stream, &Frame::Hello(hello)).await?;
     stream.flush().await?;
     let answer = frame::read(stream, MAX_GREETING_BYTES).await;
-    match answer.map_err(stranger)? {
+    match answer.map_err(not_a_peer)? {
         Frame::Welcome { version, folder } => {
             if !(config.versions.0..=config.versions.1).contains(&version) {
                 let what = format!("it chose protocol version {version}");
-                return Err(HandshakeError::Stranger(what));
+                return Err(HandshakeError::NotAPeer(what));
             }
             if !shared.folders.is_the_same(to, folder) {
                 let what = "its data folder is not the one that it had".into();
-                return Err(HandshakeError::Stranger(what));
+                return Err(HandshakeError::NotAPeer(what));
             }
             if version < PROCESSES {
                 return Ok(None);
@@ -85,7 +84,7 @@ pub(super) async fn introduce<S: AsyncRead + AsyncWrite + Unpin>(
             Ok(Some(answered))
         }
         Frame::Refused(refusal) => Err(HandshakeError::Refused(refusal)),
-        _ => Err(HandshakeError::Stranger("it did not answer the introduction".into())),
+        _ => Err(HandshakeError::NotAPeer("it did not answer the introduction".into())),
     }
 }
 
@@ -100,9 +99,9 @@ async fn say_process<S: AsyncWrite + Unpin>(
 
 async fn hear_process<S: AsyncRead + Unpin>(stream: &mut S) -> Result<u64, HandshakeError> {
     let said = frame::read(stream, MAX_GREETING_BYTES).await;
-    match said.map_err(stranger)? {
+    match said.map_err(not_a_peer)? {
         Frame::Process { number } => Ok(number),
-        _ => Err(HandshakeError::Stranger("it did not say which process it is".into())),
+        _ => Err(HandshakeError::NotAPeer("it did not say which process it is".into())),
     }
 }
 
@@ -113,15 +112,15 @@ pub(super) async fn receive<S: AsyncRead + AsyncWrite + Unpin>(
     is_called: impl Fn(&S, NodeId) -> bool,
 ) -> Result<Caller, HandshakeError> {
     let greeting = frame::read(stream, MAX_GREETING_BYTES).await;
-    let Frame::Hello(hello) = greeting.map_err(stranger)? else {
-        return Err(HandshakeError::Stranger("it did not introduce itself".into()));
+    let Frame::Hello(hello) = greeting.map_err(not_a_peer)? else {
+        return Err(HandshakeError::NotAPeer("it did not introduce itself".into()));
     };
     if hello.cluster_id.len() > MAX_CLUSTER_ID_BYTES || hello.from == 0 {
-        return Err(HandshakeError::Stranger("its introduction makes no sense".into()));
+        return Err(HandshakeError::NotAPeer("its introduction makes no sense".into()));
     }
     if !is_called(stream, hello.from) {
         let what = format!("its certificate is not that of member {}", hello.from);
-        return Err(HandshakeError::Stranger(what));
+        return Err(HandshakeError::NotAPeer(what));
     }
     match judge(&hello, shared) {
         Ok(version) => {

@@ -49,8 +49,8 @@ pub(super) async fn accept(shared: Arc<Shared>, mut connections: Connections) {
                 Ok(Err(HandshakeError::Refused(refusal))) => {
                     shared.counters.refused(&from, &refusal.to_string());
                 }
-                Ok(Err(error)) => shared.counters.stranger(&from, &error.to_string()),
-                Err(_) => shared.counters.stranger(&from, "it said nothing"),
+                Ok(Err(error)) => shared.counters.reject(&from, &error.to_string()),
+                Err(_) => shared.counters.reject(&from, "it said nothing"),
             }
         });
     }

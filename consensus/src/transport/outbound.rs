@@ -76,7 +76,7 @@ pub(super) async fn dial(shared: Arc<Shared>, peer: NodeId, queue: Arc<Queue>) {
 fn reason(error: &HandshakeError) -> Option<String> {
     match error {
         HandshakeError::Refused(refusal) => Some(refusal.to_string()),
-        HandshakeError::Stranger(what) => Some(what.clone()),
+        HandshakeError::NotAPeer(what) => Some(what.clone()),
         HandshakeError::Io(error) if tls::is_distrust(error) => Some(tls::describe(error)),
         HandshakeError::Io(_) | HandshakeError::Called => None,
     }

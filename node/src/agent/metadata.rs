@@ -93,7 +93,7 @@ pub enum MetadataError {
     /// It is something else.
     #[error("the agent's meta-data begins with <{0}>, not <resource-agent>")]
     Foreign(String),
-    /// More than anybody wants to know.
+    /// It exceeds the size limit.
     #[error("the agent's meta-data is longer than {MAX_BYTES} bytes")]
     TooLong,
 }

@@ -1,4 +1,4 @@
-//! Agents are run for real here, from scripts in a temporary folder.
+//! Tests agents by running scripts from a temporary folder.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;

@@ -12,14 +12,14 @@ use crate::orders::{OrderKey, Outcome, Status};
 
 /// The kind of an alert, which recipients can select.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Kind {
+pub(crate) enum AlertKind {
     Node,
     Fencing,
     Resource,
     Attribute,
 }
 
-impl Kind {
+impl AlertKind {
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Node => "node",
@@ -33,7 +33,7 @@ impl Kind {
 /// An alert.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Notice {
-    pub(super) kind: Kind,
+    pub(super) kind: AlertKind,
     /// The name of the changed attribute, for an alert about attributes.
     pub(super) attribute: Option<String>,
     /// Variables without their prefix `CRM_alert_`, with values.
@@ -55,7 +55,7 @@ pub(crate) struct Teller<'t> {
 impl Teller<'_> {
     /// Whether this controller reports an event on a node: each reports those of its own node, and
     /// the leader also those of machines without a controller.
-    fn tells_of(self, node: &str) -> bool {
+    fn is_responsible_for(self, node: &str) -> bool {
         node == self.node || self.leads && !(self.has_controller)(node)
     }
 }
@@ -70,7 +70,7 @@ impl Notice {
             What::Attribute { node, name, value } if teller.leads => {
                 let value = value.clone().unwrap_or_default();
                 Some(Self {
-                    kind: Kind::Attribute,
+                    kind: AlertKind::Attribute,
                     attribute: Some(name.clone()),
                     variables: vec![
                         ("node", node.clone()),
@@ -89,7 +89,7 @@ impl Notice {
             What::Done { order, node, outcome, .. } => {
                 Self::of_action(cluster, teller, *order, node, outcome)
             }
-            What::Observed { node, key, outcome } if teller.tells_of(node) => {
+            What::Observed { node, key, outcome } if teller.is_responsible_for(node) => {
                 let (rest, interval_ms) = key.rsplit_once('_')?;
                 let (resource, task) = rest.rsplit_once('_')?;
                 let expected = recurring::expected_code(cluster.cib(), node, resource, key);
@@ -102,7 +102,7 @@ impl Notice {
 
     fn of_node(cluster: &Cluster, node: &str, state: &str) -> Self {
         Self {
-            kind: Kind::Node,
+            kind: AlertKind::Node,
             attribute: None,
             variables: vec![
                 ("node", node.to_owned()),
@@ -136,7 +136,7 @@ impl Notice {
             "Operation {action} of {target} by {by} for lockstep@{origin}: {result} (ref={reference})"
         );
         Self {
-            kind: Kind::Fencing,
+            kind: AlertKind::Fencing,
             attribute: None,
             variables: vec![
                 ("node", target.to_owned()),
@@ -166,7 +166,7 @@ impl Notice {
                 let failure = (outcome.code.0 != 0).then_some(outcome);
                 Some(Self::of_fencing(about, &order.to_string(), failure))
             }
-            (GraphActionKind::Resource, task) if teller.tells_of(&target.name) => {
+            (GraphActionKind::Resource, task) if teller.is_responsible_for(&target.name) => {
                 let resource = &action.primitive.as_ref()?.id;
                 let interval_ms = interval_ms(action);
                 // A probe that finds nothing where nothing should run is not worth an alert.
@@ -189,7 +189,7 @@ impl Notice {
         outcome: &Outcome,
     ) -> Self {
         Self {
-            kind: Kind::Resource,
+            kind: AlertKind::Resource,
             attribute: None,
             variables: vec![
                 ("node", node.to_owned()),

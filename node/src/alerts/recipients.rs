@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::value::{boolean, duration_ms};
 
-use super::notice::{Kind, Notice};
+use super::notice::{AlertKind, Notice};
 use crate::edit::nvpairs::Pairs;
 
 /// Default time limit for an alert agent, in milliseconds.
@@ -13,7 +13,7 @@ const TIMEOUT_MS: u64 = 30_000;
 /// Default format of an alert's time.
 const TIMESTAMP: &str = "%H:%M:%S.%06N";
 /// The kinds of events that a recipient gets by default.
-const UNSELECTED: [Kind; 3] = [Kind::Node, Kind::Fencing, Kind::Resource];
+const UNSELECTED: [AlertKind; 3] = [AlertKind::Node, AlertKind::Fencing, AlertKind::Resource];
 
 /// An alert agent with one recipient.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,7 +27,7 @@ pub(crate) struct Recipient {
     pub(super) timestamp_format: String,
     /// Additional variables for the agent, under their own names.
     pub(super) environment: BTreeMap<String, String>,
-    kinds: Vec<Kind>,
+    kinds: Vec<AlertKind>,
     /// Names of the selected attributes; empty for all.
     attributes: Vec<String>,
 }
@@ -96,15 +96,15 @@ fn with_options(cib: &Document, element: ElementId, mut to: Recipient) -> Option
     Some(to)
 }
 
-fn selection(cib: &Document, alert: ElementId) -> (Vec<Kind>, Vec<String>) {
+fn selection(cib: &Document, alert: ElementId) -> (Vec<AlertKind>, Vec<String>) {
     let Some(select) = cib.child(alert, "select") else {
         return (UNSELECTED.to_vec(), Vec::new());
     };
     let kinds = cib.children(select).filter_map(|e| match cib.name(e) {
-        "select_nodes" => Some(Kind::Node),
-        "select_fencing" => Some(Kind::Fencing),
-        "select_resources" => Some(Kind::Resource),
-        "select_attributes" => Some(Kind::Attribute),
+        "select_nodes" => Some(AlertKind::Node),
+        "select_fencing" => Some(AlertKind::Fencing),
+        "select_resources" => Some(AlertKind::Resource),
+        "select_attributes" => Some(AlertKind::Attribute),
         _ => None,
     });
     let attributes = cib.children_named(select, "select_attributes");

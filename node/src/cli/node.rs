@@ -14,10 +14,10 @@ pub(super) use run::{exit_with_stdin, signals};
 
 use super::confirm::{Unattended, confirm};
 use super::drill::guard;
+use super::goal::Goal;
 use super::live::{Live, Waiting};
 use super::revise::Force;
 use super::status::node_state;
-use super::wish::Wish;
 use super::{Failure, Outcome, Target, output};
 use crate::cluster::policy::Policy;
 use crate::cluster::status;
@@ -172,7 +172,7 @@ pub(super) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
             let changes = [("standby", value, lifetime.into())];
             change(&node, &changes, &then, "is standby: everything moves off it")?;
             if then.waiting.wait {
-                Wish::Empty(&node).check(&Live::new(&then.target)?)
+                Goal::Empty(&node).check(&Live::new(&then.target)?)
             } else {
                 Ok(())
             }

@@ -18,8 +18,8 @@ use std::collections::BTreeSet;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::spelling::nearest;
 
+use super::goal::Goal;
 use super::live::{Changed, Live, Waiting};
-use super::wish::Wish;
 use super::{Failure, Outcome, Target, explain, output, revise};
 use crate::cluster::status;
 use crate::cluster::view::{self, Role};
@@ -233,7 +233,7 @@ pub(super) fn finish(
     then: &Then,
     done: &str,
     changed: &Changed<()>,
-    wish: Option<Wish<'_>>,
+    goal: Option<Goal<'_>>,
 ) -> Result<(), Failure> {
     revise::tell(&changed.notes);
     if !then.json {
@@ -254,8 +254,8 @@ pub(super) fn finish(
             "resources": resources,
         }))?;
     }
-    match wish.filter(|_| then.waiting.wait) {
-        Some(wish) => wish.check(live),
+    match goal.filter(|_| then.waiting.wait) {
+        Some(goal) => goal.check(live),
         None => Ok(()),
     }
 }

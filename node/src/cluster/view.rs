@@ -1,4 +1,4 @@
-//! Where every resource runs, and the state of every node.
+//! The placement of all resources, and the state of all nodes.
 //!
 //! The engine answers this, as before each plan. So a resource on a lost node counts as running
 //! there until the node is fenced, and resources on remote nodes and guests are found, too.

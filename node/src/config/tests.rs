@@ -1,4 +1,4 @@
-//! What an operator gets to read for each mistake.
+//! Tests the error message for each mistake in a configuration file.
 
 use std::collections::BTreeMap;
 

@@ -214,7 +214,7 @@ impl Controller {
                     out.push(propose(now, Command::GiveUp { key, reason }));
                 }
                 Next::Send { node, connection, mut work } => {
-                    leading.tell_origin(&mut work, &node, transition.number, &self.cluster);
+                    leading.add_origin(&mut work, &node, transition.number, &self.cluster);
                     let patience_ms = assignment::patience_ms(&work, cluster_delay_ms);
                     let order = OpenOrder::sent(node.clone(), now, patience_ms);
                     leading.open_orders.insert(key, order);

@@ -101,7 +101,7 @@ pub(super) struct Leading {
 
 impl Following {
     /// Requests all unacknowledged reports again, after a pause.
-    fn tells_again(&mut self, now_ms: u64) {
+    fn request_reports_again(&mut self, now_ms: u64) {
         self.standing = false;
         self.refused_ms.get_or_insert(now_ms);
     }
@@ -159,7 +159,7 @@ impl Leading {
 
     /// A probe at the possible target of a migration names the source: agent or parameters may have
     /// changed since, and the configured agent would not find the resource.
-    pub(super) fn tell_origin(
+    pub(super) fn add_origin(
         &mut self,
         work: &mut Work,
         node: &str,
@@ -256,7 +256,7 @@ impl Leading {
             }
             Command::Report { node, .. } => {
                 if let Some(following) = self.nodes.get_mut(node) {
-                    following.tells_again(now_ms);
+                    following.request_reports_again(now_ms);
                 }
             }
             Command::GiveUp { key, .. } => {
@@ -340,7 +340,7 @@ impl Controller {
         // When an executor restarts, the history of its node is deleted. A report from before the
         // log contains the new process would be deleted with it.
         if Remains::of(&report).is_some() && !knows(&self.cluster, &peer.executor) {
-            following.tells_again(now.monotonic_ms);
+            following.request_reports_again(now.monotonic_ms);
             return;
         }
         let journal = peer.executor.journal;
@@ -440,8 +440,7 @@ impl Controller {
             }
             let patience_ms = self.settings.node_lost_ms;
             let gone_since_ms = self.absent_since_ms.get(node);
-            // While another controller was leader, its absence here did no harm, and there was no
-            // need to reconnect
+            // While another controller was leader, its absence here did no harm, and there was no need to reconnect.
             let lost_at_ms = gone_since_ms
                 .map_or(appears_until_ms, |since| since.saturating_add(patience_ms))
                 .max(leading.since_ms.saturating_add(patience_ms / 2));

@@ -1,4 +1,4 @@
-//! What a node does when it hears that it was fenced.
+//! A node's reaction to the news that it was fenced.
 //!
 //! Then it lives: the device only cuts it off its disks or its network, or says what is not true.
 //! Its services are started elsewhere, so it must not go on as if nothing had happened. As under

@@ -461,7 +461,7 @@ impl Controller {
 
     /// Proposes commands about the nodes that were switched off without a quorum, first of all as a
     /// new leader.
-    pub(super) fn tell_who_is_off(&mut self, now: Moment, out: &mut Vec<Effect>) {
+    pub(super) fn propose_switched_off(&mut self, now: Moment, out: &mut Vec<Effect>) {
         let done = std::mem::take(&mut self.switched_off);
         out.extend(done.into_iter().map(|command| propose(now, command)));
     }

@@ -33,8 +33,7 @@ use crate::orders::ConnectionId;
 use crate::security::join::Doorkeeper;
 use crate::security::{guest, node_name, renew};
 
-/// Greatest number of connections at once: all executors of the largest cluster, and some
-/// strangers.
+/// Greatest number of connections at once: all executors of the largest cluster, and some unknown clients.
 const MAX_CONNECTIONS: usize = 2048;
 /// Greatest number of requests from one node's agents that are answered at once.
 const MAX_ASKING: usize = 64;

@@ -26,7 +26,7 @@ const TOUCH_TIME: Duration = Duration::from_secs(2);
 /// and their agents need answers for that.
 const RETURN_TIME: Duration = Duration::from_secs(10);
 
-/// Who asks for an answer that may be out of date.
+/// The client that asks for an answer that may be out of date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Asker {
     /// A person, who can read a warning.

@@ -1,4 +1,4 @@
-//! What only one controller knows, and all of them report.
+//! Collects facts that are not in the log from the other controllers.
 //!
 //! The log has the state of the cluster. It does not say that the disk of a controller is full, or why the leader holds
 //! an action back. Each controller asks the others for that, so that it makes no difference which one an operator asks.

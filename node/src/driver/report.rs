@@ -1,4 +1,4 @@
-//! What a controller reports about itself and the cluster.
+//! Builds a controller's status report.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};

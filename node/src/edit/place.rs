@@ -15,7 +15,7 @@ mod tests;
 
 /// Where an operator wants a resource to run, or not to run.
 #[derive(Clone, Copy, Debug)]
-pub struct Wish<'a> {
+pub struct Placement<'a> {
     pub resource: &'a str,
     /// The preferred or banned node.
     pub node: &'a str,
@@ -24,6 +24,10 @@ pub struct Wish<'a> {
     /// When this expires; `None` if it holds until it is cleared.
     pub until: Option<Date>,
 }
+
+/// The released name of [`Placement`].
+#[doc(hidden)]
+pub use Placement as Wish;
 
 /// The ids of a constraint's elements.
 struct Ids {
@@ -55,38 +59,38 @@ impl Ids {
 }
 
 /// Bans a resource from a node. Returns the constraint's id.
-pub fn ban(cib: &mut Document, wish: &Wish<'_>) -> String {
-    let ids = Ids::ban(wish.resource, wish.node);
-    add(cib, wish, &ids, "-INFINITY");
+pub fn ban(cib: &mut Document, placement: &Placement<'_>) -> String {
+    let ids = Ids::ban(placement.resource, placement.node);
+    add(cib, placement, &ids, "-INFINITY");
     ids.location
 }
 
 /// Prefers a node for a resource, with the highest score. Returns the constraint's id.
-pub fn prefer(cib: &mut Document, wish: &Wish<'_>) -> String {
-    let ids = Ids::prefer(wish.resource);
-    add(cib, wish, &ids, "INFINITY");
+pub fn prefer(cib: &mut Document, placement: &Placement<'_>) -> String {
+    let ids = Ids::prefer(placement.resource);
+    add(cib, placement, &ids, "INFINITY");
     ids.location
 }
 
 /// Like [`prefer`], after removing constraints that say otherwise.
-pub fn move_to(cib: &mut Document, wish: &Wish<'_>) -> String {
-    clear(cib, wish.resource, Some(wish.node));
-    prefer(cib, wish)
+pub fn move_to(cib: &mut Document, placement: &Placement<'_>) -> String {
+    clear(cib, placement.resource, Some(placement.node));
+    prefer(cib, placement)
 }
 
-fn add(cib: &mut Document, wish: &Wish<'_>, ids: &Ids, score: &str) {
+fn add(cib: &mut Document, placement: &Placement<'_>, ids: &Ids, score: &str) {
     let constraints = section_or_new(cib, "constraints");
     let old: Vec<_> =
         locations(cib).filter(|e| cib.id(*e) == Some(ids.location.as_str())).collect();
     for old in old {
         cib.remove(old);
     }
-    let role = if wish.promoted { "Promoted" } else { "Started" };
+    let role = if placement.promoted { "Promoted" } else { "Started" };
     let location = cib.append(constraints, "rsc_location");
-    let attributes = [("id", ids.location.as_str()), ("rsc", wish.resource), ("role", role)];
+    let attributes = [("id", ids.location.as_str()), ("rsc", placement.resource), ("role", role)];
     set_all(cib, location, &attributes);
-    let Some(until) = &wish.until else {
-        set_all(cib, location, &[("node", wish.node), ("score", score)]);
+    let Some(until) = &placement.until else {
+        set_all(cib, location, &[("node", placement.node), ("score", score)]);
         return;
     };
     let rule = cib.append(location, "rule");
@@ -97,7 +101,7 @@ fn add(cib: &mut Document, wish: &Wish<'_>, ids: &Ids, score: &str) {
         ("id", ids.expression.as_str()),
         ("attribute", "#uname"),
         ("operation", "eq"),
-        ("value", wish.node),
+        ("value", placement.node),
         ("type", "string"),
     ];
     set_all(cib, expression, &attributes);

@@ -1,4 +1,4 @@
-//! What an executor remembers after a crash.
+//! The executor's durable journal of orders and results.
 //!
 //! A file of frames: length, how much of the file was durable before, checksum, and one batch of
 //! [`Record`]s. Where it matters a batch is made durable before anything is done because of it, so only

@@ -141,7 +141,7 @@ pub async fn run_worker(
             },
             () = wake => Event::Input(Input::Tick),
             _ = looks.tick() => {
-                shell.tell_capacity();
+                shell.send_capacity();
                 continue;
             }
             () = &mut departed => return Ok(()),
@@ -321,7 +321,7 @@ impl Shell {
         self.leaving |= leave;
         self.dialers.follow(self.core.leader());
         if self.told != self.core.leader() {
-            self.tell_capacity();
+            self.send_capacity();
         }
         self.update_hello();
         Ok(())
@@ -430,7 +430,7 @@ impl Shell {
     }
 
     /// Tells the leader what this machine can take.
-    fn tell_capacity(&mut self) {
+    fn send_capacity(&mut self) {
         let leader = self.core.leader();
         self.told = leader;
         let Some(send) = leader.and_then(|leader| self.connections.get(&leader)) else {

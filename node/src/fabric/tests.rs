@@ -1,4 +1,4 @@
-//! Over real sockets on loopback.
+//! Tests greetings and messages over loopback sockets.
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};

@@ -30,14 +30,14 @@ const MAX_ANSWER: usize = 64 << 10;
 /// Time limit for one question with its answer.
 const TIME: Duration = Duration::from_secs(3);
 
-/// Who sends a message: a digest of one side is useless to the other.
+/// The sender of a message: a digest of one side is useless to the other.
 #[derive(Clone, Copy)]
 enum Side {
     Asking = 1,
     Answering = 2,
 }
 
-/// How do I become a member?
+/// Asks how to become a member.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Question {
     version: u16,

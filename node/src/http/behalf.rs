@@ -1,8 +1,8 @@
 //! Answers requests that a trusted caller makes on behalf of another user, as pcs does for the user who is logged in.
 //!
 //! The parameter `as=USER` works with every request ([`super::types::behalf`]). Only root, `hacluster` and the
-//! controller's own user may act as another user: from everybody else it is ignored, as under Pacemaker. ACLs then
-//! decide as if that user had asked.
+//! controller's own user may act as another user: from other users it is ignored, as under Pacemaker. ACLs then decide
+//! as if that user had asked.
 
 use axum::extract::{Request, State};
 use axum::middleware::Next;

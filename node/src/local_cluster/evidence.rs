@@ -1,4 +1,4 @@
-//! What really ran, according to the agents' records and the executors' journals.
+//! Evidence of what really ran: the agents' records and the executors' journals.
 //!
 //! Neither is written by a controller: agents write their records themselves, and executors write
 //! their journals before they run anything.

@@ -1,4 +1,4 @@
-//! How a fence device is used, according to its parameters.
+//! Reads the parameters that control the use of a fence device.
 //!
 //! Parameters that begin with `pcmk_` are for the cluster, not for the agent. Their names, meanings
 //! and defaults are Pacemaker's. Controllers select devices by them, and executors act on them.

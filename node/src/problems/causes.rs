@@ -6,7 +6,7 @@ use lockstep_engine::Severity;
 use lockstep_engine::config::Role;
 use lockstep_engine::explain::{OrderLoop, Remedy, ResourceFact, Why};
 
-use super::down::{self, Cause, Down, How, Kind, Reason};
+use super::down::{self, Cause, CauseKind, Down, How, Reason};
 use super::{Overview, Problem, Seen, listed};
 
 /// Number of reasons that are given why nodes cannot have a resource; `explain` gives all.
@@ -132,11 +132,11 @@ fn described(seen: &Seen<'_>, down: &Down) -> Problem {
             let nodes = reasons.iter().flat_map(|reason| reason.nodes.iter().cloned());
             let problem = Problem { nodes: nodes.collect(), ..problem };
             let has = |kind| reasons.iter().any(|reason| reason.kind == kind);
-            if has(Kind::Failure) {
+            if has(CauseKind::Failure) {
                 problem
                     .helped_by(format!("lockstep resource cleanup {name}"))
                     .advised(format!("see `lockstep resource log {name}`, fix the cause, then:"))
-            } else if has(Kind::Ban) {
+            } else if has(CauseKind::Ban) {
                 problem.helped_by(format!("lockstep resource clear {name}"))
             } else {
                 undone(seen, name, problem)
@@ -198,8 +198,8 @@ fn together(reasons: &[Reason]) -> String {
     }
     if let [Reason { kind, text, said, nodes }] = reasons {
         return match kind {
-            Kind::Ban => "it is banned from every node".to_owned(),
-            Kind::Failure if !nodes.is_empty() => match said {
+            CauseKind::Ban => "it is banned from every node".to_owned(),
+            CauseKind::Failure if !nodes.is_empty() => match said {
                 Some(said) => format!("{text} on {}: {said}", listed(nodes)),
                 None => format!("{text} on {}", listed(nodes)),
             },

@@ -51,7 +51,7 @@ pub(super) enum Cause {
 /// Why a resource cannot run on some nodes.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Reason {
-    pub(super) kind: Kind,
+    pub(super) kind: CauseKind,
     /// The reason as a clause: `its start failed`.
     pub(super) text: String,
     /// What the agent said about it.
@@ -62,7 +62,7 @@ pub(super) struct Reason {
 
 /// Kinds of reasons, by their remedy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum CauseKind {
     /// An operation failed.
     Failure,
     /// An operator banned the resource.
@@ -314,7 +314,7 @@ fn of_node(explained: &ResourceExplanation, node: &NodeVerdict) -> Option<Reason
     let all: Vec<_> = node.because.iter().map(|why| reason(explained, why)).collect();
     // A failure, or a ban by an operator, is enough.
     let by_kind = |kind| all.iter().position(|reason: &Reason| reason.kind == kind);
-    let decisive = by_kind(Kind::Failure).or_else(|| by_kind(Kind::Ban));
+    let decisive = by_kind(CauseKind::Failure).or_else(|| by_kind(CauseKind::Ban));
     match decisive {
         Some(at) => all.into_iter().nth(at),
         None if all.is_empty() => None,
@@ -327,13 +327,13 @@ fn of_node(explained: &ResourceExplanation, node: &NodeVerdict) -> Option<Reason
 
 impl Reason {
     fn other(text: String) -> Self {
-        Self { kind: Kind::Other, text, said: None, nodes: Vec::new() }
+        Self { kind: CauseKind::Other, text, said: None, nodes: Vec::new() }
     }
 }
 
 fn reason(explained: &ResourceExplanation, why: &Why) -> Reason {
     let failure = |text: String, said: Option<String>| Reason {
-        kind: Kind::Failure,
+        kind: CauseKind::Failure,
         text,
         said,
         nodes: Vec::new(),
@@ -347,7 +347,7 @@ fn reason(explained: &ResourceExplanation, why: &Why) -> Reason {
         }
         Why::Score(Influence::Location { id, score, .. }) if score.is_minus_infinite() => {
             if id.starts_with(BAN) {
-                Reason { kind: Kind::Ban, ..Reason::other("an operator banned it".to_owned()) }
+                Reason { kind: CauseKind::Ban, ..Reason::other("an operator banned it".to_owned()) }
             } else {
                 Reason::other(format!("location constraint {id} forbids it"))
             }

@@ -1,4 +1,4 @@
-//! What happened earlier, as far as the CIB no longer says it.
+//! Earlier events that the CIB no longer contains.
 
 use crate::cluster::Cluster;
 use crate::cluster::event::{Event, What};

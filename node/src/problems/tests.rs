@@ -163,7 +163,7 @@ fn a_lost_node_that_cannot_be_fenced_is_an_error_with_the_way_out() {
 }
 
 #[test]
-fn wishes_that_still_hold_are_noted() {
+fn settings_that_still_hold_are_noted() {
     let standby =
         format!(r#"<instance_attributes id="a">{}</instance_attributes>"#, pair("standby", "on"));
     let resources = format!(

@@ -1,4 +1,4 @@
-//! Over real sockets on loopback.
+//! Tests joining over loopback sockets.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -77,7 +77,7 @@ impl<'t> Story<'t> {
         self.local.stop().await;
     }
 
-    pub(super) async fn tell_all(&mut self, schedule: &Schedule) -> Result<(), Broken> {
+    pub(super) async fn play(&mut self, schedule: &Schedule) -> Result<(), Broken> {
         let mut whole = self.until_whole("everything runs").await?;
         (self.tell)(&format!("everything runs after {}", self.since(0)));
         for round in &schedule.rounds {

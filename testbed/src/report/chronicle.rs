@@ -15,7 +15,7 @@ pub enum Kind {
     Step,
     /// Something was broken.
     Fault,
-    /// A fault was mended.
+    /// A fault was repaired.
     Heal,
     /// A host was switched on or off.
     Power,

@@ -24,7 +24,7 @@ use crate::report::graph::{PlanAction, PlanGraph};
 const PATIENCE: Duration = Duration::from_secs(20);
 
 impl Story {
-    /// The latest plans that anybody has, in order; and what is wrong with them.
+    /// The latest plans that any controller has, in order; and what is wrong with them.
     pub async fn plans(&self) -> (Vec<PlanGraph>, Vec<String>) {
         for number in self.numbers() {
             let api = self.client(number);

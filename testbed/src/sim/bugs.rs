@@ -15,7 +15,7 @@ pub enum Bug {
     AckBeforeWrite,
     /// A controller that starts forgets whom it voted for.
     ForgetVote,
-    /// Executors obey anybody who claims to lead.
+    /// Executors obey any controller that claims to lead.
     SkipTermCheck,
     /// Controllers plan with their own clocks instead of the entry's time.
     LocalClock,

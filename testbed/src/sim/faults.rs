@@ -277,7 +277,7 @@ impl World {
         self.after(wait, Event::StartExecutor(victim));
     }
 
-    /// Sooner back than anybody takes it for lost.
+    /// It is back before it counts as lost.
     fn restart_executor(&mut self, victim: MachineId) {
         if self.machines[victim].executor.is_none() {
             return;

@@ -28,7 +28,7 @@ pub(super) struct Network {
     cut_between_controllers: BTreeMap<(MachineId, MachineId), u32>,
 }
 
-/// Ways to cut, or to mend: directions, and whether only controllers are concerned.
+/// Ways to cut, or to repair: directions, and whether only controllers are concerned.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Cut {
     pub(super) ways: BTreeSet<(MachineId, MachineId)>,

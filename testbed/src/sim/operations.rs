@@ -146,7 +146,7 @@ struct Change {
     asked: Option<(Process, RequestId)>,
 }
 
-/// The operators with their wishes, and the answers that they got.
+/// The operators with their requests, and the answers that they got.
 #[derive(Debug, Default)]
 pub(super) struct Client {
     changes: BTreeMap<u64, Change>,

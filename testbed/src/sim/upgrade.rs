@@ -125,7 +125,7 @@ impl World {
                 },
             ),
             Some(_) => core.of_versions(FOUNDED, program.knows()),
-            // The first controller of a new cluster has said what it knows before anybody joins.
+            // The first controller of a new cluster has said what it knows before another one joins.
             None => core.of_versions(VERSION, program.knows()),
         }
     }

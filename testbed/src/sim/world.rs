@@ -280,7 +280,7 @@ macro_rules! note {
 pub(super) use note;
 
 /// Number of workers that are not in the configuration: they join.
-fn strangers(scenario: &Scenario) -> usize {
+fn newcomers(scenario: &Scenario) -> usize {
     usize::from(scenario.workers > 1)
 }
 
@@ -327,7 +327,7 @@ impl World {
         for machine in &mut machines[..scenario.voters] {
             machine.membership = Membership::Member;
         }
-        let nodes = machines[..count - strangers(&scenario)]
+        let nodes = machines[..count - newcomers(&scenario)]
             .iter()
             .map(|machine| machine.name.clone())
             .collect();
@@ -378,9 +378,9 @@ impl World {
     /// Runs to the end. The error is the first broken rule.
     pub(super) fn run(&mut self) -> Result<(), Finding> {
         note!(self, "{:?}", self.scenario);
-        let (count, strangers) = (self.machines.len(), strangers(&self.scenario));
+        let (count, newcomers) = (self.machines.len(), newcomers(&self.scenario));
         for machine in 0..self.machines.len() {
-            let most = if machine < count - strangers { 1_500_000 } else { 15_000_000 };
+            let most = if machine < count - newcomers { 1_500_000 } else { 15_000_000 };
             let wait = self.random.below(most);
             self.after(wait, Event::PowerOn(machine));
         }

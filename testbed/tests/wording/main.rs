@@ -120,6 +120,23 @@ fn texts_are_in_plain_english() {
 }
 
 #[test]
+fn pages_wrap_at_120_columns() {
+    let mut long = Vec::new();
+    for path in texts().iter().filter(|path| path.extension().is_some_and(|kind| kind == "md")) {
+        let text = fs::read_to_string(root().join(path)).unwrap_or_default();
+        let mut in_code = false;
+        for (number, line) in (1..).zip(text.lines()) {
+            in_code ^= line.trim_start().starts_with("```");
+            let can_wrap = !in_code && !line.trim_start().starts_with(['|', '!']);
+            if can_wrap && line.chars().count() > 120 {
+                long.push(format!("{}:{number}", path.display()));
+            }
+        }
+    }
+    assert!(long.is_empty(), "these lines are too long:\n{}", long.join("\n"));
+}
+
+#[test]
 fn bad_texts_are_found_and_good_ones_are_not() {
     let rust = |line: &str| complaints(Path::new("a.rs"), line).len();
     let phrases = PHRASES.lines().filter_map(|line| line.split_once(" | "));

@@ -1,7 +1,7 @@
 //! Messages that no correct peer sends.
 
 use super::*;
-use crate::message::{Body, Muster, Plain};
+use crate::message::{Body, Plain, TakeOverPoll};
 use crate::random::Random;
 
 fn message(from: NodeId, to: NodeId, term: u64, plain: Plain) -> Message {
@@ -175,14 +175,14 @@ fn twist_message(message: &mut Message, random: &mut Random) {
             Plain::TimeoutNow | Plain::ReadIndex { .. } => {}
             Plain::ReadIndexResponse { index, .. } => n(index, random),
         },
-        Body::Muster(muster) => match muster {
-            Muster::Watch { absent, .. } => _ = absent.insert(random.below(6)),
-            Muster::Watching { may_itself, last_index, last_term, .. } => {
+        Body::Muster(poll) => match poll {
+            TakeOverPoll::Watch { absent, .. } => _ = absent.insert(random.below(6)),
+            TakeOverPoll::Watching { may_itself, last_index, last_term, .. } => {
                 *may_itself ^= random.chance(200);
                 n(last_index, random);
                 n(last_term, random);
             }
-            Muster::RequestVote { last_index, last_term, commit, commit_term, .. } => {
+            TakeOverPoll::RequestVote { last_index, last_term, commit, commit_term, .. } => {
                 for number in [last_index, last_term, commit, commit_term] {
                     n(number, random);
                 }

@@ -1,4 +1,4 @@
-//! Which nodes and resources a page shows: all, or those that were asked for.
+//! Selects the nodes and resources that a listing shows.
 
 use super::{DisplayOptions, View};
 use crate::base::id::{NodeId, ResourceId};

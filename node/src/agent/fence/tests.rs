@@ -1,4 +1,4 @@
-//! Fence agents as shell scripts: what they read, and what becomes of what they answer.
+//! Tests the input and the results of fence agents, with shell scripts.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Meta-data as agents print it, and as none should.
+//! Tests valid and invalid agent metadata.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! What agents' meta-data says about changed parameters.
+//! Tests which changed parameters an agent can reload.
 
 use super::*;
 

@@ -145,7 +145,7 @@ impl Manager {
                     break;
                 }
             };
-            // Anybody on the bus can send a signal.
+            // Any client on the bus can send a signal.
             if signal.header().sender() != systemd {
                 continue;
             }

@@ -1,4 +1,4 @@
-//! The agent against a systemd that is a double, over a socket.
+//! Tests the systemd agent against a stand-in for systemd.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! What both systems have to do for a migration of running services.
+//! The steps of a migration that both Pacemaker and Lockstep carry out.
 
 use std::time::Duration;
 
@@ -64,7 +64,7 @@ impl System for Live {
 
 /// The controller of this machine, once it answers and there is a leader.
 pub(super) fn lockstep() -> Result<Live, Failure> {
-    // What it remarks while it comes up is of no use to anybody.
+    // Its start-up messages are of no use to the operator.
     let silent = Live::of(Client::new(Target::local().api))?;
     wait(|| match silent.status() {
         Ok(status) if status.controller.leader.is_some() => None,

@@ -1,4 +1,4 @@
-//! What people type who know pcs, crmsh or kubectl, and what it is called here.
+//! Commands of pcs, crmsh and kubectl, with their counterparts in Lockstep.
 
 use super::Answer::{self, Run, Suggest};
 

@@ -6,9 +6,9 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::spelling::nearest;
 
 use super::super::confirm::{Unattended, confirm};
+use super::super::goal::Goal;
 use super::super::live::Live;
 use super::super::revise::{Force, revise};
-use super::super::wish::Wish;
 use super::super::{Failure, Outcome, agent};
 use super::disks::{DiskArgs, wait_for_watchers};
 use super::{Then, find, finish};
@@ -156,7 +156,7 @@ pub(super) fn run(arguments: &CreateArgs) -> Outcome {
     if lacks_fencing {
         done += &format!(", but {}", policy::LACKS_FENCING);
     }
-    finish(&live, then, &done, &changed, Some(Wish::Runs(id)))
+    finish(&live, then, &done, &changed, Some(Goal::Runs(id)))
 }
 
 /// Changes the operations of a new resource.
@@ -294,7 +294,7 @@ pub(in crate::cli) fn fence(arguments: &FenceArgs) -> Outcome {
         })?;
     }
     let whom = if arguments.nodes.is_some() { nodes.join(" and ") } else { "all nodes".to_owned() };
-    finish(&live, then, &format!("{id} fences {whom}"), &changed, Some(Wish::Runs(id)))
+    finish(&live, then, &format!("{id} fences {whom}"), &changed, Some(Goal::Runs(id)))
 }
 
 /// A device's names for these nodes.

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use lockstep_engine::parse::Document;
 
+use super::super::goal::{Goal, Promoted};
 use super::super::live::{Live, until};
 use super::super::revise::{self, Force, NewErrors, revise, revise_with};
-use super::super::wish::{Promoted, Wish};
 use super::super::{Failure, Outcome, output};
 use super::{Then, check_node, find, finish, whereabouts};
 use crate::edit::{self, place};
@@ -71,32 +71,35 @@ type Made = (Option<String>, String);
 pub(super) fn move_to(arguments: &MoveArgs) -> Outcome {
     let MoveArgs { resource, node, limits, force, then } = arguments;
     let Some(node) = node else {
-        return constrain(resource, None, limits, *force, then, |cib, wish| {
-            Some(place::ban(cib, wish))
+        return constrain(resource, None, limits, *force, then, |cib, placement| {
+            Some(place::ban(cib, placement))
         });
     };
-    constrain(resource, Some(node), limits, *force, then, |cib, wish| to_node(cib, wish, *force))
+    constrain(resource, Some(node), limits, *force, then, |cib, placement| {
+        to_node(cib, placement, *force)
+    })
 }
 
 /// Makes a resource prefer a node. Returns `None` if it already runs there, unless this is forced:
 /// then it is also banned from its present node.
 pub(in crate::cli) fn to_node(
     cib: &mut Document,
-    wish: &place::Wish<'_>,
+    placement: &place::Placement<'_>,
     force: bool,
 ) -> Option<String> {
-    let found = edit::resource(cib, wish.resource).map(|e| whereabouts(cib, e));
+    let found = edit::resource(cib, placement.resource).map(|e| whereabouts(cib, e));
     let now = found.unwrap_or_default();
-    let only = if wish.promoted || !now.promoted.is_empty() { &now.promoted } else { &now.active };
+    let only =
+        if placement.promoted || !now.promoted.is_empty() { &now.promoted } else { &now.active };
     // Its present node, if there is exactly one.
     let current = only.iter().next().filter(|_| only.len() == 1);
-    let is_there = current.is_some_and(|current| current == wish.node);
+    let is_there = current.is_some_and(|current| current == placement.node);
     if is_there && !force {
         return None;
     }
-    let made = place::move_to(cib, wish);
+    let made = place::move_to(cib, placement);
     if let Some(current) = current.filter(|_| force && !is_there) {
-        let away = place::Wish { node: current, ..*wish };
+        let away = place::Placement { node: current, ..*placement };
         place::ban(cib, &away);
     }
     Some(made)
@@ -104,8 +107,8 @@ pub(in crate::cli) fn to_node(
 
 pub(super) fn ban(arguments: &BanArgs) -> Outcome {
     let BanArgs { resource, node, limits, force, then } = arguments;
-    constrain(resource, node.as_deref(), limits, *force, then, |cib, wish| {
-        Some(place::ban(cib, wish))
+    constrain(resource, node.as_deref(), limits, *force, then, |cib, placement| {
+        Some(place::ban(cib, placement))
     })
 }
 
@@ -116,7 +119,7 @@ fn constrain(
     limits: &Limits,
     force: bool,
     then: &Then,
-    mut make: impl FnMut(&mut Document, &place::Wish<'_>) -> Option<String>,
+    mut make: impl FnMut(&mut Document, &place::Placement<'_>) -> Option<String>,
 ) -> Outcome {
     let until = until(limits.lifetime.as_deref())?;
     let live = Live::new(&then.target)?;
@@ -133,8 +136,8 @@ fn constrain(
                 None => only_node(cib, resource)?,
             };
             check_node(cib, &node)?;
-            let wish = place::Wish { resource, node: &node, promoted, until };
-            Ok((make(cib, &wish), node))
+            let placement = place::Placement { resource, node: &node, promoted, until };
+            Ok((make(cib, &placement), node))
         })?;
     let (id, node) = &changed.result;
     let done = match id {
@@ -154,11 +157,11 @@ fn constrain(
     };
     let changed = super::Changed { result: (), index: changed.index, notes: changed.notes };
     let promoted = Promoted(limits.promoted);
-    let wish = match id {
-        Some(id) if id.starts_with("cli-ban-") => Wish::NotOn(resource, node, promoted),
-        _ => Wish::On(resource, node, promoted),
+    let goal = match id {
+        Some(id) if id.starts_with("cli-ban-") => Goal::NotOn(resource, node, promoted),
+        _ => Goal::On(resource, node, promoted),
     };
-    finish(&live, then, &done, &changed, Some(wish))
+    finish(&live, then, &done, &changed, Some(goal))
 }
 
 /// The only node on which a resource runs, or the only one where it is promoted.

@@ -130,8 +130,9 @@ fn stop(cib: &mut Document, id: &str, node: Option<&str>) -> Result<(Stop, usize
     let outermost = with_instances(cib, resource);
     let stop = match node.zip(outermost) {
         Some((node, resource)) => {
-            let wish = place::Wish { resource: &resource, node, promoted: false, until: None };
-            place::ban(cib, &wish);
+            let placement =
+                place::Placement { resource: &resource, node, promoted: false, until: None };
+            place::ban(cib, &placement);
             let node = node.to_owned();
             Stop::Ban { resource, node }
         }

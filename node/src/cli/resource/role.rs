@@ -2,9 +2,9 @@
 
 use lockstep_engine::parse::{Document, ElementId};
 
+use super::super::goal::Goal;
 use super::super::live::Live;
 use super::super::revise::{NewErrors, revise};
-use super::super::wish::Wish;
 use super::super::{Failure, Outcome};
 use super::{Then, find, finish};
 use crate::edit::{self, meta};
@@ -55,12 +55,12 @@ pub(super) fn run(arguments: &Args, change: Change) -> Outcome {
     if let Some((above, option)) = held_by {
         eprintln!("{id} is part of {above}, whose {option} prevents this");
     }
-    let wish = match change {
-        Change::Enable => Some(Wish::Runs(id)),
-        Change::Disable => Some(Wish::Stopped(id)),
+    let goal = match change {
+        Change::Enable => Some(Goal::Runs(id)),
+        Change::Disable => Some(Goal::Stopped(id)),
         Change::Manage | Change::Unmanage => None,
     };
-    finish(&live, then, &format!("{id} {done}"), &changed, wish)
+    finish(&live, then, &format!("{id} {done}"), &changed, goal)
 }
 
 /// The group, clone or bundle around the resource that prevents the change, and the option that

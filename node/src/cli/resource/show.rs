@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use lockstep_engine::parse::{Document, ElementId};
 use serde::Serialize;
 
+use super::super::goal::problems_of;
 use super::super::live::Live;
 use super::super::status::{Look, whereabouts, write_problems};
-use super::super::wish::problems_of;
 use super::super::{Outcome, Target, output};
 use super::find;
 use crate::cluster::{attributes, failures, status};

@@ -1,8 +1,8 @@
 //! `resource cleanup`, `refresh` and `wait`.
 
+use super::super::goal::{Goal, check_all};
 use super::super::live::{Live, Patience};
 use super::super::status::whereabouts;
-use super::super::wish::{Wish, check_all};
 use super::super::{Outcome, Target, output};
 use super::{Then, find};
 use crate::edit;
@@ -70,7 +70,7 @@ pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
         return Ok(());
     }
     let names = cleaned.iter().filter_map(|event| event.resource.as_deref());
-    Wish::Well(&names.collect::<Vec<_>>()).check(&live)
+    Goal::Well(&names.collect::<Vec<_>>()).check(&live)
 }
 
 pub(super) fn wait(arguments: &WaitArgs) -> Outcome {
@@ -94,7 +94,7 @@ pub(super) fn wait(arguments: &WaitArgs) -> Outcome {
         all_run &= resource.active.iter().any(|on| on.role != "stopped");
     }
     match &arguments.resource {
-        Some(id) if !all_run => Wish::Runs(id).check(&live),
+        Some(id) if !all_run => Goal::Runs(id).check(&live),
         Some(_) => Ok(()),
         None => check_all(&live),
     }

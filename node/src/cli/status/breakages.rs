@@ -1,4 +1,4 @@
-//! What an operator meets at night: the first line of the status names it, and a command helps.
+//! Tests ten typical outages: the first line of the status names the cause, and a command helps.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! What people read first.
+//! Tests the first lines of the status.
 
 use serde_json::json;
 

@@ -1,4 +1,4 @@
-//! `cibadmin`: the CIB as it is, and changes of it.
+//! `cibadmin`: queries and changes the CIB.
 
 mod access;
 

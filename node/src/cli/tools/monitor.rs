@@ -161,7 +161,7 @@ fn show(arguments: &Args, store: &Store) -> Result<String, Failure> {
         }
     };
     if matches!(store, Store::Cluster(_)) {
-        tell_features(&mut cib);
+        add_features(&mut cib);
     }
     let zone = clock::zone();
     if let Some(at) = status.as_ref().and_then(|status| status.configured_at) {
@@ -227,7 +227,7 @@ fn as_before(answer: &mut Document) {
 
 /// What nodes that are up support, as Pacemaker's controllers note it: Lockstep's are never older
 /// than this.
-fn tell_features(cib: &mut Document) {
+fn add_features(cib: &mut Document) {
     for name in crate::cluster::status::node_names(cib) {
         let state = crate::cluster::status::find_state(cib, &name);
         let is_member = state.and_then(|state| cib.attr(state, "in_ccm"));

@@ -1,4 +1,4 @@
-//! `crm_resource`: where resources are, what they are told, and what is done with them.
+//! `crm_resource`: shows, configures and operates resources.
 //!
 //! | file | question |
 //! |---|---|

@@ -1,4 +1,4 @@
-//! `attrd_updater`: attributes of a node's present life.
+//! `attrd_updater`: transient node attributes.
 
 use clap::Parser;
 use lockstep_engine::value::duration_ms;

@@ -1,4 +1,4 @@
-//! What a group of mixed versions relies on.
+//! Tests the encoding of commands, on which groups of mixed versions rely.
 
 use super::*;
 use crate::hex::hex;

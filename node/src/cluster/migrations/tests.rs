@@ -1,4 +1,4 @@
-//! What becomes of a resource that was on its way when one of its nodes was lost.
+//! Tests migrations whose source or target is lost.
 
 use std::sync::Arc;
 

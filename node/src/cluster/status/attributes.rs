@@ -17,8 +17,7 @@ pub const SHUTDOWN: &str = "shutdown";
 /// The attribute by which an operator asks for the fencing of a node.
 pub const TERMINATE: &str = "terminate";
 
-/// The element with the transient attributes that a node had when it was lost. Neither the engine
-/// nor anybody else goes by them.
+/// The element with the transient attributes that a node had when it was lost. They affect no decision.
 const BEFORE_LOSS: &str = "attributes_before_loss";
 
 /// The time at which a node was asked to shut down, in seconds since the epoch.

@@ -1,4 +1,4 @@
-//! What is known about a node that leaves and returns.
+//! Tests the state of nodes that leave and return.
 
 use super::results::upgraded;
 use crate::cluster::command::{Command, Lifetime};

@@ -1,4 +1,4 @@
-//! What an operator may expect of cleanup, tickets and confirmed fencing.
+//! Tests cleanup, tickets and confirmed fencing.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! What a group relies on while it is upgraded.
+//! Tests a group's level during an upgrade.
 
 use super::*;
 use crate::cluster::command::VERSION;

@@ -1,4 +1,4 @@
-//! What people are told about where resources are.
+//! Tests the reported placement of resources.
 
 use lockstep_engine::parse::Limits;
 

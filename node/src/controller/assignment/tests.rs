@@ -1,4 +1,4 @@
-//! What each kind of action becomes.
+//! Tests the order for each kind of action.
 
 use std::sync::Arc;
 

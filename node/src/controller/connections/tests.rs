@@ -1,4 +1,4 @@
-//! Clusters with the real engine and machines that are no members of them.
+//! Tests remote nodes and guests, with the real engine.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -156,8 +156,7 @@ fn what_runs_in_a_guest_is_started_again_with_it() {
     sim.boot("n4", 1);
     sim.play();
     assert!(runs(&sim, "n4", "db"), "{:?}", sim.services);
-    // The machine dies, and with it what runs inside; its monitor sees that before anybody misses
-    // the guest.
+    // The machine dies, and with it what runs inside; its monitor sees that before the leader misses the guest.
     sim.power_off("n4");
     sim.services.retain(|(node, resource)| node != "n4" && resource != "vm");
     sim.pass_time(2_500);

@@ -1,4 +1,4 @@
-//! What well-known fence agents do to a machine.
+//! Classifies well-known fence agents by their effect on a machine.
 //!
 //! Half of the controllers may only take over from the other half once nothing runs there any more. So an agent counts
 //! for that only if it is listed here, or an operator says that it cuts the power ([`CUTS_POWER`](crate::orders::CUTS_POWER)).

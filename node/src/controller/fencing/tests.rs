@@ -1,4 +1,4 @@
-//! Which devices are tried, in which order, for a topology.
+//! Tests the order in which fence devices are tried.
 
 use lockstep_engine::parse::Limits;
 

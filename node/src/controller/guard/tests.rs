@@ -1,4 +1,4 @@
-//! When the reset may be postponed, and what the other controllers know about it.
+//! Tests when a node may feed its watchdog, and what it announces.
 
 use super::*;
 use crate::cluster::testing::{CIB, Rig, Scripted, cluster_step, graph, node_up};

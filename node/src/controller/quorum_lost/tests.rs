@@ -1,4 +1,4 @@
-//! What a node without quorum does, and what it leaves alone.
+//! Tests `no-quorum-policy`.
 
 use std::sync::Arc;
 

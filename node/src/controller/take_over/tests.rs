@@ -1,4 +1,4 @@
-//! One of two controllers, that does not hear the other any more.
+//! Tests the take-over by one of two controllers.
 
 use std::sync::Arc;
 
@@ -278,7 +278,7 @@ fn nobody_takes_over_while_there_is_a_controller_that_does_not_know_it() {
     assert!(acts(&effects));
 }
 
-/// The machine was fenced, and started again before anybody could write that down.
+/// The machine was fenced, and started again before a leader could record that.
 #[test]
 fn a_machine_that_is_back_is_not_taken_for_switched_off() {
     let mut rig = Rig::new(&cib("", "fence_ipmilan"));

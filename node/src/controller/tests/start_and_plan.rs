@@ -1,4 +1,4 @@
-//! When a plan is made, and what must be known before.
+//! Tests when the leader makes a plan.
 
 use super::*;
 
@@ -89,7 +89,7 @@ fn fencing_without_a_device_fails_and_is_tried_again_later_and_later() {
     assert_eq!(failed(&sim), 2);
     sim.pass_time(1_000);
     assert_eq!(failed(&sim), 3);
-    // A change that may have mended it is a reason not to wait.
+    // A change that may have fixed it is a reason not to wait.
     sim.configure();
     assert_eq!(failed(&sim), 4);
 }

@@ -1,4 +1,4 @@
-//! Options go where they are, or where the schema has room for them.
+//! Tests where meta options are written.
 
 use lockstep_engine::parse::Limits;
 

@@ -21,16 +21,16 @@ fn shown(cib: &Document) -> String {
     lines.collect::<Vec<_>>().concat()
 }
 
-fn wish<'a>(node: &'a str) -> Wish<'a> {
-    Wish { resource: "db", node, promoted: false, until: None }
+fn placement<'a>(node: &'a str) -> Placement<'a> {
+    Placement { resource: "db", node, promoted: false, until: None }
 }
 
 #[test]
 fn a_ban_holds_for_one_node_and_is_cleared_for_it() {
     let mut cib = parse(CIB);
-    assert_eq!(ban(&mut cib, &wish("n1")), "cli-ban-db-on-n1");
-    ban(&mut cib, &wish("n1"));
-    ban(&mut cib, &Wish { promoted: true, ..wish("n2") });
+    assert_eq!(ban(&mut cib, &placement("n1")), "cli-ban-db-on-n1");
+    ban(&mut cib, &placement("n1"));
+    ban(&mut cib, &Placement { promoted: true, ..placement("n2") });
     assert_eq!(
         shown(&cib),
         "<rsc_location id=\"cli-ban-db-on-n1\" rsc=\"db\" role=\"Started\" node=\"n1\" \
@@ -46,11 +46,11 @@ fn a_ban_holds_for_one_node_and_is_cleared_for_it() {
 #[test]
 fn a_move_with_a_lifetime_holds_a_rule() {
     let mut cib = parse(CIB);
-    ban(&mut cib, &wish("n2"));
+    ban(&mut cib, &placement("n2"));
     let mut until = Date::new(Timestamp::utc(1_700_000_000));
     until.add_span(&Span::parse("PT2H").unwrap());
     let until = Some(until);
-    move_to(&mut cib, &Wish { until, ..wish("n2") });
+    move_to(&mut cib, &Placement { until, ..placement("n2") });
     assert_eq!(
         shown(&cib),
         "<rsc_location id=\"cli-prefer-db\" rsc=\"db\" role=\"Started\">\
@@ -71,8 +71,8 @@ fn a_move_with_a_lifetime_holds_a_rule() {
 #[test]
 fn a_second_move_takes_the_place_of_the_first() {
     let mut cib = parse(CIB);
-    move_to(&mut cib, &wish("n1"));
-    move_to(&mut cib, &wish("n2"));
+    move_to(&mut cib, &placement("n1"));
+    move_to(&mut cib, &placement("n2"));
     assert_eq!(
         shown(&cib),
         "<rsc_location id=\"cli-prefer-db\" rsc=\"db\" role=\"Started\" node=\"n2\" \

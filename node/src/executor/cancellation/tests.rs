@@ -1,4 +1,4 @@
-//! With a real agent that hangs.
+//! Tests cancellation with a real agent that hangs.
 
 use std::time::Duration;
 

@@ -66,12 +66,7 @@ impl Executor {
     }
 
     /// Tells by whom a resource runs, or may run.
-    pub(super) fn tell_what_remains(
-        &mut self,
-        resource: &str,
-        outcome: Outcome,
-        out: &mut Effects,
-    ) {
+    pub(super) fn report_remains(&mut self, resource: &str, outcome: Outcome, out: &mut Effects) {
         if let Some((held_by, remains)) = self.holdings.remains(resource) {
             let what = (resource.to_owned(), REMAINS.to_owned(), 0);
             self.report(held_by, true, what, remains.told_with(outcome), out);
@@ -104,7 +99,7 @@ impl Executor {
     }
 
     /// Notes that nothing runs any more of what was held: an executor that is started next must know.
-    pub(super) fn tell_is_gone(&mut self, resource: &str, out: &mut Effects) {
+    pub(super) fn report_gone(&mut self, resource: &str, out: &mut Effects) {
         let outcome = Outcome::new(ResultCode::NOT_RUNNING, Status::Done, "");
         let what = (resource.to_owned(), REMAINS.to_owned(), 0);
         let key = OrderKey { transition: 0, action: 0 };

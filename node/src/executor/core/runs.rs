@@ -160,8 +160,8 @@ impl Executor {
             },
             JobKind::Repeat(key) => self.end_repeat(now_ms, key, outcome, out),
             JobKind::Look(_) => match self.holdings.look(&resource, &outcome) {
-                Answer::MayRun => self.tell_what_remains(&resource, outcome, out),
-                Answer::IsGone => self.tell_is_gone(&resource, out),
+                Answer::MayRun => self.report_remains(&resource, outcome, out),
+                Answer::IsGone => self.report_gone(&resource, out),
             },
         }
         self.advance(now_ms, &resource, out);
@@ -173,12 +173,12 @@ impl Executor {
         match (self.holdings.look(resource, &outcome), &job.what) {
             (Answer::MayRun, JobKind::Order(order)) => {
                 self.finish(order, self.answer(order, &outcome), out);
-                self.tell_what_remains(resource, outcome, out);
+                self.report_remains(resource, outcome, out);
             }
             // The earlier service is gone. Now the configured agent is asked.
             _ => {
                 if was_held {
-                    self.tell_is_gone(resource, out);
+                    self.report_gone(resource, out);
                 }
                 self.waiting += 1;
                 self.lanes.entry(resource.to_owned()).or_default().waiting.push_front(job);

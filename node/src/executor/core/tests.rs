@@ -1,4 +1,4 @@
-//! Scripted: inputs in, effects out. The tests read as what a leader may rely on.
+//! Tests the executor's guarantees to leaders, with scripted inputs.
 
 use super::*;
 use crate::orders::{AgentName, Inventory, ResultCode, Status};

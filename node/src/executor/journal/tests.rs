@@ -1,4 +1,4 @@
-//! Against real files: what a crash or a bad disk leaves behind.
+//! Tests recovery from crashes and disk errors, with real files.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};

@@ -1,4 +1,4 @@
-//! What users on another machine get, over real connections.
+//! Tests logins from other machines, over real connections.
 
 use axum::routing::get;
 use lockstep_consensus::tls::browsers::Shown;

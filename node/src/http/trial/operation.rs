@@ -135,13 +135,13 @@ fn move_away_or_to(
     let whole = with_parents(cib, resource).last().copied().unwrap_or(resource);
     let name = cib.id(whole).unwrap_or_default().to_owned();
     let promoted = edit::is_promotable(cib, whole);
-    let wish = |node| place::Wish { resource: &name, node, promoted, until: None };
+    let placement = |node| place::Placement { resource: &name, node, promoted, until: None };
     if let Some(node) = node {
-        place::move_to(cib, &wish(node));
+        place::move_to(cib, &placement(node));
         return Ok(());
     }
     match &places(cib, whole, promoted, now)[..] {
-        [present] => place::ban(cib, &wish(present)),
+        [present] => place::ban(cib, &placement(present)),
         [] => return Err(format!("{name} is not running")),
         several => return Err(format!("{name} runs on {}: choose a node", several.join(" and "))),
     };

@@ -58,7 +58,7 @@ fn another_score_moves_a_resource_and_comes_with_its_configuration() {
     assert_eq!(config.expected, "2.7");
     assert!(!config.cib.contains("<status>"), "{}", config.cib);
 
-    // Once more, the first wish is replaced.
+    // Once more, the first constraint is replaced.
     let back = supposed(cib(&config.cib), now(), scored("web", "n2", "-50"));
     let config = back.expect("it can be planned").config.expect("it is there");
     assert_eq!(config.cib.matches("rsc_location").count(), 1, "{}", config.cib);

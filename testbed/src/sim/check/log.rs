@@ -76,12 +76,12 @@ impl LogChecks {
         }
     }
 
-    /// The last index that anybody applied.
+    /// The last index that any controller applied.
     pub(crate) fn last(&self) -> u64 {
         self.entries.last_key_value().map_or(0, |(index, _)| *index)
     }
 
-    /// All entries that anybody applied.
+    /// All entries that any controller applied.
     pub(crate) fn entries(&self) -> impl Iterator<Item = &Bytes> {
         self.entries.values()
     }

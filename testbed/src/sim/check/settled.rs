@@ -237,8 +237,8 @@ impl World {
 /// The actions of a plan that is made now, by operation key.
 fn left_to_do(cib: &Document, transition: u64, now: Timestamp) -> Result<Vec<String>, String> {
     let planned = Engine.plan(cib, transition, now, VERSION)?;
-    // A monitor that failed and recovered before anybody planned is begun again by every plan, in
-    // Lockstep as in Pacemaker, until the failure is cleaned up.
+    // A monitor that failed and recovered before the next plan is begun again by every plan, in Lockstep as in
+    // Pacemaker, until the failure is cleaned up.
     let actions = planned.graph.synapses.iter().map(|synapse| &synapse.action);
     let actions =
         actions.filter(|action| action.task != "monitor" || action.key.ends_with("_monitor_0"));

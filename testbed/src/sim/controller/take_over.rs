@@ -32,7 +32,7 @@ impl World {
             attempt: prepared.attempt,
             absent: prepared.absent.into_iter().map(named).collect(),
         };
-        self.tell_core(machine, answer);
+        self.answer_core(machine, answer);
     }
 
     /// The group does not want it.
@@ -41,7 +41,7 @@ impl World {
             Rejection::TakeOver(NoTakeOver::LeftTo { .. }) => TakeOverAnswer::LeftToAnother,
             rejection => TakeOverAnswer::Refused { reason: rejection.to_string() },
         };
-        self.tell_core(machine, answer);
+        self.answer_core(machine, answer);
     }
 
     /// The planted bug: no machine is switched off, and the controller hears that it was.
@@ -67,7 +67,7 @@ impl World {
         }
     }
 
-    fn tell_core(&mut self, machine: MachineId, answer: TakeOverAnswer) {
+    fn answer_core(&mut self, machine: MachineId, answer: TakeOverAnswer) {
         if let Some(controller) = self.controller(machine) {
             controller.inbox.push_back(Input::TakeOver(answer));
         }

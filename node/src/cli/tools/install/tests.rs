@@ -1,4 +1,4 @@
-//! Links in a folder of their own.
+//! Tests installing the tools into a folder.
 
 use super::*;
 

@@ -64,11 +64,12 @@ fn constrain(all: &super::Args, answer: &mut Answer) -> Outcome {
         check_node(cib, &node).map_err(|unknown| {
             Failure::new(unknown.exit, format!("Node '{node}' not found\n{NOTHING}"))
         })?;
-        let wish = place::Wish { resource, node: &node, promoted: arguments.promoted, until };
+        let placement =
+            place::Placement { resource, node: &node, promoted: arguments.promoted, until };
         if !is_move {
-            return Ok(Some((place::ban(cib, &wish), node)));
+            return Ok(Some((place::ban(cib, &placement), node)));
         }
-        match decide::to_node(cib, &wish, all.force) {
+        match decide::to_node(cib, &placement, all.force) {
             Some(_) => Ok(None),
             None => {
                 let message = format!("{resource} is already active on {node}");

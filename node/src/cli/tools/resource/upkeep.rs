@@ -1,4 +1,4 @@
-//! Forgetting failures, starting again, and waiting.
+//! Cleans up and restarts resources, and waits for the cluster.
 
 use lockstep_engine::value::{interval_ms, timeout_ms};
 

@@ -1,4 +1,4 @@
-//! What each operation does to a cluster of two nodes.
+//! Tests the effect of each operation on a cluster of two nodes.
 
 use lockstep_engine::parse::Limits;
 

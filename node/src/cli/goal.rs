@@ -16,7 +16,7 @@ use crate::http::types::{ResourceStatus, Status, TroubleText};
 
 /// The state that a command expects once the cluster has nothing left to do.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Wish<'w> {
+pub(super) enum Goal<'w> {
     /// A resource runs.
     Runs(&'w str),
     /// The resource runs nowhere.
@@ -49,7 +49,7 @@ fn runs(resource: &ResourceStatus) -> bool {
     resource.active.iter().any(|active| active.role != "stopped")
 }
 
-impl Wish<'_> {
+impl Goal<'_> {
     /// Returns an error with the reason if the cluster is not in this state.
     pub(super) fn check(self, live: &Live) -> Outcome {
         let status: Status = live.get("/v1/status?amiss=true")?;
@@ -191,29 +191,29 @@ mod tests {
         status
     }
 
-    fn unmet(wish: Wish<'_>, active: &[(&str, &str, &str)]) -> Option<String> {
+    fn unmet(goal: Goal<'_>, active: &[(&str, &str, &str)]) -> Option<String> {
         let cib = r#"<cib><configuration><resources><group id="shop"><primitive id="web"/><primitive id="db"/></group>
             </resources></configuration></cib>"#;
         let cib = Document::parse(cib.as_bytes(), &Limits::default()).expect("it is XML");
-        wish.unmet(&cib, &status(active))
+        goal.unmet(&cib, &status(active))
     }
 
     #[test]
-    fn a_wish_that_did_not_come_true_is_told_with_the_reason() {
+    fn a_missed_goal_is_reported_with_the_reason() {
         let on_n2 = [("web", "n2", "started"), ("db", "n2", "started")];
-        let wish = Wish::On("web", "n1", Promoted(false));
+        let goal = Goal::On("web", "n1", Promoted(false));
         assert_eq!(
-            unmet(wish, &on_n2).as_deref(),
+            unmet(goal, &on_n2).as_deref(),
             Some(
                 "web is not on n1\n  web: started on n2\n  web: start on n1 failed at 02:23:07, \"mount failed\""
             )
         );
-        assert_eq!(unmet(Wish::On("shop", "n2", Promoted(false)), &on_n2), None);
+        assert_eq!(unmet(Goal::On("shop", "n2", Promoted(false)), &on_n2), None);
         assert_eq!(
-            unmet(Wish::Empty("n2"), &on_n2[1..]).as_deref(),
+            unmet(Goal::Empty("n2"), &on_n2[1..]).as_deref(),
             Some("n2 still runs something\n  db: started on n2")
         );
-        assert_eq!(unmet(Wish::Empty("n1"), &on_n2), None);
+        assert_eq!(unmet(Goal::Empty("n1"), &on_n2), None);
     }
 
     #[test]
@@ -235,25 +235,25 @@ mod tests {
     #[test]
     fn what_failed_again_is_not_well_wherever_it_runs() {
         let on_n2 = [("web", "n2", "started"), ("db", "n2", "started")];
-        let why = unmet(Wish::Well(&["db", "web"]), &on_n2).unwrap_or_default();
+        let why = unmet(Goal::Well(&["db", "web"]), &on_n2).unwrap_or_default();
         assert!(why.contains("start on n1 failed"), "{why}");
-        assert_eq!(unmet(Wish::Well(&["db"]), &on_n2), None);
+        assert_eq!(unmet(Goal::Well(&["db"]), &on_n2), None);
     }
 
     #[test]
     fn a_group_runs_if_all_of_it_does_and_is_stopped_if_nothing_does() {
         let half = [("web", "n2", "started")];
-        for wish in [Wish::Runs("shop"), Wish::Stopped("shop")] {
-            assert!(unmet(wish, &half).is_some(), "{wish:?}");
+        for goal in [Goal::Runs("shop"), Goal::Stopped("shop")] {
+            assert!(unmet(goal, &half).is_some(), "{goal:?}");
         }
-        assert_eq!(unmet(Wish::Stopped("shop"), &[]), None);
-        assert_eq!(unmet(Wish::Runs("web"), &half), None);
+        assert_eq!(unmet(Goal::Stopped("shop"), &[]), None);
+        assert_eq!(unmet(Goal::Runs("web"), &half), None);
     }
 
     #[test]
-    fn who_wished_for_a_promoted_one_is_not_content_with_another_role() {
+    fn another_role_does_not_meet_the_goal_of_a_promotion() {
         let started = [("db", "n1", "started")];
-        assert!(unmet(Wish::On("db", "n1", Promoted(true)), &started).is_some());
-        assert_eq!(unmet(Wish::NotOn("db", "n1", Promoted(true)), &started), None);
+        assert!(unmet(Goal::On("db", "n1", Promoted(true)), &started).is_some());
+        assert_eq!(unmet(Goal::NotOn("db", "n1", Promoted(true)), &started), None);
     }
 }
