@@ -7,6 +7,7 @@
 //! running, and the configuration may have changed. (Pacemaker leaves that to the next plan, and
 //! such a service running.)
 
+mod candidates;
 mod ready;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,6 +16,7 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
 use lockstep_engine::time::Timestamp;
 
+use self::candidates::Candidates;
 use self::ready::{INFINITY, Ready};
 use super::feature::Feature;
 use super::policy::Digest;
@@ -173,12 +175,19 @@ impl Transition {
         self.all_due().intersection(self.ready.elsewhere()).copied()
     }
 
-    /// Those that are due, in ascending order. Without an abort, the agents of full nodes are left out.
-    pub fn due_where_is_room(&self, has_room: impl Fn(&str) -> bool) -> Vec<u32> {
-        match self.aborted {
-            None => self.ready.where_is_room(has_room),
-            Some(_) => self.due().collect(),
+    /// Those that are due, in ascending order. Without an abort, the agents of full nodes can be skipped.
+    pub(crate) fn candidates(&self) -> Candidates<'_> {
+        if self.aborted.is_none() {
+            return self.ready.by_node();
         }
+        let mut candidates = Candidates::default();
+        candidates.add(None, self.all_due());
+        candidates
+    }
+
+    /// Whether a probe is ready or under way.
+    pub(crate) fn is_probing(&self) -> bool {
+        self.ready.has_probes()
     }
 
     /// Those that are under way, as far as all controllers can tell. A ready action is ordered at

@@ -19,7 +19,7 @@ use super::limits::{Capacities, Jobs, Limits};
 use super::open_orders::OpenOrder;
 use super::{Controller, Effect, Peer, propose, tell};
 use crate::cluster::Cluster;
-use crate::cluster::action::{ends_service, is_own, is_probe, resource};
+use crate::cluster::action::{ends_service, is_own, resource};
 use crate::cluster::command::Command;
 use crate::cluster::transition::{Progress, Transition};
 use crate::moment::Moment;
@@ -89,8 +89,6 @@ struct Dispatch<'a> {
     transition: &'a Transition,
     peers: &'a BTreeMap<String, Peer>,
     limits: Limits<'a>,
-    /// Whether the plan still checks the state of resources.
-    is_probing: bool,
 }
 
 impl<'a> Dispatch<'a> {
@@ -101,13 +99,11 @@ impl<'a> Dispatch<'a> {
         capacities: &'a Capacities,
     ) -> Option<Self> {
         let transition = cluster.transition().filter(|transition| !transition.is_over())?;
-        let mut ready = transition.ready();
         Some(Self {
             cluster,
             transition,
             peers,
             limits: Limits::of(transition, cluster, capacities),
-            is_probing: ready.any(|synapse| is_probe(transition.action(synapse))),
         })
     }
 
@@ -129,7 +125,7 @@ impl<'a> Dispatch<'a> {
         }
         // The probes may show that this is unnecessary, or that another instance is promoted:
         // after a restart of its executor, a node counts as empty until it is probed.
-        if self.is_probing && (ends_service(action) || action.to_task() == Task::Promote) {
+        if transition.is_probing() && (ends_service(action) || action.to_task() == Task::Promote) {
             return Next::Wait(Wait::Probes);
         }
         if let Some(wait) = self.limits.hold(action, jobs, &leading.open_orders) {
@@ -194,9 +190,10 @@ impl Controller {
         };
         let transition = dispatch.transition;
         let mut jobs = dispatch.limits.jobs(&leading.open_orders);
-        // The same as for all that are due: no job ends meanwhile.
-        let has_room = |node: &str| dispatch.limits.has_room(node, &jobs);
-        for synapse in transition.due_where_is_room(has_room) {
+        let mut candidates = transition.candidates();
+        while let Some(synapse) =
+            candidates.next_with_room(|node| dispatch.limits.has_room(node, &jobs))
+        {
             // All that follow would have to wait, too, and there can be thousands.
             if !dispatch.limits.admit_more(&leading.open_orders) {
                 break;

@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind, Synapse};
 
-use crate::cluster::action::is_on_connection;
+use super::candidates::Candidates;
+use crate::cluster::action::{is_on_connection, is_probe};
 
 /// Pacemaker's infinite priority: such a synapse also follows a failed input, and is carried out
 /// after an abort.
@@ -24,11 +25,15 @@ pub(super) struct Ready {
     elsewhere: BTreeSet<u32>,
     /// Those that are also carried out after an abort.
     lasting: BTreeSet<u32>,
+    /// The number of probes among them.
+    probes: usize,
 }
 
 impl Ready {
     pub(super) fn insert(&mut self, at: u32, synapse: &Synapse) {
-        self.all.insert(at);
+        if self.all.insert(at) && is_probe(&synapse.action) {
+            self.probes += 1;
+        }
         if outlives_abort(synapse) {
             self.lasting.insert(at);
         }
@@ -43,7 +48,9 @@ impl Ready {
     }
 
     pub(super) fn remove(&mut self, at: u32, synapse: &Synapse) {
-        self.all.remove(&at);
+        if self.all.remove(&at) && is_probe(&synapse.action) {
+            self.probes -= 1;
+        }
         self.lasting.remove(&at);
         let place = match single_node(&synapse.action) {
             Some(node) => self.on_node.get_mut(node),
@@ -67,13 +74,18 @@ impl Ready {
         &self.elsewhere
     }
 
-    /// All except those on full nodes, in ascending order.
-    pub(super) fn where_is_room(&self, has_room: impl Fn(&str) -> bool) -> Vec<u32> {
-        let nodes = self.on_node.iter().filter(|(node, _)| has_room(node));
-        let here = nodes.flat_map(|(_, synapses)| synapses);
-        let mut found: Vec<u32> = here.chain(&self.elsewhere).copied().collect();
-        found.sort_unstable();
-        found
+    pub(super) fn has_probes(&self) -> bool {
+        self.probes > 0
+    }
+
+    /// All of them, in one queue for each node.
+    pub(super) fn by_node(&self) -> Candidates<'_> {
+        let mut candidates = Candidates::default();
+        candidates.add(None, &self.elsewhere);
+        for (node, synapses) in &self.on_node {
+            candidates.add(Some(node), synapses);
+        }
+        candidates
     }
 }
 

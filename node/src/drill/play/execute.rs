@@ -67,9 +67,8 @@ impl Play<'_> {
     fn next_action(&self, jobs: &Jobs, on_node: usize) -> Option<(u32, GraphAction)> {
         let transition = self.sandbox.cluster().transition()?;
         let has_room = |node: &str| jobs.agents.get(node).is_none_or(|count| *count < on_node);
-        let synapse = transition
-            .due_where_is_room(has_room)
-            .into_iter()
+        let mut candidates = transition.candidates();
+        let synapse = std::iter::from_fn(|| candidates.next_with_room(has_room))
             .find(|one| !jobs.begun.contains(one))?;
         Some((synapse, transition.action(synapse).clone()))
     }
