@@ -15,7 +15,8 @@ fn machines_that_are_fenced_through_disks_keep_the_rules() {
 }
 
 #[test]
-fn a_node_that_counts_as_fenced_too_early_is_found() {
-    let planted = |seed| SimSettings { bug: Some(Bug::ForgetPromise), ..SimSettings::new(seed) };
-    assert!((0..100).any(|seed| run(&planted(seed)).finding.is_some()));
+fn a_reset_by_a_storage_outage_is_found() {
+    let bug = Some(Bug::IgnoreTrust);
+    let planted = |seed| SimSettings { bug, halves: true, ..SimSettings::new(seed) };
+    assert!((1..20).any(|seed| run(&planted(seed)).finding.is_some()));
 }
