@@ -11,6 +11,7 @@ jobs:
       - uses: actions/checkout@v4
       - run: rustup toolchain install nightly --profile minimal
       - uses: Swatinem/rust-cache@v2
+        with: { cache-directories: ~/.cache/lockstep-ci }
       - run: .ci/run
   # Digests of plans are the same on every machine.
   other-machine:
