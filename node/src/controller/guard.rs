@@ -14,9 +14,10 @@
 //!
 //! Suppose that the cluster decides to fence the node. A term that would begin later is refused
 //! because of 3. A term that began earlier ends within 4/5 T, and the machine is off at most T
-//! after that: within 9/5 T of the decision. The node announces 2 T, and the others wait at least
-//! that long after their leader has applied the decision. The remaining fifth of T allows for
-//! clocks that run at different speeds. Clocks are never compared.
+//! after that: within 9/5 T of the decision. If the controller ends meanwhile, Linux resets the
+//! timer once more when it closes the device, which makes 14/5 T. The node announces 3 T, and the
+//! others wait at least that long after their leader has applied the decision. The remaining fifth
+//! of T allows for clocks that run at different speeds. Clocks are never compared.
 //!
 //! A node that has to be fenced before its watchdog was armed, because it has just started, for example, arms it then. It
 //! gets a single term, which begins before it tells the others, so that they wait long enough.
@@ -112,7 +113,7 @@ impl Guard {
                 _ => None,
             };
         };
-        let off_within_ms = armed.timeout_ms.saturating_mul(2);
+        let off_within_ms = armed.timeout_ms.saturating_mul(3);
         if !is_trusted {
             return said_ms.is_none().then(|| self.say(Some(off_within_ms)));
         }

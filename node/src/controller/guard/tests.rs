@@ -47,7 +47,7 @@ fn armed(rig: &mut Rig) -> Guard {
 fn the_reset_is_put_off_for_four_fifths_of_the_timeout_and_twice_that_is_told() {
     let mut rig = rig("10s");
     let mut guard = armed(&mut rig);
-    assert_eq!(rig.cluster().off_within_ms("n2"), Some(10_000));
+    assert_eq!(rig.cluster().off_within_ms("n2"), Some(15_000));
     assert!(guard.lets_run(3_999) && !guard.lets_run(4_000));
     touch(&mut guard, &mut rig, 3_000);
     assert!(guard.lets_run(6_999) && !guard.lets_run(7_000));
@@ -62,7 +62,7 @@ fn who_is_lost_or_to_be_fenced_is_not_trusted_until_nobody_wants_that_any_more()
     touch(&mut guard, &mut rig, 3_000);
     assert!(!guard.lets_run(4_000));
     let off_within_ms = rig.cluster().off_within_ms("n2");
-    assert_eq!(off_within_ms, Some(10_000), "others go by that now");
+    assert_eq!(off_within_ms, Some(15_000), "others go by that now");
     // It comes back while it is being waited for.
     rig.plan();
     rig.apply(node_up("n2", 20, 20)).unwrap();
@@ -80,7 +80,7 @@ fn a_node_that_is_to_be_fenced_arms_its_watchdog_and_does_not_put_it_off() {
     rig.plan();
     assert!(rig.cluster().is_to_be_fenced("n2"));
     let mut guard = armed(&mut rig);
-    assert_eq!(rig.cluster().off_within_ms("n2"), Some(10_000));
+    assert_eq!(rig.cluster().off_within_ms("n2"), Some(15_000));
     for asked_ms in [1_000, 2_000, 3_000] {
         assert_eq!(touch(&mut guard, &mut rig, asked_ms), None);
     }
