@@ -27,10 +27,6 @@ pub const DESCRIPTIVE_OPTIONS: &[OptionSpec] = &[
         .generated(),
     option("cluster-name", Any, "", "Name of the cluster, for people, rules and agents")
         .of(Controller),
-    option("cluster-ipc-limit", Any, "", "Ignored")
-        .of(Storage)
-        .typed("nonnegative_integer")
-        .deprecated(),
 ];
 
 /// All cluster options that Pacemaker checks, in its order, followed by Lockstep's own.
@@ -45,8 +41,8 @@ pub const OPTIONS: &[OptionSpec] = &[
     option(
         "shutdown-escalation",
         Duration,
-        "",
-        "Time after which a node stops waiting for an orderly shutdown",
+        "20min",
+        "Time limit of an orderly shutdown; unless it is set, the timeouts of the stop actions apply instead",
     )
     .of(Controller)
     .advanced(),
@@ -209,6 +205,10 @@ pub const OPTIONS: &[OptionSpec] = &[
         "-1",
         "Number of concurrent live migrations on a node (-1: no limit)",
     ),
+    option("cluster-ipc-limit", Any, "", "Ignored")
+        .of(Storage)
+        .typed("nonnegative_integer")
+        .deprecated(),
     option("stop-all-resources", Boolean, "false", "Whether all resources are stopped"),
     option(
         "stop-removed-resources",
