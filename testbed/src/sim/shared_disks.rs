@@ -79,7 +79,8 @@ impl SharedDisks {
         scenario.workers = 0;
         scenario.controllers = scenario.voters;
         scenario.trouble_us += LONGER_US;
-        scenario.fault_us *= 3;
+        // Other faults interrupt fencings, so most seeds have few.
+        scenario.fault_us *= if random.chance(300) { 3 } else { 30 };
         scenario.operation_us *= 3;
         Some(Self {
             storage: Storage::new(1 + random.below(3) as usize),

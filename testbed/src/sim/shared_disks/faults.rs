@@ -6,18 +6,17 @@ use super::super::world::{Event, MachineId, World, note};
 use super::DiskEvent;
 use super::storage::PathFault;
 
-/// Maximum time between two faults, in virtual microseconds.
-const PAUSE_US: u64 = 30_000_000;
-/// Maximum length of a fault.
-const LENGTH_US: u64 = 40_000_000;
+/// Time after which nodes that have started usually watch their disks, in virtual microseconds.
+const RECOVERY_US: u64 = 8_000_000;
+/// Time for a whole fencing. Most faults last longer, because only a fencing that ends can be wrong.
+const FENCING_US: u64 = 22_000_000;
 /// Maximum delay of a late answer, and of what follows a partition.
 const LATE_US: u64 = 12_000_000;
 
 impl World {
     pub(in crate::sim) fn plan_disk_fault(&mut self) {
         if self.shared_disks.is_some() {
-            let wait = self.draw(PAUSE_US);
-            self.after_disks(wait, DiskEvent::Fault);
+            self.after_disks(RECOVERY_US, DiskEvent::Fault);
         }
     }
 
@@ -25,15 +24,18 @@ impl World {
         if !self.is_trouble() {
             return;
         }
-        self.plan_disk_fault();
         self.summary.faults += 1;
         let machines = self.machines.len();
         let victim = self.draw(machines as u64) as usize;
         let others: Vec<MachineId> = (0..machines).filter(|other| *other != victim).collect();
         let all = self.disks().storage.all();
         let one = self.draw(all.len() as u64) as usize;
-        let length = self.draw(LENGTH_US);
-        match self.draw(8) {
+        let length = if self.draw(5) == 0 { self.draw(FENCING_US) } else { FENCING_US };
+        // Some faults overlap, or strike while nodes recover.
+        let span = length + RECOVERY_US;
+        let pause = if self.draw(4) == 0 { self.draw(span) } else { span };
+        self.after_disks(pause, DiskEvent::Fault);
+        match self.draw(10) {
             0 => self.break_paths(&Vec::from_iter(0..machines), all, length),
             1 | 2 => self.break_paths(&[victim], all, length),
             3 => self.break_paths(&others, all, length),
@@ -46,15 +48,17 @@ impl World {
                 note!(self, "FAULT: disk {one} is formatted again");
                 self.disks().storage.format(one);
             }
-            _ => {
+            7 => {
                 note!(self, "FAULT: the watchdog of n{} cannot be opened", victim + 1);
                 self.disks().watchers[victim].no_watchdog_until = self.now + length;
                 if self.may_lose_machines() {
                     self.lose_power(victim, false);
                 }
             }
+            // Only the network fails.
+            _ => {}
         }
-        if self.may_lose_machines() && self.draw(4) > 0 {
+        if self.may_lose_machines() && self.draw(6) > 0 {
             self.isolate(victim, false, length);
             if self.draw(3) == 0 {
                 let wait = self.draw(LATE_US);
@@ -86,7 +90,7 @@ impl World {
 
     /// Now and then, an operator erases a pill right after it was sent.
     pub(super) fn plan_erasure(&mut self, target: MachineId) {
-        if self.is_trouble() && self.draw(8) == 0 {
+        if self.is_trouble() && self.draw(4) == 0 {
             let wait = self.draw(500_000);
             self.after_disks(wait, DiskEvent::Erase(target));
         }
