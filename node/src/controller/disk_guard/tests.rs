@@ -1,7 +1,7 @@
-//! When n2 feeds its watchdog, and what the cluster may conclude from that.
+//! Tests when n2 feeds its watchdog, and what the cluster may conclude from that.
 
 use super::*;
-use crate::cluster::command::Entry;
+use crate::cluster::command::{Entry, VERSION};
 use crate::cluster::testing::{CIB, Scripted, cluster_step, graph, next_plan, node_up, report};
 use crate::controller::testing::settings;
 use crate::controller::{Input, Joined};
@@ -24,7 +24,8 @@ impl Machine {
     fn watching(count: u8) -> Self {
         let plans = vec![graph(&[cluster_step("stonith", "n2", &[])]), graph(&[])];
         let mut machine = Self {
-            controller: Controller::new(settings(2), Scripted::new(plans)),
+            controller: Controller::new(settings(2), Scripted::new(plans))
+                .of_versions(VERSION, VERSION),
             guard: DiskGuard::new("n2", 1_000, Vec::new(), None),
             disks: (0..count).map(|uuid| Some(Memory::formatted(uuid, 512))).collect(),
             is_in_touch: true,
