@@ -55,7 +55,15 @@ impl Admitted {
             let mut known = other.notes.iter();
             known.all(|known| (known.severity, &known.text) != (note.severity, &note.text))
         };
-        self.notes.iter().filter(is_new).cloned().collect()
+        let mut notes: Vec<Note> = self.notes.iter().filter(is_new).cloned().collect();
+        // Every cluster begins without resources and without a fence device, and may return there.
+        let resources = edit::section(&self.cib, "resources");
+        if resources.is_none_or(|section| self.cib.children(section).next().is_none()) {
+            for note in notes.iter_mut().filter(|note| note.text == LACKS_FENCING) {
+                note.severity = Severity::Warning;
+            }
+        }
+        notes
     }
 }
 
@@ -333,6 +341,21 @@ mod tests {
             let doubled = texts(&text(options, r#"<op id="m2" name="monitor" interval="10s"/>"#));
             assert!(doubled.len() == 1 && doubled[0].contains("m2"), "{doubled:?}");
         }
+    }
+
+    #[test]
+    fn removing_the_last_fence_device_is_an_error_only_if_resources_are_left() {
+        let with = |resources: &str| {
+            let text = format!(
+                r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes/>
+                <resources>{resources}</resources><constraints/></configuration></cib>"#
+            );
+            admit(text.as_bytes(), Timestamp::utc(1_766_000_000)).expect("it is valid")
+        };
+        let before = with(r#"<primitive id="power" class="stonith" type="fence_ipmilan"/>"#);
+        let severity = |resources| with(resources).notes_beyond(&before)[0].severity;
+        let db = r#"<primitive id="db" class="ocf" provider="p" type="T"/>"#;
+        assert_eq!((severity(db), severity("")), (Severity::Error, Severity::Warning));
     }
 
     #[test]
