@@ -30,6 +30,7 @@ mod limits;
 mod open_orders;
 mod own_fencing;
 mod quorum_lost;
+mod round;
 mod suspension;
 mod take_over;
 #[cfg(test)]
@@ -49,6 +50,7 @@ use crate::orders::{Capacity, FromExecutor, OrderKey, ToExecutor};
 use boot_grace::FollowedTerms;
 use duplicates::Duplicate;
 use leading::Leading;
+use round::Cause;
 
 pub use disk_guard::{DiskAct, DiskGuard, Promise};
 pub use dispatch::Wait;
@@ -247,6 +249,7 @@ pub struct Controller {
     leading: Option<Leading>,
     /// Connected executors, by node.
     peers: BTreeMap<String, Peer>,
+    nodes_by_connection: BTreeMap<ConnectionId, String>,
     /// The last reported capacities of machines.
     capacities: BTreeMap<String, Capacity>,
     /// Additional machines that claim to be one of these nodes.
@@ -271,6 +274,7 @@ pub struct Controller {
     /// Commands about nodes that were switched off without a quorum. They are proposed once this
     /// controller leads.
     switched_off: Vec<Command>,
+    inspections: u64,
 }
 
 impl Controller {
@@ -286,6 +290,7 @@ impl Controller {
             term: 0,
             leading: None,
             peers: BTreeMap::new(),
+            nodes_by_connection: BTreeMap::new(),
             capacities: BTreeMap::new(),
             duplicates: Vec::new(),
             absent_since_ms: BTreeMap::new(),
@@ -298,6 +303,7 @@ impl Controller {
             patience: Patience::default(),
             quorum_lost: None,
             switched_off: Vec::new(),
+            inspections: 0,
         }
     }
 
@@ -345,11 +351,22 @@ impl Controller {
         self.peers.contains_key(node)
     }
 
+    /// The nodes whose executors are connected.
+    pub(crate) fn connected(&self) -> impl Iterator<Item = &str> {
+        self.peers.keys().map(String::as_str)
+    }
+
+    /// How often it has looked at a node, an open order or an action as leader. This measures its work without a clock.
+    pub fn inspections(&self) -> u64 {
+        self.inspections
+    }
+
     /// Handles one input.
     pub fn step(&mut self, now: Moment, input: Input) -> Result<Vec<Effect>, ControllerError> {
         self.started_ms.get_or_insert(now.monotonic_ms);
         self.wake(now);
         let mut out = Vec::new();
+        let mut cause = Cause::Other;
         match input {
             Input::Role { leads, term } => self.take_role(now, leads, term, &mut out),
             Input::Quorum { has } => {
@@ -363,7 +380,7 @@ impl Controller {
                 }
                 self.quorum(now, has, &mut out);
             }
-            Input::Committed { index, data } => self.apply(now, index, &data, &mut out)?,
+            Input::Committed { index, data } => cause = self.apply(now, index, &data, &mut out)?,
             Input::Members { index, voters } => {
                 let event = self.cluster.set_voters(index, voters);
                 out.extend(event.map(Effect::Event));
@@ -379,7 +396,12 @@ impl Controller {
             }
             Input::Closed(connection) => self.closed(now, connection),
             Input::Capacity { node, capacity } => drop(self.capacities.insert(node, capacity)),
-            Input::Heard { connection, message } => self.heard(now, connection, message, &mut out),
+            Input::Heard { connection, message } => {
+                if matches!(message, FromExecutor::Report(_)) {
+                    cause = Cause::Report;
+                }
+                self.heard(now, connection, message, &mut out);
+            }
             Input::NotProposed(command) => {
                 if let Some(leading) = &mut self.leading {
                     leading.not_proposed(&command, now.monotonic_ms);
@@ -395,7 +417,7 @@ impl Controller {
         self.check_eligible(&mut out);
         self.report_digest(now, &mut out);
         self.report_version(now, &mut out);
-        self.lead(now, &mut out);
+        self.lead(now, cause, &mut out);
         self.act_without_quorum(now, &mut out);
         Ok(out)
     }
@@ -420,7 +442,7 @@ impl Controller {
         index: u64,
         data: &[u8],
         out: &mut Vec<Effect>,
-    ) -> Result<(), ControllerError> {
+    ) -> Result<Cause, ControllerError> {
         let entry = Entry::decode(data)?;
         self.understands(entry.command.since())?;
         let request = entry.request;
@@ -436,18 +458,19 @@ impl Controller {
         if self.cluster.planned() != planned {
             self.digest_reported_ms = None;
         }
+        let mut cause = Cause::Other;
         if let Some(leading) = &mut self.leading {
             let now_ms = now.monotonic_ms;
             leading.applied(&command, self.settings.id, self.term, now_ms);
             leading.retries.applied(&command, &self.cluster, now_ms);
             if let Command::Report { node, report, .. } = &command {
                 if accepted {
-                    leading.ended(report);
+                    cause = leading.ended(report);
                 }
                 self.acknowledge(node, out);
             }
         }
-        Ok(())
+        Ok(cause)
     }
 
     /// Time for messages to and from an executor, in milliseconds: the option `cluster-delay`.

@@ -66,9 +66,9 @@ impl Cluster {
         };
         let mut transition = self.transition.iter();
         transition.any(|transition| {
-            let mut synapses = (0u32..).zip(&transition.graph.synapses);
-            synapses.any(|(at, synapse)| {
-                is_wanted_off(&synapse.action) && transition.progress(at) == Progress::Waiting
+            let mut synapses = transition.all_progress().iter().zip(&transition.graph.synapses);
+            synapses.any(|(progress, synapse)| {
+                *progress == Progress::Waiting && is_wanted_off(&synapse.action)
             })
         })
     }

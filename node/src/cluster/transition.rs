@@ -16,7 +16,7 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
 use lockstep_engine::time::Timestamp;
 
-use self::candidates::Candidates;
+pub(crate) use self::candidates::Candidates;
 use self::ready::{INFINITY, Ready};
 use super::feature::Feature;
 use super::policy::Digest;
@@ -183,6 +183,16 @@ impl Transition {
         let mut candidates = Candidates::default();
         candidates.add(None, self.all_due());
         candidates
+    }
+
+    /// Those that are ready, without the agents of other nodes than these.
+    pub(crate) fn candidates_on(&self, nodes: &BTreeSet<&str>) -> Candidates<'_> {
+        self.ready.of_nodes(nodes)
+    }
+
+    /// All synapses that ever were ready, in the order in which they became so. That order is not in snapshots.
+    pub(crate) fn released(&self) -> &[u32] {
+        self.ready.released()
     }
 
     /// Whether a probe is ready or under way.

@@ -15,8 +15,9 @@ use super::fencing::{
     resets::{self, Reset},
 };
 use super::leading::Leading;
-use super::limits::{Capacities, Jobs, Limits};
+use super::limits::{Bounds, Jobs, Limits};
 use super::open_orders::OpenOrder;
+use super::round::Round;
 use super::{Controller, Effect, Peer, propose, tell};
 use crate::cluster::Cluster;
 use crate::cluster::action::{ends_service, is_own, resource};
@@ -86,34 +87,18 @@ impl std::fmt::Display for Wait {
 /// A plan in force, and what decides when its actions are sent.
 struct Dispatch<'a> {
     cluster: &'a Cluster,
-    transition: &'a Transition,
     peers: &'a BTreeMap<String, Peer>,
     limits: Limits<'a>,
 }
 
-impl<'a> Dispatch<'a> {
-    /// `None` if no plan is being carried out.
-    fn new(
-        cluster: &'a Cluster,
-        peers: &'a BTreeMap<String, Peer>,
-        capacities: &'a Capacities,
-    ) -> Option<Self> {
-        let transition = cluster.transition().filter(|transition| !transition.is_over())?;
-        Some(Self {
-            cluster,
-            transition,
-            peers,
-            limits: Limits::of(transition, cluster, capacities),
-        })
-    }
-
+impl Dispatch<'_> {
     fn key(&self, action: &GraphAction) -> OrderKey {
-        OrderKey { transition: self.transition.number, action: action.id }
+        OrderKey { transition: self.limits.transition.number, action: action.id }
     }
 
     /// Decides about an action that is due, while these jobs are under way.
     fn decide(&self, synapse: u32, leading: &Leading, jobs: &Jobs, now: Moment) -> Next {
-        let Self { cluster, transition, .. } = *self;
+        let Self { cluster, limits: Limits { transition, .. }, .. } = *self;
         let action = transition.action(synapse);
         let key = self.key(action);
         if is_own(action)
@@ -179,28 +164,46 @@ impl<'a> Dispatch<'a> {
 }
 
 impl Controller {
-    /// Carries out what is decided about each action that is due.
-    pub(super) fn dispatch(&mut self, now: Moment, out: &mut Vec<Effect>) {
-        let cluster_delay_ms = self.patience_ms();
-        let Some(leading) = &mut self.leading else {
+    /// Looks at every action that is due.
+    pub(super) fn dispatch_all(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let (Some(leading), Some(transition)) = (&self.leading, running(&self.cluster)) else {
             return;
         };
-        let Some(dispatch) = Dispatch::new(&self.cluster, &self.peers, &self.capacities) else {
+        let capacities = &self.capacities;
+        let bounds = Bounds::of(transition, &self.cluster, capacities);
+        let jobs = Limits { transition, capacities, bounds: &bounds }.jobs(&leading.open_orders);
+        let round = Round::begin(now, transition, bounds, jobs, self.patience_ms());
+        self.dispatch(now, round, None, out);
+    }
+
+    /// Carries out what is decided about the actions that are due: about all, or about those that an order's result
+    /// concerns.
+    pub(super) fn dispatch(
+        &mut self,
+        now: Moment,
+        mut round: Round,
+        ended: Option<OrderKey>,
+        out: &mut Vec<Effect>,
+    ) {
+        let (Some(leading), Some(transition)) = (&mut self.leading, running(&self.cluster)) else {
             return;
         };
-        let transition = dispatch.transition;
-        let mut jobs = dispatch.limits.jobs(&leading.open_orders);
-        let mut candidates = transition.candidates();
+        let mut candidates =
+            ended.map_or_else(|| transition.candidates(), |key| round.after(key, transition));
+        let limits = Limits { transition, capacities: &self.capacities, bounds: &round.bounds };
+        let dispatch = Dispatch { cluster: &self.cluster, peers: &self.peers, limits };
         while let Some(synapse) =
-            candidates.next_with_room(|node| dispatch.limits.has_room(node, &jobs))
+            candidates.next_with_room(|node| limits.has_room(node, &round.jobs))
         {
             // All that follow would have to wait, too, and there can be thousands.
-            if !dispatch.limits.admit_more(&leading.open_orders) {
+            if !limits.admit_more(&leading.open_orders) {
+                round.is_held = true;
                 break;
             }
+            self.inspections += 1;
             let action = transition.action(synapse);
             let key = dispatch.key(action);
-            match dispatch.decide(synapse, leading, &jobs, now) {
+            match dispatch.decide(synapse, leading, &round.jobs, now) {
                 Next::Nothing | Next::Wait(_) => {}
                 Next::AwaitReset { node, wait_ms } => {
                     leading.resets.insert(key, Reset::within(wait_ms, now));
@@ -212,10 +215,10 @@ impl Controller {
                 }
                 Next::Send { node, connection, mut work } => {
                     leading.add_origin(&mut work, &node, transition.number, &self.cluster);
-                    let patience_ms = assignment::patience_ms(&work, cluster_delay_ms);
+                    let patience_ms = assignment::patience_ms(&work, round.cluster_delay_ms);
                     let order = OpenOrder::sent(node.clone(), now, patience_ms);
                     leading.open_orders.insert(key, order);
-                    jobs.add(action);
+                    round.jobs.add(action);
                     let order = Order { key, work };
                     out.push(tell(connection, ToExecutor::Order { term: self.term, order }));
                     let name = action.key.clone();
@@ -223,18 +226,21 @@ impl Controller {
                 }
             }
         }
+        leading.round = Some(round);
     }
 
     /// The actions that are due and have to wait, each with the reason. Only the leader knows.
     pub fn waiting(&self, now: Moment) -> BTreeMap<OrderKey, Wait> {
         let leading = self.leading.as_ref().filter(|leading| leading.in_charge);
-        let dispatch = Dispatch::new(&self.cluster, &self.peers, &self.capacities);
-        let (Some(leading), Some(dispatch)) = (leading, dispatch) else {
+        let (Some(leading), Some(transition)) = (leading, running(&self.cluster)) else {
             return BTreeMap::new();
         };
-        let jobs = dispatch.limits.jobs(&leading.open_orders);
-        let due = dispatch.transition.due().filter_map(|synapse| {
-            let key = dispatch.key(dispatch.transition.action(synapse));
+        let bounds = Bounds::of(transition, &self.cluster, &self.capacities);
+        let limits = Limits { transition, capacities: &self.capacities, bounds: &bounds };
+        let dispatch = Dispatch { cluster: &self.cluster, peers: &self.peers, limits };
+        let jobs = limits.jobs(&leading.open_orders);
+        let due = transition.due().filter_map(|synapse| {
+            let key = dispatch.key(transition.action(synapse));
             match dispatch.decide(synapse, leading, &jobs, now) {
                 Next::Wait(wait) => Some((key, wait)),
                 _ => None,
@@ -242,6 +248,11 @@ impl Controller {
         });
         due.collect()
     }
+}
+
+/// The plan that is being carried out, if any.
+fn running(cluster: &Cluster) -> Option<&Transition> {
+    cluster.transition().filter(|transition| !transition.is_over())
 }
 
 /// Whether an action deletes a resource's history on a node before the resource is stopped there.

@@ -69,16 +69,18 @@ impl Controller {
             leading.executor_changed(&node);
             out.push(tell(peer.connection, ToExecutor::Lead { term: self.term }));
         }
-        self.peers.insert(node, peer);
+        let connection = peer.connection;
+        if let Some(replaced) = self.peers.insert(node.clone(), peer) {
+            self.nodes_by_connection.remove(&replaced.connection);
+        }
+        self.nodes_by_connection.insert(connection, node);
     }
 
     pub(super) fn closed(&mut self, now: Moment, connection: ConnectionId) {
         self.duplicates.retain(|duplicate| duplicate.peer.connection != connection);
-        let mut peers = self.peers.iter();
-        let Some((node, _)) = peers.find(|(_, peer)| peer.connection == connection) else {
+        let Some(node) = self.nodes_by_connection.remove(&connection) else {
             return;
         };
-        let node = node.clone();
         self.peers.remove(&node);
         if let Some(leading) = &mut self.leading {
             leading.executor_changed(&node);

@@ -6,12 +6,14 @@ impl Controller {
     /// A violated invariant, if there is one.
     pub fn contradiction(&self) -> Option<&'static str> {
         // There are few duplicates and absent nodes, and this is called very often.
-        let has_place = |waiting: &Duplicate| {
-            let mut peers = self.peers.values();
-            peers.any(|peer| peer.connection == waiting.connection())
-        };
+        let has_place =
+            |waiting: &Duplicate| self.nodes_by_connection.contains_key(&waiting.connection());
         let is_connected = |node: &String| self.peers.contains_key(node);
         let rules = [
+            (
+                self.peers.len() == self.nodes_by_connection.len(),
+                "each executor has one connection",
+            ),
             (
                 !self.duplicates.iter().any(has_place),
                 "who waits for a node's place does not have it",

@@ -12,12 +12,13 @@ use super::delays::Delays;
 use super::fencing::resets::Reset;
 use super::fencing::retry::Retries;
 use super::open_orders::OpenOrder;
+use super::round::{Cause, Round};
 use super::{Controller, Effect, Joined, Peer, Settings, propose, tell};
-use crate::cluster::Cluster;
 use crate::cluster::command::{Command, ControllerId};
 use crate::cluster::migrations::{self, Origins};
 use crate::cluster::status;
 use crate::cluster::transition::Transition;
+use crate::cluster::{Cluster, NodeRecord};
 use crate::moment::Moment;
 use crate::orders::{
     ConnectionId, FromExecutor, OrderKey, OrderRefusal, Remains, Report, SENT_FROM, ToExecutor,
@@ -97,6 +98,8 @@ pub(super) struct Leading {
     /// Failed fencings that will be repeated.
     pub(super) retries: Retries,
     pub(super) delays: Delays,
+    /// Set while a plan is being carried out.
+    pub(super) round: Option<Round>,
 }
 
 impl Following {
@@ -154,6 +157,7 @@ impl Leading {
             changed_at_ms: now_ms,
             retries: Retries::default(),
             delays: Delays::default(),
+            round: None,
         }
     }
 
@@ -291,7 +295,7 @@ impl Controller {
         if self.heard_of_fencing(now, &message, out) || self.heard_without_quorum(&message) {
             return;
         }
-        let peer = self.peers.values().find(|peer| peer.connection == connection);
+        let peer = self.nodes_by_connection.get(&connection).and_then(|node| self.peers.get(node));
         let (Some(leading), Some(peer)) = (&mut self.leading, peer) else {
             return;
         };
@@ -359,10 +363,13 @@ impl Controller {
     }
 
     /// Does everything that a leader can do now.
-    pub(super) fn lead(&mut self, now: Moment, out: &mut Vec<Effect>) {
+    pub(super) fn lead(&mut self, now: Moment, cause: Cause, out: &mut Vec<Effect>) {
         let Some(leading) = &mut self.leading else {
             return;
         };
+        let transition = self.cluster.transition();
+        let round = leading.round.take();
+        let round = round.filter(|round| transition.is_some_and(|t| round.survives(cause, now, t)));
         if !leading.proposed_lead {
             leading.proposed_lead = true;
             let command = Command::Lead { controller: self.settings.id, term: self.term };
@@ -371,13 +378,25 @@ impl Controller {
         if !leading.in_charge || !self.eligible {
             return;
         }
+        match (round, cause) {
+            (Some(round), Cause::Result(key)) => {
+                self.watch_connections(now, out);
+                self.dispatch(now, round, Some(key), out);
+            }
+            (Some(round), _) => leading.round = Some(round),
+            (None, _) => self.full_round(now, out),
+        }
+    }
+
+    fn full_round(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        self.inspections += self.cluster.nodes().len() as u64;
         self.watch_present_nodes(now, out);
         self.watch_absent_nodes(now, out);
         self.watch_open_orders(now, out);
         self.watch_connections(now, out);
         self.watch_resets(now, out);
         self.watch_delays(now, out);
-        self.dispatch(now, out);
+        self.dispatch_all(now, out);
         self.plan_if_due(now, out);
     }
 
@@ -387,10 +406,14 @@ impl Controller {
             return;
         };
         for (node, peer) in &self.peers {
-            let following = leading.nodes.entry(node.clone()).or_default();
+            // Without a copy of the name, because every tick gets here for every node.
+            let following = match leading.nodes.get_mut(node) {
+                Some(following) => following,
+                None => leading.nodes.entry(node.clone()).or_default(),
+            };
             let Peer { executor, connection } = peer;
-            let known = knows(&self.cluster, executor);
             let record = self.cluster.nodes().get(node);
+            let known = record.is_some_and(|record| is_of(record, executor));
             let applied = record.map_or(executor.acknowledged, |record| record.applied);
             if following.is_behind(applied, now.monotonic_ms) {
                 out.push(tell(*connection, ToExecutor::Lead { term: self.term }));
@@ -455,9 +478,9 @@ impl Controller {
     /// Proposes the next plan if one is due, and nothing under way can still change its input.
     fn plan_if_due(&mut self, now: Moment, out: &mut Vec<Effect>) {
         let over = self.cluster.transition().is_none_or(Transition::is_over);
-        let wanted = self.cluster.wanted().is_some() || self.is_recheck_due(now);
-        let wanted = wanted && self.cluster.is_configured();
-        if !over || !wanted || !self.is_quiet() || self.is_joining(now) {
+        let is_wanted = || self.cluster.wanted().is_some() || self.is_recheck_due(now);
+        let is_due = over && self.cluster.is_configured() && is_wanted();
+        if !is_due || !self.is_quiet() || self.is_joining(now) {
             return;
         }
         let Some(leading) = &mut self.leading else {
@@ -522,17 +545,23 @@ impl Controller {
         };
         let in_time =
             now.monotonic_ms < leading.since_ms.saturating_add(self.settings.join_wait_ms);
+        if self.cluster.planned() > 0 || !in_time {
+            return false;
+        }
         let up = |name: &String| self.cluster.nodes().get(name).is_some_and(|node| node.online);
         let names = status::node_names(self.cluster.cib());
-        let complete = !names.is_empty() && names.iter().all(up);
-        self.cluster.planned() == 0 && in_time && !complete
+        names.is_empty() || !names.iter().all(up)
     }
 }
 
 /// Whether the log contains the arrival of an executor's present process.
 fn knows(cluster: &Cluster, executor: &Joined) -> bool {
-    let record = cluster.nodes().get(&executor.node);
-    record.is_some_and(|record| record.online && record.incarnation == executor.incarnation)
+    cluster.nodes().get(&executor.node).is_some_and(|record| is_of(record, executor))
+}
+
+/// Whether a node takes part with this process of its executor.
+fn is_of(record: &NodeRecord, executor: &Joined) -> bool {
+    record.online && record.incarnation == executor.incarnation
 }
 
 fn lost(node: &str, incarnation: u64, clean: bool) -> Command {

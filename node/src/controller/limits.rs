@@ -24,12 +24,18 @@ pub(super) type Capacities = BTreeMap<String, Capacity>;
 /// The limits for a plan.
 #[derive(Clone, Copy)]
 pub(super) struct Limits<'a> {
-    transition: &'a Transition,
-    capacities: &'a Capacities,
+    pub(super) transition: &'a Transition,
+    pub(super) capacities: &'a Capacities,
+    pub(super) bounds: &'a Bounds,
+}
+
+/// The limits that follow from the options and from the load of all nodes.
+#[derive(Debug)]
+pub(super) struct Bounds {
     /// `batch-limit`: orders in the whole cluster.
     orders: usize,
     /// The node whose load lowers that limit.
-    overloaded: Option<&'a str>,
+    overloaded: Option<String>,
     /// `migration-limit`: steps of live migrations per source and target node.
     migrations: usize,
     /// `node-action-limit`: actions of resources per node; 0 derives it from the capacity.
@@ -39,6 +45,7 @@ pub(super) struct Limits<'a> {
 }
 
 /// Number of resource actions under way on each node.
+#[derive(Debug)]
 pub(super) struct Jobs(BTreeMap<String, usize>);
 
 /// Degrees of overload of a node.
@@ -50,13 +57,9 @@ enum Strain {
     High,
 }
 
-impl<'a> Limits<'a> {
+impl Bounds {
     /// The limits for a plan. Options that are zero, negative or invalid set no limit.
-    pub(super) fn of(
-        transition: &'a Transition,
-        cluster: &Cluster,
-        capacities: &'a Capacities,
-    ) -> Self {
+    pub(super) fn of(transition: &Transition, cluster: &Cluster, capacities: &Capacities) -> Self {
         let limit = |text: &str| match text.parse() {
             Ok(limit) if limit > 0 => limit,
             _ => usize::MAX,
@@ -65,9 +68,7 @@ impl<'a> Limits<'a> {
         let migrations = attributes.migration_limit.as_deref();
         let option = |name| status::option(cluster.cib(), name);
         let threshold = option("load-threshold").map(|text| text.trim_end_matches('%').parse());
-        let mut limits = Self {
-            transition,
-            capacities,
+        let mut bounds = Self {
             orders: limit(&attributes.batch_limit),
             overloaded: None,
             migrations: limit(migrations.unwrap_or_default()),
@@ -78,26 +79,28 @@ impl<'a> Limits<'a> {
         let online = cluster.nodes().iter().filter(|(_, record)| record.online);
         let members: Vec<&String> =
             online.map(|(name, _)| name).filter(|name| !cluster.is_remote(name)).collect();
-        let overloaded = members.iter().find(|name| limits.strain(name) == Strain::High);
+        let overloaded =
+            members.iter().find(|name| bounds.strain(capacities, name) == Strain::High);
         let most = (members.len() / 2).max(1);
         if let Some(name) = overloaded
-            && most < limits.orders
+            && most < bounds.orders
         {
-            limits.orders = most;
-            limits.overloaded = capacities.get_key_value(*name).map(|(name, _)| name.as_str());
+            bounds.orders = most;
+            bounds.overloaded = Some((*name).clone());
         }
-        limits
+        bounds
     }
 
-    fn strain(&self, node: &str) -> Strain {
-        let capacity = self.capacities.get(node);
-        capacity.map_or(Strain::None, |capacity| strain(*capacity, self.threshold))
+    fn strain(&self, capacities: &Capacities, node: &str) -> Strain {
+        capacities.get(node).map_or(Strain::None, |capacity| strain(*capacity, self.threshold))
     }
+}
 
+impl<'a> Limits<'a> {
     /// Maximum number of resource actions on a node at the same time, without regard to its load; no
     /// limit if its capacity is unknown.
     fn most(&self, node: &str) -> usize {
-        match (self.on_node, self.capacities.get(node)) {
+        match (self.bounds.on_node, self.capacities.get(node)) {
             (0, None) => usize::MAX,
             (0, Some(capacity)) => 2 * capacity.cores as usize,
             (limit, _) => limit,
@@ -107,7 +110,7 @@ impl<'a> Limits<'a> {
     /// The same at the node's present load.
     fn room(&self, node: &str) -> usize {
         let most = self.most(node);
-        let some = match self.strain(node) {
+        let some = match self.bounds.strain(self.capacities, node) {
             _ if most == usize::MAX => most,
             Strain::None => most,
             Strain::Low => most / 2,
@@ -137,7 +140,7 @@ impl<'a> Limits<'a> {
 
     /// Whether any action may be ordered while these are under way.
     pub(super) fn admit_more(&self, open_orders: &BTreeMap<OrderKey, OpenOrder>) -> bool {
-        open_orders.len() < self.orders
+        open_orders.len() < self.bounds.orders
     }
 
     /// Why this action has to wait while these are under way; `None` if it does not.
@@ -148,7 +151,7 @@ impl<'a> Limits<'a> {
         open_orders: &BTreeMap<OrderKey, OpenOrder>,
     ) -> Option<Wait> {
         if !self.admit_more(open_orders) {
-            let node = self.overloaded.map(str::to_owned);
+            let node = self.bounds.overloaded.clone();
             return Some(node.map_or(Wait::BatchLimit, |node| Wait::Load { node }));
         }
         let count = |node: &str| jobs.0.get(node).copied().unwrap_or(0);
@@ -157,12 +160,12 @@ impl<'a> Limits<'a> {
             let node = node.to_owned();
             return Some(if has_reached { Wait::NodeLimit { node } } else { Wait::Load { node } });
         }
-        let between = migration(action).filter(|_| self.migrations < usize::MAX)?;
+        let between = migration(action).filter(|_| self.bounds.migrations < usize::MAX)?;
         let migrations: Vec<[&str; 2]> =
             self.under_way(open_orders).filter_map(migration).collect();
         let is_full = |node: &&str| {
             let here = migrations.iter().filter(|other| other.contains(node));
-            here.count() >= self.migrations
+            here.count() >= self.bounds.migrations
         };
         let full = between.into_iter().find(is_full)?;
         Some(Wait::MigrationLimit { node: full.to_owned() })
@@ -190,6 +193,15 @@ impl Jobs {
             *self.0.entry(node.to_owned()).or_default() += 1;
         }
     }
+
+    /// Removes an action that has ended.
+    pub(super) fn remove(&mut self, action: &GraphAction) {
+        for node in nodes(action) {
+            if let Some(count) = self.0.get_mut(node) {
+                *count = count.saturating_sub(1);
+            }
+        }
+    }
 }
 
 /// The overload of a machine whose processors should be used by `threshold` percent.
@@ -213,7 +225,7 @@ fn strain(capacity: Capacity, threshold: u64) -> Strain {
 }
 
 /// The nodes on which an action causes load. Fencing, and actions without an agent, do not count.
-fn nodes(action: &GraphAction) -> impl Iterator<Item = &str> {
+pub(super) fn nodes(action: &GraphAction) -> impl Iterator<Item = &str> {
     let is_counted = action.kind == GraphActionKind::Resource;
     let [first, second] = match migration(action) {
         Some(between) => between.map(Some),

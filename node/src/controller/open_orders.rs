@@ -9,6 +9,7 @@ use lockstep_engine::parse::Document;
 
 use super::assignment::{self, Assignment};
 use super::leading::Leading;
+use super::round::Cause;
 use super::{Controller, Effect, propose};
 use crate::cluster::command::Command;
 use crate::cluster::status;
@@ -75,10 +76,9 @@ impl OpenOrder {
 
 impl Leading {
     /// A report is in the log: its order is no longer under way.
-    pub(super) fn ended(&mut self, report: &Report) {
-        if !report.repeated {
-            self.open_orders.remove(&report.key);
-        }
+    pub(super) fn ended(&mut self, report: &Report) -> Cause {
+        let was_open = !report.repeated && self.open_orders.remove(&report.key).is_some();
+        if was_open { Cause::Result(report.key) } else { Cause::Other }
     }
 
     /// Whether no order can be under way.
@@ -95,6 +95,7 @@ impl Controller {
         let Some(leading) = &mut self.leading else {
             return;
         };
+        self.inspections += leading.open_orders.len() as u64;
         let cluster = &self.cluster;
         let in_force = |key: OrderKey| {
             let transition = cluster.transition();

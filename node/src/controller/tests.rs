@@ -4,6 +4,7 @@
 mod delays;
 mod duplicates;
 mod fencing;
+mod growth;
 mod leaders;
 mod nodes;
 mod orders;

@@ -27,6 +27,8 @@ pub(super) struct Ready {
     lasting: BTreeSet<u32>,
     /// The number of probes among them.
     probes: usize,
+    /// All that ever were ready, in the order in which they became so.
+    released: Vec<u32>,
 }
 
 impl Ready {
@@ -34,6 +36,7 @@ impl Ready {
         if self.all.insert(at) && is_probe(&synapse.action) {
             self.probes += 1;
         }
+        self.released.push(at);
         if outlives_abort(synapse) {
             self.lasting.insert(at);
         }
@@ -76,6 +79,20 @@ impl Ready {
 
     pub(super) fn has_probes(&self) -> bool {
         self.probes > 0
+    }
+
+    pub(super) fn released(&self) -> &[u32] {
+        &self.released
+    }
+
+    /// Like [`Ready::by_node`], without the agents of other nodes than these.
+    pub(super) fn of_nodes(&self, nodes: &BTreeSet<&str>) -> Candidates<'_> {
+        let mut candidates = Candidates::default();
+        candidates.add(None, &self.elsewhere);
+        for (node, synapses) in nodes.iter().filter_map(|node| self.on_node.get_key_value(*node)) {
+            candidates.add(Some(node), synapses);
+        }
+        candidates
     }
 
     /// All of them, in one queue for each node.
