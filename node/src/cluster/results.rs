@@ -219,9 +219,11 @@ impl Cluster {
             succeeded: success,
             detail: detail.to_owned(),
         });
-        if success && self.is_earlier_life(&target.name, order) {
+        if (success || Feature::ForgetsEarlierLives.is_in(self.versions.level()))
+            && self.is_earlier_life(&target.name, order)
+        {
             // The node restarted before the result arrived, and may be lost again: this result does
-            // not mean that it was fenced after that.
+            // not say whether it can be fenced after that.
             return;
         }
         if !success {

@@ -128,9 +128,14 @@ impl Dispatch<'_> {
                 return Next::AwaitReset { node: node.name.clone(), wait_ms };
             }
         }
-        let available =
-            |node: &str| self.peers.contains_key(node) && leading.retries.allow(action, node);
-        match assignment::of(action, cluster, available) {
+        let is_allowed = |node: &str| leading.retries.allow(action, node);
+        let available = |node: &str| self.peers.contains_key(node) && is_allowed(node);
+        let assignment = match assignment::of(action, cluster, available) {
+            // A node that is online may not have connected to a new leader yet. It may even be carrying this out.
+            Assignment::Impossible(_) => assignment::of(action, cluster, is_allowed),
+            assignment => assignment,
+        };
+        match assignment {
             Assignment::Impossible(reason) => Next::GiveUp(reason),
             // For example, a pending probe may find a reason for the node to stay.
             Assignment::Executor { node, work: Work::Leave }

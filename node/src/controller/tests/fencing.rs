@@ -36,6 +36,30 @@ fn the_next_leader_waits_for_whoever_fences_and_believes_him() {
     assert_eq!(sim.leading().cluster().fencings().iter().count(), 1);
 }
 
+/// Of two machines, the one that was just reset may be the next leader.
+#[test]
+fn a_new_leader_waits_for_the_only_node_that_can_fence_to_connect() {
+    let mut sim = Sim::new(&[&[cluster_step("stonith", "n3", &[])], &[]]);
+    sim.elect(0);
+    sim.configure_as(&CIB.replace(r#"<node id="2" uname="n2"/>"#, ""));
+    ["n1", "n3"].iter().for_each(|node| sim.boot(node, 1));
+    sim.disconnect(|controller, node| controller == 2 && node == "n1");
+    sim.elect(2);
+    assert_eq!(Vec::from_iter(sim.reasons_to_wait()), ["the executor of n1 is not connected"]);
+    sim.connect(2, "n1");
+    sim.end("n1", "1:1", 0);
+    let fencings = sim.leading().cluster().fencings().iter();
+    assert_eq!(Vec::from_iter(fencings.map(|fencing| fencing.succeeded)), [true]);
+}
+
+#[test]
+fn a_fencing_that_fails_after_its_target_has_restarted_is_not_held_against_it() {
+    let mut sim = fencing();
+    sim.boot("n3", 2);
+    sim.end("n1", "2:1", 1);
+    assert_eq!(sim.leading().cluster().failed_fencings().len(), 0);
+}
+
 /// The device's action is unknown then. So it is ordered again, and nothing is recovered before.
 #[test]
 fn fencing_that_was_lost_track_of_is_not_taken_for_done() {
