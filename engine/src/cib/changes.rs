@@ -7,9 +7,10 @@
 use std::collections::BTreeSet;
 
 use super::parse::{Document, ElementId, Name, names};
+use super::places;
 
 /// Attributes of the root that only count and date changes.
-const COUNTERS: [Name; 2] = [names::NUM_UPDATES, names::CIB_LAST_WRITTEN];
+const COUNTERS: [Name; 3] = [names::EPOCH, names::NUM_UPDATES, names::CIB_LAST_WRITTEN];
 
 /// The elements that a status section usually has. Any other element may affect the configuration.
 const OBSERVED: [Name; 10] = [
@@ -25,7 +26,7 @@ const OBSERVED: [Name; 10] = [
     names::LRM_RSC_OP,
 ];
 
-/// The changes in the status section of a document.
+/// The changes in the status section of a document, and in the target roles of its resources.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Changes {
     /// Whether elements with ids were added or removed, apart from operation histories. If so, an
@@ -35,30 +36,41 @@ pub(crate) struct Changes {
     pub(crate) histories: BTreeSet<ElementId>,
     /// Operation histories that were removed.
     pub(crate) gone: Vec<ElementId>,
+    /// Top-level resources in which a target role has changed. What was read from the configuration is outdated for
+    /// them.
+    pub(crate) retargeted: Vec<ElementId>,
 }
 
-/// The changes between two versions of a document; none if the configuration has changed, or may
-/// have.
+/// The changes between two versions of a document; none if anything but target roles has changed in
+/// the configuration, or may have.
 pub(crate) fn since(before: &Document, now: &Document) -> Option<Changes> {
     if !now.is_related_to(before) {
         return None;
     }
     let root = now.root();
     let status = now.child_by(root, names::STATUS);
+    let resources = places::section(now, &["configuration", "resources"]);
+    let mut retargeted = Vec::new();
     let mut next = Some(root);
     while let Some(e) = next {
-        let ignored = if e == root { &COUNTERS[..] } else { &[] };
-        let is_status = Some(e) == status;
-        let same = now.has_same_place(before, e)
-            && (is_status || now.has_same_children(before, e))
-            && now.has_same_attributes(before, e, ignored);
-        if !same {
+        if !now.has_same_place(before, e) {
             return None;
         }
-        next = following(now, e, !is_status);
+        let is_resource = resources.is_some() && now.parent(e) == resources;
+        if is_resource && !is_same_subtree(before, now, e) {
+            retargeted.push(differs_in_target_roles(before, now, e).then_some(e)?);
+        }
+        let is_opaque = is_resource || Some(e) == status;
+        let ignored = if e == root { &COUNTERS[..] } else { &[] };
+        if !(is_opaque || now.has_same_children(before, e))
+            || !now.has_same_attributes(before, e, ignored)
+        {
+            return None;
+        }
+        next = following(now, e, !is_opaque);
     }
     let Some(status) = status else {
-        return Some(Changes::default());
+        return Some(Changes { retargeted, ..Changes::default() });
     };
     let (old, new) = (observed(before, status)?, observed(now, status)?);
     let is_changed = |history: &ElementId| !is_same_history(before, now, *history);
@@ -72,9 +84,44 @@ pub(crate) fn since(before: &Document, now: &Document) -> Option<Changes> {
     };
     Some(Changes {
         gone,
+        retargeted,
         ids: old.with_ids != new.with_ids,
         histories: new.histories.into_iter().filter(is_changed).collect(),
     })
+}
+
+fn is_same_subtree(before: &Document, now: &Document, top: ElementId) -> bool {
+    now.subtree(top).all(|e| {
+        now.has_same_place(before, e)
+            && now.has_same_children(before, e)
+            && now.has_same_attributes(before, e, &[])
+    })
+}
+
+/// Whether a resource is the same apart from its target roles.
+fn differs_in_target_roles(before: &Document, now: &Document, resource: ElementId) -> bool {
+    let rest = |document: &Document| -> Vec<_> {
+        let others = document.subtree(resource).filter(|e| !only_sets_target_role(document, *e));
+        others.map(|e| (e, document.name_of(e), document.parent(e))).collect()
+    };
+    let kept = rest(now);
+    kept == rest(before) && kept.iter().all(|(e, ..)| now.has_same_attributes(before, *e, &[]))
+}
+
+/// Whether an element is a `target-role`, or a set with nothing else.
+fn only_sets_target_role(document: &Document, e: ElementId) -> bool {
+    let is_plain = |e| document.attr_by(e, names::ID_REF).is_none();
+    let is_set = |e| document.is(e, names::META_ATTRIBUTES) && is_plain(e);
+    let is_role = |e| {
+        document.is(e, names::NVPAIR)
+            && document.attr_by(e, names::NAME) == Some("target-role")
+            && is_plain(e)
+    };
+    if is_set(e) {
+        document.children(e).all(is_role)
+    } else {
+        is_role(e) && document.parent(e).is_some_and(is_set)
+    }
 }
 
 fn is_same_history(before: &Document, now: &Document, history: ElementId) -> bool {

@@ -78,7 +78,8 @@ impl Planner {
     #[must_use]
     pub fn has_planned_for(&self, cib: &Document) -> bool {
         let whole = self.whole.as_ref();
-        whole.is_some_and(|whole| changes::since(&whole.document, cib).is_some())
+        let changes = whole.and_then(|whole| changes::since(&whole.document, cib));
+        changes.is_some_and(|changes| changes.retargeted.is_empty())
     }
 
     /// The changes since the latest plan for the whole cluster. `None` if its configuration cannot
@@ -89,8 +90,9 @@ impl Planner {
 
     fn plan_partially(&mut self, input: &Input<'_>, changes: &Changes) -> Option<Graph> {
         let whole = self.whole.as_ref()?;
+        let changed = partial::changed_resources(whole, input.cib, changes)?;
         let rest = self.rest.get_or_insert_with(|| RestingResources::of(whole));
-        partial::plan(whole, rest.as_ref()?, input, changes)
+        partial::plan(whole, rest.as_ref()?, input, &changed)
     }
 
     /// Plans for the whole cluster after these changes, or from the beginning.
@@ -102,7 +104,9 @@ impl Planner {
         let &Input { cib, now } = input;
         self.rest = None;
         let new = match (self.whole.take(), changes) {
-            (Some(last), Some(changes)) => last.replan(cib, now, changes),
+            (Some(last), Some(changes)) if changes.retargeted.is_empty() => {
+                last.replan(cib, now, changes)
+            }
             _ => FullPlan::first(cib, now)?,
         };
         Ok(&self.whole.insert(new).plan)

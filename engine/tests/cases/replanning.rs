@@ -37,8 +37,8 @@ impl Random {
 pub(crate) enum Life {
     /// All kinds of events.
     Wild,
-    /// Only operation results and executed plans, after everything has started. Most resources are
-    /// then unaffected and left out of plans.
+    /// Only operation results, target roles and executed plans, after everything has started. Most
+    /// resources are then unaffected and left out of plans.
     Calm,
 }
 
@@ -78,8 +78,8 @@ pub(crate) fn live(
             return Err(format!("seed {seed:#x}, event {event}: {first:#?} after{story}"));
         }
         let kind = match life {
-            Life::Wild => random.below(12),
-            Life::Calm => [3, 3, 6, 6, 10, 11, 12, 12][random.below(8)],
+            Life::Wild => random.below(14),
+            Life::Calm => [3, 3, 6, 6, 10, 11, 12, 12, 13, 13][random.below(10)],
         };
         let happened = happen(kind, &mut cib, &mut now, &cluster, &new, &mut random);
         let _ = write!(story, "\n  {happened}");
@@ -167,6 +167,7 @@ fn happen(
         9 => return change_configuration(cib, random),
         10 => return forget_history(cib, random),
         12 => return change_result(cib, random),
+        13 => return change_target_role(cib, random),
         _ => {
             let root = cib.root();
             cib.set_attr(root, "num_updates", &now.to_string());
@@ -193,6 +194,34 @@ fn change_result(cib: &mut Document, random: &mut Random) -> String {
     let rc = random.of(&["0", "1", "7"]);
     cib.set_attr(operation, "rc-code", rc);
     format!("{:?} gives {rc}", cib.id(operation))
+}
+
+/// Sets or removes the target role of a resource.
+fn change_target_role(cib: &mut Document, random: &mut Random) -> String {
+    let resources = elements(cib, &["primitive", "group", "clone"]);
+    let Some(&resource) = random.pick(&resources) else {
+        return "there is no resource".to_owned();
+    };
+    let id = cib.id(resource).unwrap_or_default().to_owned();
+    let set_id = format!("{id}-role");
+    let root = cib.root();
+    cib.set_attr(root, "epoch", &random.below(1000).to_string());
+    if let Some(set) = cib.children(resource).find(|&e| cib.id(e) == Some(&set_id)) {
+        cib.remove(set);
+        return format!("{id} has no target role");
+    }
+    let set = match cib.first_child(resource) {
+        Some(first) => cib.insert_before(first, "meta_attributes"),
+        None => cib.append(resource, "meta_attributes"),
+    };
+    cib.set_attr(set, "id", &set_id);
+    let role = random.of(&["Stopped", "Stopped", "Started", "Unpromoted"]);
+    let pair = cib.append(set, "nvpair");
+    for (name, value) in [("id", &*format!("{set_id}-1")), ("name", "target-role"), ("value", role)]
+    {
+        cib.set_attr(pair, name, value);
+    }
+    format!("{id} is to be {role}")
 }
 
 /// All elements with one of these names.

@@ -67,6 +67,11 @@ fn indent(depth: usize, text: &mut String) {
 
 /// Appends an attribute value with Pacemaker's escapes: control characters become numbers.
 pub fn escape_attribute(value: &str, text: &mut String) {
+    // Almost no value has any. Without an early exit, many bytes are checked at once.
+    let is_special = |byte: u8| byte.is_ascii_control() | matches!(byte, b'<' | b'>' | b'&' | b'"');
+    if !value.bytes().fold(false, |found, byte| found | is_special(byte)) {
+        return text.push_str(value);
+    }
     let mut plain = 0;
     for (at, byte) in value.bytes().enumerate() {
         let control;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::excerpt::{self, Excerpt};
 use super::full::FullPlan;
-use super::resting::{self, RestingResources};
+use super::resting::{self, Histories, RestingResources};
 use crate::base::id::{ActionId, Id, IdSet, ResourceId, Table};
 use crate::cib::changes::{self, Changes};
 use crate::cib::parse::{Document, ElementId};
@@ -26,10 +26,10 @@ pub(super) fn plan(
     whole: &FullPlan,
     rest: &RestingResources,
     input: &Input<'_>,
-    changes: &Changes,
+    changed: &BTreeSet<String>,
 ) -> Option<Graph> {
     let &Input { cib, now } = input;
-    let parts = moving_parts(whole, rest, cib, changes)?;
+    let parts = moving_parts(whole, rest, changed)?;
     let before = &whole.cluster.state;
     let moves = |resource: &ResourceId| parts.contains(rest.components.part(*resource));
     let excerpt = excerpt::make(cib, before, rest, &parts);
@@ -67,27 +67,36 @@ pub(super) fn plan(
     Some(graph)
 }
 
+/// The names of the resources that have changed since the latest full plan. `None` if a node has changed.
+pub(super) fn changed_resources(
+    whole: &FullPlan,
+    cib: &Document,
+    changes: &Changes,
+) -> Option<BTreeSet<String>> {
+    let attributes = changes::of_attributes(&whole.document, cib)?;
+    let names = |document: &Document, elements: &mut dyn Iterator<Item = &ElementId>| {
+        elements
+            .map(|e| document.id(*e).unwrap_or_default().to_owned())
+            .collect::<BTreeSet<String>>()
+    };
+    let mut changed = names(cib, &mut changes.histories.iter());
+    changed.append(&mut names(&whole.document, &mut changes.gone.iter()));
+    changed.append(&mut names(cib, &mut changes.retargeted.iter()));
+    for attribute in &attributes {
+        changed.insert(places::failures_of(attribute)?.0.to_owned());
+    }
+    Some(changed)
+}
+
 /// The components that were not resting in the latest full plan, and those that have changed since.
 /// `None` if the changes can affect others.
 fn moving_parts(
     whole: &FullPlan,
     rest: &RestingResources,
-    cib: &Document,
-    changes: &Changes,
+    changed: &BTreeSet<String>,
 ) -> Option<IdSet<ResourceId>> {
-    let attributes = changes::of_attributes(&whole.document, cib)?;
-    let names = |document: &Document, histories: &mut dyn Iterator<Item = &ElementId>| {
-        histories
-            .map(|history| document.id(*history).unwrap_or_default().to_owned())
-            .collect::<BTreeSet<String>>()
-    };
-    let mut changed = names(cib, &mut changes.histories.iter());
-    changed.append(&mut names(&whole.document, &mut changes.gone.iter()));
-    for attribute in &attributes {
-        changed.insert(places::failures_of(attribute)?.0.to_owned());
-    }
     let mut parts = rest.moving.clone();
-    for name in &changed {
+    for name in changed {
         parts.insert(rest.components.part(*rest.names.get(name)?));
     }
     // If most of the cluster is affected, a full plan is as fast.
@@ -145,11 +154,11 @@ impl<'e> Numbers<'e> {
         transition: &Transition,
         graph: &mut Graph,
     ) -> Option<()> {
-        let draft = &transition.draft;
+        let (draft, histories) = (&transition.draft, Histories::of(world));
         let skipped = |id: ActionId| -> Option<usize> {
             let index = id.index();
             if index < draft.made.by_histories {
-                let history = resting::history_of(world, draft, id)?;
+                let history = histories.behind(draft, id)?;
                 return self.excerpt.asked_before.get(&history).copied();
             }
             // The action belongs to the last turn that began before it was created.

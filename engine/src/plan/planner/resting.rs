@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use super::components::Components;
 use super::full::FullPlan;
-use crate::base::id::{ActionId, Id, IdSet, ResourceId, Table};
+use crate::base::id::{ActionId, Id, IdSet, NodeId, ResourceId, Table};
 use crate::base::value::Score;
 use crate::cib::parse::{ElementId, names};
 use crate::cib::places;
@@ -18,6 +18,7 @@ use crate::plan::assign::Placement;
 use crate::plan::config::{NodeKind, PlacementStrategy, Role, Variant};
 use crate::plan::draft::Draft;
 use crate::plan::graph::Transition;
+use crate::plan::state::State;
 use crate::plan::task::ActionRequest;
 use crate::plan::world::World;
 
@@ -207,9 +208,9 @@ fn requested(world: World<'_>, draft: &Draft) -> Option<BTreeMap<ElementId, usiz
     let document = world.document;
     let mut requested = BTreeMap::new();
     let mut histories = document.descendants_by(document.root(), names::LRM_RESOURCE);
-    let mut last = None;
+    let (known, mut last) = (Histories::of(world), None);
     for index in 0..draft.made.by_histories {
-        let history = history_of(world, draft, ActionId::from_index(index))?;
+        let history = known.behind(draft, ActionId::from_index(index))?;
         if last != Some(history) {
             last = Some(histories.find(|&next| next == history)?);
         }
@@ -218,18 +219,35 @@ fn requested(world: World<'_>, draft: &Draft) -> Option<BTreeMap<ElementId, usiz
     Some(requested)
 }
 
-/// The history that has requested an action.
-pub(super) fn history_of(world: World<'_>, draft: &Draft, id: ActionId) -> Option<ElementId> {
-    let World { document, state, .. } = world;
-    let action = &draft.actions[id];
-    let (resource, node) = (action.resource?, action.node?);
-    let lrm = document.child_by(state.node_states[node].element?, names::LRM)?;
-    let list = document.child_by(lrm, names::LRM_RESOURCES)?;
-    let configured = &state.resources[resource];
-    let is_named = |history: &ElementId| {
-        let name = document.id(*history);
-        name == Some(&configured.id) || name == Some(&configured.config_id)
-    };
-    let mut histories = document.children(list).filter(is_named);
-    histories.next().filter(|_| histories.next().is_none())
+/// The histories of a cluster, by node and name. `None` stands for a name that occurs twice on a node.
+pub(super) struct Histories<'w> {
+    state: &'w State,
+    by_name: BTreeMap<(NodeId, &'w str), Option<ElementId>>,
+}
+
+impl<'w> Histories<'w> {
+    pub(super) fn of(World { document, state, .. }: World<'w>) -> Self {
+        let mut by_name = BTreeMap::new();
+        for (node, observed) in state.node_states.enumerate() {
+            let all = observed.element.into_iter().flat_map(|e| places::histories(document, e));
+            for (name, history) in all.filter_map(|e| Some((document.id(e)?, e))) {
+                by_name
+                    .entry((node, name))
+                    .and_modify(|known| *known = None)
+                    .or_insert(Some(history));
+            }
+        }
+        Self { state, by_name }
+    }
+
+    /// The history that has requested an action. `None` if that is ambiguous.
+    pub(super) fn behind(&self, draft: &Draft, id: ActionId) -> Option<ElementId> {
+        let action = &draft.actions[id];
+        let (resource, node) = (&self.state.resources[action.resource?], action.node?);
+        let find = |name: &str| self.by_name.get(&(node, name)).copied();
+        match (find(&resource.id), find(&resource.config_id)) {
+            (Some(one), Some(other)) if one != other => None,
+            (one, other) => one.or(other)?,
+        }
+    }
 }
