@@ -7,6 +7,7 @@
 pub mod action;
 pub mod agreement;
 pub mod command;
+mod configuration;
 pub mod event;
 pub mod feature;
 pub mod fencing_cause;
@@ -44,6 +45,7 @@ use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 
+pub use configuration::as_patch;
 pub use pending::PendingAction;
 pub use status::{attributes, failures, recurring};
 pub(crate) use upkeep::base_name;
@@ -369,6 +371,8 @@ impl Cluster {
                 Ok(())
             }
             Command::ReplaceConfig { expected, cib } => self.replace_config(expected, &cib, news),
+            Command::PatchConfig { expected, patch } => self.patch_config(expected, &patch, news),
+            Command::Disable { resource } => self.disable(&resource, news),
             Command::NodeUp { node, journal, incarnation, acknowledged } => {
                 self.node_up(node, journal, incarnation, acknowledged, news)
             }

@@ -24,6 +24,8 @@ mod others;
 pub(crate) mod proposer;
 mod report;
 mod silence;
+mod snapshots;
+mod status;
 mod submissions;
 mod take_over;
 mod teller;

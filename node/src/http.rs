@@ -44,6 +44,6 @@ pub mod types;
 pub(crate) use history::described;
 pub use login::Login;
 pub use metrics::serve_metrics;
-pub(crate) use server::told;
+pub(crate) use server::{MAX_CIB, told};
 pub use server::{answer, serve, serve_with_page};
 pub(crate) use trial::happening;

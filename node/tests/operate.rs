@@ -375,6 +375,35 @@ fn any_controller_takes_orders_and_tells_history() {
 }
 
 #[test]
+fn agents_on_workers_change_tickets_and_report_failures() {
+    let cluster = TestCluster::small();
+    let executor = cluster.local.executor_folder("n2");
+    let call = |tool: &str, arguments: &str| {
+        let mut command = Command::new(executor.join("tools").join(tool));
+        command.args(arguments.split(' ')).env("LOCKSTEP_SOCKET", executor.join("agents.sock"));
+        let output = command.output().expect("the tool runs");
+        assert!(output.status.success(), "{tool}: {}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8(output.stdout).unwrap()
+    };
+    call("crm_ticket", "-t site -g --force -S owner -v 7");
+    assert_eq!(call("crm_ticket", "-t site -G owner"), "7\n");
+    call("crm_resource", "--fail -r db -N n1");
+    cluster.is_in("fail-count-db", &["config", "show", "status"]);
+}
+
+#[test]
+fn a_service_is_disabled_with_one_request_and_a_fence_device_with_checks() {
+    let cluster = TestCluster::small();
+    cluster.ok(&["resource", "disable", "web", "--wait"]);
+    assert!(cluster.place("web").starts_with("stopped"), "{}", cluster.place("web"));
+    cluster.is_in("already", &["resource", "disable", "web"]);
+    cluster.fails(105, "did you mean 'web'?", &["resource", "disable", "wbe"]);
+    cluster.ok(&["resource", "enable", "web", "--wait"]);
+    assert_eq!(cluster.place("web"), "started on n1");
+    cluster.fails(0, "reduces the reserve", &["resource", "disable", "power"]);
+}
+
+#[test]
 fn a_node_that_lost_its_quorum_stops_what_it_runs() {
     let mut cluster = TestCluster::new(&["n1", "n2", "n3"], &[]);
     assert_eq!(cluster.place("db"), "started on n1");

@@ -8,9 +8,12 @@ impl Person {
     /// The user with this id; `None` if the system has no such account.
     #[must_use]
     pub fn of_uid(uid: u32) -> Option<Self> {
-        let uid = uid.to_string();
-        let name = id("-un", &uid)?.trim().to_owned();
-        Some(Self { name, groups: groups(&uid)? })
+        Some(Self { name: Self::name_of(uid)?, groups: groups(&uid.to_string())? })
+    }
+
+    /// The name of the user with this id. Groups take longer to look up.
+    pub(crate) fn name_of(uid: u32) -> Option<String> {
+        Some(id("-un", &uid.to_string())?.trim().to_owned())
     }
 
     /// The user with this name, which ACLs may restrict without an account on this machine.

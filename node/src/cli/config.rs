@@ -13,7 +13,7 @@ use lockstep_engine::Severity;
 use lockstep_engine::parse::{Document, Limits};
 
 use super::drill::guard;
-use super::live::Live;
+use super::live::{Live, without_status};
 use super::revise::{self, NewErrors};
 use super::{Failure, Outcome, Target, cib_file, output};
 use crate::controller::halves;
@@ -205,7 +205,7 @@ fn replace(
     // Mistakes in the text are reported by the controller that takes it.
     let new = Document::parse(&cib, &Limits::default()).ok();
     let lost = new.as_ref().map_or_else(Vec::new, |new| dropped(&before, new));
-    let mut caused = revise::caused_notes(&before.to_xml(), &String::from_utf8_lossy(&cib));
+    let mut caused = revise::caused_notes(&without_status(&before), &String::from_utf8_lossy(&cib));
     if let Some(new) = &new {
         caused.extend(revise::unread_parameters(&before, new, Severity::Warning));
     }

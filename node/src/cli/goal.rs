@@ -52,8 +52,12 @@ fn runs(resource: &ResourceStatus) -> bool {
 impl Goal<'_> {
     /// Returns an error with the reason if the cluster is not in this state.
     pub(super) fn check(self, live: &Live) -> Outcome {
-        let status: Status = live.get("/v1/status?amiss=true")?;
-        match self.unmet(&live.cib()?, &status) {
+        let cib = live.cib()?;
+        // Problems take a controller much longer to find, and are mostly needed only for the error.
+        if !matches!(self, Self::Well(_)) && self.unmet(&cib, &live.status()?).is_none() {
+            return Ok(());
+        }
+        match self.unmet(&cib, &live.get("/v1/status?amiss=true")?) {
             None => Ok(()),
             Some(why) => Err(Failure::new(Exit::Error, why)),
         }

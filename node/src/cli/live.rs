@@ -7,6 +7,7 @@ use std::io::Write;
 use std::time::Duration;
 
 use lockstep_engine::parse::{Document, Limits};
+use lockstep_engine::places;
 use lockstep_engine::time::{Date, Span, Timestamp};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -18,8 +19,11 @@ use super::{Failure, Target, runtime};
 use crate::clock::{self, Clock};
 use crate::cluster::status;
 use crate::exit::Exit;
+use crate::http::MAX_CIB;
 use crate::http::client::{Client, ClientError};
-use crate::http::types::{AppliedAnswer, ConfigAnswer, EventText, Events, NoteText, Status};
+use crate::http::types::{
+    AppliedAnswer, ConfigAnswer, DisableRequest, EventText, Events, NoteText, Status,
+};
 
 /// Number of attempts to change a configuration that others are changing, too.
 const ATTEMPTS: usize = 20;
@@ -140,6 +144,11 @@ impl Live {
         self.get("/v1/status")
     }
 
+    /// The status without nodes, resources and actions. Earlier versions send all of it.
+    pub(super) fn brief_status(&self) -> Result<Status, Failure> {
+        self.get("/v1/status?brief=true")
+    }
+
     /// The controller's configuration and status.
     pub(super) fn cib(&self) -> Result<Document, Failure> {
         self.document("/v1/cib")
@@ -167,6 +176,20 @@ impl Live {
         Ok(self.runtime.block_on(self.client.post_json(path, request))?)
     }
 
+    /// Disables a resource with a single request. `None` if the controller wants a whole configuration instead: it is
+    /// older, ACLs are in force, or the change needs checks.
+    pub(super) fn disable(&self, resource: &str) -> Result<Option<Changed<()>>, Failure> {
+        let request = DisableRequest { resource: resource.to_owned() };
+        match self.runtime.block_on(self.client.post_json("/v1/disable", &request)) {
+            Ok(AppliedAnswer { index, events }) => {
+                let index = (!events.is_empty()).then_some(index);
+                Ok(Some(Changed { result: (), index, notes: Vec::new() }))
+            }
+            Err(ClientError::Refused { code: 400..500, .. }) => Ok(None),
+            Err(error) => Err(error.into()),
+        }
+    }
+
     /// Posts a request without content.
     pub(super) fn post<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
         Ok(self.runtime.block_on(self.client.post(path, Vec::new()))?)
@@ -182,7 +205,10 @@ impl Live {
         let force = self.force.then(|| "force=true".to_owned());
         let query: Vec<String> = [expected, force].into_iter().flatten().collect();
         let path = format!("/v1/config?{}", query.join("&"));
-        self.runtime.block_on(self.client.post(&path, cib))
+        // Otherwise the text stays as it is, because errors name places in it.
+        let long = (cib.len() > MAX_CIB).then(|| Document::parse(&cib, &Limits::default()));
+        let short = long.and_then(Result::ok).map(|long| without_status(&long).into_bytes());
+        self.runtime.block_on(self.client.post(&path, short.unwrap_or(cib)))
     }
 
     /// Changes the configuration. Calls `edit` again if the configuration has changed in the
@@ -193,12 +219,12 @@ impl Live {
     ) -> Result<Changed<T>, Failure> {
         let mut last = None;
         for _ in 0..ATTEMPTS {
-            let applied = self.status()?.controller.applied;
+            let applied = self.brief_status()?.controller.applied;
             let mut cib = self.cib()?;
-            let before = cib.to_xml();
+            let before = without_status(&cib);
             let expected = epoch(&cib);
             let result = edit(&mut cib)?;
-            let after = cib.to_xml();
+            let after = without_status(&cib);
             if before == after {
                 return Ok(Changed { result, index: None, notes: Vec::new() });
             }
@@ -234,7 +260,8 @@ impl Live {
         patience: &Patience,
         quiet: bool,
     ) -> Result<Status, Failure> {
-        self.until(since, patience, quiet, |status| is_settled(status, since))
+        self.watch(since, patience, quiet, Self::brief_status, |status| is_settled(status, since))?;
+        self.status()
     }
 
     /// Waits until `is_done` accepts the status, and reports progress.
@@ -243,17 +270,29 @@ impl Live {
         since: u64,
         patience: &Patience,
         quiet: bool,
-        mut says_so: impl FnMut(&Status) -> bool,
+        is_done: impl FnMut(&Status) -> bool,
+    ) -> Result<Status, Failure> {
+        self.watch(since, patience, quiet, Self::status, is_done)
+    }
+
+    /// The same, with the status that `look` returns.
+    fn watch(
+        &self,
+        since: u64,
+        patience: &Patience,
+        quiet: bool,
+        look: fn(&Self) -> Result<Status, Failure>,
+        mut is_done: impl FnMut(&Status) -> bool,
     ) -> Result<Status, Failure> {
         let clock = Clock::start();
         let deadline_ms = patience.deadline_ms(&clock);
         // Without a change to wait for, report events from now on.
         let mut seen = match since {
-            0 => self.status()?.controller.applied,
+            0 => self.brief_status()?.controller.applied,
             since => since,
         };
         loop {
-            let status = self.status()?;
+            let status = look(self)?;
             let path = format!("/v1/events?after={seen}");
             let news: Events = self.get(&path)?;
             seen = seen.max(news.next);
@@ -263,13 +302,13 @@ impl Live {
                     let _ = writeln!(std::io::stderr(), "{line}");
                 }
             }
-            if says_so(&status) {
+            if is_done(&status) {
                 return Ok(status);
             }
             let left_ms = deadline_ms.saturating_sub(clock.monotonic_ms());
             if left_ms == 0 {
                 let seconds = patience.timeout;
-                let doing = pending(&status);
+                let doing = pending(&self.status().unwrap_or(status));
                 let message = format!("not finished after {seconds} s: {doing}");
                 return Err(Failure::new(Exit::Timeout, message));
             }
@@ -295,6 +334,15 @@ pub(super) struct Changed<T> {
     pub(super) index: Option<u64>,
     /// Warnings and hints about the new configuration.
     pub(super) notes: Vec<NoteText>,
+}
+
+/// A CIB as XML, with an empty status section. In a large cluster, that section is most of it.
+pub(super) fn without_status(cib: &Document) -> String {
+    let mut cib = cib.clone();
+    let root = cib.root();
+    places::remove_children(&mut cib, root, "status");
+    cib.append(root, "status");
+    cib.to_xml()
 }
 
 /// The version of a CIB's configuration.

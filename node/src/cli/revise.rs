@@ -8,7 +8,7 @@ use lockstep_engine::Severity;
 use lockstep_engine::parse::Document;
 
 use super::drill::guard;
-use super::live::{Changed, Live};
+use super::live::{Changed, Live, without_status};
 use super::{Failure, agent, output};
 use crate::agent::Metadata;
 use crate::edit::create::ParameterCheck;
@@ -59,7 +59,7 @@ pub(super) fn revise_with<T>(
     let changed = live.change(|cib| {
         let before = cib.clone();
         let result = edit(cib)?;
-        let (old, new) = (before.to_xml(), cib.to_xml());
+        let (old, new) = (without_status(&before), without_status(cib));
         // The operator has not seen the text that places refer to.
         let notes = caused_notes(&old, &new).into_iter();
         caused = notes.map(|note| Note { place: None, ..note }).collect();
@@ -80,7 +80,7 @@ pub(super) fn caused_notes(before: &str, after: &str) -> Vec<Note> {
     let now = Live::now();
     let admitted = |text: &str| policy::admit(text.as_bytes(), now).ok();
     // The controller reports why it refuses a configuration.
-    let Some(after) = admitted(after) else {
+    let Some(after) = admitted(after).filter(|after| !after.notes.is_empty()) else {
         return Vec::new();
     };
     match admitted(before) {

@@ -183,6 +183,15 @@ pub enum Command {
         /// The node on which the user was.
         node: String,
     },
+    /// Change parts of the configuration, if it is still the expected one.
+    PatchConfig {
+        /// The version from which the patch was made.
+        expected: Epoch,
+        /// A patch in Pacemaker's format.
+        patch: Vec<u8>,
+    },
+    /// Set the target role of a resource to `Stopped`.
+    Disable { resource: String },
 }
 
 impl Command {
@@ -209,6 +218,7 @@ impl Command {
             }
             Self::Fail { .. } => Feature::PlaysFailures.since(),
             Self::Sign { .. } => Feature::NamesUsers.since(),
+            Self::PatchConfig { .. } | Self::Disable { .. } => Feature::ReplicatesChanges.since(),
         }
     }
 }

@@ -50,6 +50,10 @@ pub enum Feature {
     KeepsWatchdogs,
     /// Nodes watch shared disks, and are fenced through them.
     FencesThroughDisks,
+    /// The log contains changes of the configuration instead of whole configurations.
+    ReplicatesChanges,
+    /// Snapshots are compressed.
+    CompressesSnapshots,
 }
 
 impl Feature {
@@ -77,6 +81,8 @@ impl Feature {
             | Self::SeparatesRemoteNodes
             | Self::SuspectsOpenStarts
             | Self::FencesThroughDisks
+            | Self::ReplicatesChanges
+            | Self::CompressesSnapshots
             | Self::KeepsWatchdogs => 4,
         }
     }

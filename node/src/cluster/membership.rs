@@ -1,10 +1,9 @@
-//! Effects of changes of the configuration, of nodes, and of their attributes.
+//! Effects of nodes that come and go, and of changes of their attributes.
 
 use lockstep_engine::action::Task;
-use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
 
-use super::command::{Command, Epoch, Lifetime};
+use super::command::{Command, Lifetime};
 use super::event::What;
 use super::feature::Feature;
 use super::policy::Reached;
@@ -27,79 +26,6 @@ impl Cluster {
             expected: Some(self.epoch()),
             cib: cib.to_xml().into_bytes(),
         })
-    }
-
-    pub(super) fn replace_config(
-        &mut self,
-        expected: Option<Epoch>,
-        bytes: &[u8],
-        news: &mut Vec<What>,
-    ) -> Result<(), Refusal> {
-        let present = self.epoch();
-        if let Some(expected) = expected.filter(|expected| *expected != present) {
-            return Err(Refusal::OtherEpoch { expected, present });
-        }
-        let given = Document::parse(bytes, &Limits::default())
-            .map_err(|error| Refusal::NotACib(error.to_string()))?;
-        let Some(configuration) = given.child(given.root(), "configuration") else {
-            let message =
-                format!("a <{}> without <configuration> is not a CIB", given.name(given.root()));
-            return Err(Refusal::NotACib(message));
-        };
-        let has_watchdogs = self.has_noted_watchdogs();
-        let root = self.cib.root();
-        if let Some(old) = self.cib.child(root, "configuration") {
-            self.cib.remove(old);
-        }
-        let new = self.cib.copy_from(&given, configuration, root);
-        if let Some(status) = self.cib.child(root, "status") {
-            self.cib.move_before(new, status);
-        }
-        for (name, value) in given.attrs(given.root()) {
-            let kept = ["admin_epoch", "epoch", "num_updates", "have-quorum", "dc-uuid"];
-            if !kept.contains(&name) {
-                self.cib.set_attr(root, name, value);
-            }
-        }
-        self.configured = true;
-        if has_watchdogs {
-            self.keep_watchdogs();
-        }
-        let admin = status::number(&given, "admin_epoch").max(present.admin);
-        self.cib.set_attr(root, "admin_epoch", &admin.to_string());
-        self.find_remote_nodes();
-        if Feature::SeparatesRemoteNodes.is_in(self.versions.level()) {
-            for node in self.derived.remote_nodes.keys() {
-                status::member_is_remote(&mut self.cib, node);
-            }
-        }
-        // Nodes that are online stay even if the new configuration lacks them. Lost nodes stay,
-        // too: they still have to be fenced.
-        for (node, record) in &mut self.nodes {
-            let stays = record.online || status::is_expected(&self.cib, node);
-            if stays && !self.derived.remote_nodes.contains_key(node) {
-                status::ensure_node(&mut self.cib, node);
-            }
-            if let Some(id) = status::node_id(&self.cib, node) {
-                record.id = id;
-            }
-        }
-        // It may give nodes other ids than the previous configuration, or than those assigned to
-        // nodes that joined before there was one.
-        status::renumber_states(&mut self.cib);
-        if Feature::LearnsWhatRemains.is_in(self.versions.level()) {
-            self.suspect_unasked();
-        }
-        self.configuration_changed(news);
-        self.interrupt("the configuration changed", news);
-        Ok(())
-    }
-
-    pub(super) fn configuration_changed(&mut self, news: &mut Vec<What>) {
-        status::bump(&mut self.cib, "epoch");
-        let root = self.cib.root();
-        self.cib.set_attr(root, "num_updates", "0");
-        news.push(What::Configured { epoch: self.epoch().to_string() });
     }
 
     pub(super) fn node_up(

@@ -4,12 +4,16 @@
 //! digest of the controller that made the snapshot.
 //!
 //! The layout is the latest one that all members can read ([`Versions::layout`]). Layouts since
-//! [`OLDEST`] can be read.
+//! [`OLDEST`] can be read. Layout 6 is a snapshot of an earlier layout, [compressed](compress).
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::io::Read;
 use std::sync::Arc;
 
 use bincode::{Decode, Encode};
+use flate2::Compression;
+use flate2::bufread::{ZlibDecoder, ZlibEncoder};
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 
@@ -25,8 +29,9 @@ use crate::codec;
 #[cfg(test)]
 mod tests;
 
-/// The latest layout that this program knows. Each layout adds its fields after the earlier ones.
-pub(super) const NEWEST: u16 = 5;
+/// The latest layout that this program knows.
+pub(super) const NEWEST: u16 = COMPRESSED;
+const COMPRESSED: u16 = 6;
 /// The oldest supported layout. Earlier ones were never released.
 const OLDEST: u16 = 4;
 
@@ -78,6 +83,28 @@ pub enum SnapshotError {
     /// The snapshot belongs to another cluster.
     #[error("the snapshot belongs to cluster '{0}'")]
     OfAnother(String),
+}
+
+/// Compresses a snapshot, most of which is XML.
+#[must_use]
+pub fn compress(snapshot: &[u8]) -> Vec<u8> {
+    let mut bytes = COMPRESSED.to_le_bytes().to_vec();
+    match ZlibEncoder::new(snapshot, Compression::fast()).read_to_end(&mut bytes) {
+        Ok(_) => bytes,
+        Err(_) => snapshot.to_vec(),
+    }
+}
+
+/// A snapshot without its compression, if it has any.
+fn decompress(bytes: &[u8]) -> Result<Cow<'_, [u8]>, SnapshotError> {
+    let Some(compressed) = bytes.strip_prefix(&COMPRESSED.to_le_bytes()) else {
+        return Ok(Cow::Borrowed(bytes));
+    };
+    let mut whole = Vec::new();
+    // The decoder would refuse anything longer.
+    let read = ZlibDecoder::new(compressed).take(codec::MAX_BYTES as u64).read_to_end(&mut whole);
+    read.map_err(|error| SnapshotError::Malformed(error.to_string()))?;
+    Ok(Cow::Owned(whole))
 }
 
 impl Cluster {
@@ -151,10 +178,11 @@ impl Cluster {
         policy: Arc<dyn Policy>,
     ) -> Result<Self, SnapshotError> {
         let malformed = |why: String| SnapshotError::Malformed(why);
+        let bytes = decompress(bytes)?;
         let (layout, rest) =
             bytes.split_first_chunk::<2>().ok_or_else(|| malformed("too short".into()))?;
         let layout = u16::from_le_bytes(*layout);
-        if layout < OLDEST {
+        if layout < OLDEST || layout == COMPRESSED {
             let why = format!("no release has written layout {layout}");
             return Err(malformed(why));
         }

@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use lockstep_engine::Severity;
 use lockstep_engine::explain::quoted;
-use lockstep_engine::parse::Document;
+use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::time::Timestamp;
 
 use super::{Baseline, DrillError, listed};
 use crate::cluster::status;
 use crate::cluster::view::Role;
+use crate::edit;
 use crate::http::types::{Drill, DrillConditions, DrillKind, LostService, MachineReserve, Reserve};
 use crate::problems::Problem;
 
@@ -128,6 +129,41 @@ pub(crate) fn problems(drills: &[Drill], onset: impl Fn(&Drill) -> Option<Onset>
     of_machines.into_iter().chain(of_incidents).collect()
 }
 
+/// Whether stopping a resource may reduce the reserve. Stopped services need none, so that takes a fence device or a
+/// node which stops, too: as part of the resource, or through a constraint.
+pub(crate) fn may_depend_on(cib: &Document, resource: &str) -> bool {
+    let below = |name| edit::section(cib, name).into_iter().flat_map(|e| cib.descendants(e));
+    let tops = edit::section(cib, "resources").into_iter().flat_map(|e| cib.children(e));
+    let mut vital = BTreeSet::new();
+    for top in tops.filter(|top| cib.subtree(*top).any(|e| is_device_or_node(cib, e))) {
+        if cib.name(top) == "template" {
+            return true;
+        }
+        vital.extend(cib.subtree(top).filter_map(|e| cib.id(e)));
+    }
+    let ties_vital = |e: ElementId| {
+        let names: &[&str] = match cib.name(e) {
+            "rsc_colocation" => &["rsc", "with-rsc"],
+            "rsc_order" => &["first", "then"],
+            "resource_ref" | "obj_ref" => &["id"],
+            _ => &[],
+        };
+        names.iter().filter_map(|name| cib.attr(e, name)).any(|id| vital.contains(id))
+    };
+    vital.contains(resource) || below("constraints").chain(below("tags")).any(ties_vital)
+}
+
+/// Whether an element makes its resource a fence device, a remote node or a guest.
+fn is_device_or_node(cib: &Document, e: ElementId) -> bool {
+    match cib.name(e) {
+        "primitive" | "template" => {
+            cib.attr(e, "class") == Some("stonith") || cib.attr(e, "type") == Some("remote")
+        }
+        "nvpair" => cib.attr(e, "name") == Some("remote-node"),
+        name => name == "bundle",
+    }
+}
+
 /// What a change does to the reserve.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Impact {
@@ -136,16 +172,18 @@ pub(crate) enum Impact {
     OutOfTime,
 }
 
-/// Compares the reserve before and after a change. Both CIBs have a status section. `has_time` is asked before each drill.
+/// Compares the reserve before and after a change. Both CIBs have a status section.
+/// `has_time_for` is asked before each drill, with the number of drills that are certain to follow.
 pub(crate) fn impact(
     [before, after]: [Document; 2],
     now: Timestamp,
     conditions: &DrillConditions,
-    has_time: impl Fn() -> bool,
+    mut has_time_for: impl FnMut(usize) -> bool,
 ) -> Result<Impact, DrillError> {
-    let play_all = |baseline: &Baseline| -> Result<Option<Vec<Drill>>, DrillError> {
+    let mut play_all = |baseline: &Baseline| -> Result<Option<Vec<Drill>>, DrillError> {
         let scenarios = baseline.reserve_scenarios();
-        scenarios.iter().map(|one| has_time().then(|| baseline.play(one)).transpose()).collect()
+        let left = (1..=scenarios.len()).rev().zip(&scenarios);
+        left.map(|(left, one)| has_time_for(left).then(|| baseline.play(one)).transpose()).collect()
     };
     let Some(mut new) = play_all(&Baseline::new(after, now, conditions.clone())?)? else {
         return Ok(Impact::OutOfTime);
@@ -178,4 +216,32 @@ pub(crate) fn impact(
         drill.warning(drill.unexpected_losses().filter(is_new))
     });
     Ok(Impact::Known(warnings.collect()))
+}
+
+#[cfg(test)]
+mod tests {
+    use lockstep_engine::parse::Limits;
+
+    use super::*;
+
+    #[test]
+    fn only_devices_and_nodes_carry_the_reserve() {
+        let depends = |resource: &str, constraints: &str| {
+            let text = format!(
+                "<cib><configuration><resources><primitive id='web'/>
+                 <group id='power'><primitive id='cable'/><primitive id='board' class='stonith'/></group>
+                 <primitive id='vm'><meta_attributes><nvpair name='remote-node' value='g'/></meta_attributes></primitive>
+                 </resources><constraints>{constraints}</constraints></configuration></cib>"
+            );
+            let cib = Document::parse(text.as_bytes(), &Limits::default()).expect("it is XML");
+            may_depend_on(&cib, resource)
+        };
+        assert!(["power", "cable", "board", "vm"].iter().all(|resource| depends(resource, "")));
+        assert!(!depends("web", "<rsc_location rsc='board' node='n1'/>"));
+        assert!(depends("web", "<rsc_order first='web' then='vm'/>"));
+        assert!(depends(
+            "web",
+            "<rsc_order><resource_set><resource_ref id='power'/></resource_set></rsc_order>"
+        ));
+    }
 }

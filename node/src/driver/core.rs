@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use lockstep_consensus::runtime::{Event as GroupEvent, Handle};
 use lockstep_consensus::types::Role;
@@ -16,10 +17,11 @@ use super::handle::{CoreHandle, Message, Reply, SubmitError};
 use super::log_lines::{log, warn_of_watchdog, without_quorum};
 use super::metrics::Metrics;
 use super::report::{Cached, View};
+use super::snapshots::{self, Schedule};
 use super::submissions::Submissions;
 use super::teller::Alerts;
 use super::watchdog::SelfFencing;
-use crate::clock::Clock;
+use crate::clock::{Clock, thread_time};
 use crate::cluster::command::{Command, Entry};
 use crate::cluster::event::{Event, What};
 use crate::config::{Config, ControllerAddress};
@@ -31,10 +33,6 @@ use crate::orders::ConnectionId;
 const INBOX: usize = 4096;
 /// Maximum number of queued proposals.
 const OUTBOX: usize = 4096;
-/// Number of entries after which a snapshot is made.
-const SNAPSHOT_ENTRIES: u64 = 5_000;
-/// Size of the log, in bytes, after which a snapshot is made.
-const SNAPSHOT_BYTES: u64 = 64 << 20;
 
 /// What the core knows about its controller.
 #[derive(Clone, Debug)]
@@ -120,7 +118,7 @@ pub(crate) fn start(
         milestones: Milestones::default(),
         configured_at: None,
         cached: Cached::default(),
-        snapshot_at: 0,
+        snapshots: Schedule::default(),
         offered_first_cib: false,
         alerts,
         inbox: inbox.downgrade(),
@@ -167,8 +165,7 @@ pub(super) struct Core {
     /// Time of the latest change of the configuration, in seconds since the epoch.
     pub(super) configured_at: Option<i64>,
     pub(super) cached: Cached,
-    /// Index of the latest snapshot.
-    snapshot_at: u64,
+    snapshots: Schedule,
     offered_first_cib: bool,
     watchdog: Option<SelfFencing>,
     /// Start of this process, in seconds since the epoch.
@@ -257,8 +254,9 @@ impl Core {
                 let index = committed.index;
                 let (began, planned) = (self.about.clock.elapsed(), self.metrics.planned);
                 self.step(Input::Committed { index, data: committed.data.to_vec() })?;
+                let took = self.about.clock.elapsed().saturating_sub(began);
+                self.snapshots.add(took);
                 if self.metrics.planned > planned {
-                    let took = self.about.clock.elapsed().saturating_sub(began);
                     self.metrics.planning.add(took);
                 }
                 self.news.send_replace(index);
@@ -269,7 +267,7 @@ impl Core {
                 // The group's initial state contains no cluster.
                 if !data.is_empty() {
                     self.step(Input::Restore { data: data.to_vec() })?;
-                    self.snapshot_at = index;
+                    self.snapshots.begin(index, Duration::ZERO);
                 }
                 self.news.send_replace(index);
                 Ok(())
@@ -439,20 +437,12 @@ impl Core {
     }
 
     fn snapshot_if_due(&mut self, index: u64) {
-        let bytes = self.group.status().log_bytes;
-        let entries = index.saturating_sub(self.snapshot_at);
-        if entries < SNAPSHOT_ENTRIES && (bytes < SNAPSHOT_BYTES || entries < 100) {
+        if !self.snapshots.is_due(index, self.group.status().log_bytes) {
             return;
         }
-        self.snapshot_at = index;
-        let data = self.controller.cluster().snapshot();
-        let group = self.group.clone();
-        self.runtime.spawn(async move {
-            let size = data.len();
-            match group.offer_snapshot(index, data).await {
-                Ok(()) => tracing::info!(index, size, "snapshot made"),
-                Err(error) => tracing::warn!(index, %error, "cannot make a snapshot"),
-            }
-        });
+        let (cluster, began) = (self.controller.cluster(), thread_time());
+        let (data, level) = (cluster.snapshot(), cluster.versions().level());
+        self.snapshots.begin(index, thread_time().saturating_sub(began));
+        self.runtime.spawn(snapshots::offer(self.group.clone(), index, level, data));
     }
 }

@@ -3,23 +3,19 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::config::NodeKind;
 use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::time::Timestamp;
 
 use super::core::Core;
 use super::metrics::Metrics;
+use super::status::{Draft, Whereabouts};
 use crate::cluster::event::short;
 use crate::cluster::transition::{Progress, Transition};
-use crate::cluster::view;
-use crate::cluster::{Cluster, base_name, digest_of};
+use crate::cluster::{Cluster, digest_of};
 use crate::config::Config;
-use crate::controller::{Changed, halves};
+use crate::controller::halves;
 use crate::hex::hex;
-use crate::http::types::{
-    ActionStatus, ActiveOn, ControllerStatus, NodeStatus, PlanStatus, ResourceStatus, StateDigest,
-    Status, UNKNOWN,
-};
+use crate::http::types::{ActionStatus, ControllerStatus, PlanStatus, StateDigest, Status};
 use crate::moment::Moment;
 use crate::orders::OrderKey;
 use crate::problems::Past;
@@ -52,7 +48,7 @@ impl<T: Clone> AtIndex<T> {
 #[derive(Default)]
 pub(super) struct Cached {
     /// Resources and the nodes on which they run.
-    whereabouts: AtIndex<(Vec<ResourceStatus>, Vec<view::Node>)>,
+    whereabouts: AtIndex<Whereabouts>,
     /// A warning for clusters of two controllers, if one applies.
     half_cannot_go_on: AtIndex<Option<String>>,
 }
@@ -112,12 +108,30 @@ impl<'c> View<'c> {
 
     /// Everything that `lockstep status` shows.
     pub fn status(&self) -> Status {
+        self.status_draft().complete()
+    }
+
+    /// The same, with the engine's part left to another thread.
+    pub(crate) fn status_draft(&self) -> Draft {
+        let (cluster, controller) = (self.cluster(), &self.core.controller);
+        let mut status = self.brief_status();
+        if let Some((plan, transition)) = status.plan.as_mut().zip(cluster.transition()) {
+            plan.actions = self.actions(transition);
+        }
+        let online = cluster.nodes().iter().map(|(name, record)| (name.clone(), record.online));
+        let read = || Whereabouts::later(cluster.cib().clone(), self.time());
+        Draft {
+            whereabouts: self.core.cached.whereabouts.get(cluster.index(), read),
+            online: online.collect(),
+            connected: controller.connected().map(str::to_owned).collect(),
+            alone: status.no_quorum.is_some().then(|| controller.changed_without_quorum()),
+            status,
+        }
+    }
+
+    /// The status without nodes, resources and actions. Its cost does not grow with the cluster.
+    pub(crate) fn brief_status(&self) -> Status {
         let cluster = self.cluster();
-        let (resources, seen) = self.core.cached.whereabouts.get(cluster.index(), || {
-            let (resources, nodes) = view::present(cluster.cib(), self.time());
-            (resources.into_iter().map(ResourceStatus::from).collect(), nodes)
-        });
-        let (nodes, remote_nodes) = self.nodes(seen);
         let diverged = cluster.agreement().diverged().iter().map(|(controller, divergence)| {
             let text = format!(
                 "plan {}: computed {}, the others {}",
@@ -127,15 +141,15 @@ impl<'c> View<'c> {
             );
             (*controller, text)
         });
-        let mut status = Status {
+        Status {
             cluster: self.core.about.config.cluster.clone(),
             controller: self.controller(),
             epoch: cluster.epoch().to_string(),
             configured: cluster.is_configured(),
             configured_at: self.core.configured_at,
-            nodes,
-            remote_nodes,
-            resources,
+            nodes: Vec::new(),
+            remote_nodes: Vec::new(),
+            resources: Vec::new(),
             plan: cluster.transition().map(|transition| self.plan(transition)),
             wanted: cluster.wanted().map(str::to_owned),
             diverged: diverged.collect(),
@@ -150,49 +164,7 @@ impl<'c> View<'c> {
             headline: None,
             amiss: None,
             reserve: None,
-        };
-        if status.no_quorum.is_some() {
-            self.only_this_node(&mut status);
         }
-        status
-    }
-
-    /// The members of the cluster, and all other nodes. A member's executor says whether the node
-    /// takes part.
-    fn nodes(&self, seen: Vec<view::Node>) -> (Vec<NodeStatus>, Vec<NodeStatus>) {
-        let known = self.cluster().nodes();
-        let described = |node: view::Node| {
-            let is_member = node.kind == NodeKind::Cluster;
-            let record = known.get(&node.name).filter(|_| is_member);
-            NodeStatus {
-                online: record.map_or(node.online && !is_member, |record| record.online),
-                connected: if is_member {
-                    self.core.controller.is_connected(&node.name)
-                } else {
-                    node.online
-                },
-                states: node.states.into_iter().map(str::to_owned).collect(),
-                name: node.name,
-            }
-        };
-        let (members, others): (Vec<_>, Vec<_>) =
-            seen.into_iter().partition(|node| node.kind == NodeKind::Cluster);
-        let others: Vec<_> = others.into_iter().map(described).collect();
-        let mut members: Vec<_> = members.into_iter().map(described).collect();
-        // An executor may connect before its node is configured, or after the node was removed.
-        for (name, record) in known {
-            let connected = self.core.controller.is_connected(name);
-            let is_here = record.online || connected;
-            if is_here && members.iter().chain(&others).all(|node| node.name != *name) {
-                members.push(NodeStatus {
-                    name: name.clone(),
-                    online: record.online,
-                    connected,
-                    states: Vec::new(),
-                });
-            }
-        }
-        (members, others)
     }
 
     /// Whether half of the controllers could not continue without the others.
@@ -229,29 +201,6 @@ impl<'c> View<'c> {
         said.extend(self.core.controller.on_lost_quorum());
         said.extend(self.core.controller.policy_without_quorum(self.now()));
         Some(said.join("; "))
-    }
-
-    /// Without a quorum: replaces what the last plans say about this node by what runs there now. Nothing is known
-    /// about the others.
-    fn only_this_node(&self, status: &mut Status) {
-        let own = &self.core.about.me.node;
-        for node in status.nodes.iter_mut().chain(&mut status.remote_nodes) {
-            if node.name != *own {
-                node.states = vec![UNKNOWN.to_owned()];
-            }
-        }
-        let Changed { running, stopped, demoted } = self.core.controller.changed_without_quorum();
-        for ResourceStatus { id, active, .. } in &mut status.resources {
-            let is_in = |names: &BTreeSet<String>| names.iter().any(|name| base_name(name) == id);
-            active.retain(|active| active.node == *own && !is_in(&stopped));
-            if active.is_empty() && is_in(&running) {
-                let (node, role) = (own.clone(), "started".to_owned());
-                active.push(ActiveOn { node, role, failed: false });
-            }
-            for active in active.iter_mut().filter(|_| is_in(&demoted)) {
-                active.role = "started".to_owned();
-            }
-        }
     }
 
     fn controller(&self) -> ControllerStatus {
@@ -300,7 +249,7 @@ impl<'c> View<'c> {
             digest: hex(&transition.digest),
             state: state.to_owned(),
             abandoned: transition.aborted.clone(),
-            actions: self.actions(transition),
+            actions: Vec::new(),
             equal: controllers(true),
             different: controllers(false),
             voters: voters.len(),

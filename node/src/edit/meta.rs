@@ -22,3 +22,14 @@ pub fn set(cib: &mut Document, resource: ElementId, name: &str, value: &str) {
 pub fn remove(cib: &mut Document, resource: ElementId, name: &str) -> bool {
     Pairs::options(resource).remove(cib, name)
 }
+
+/// Keeps a resource stopped. Returns whether that changed anything.
+pub fn disable(cib: &mut Document, resource: ElementId) -> bool {
+    let roles = Pairs::options(resource).named(cib, "target-role");
+    let is_stopped = |pair: &ElementId| cib.attr(*pair, "value") == Some("Stopped");
+    let changes = roles.is_empty() || !roles.iter().all(is_stopped);
+    if changes {
+        set(cib, resource, "target-role", "Stopped");
+    }
+    changes
+}

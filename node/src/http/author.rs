@@ -3,8 +3,9 @@
 use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
+use tokio::task::spawn_blocking;
 
-use super::restricted::person;
+use crate::acl::Person;
 use crate::cluster::command::Command;
 use crate::driver::CoreHandle;
 
@@ -17,7 +18,7 @@ impl Author {
     pub(super) async fn find(behalf: Option<String>, uid: Option<u32>) -> Option<Self> {
         match (behalf, uid) {
             (Some(user), _) => Some(Self(user)),
-            (None, Some(uid)) => Some(Self(person(uid).await?.name)),
+            (None, Some(uid)) => spawn_blocking(move || Person::name_of(uid)).await.ok()?.map(Self),
             (None, None) => None,
         }
     }

@@ -6,6 +6,7 @@ use axum::body::Bytes;
 use axum::extract::{Extension, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use lockstep_engine::parse::Document;
 use lockstep_engine::places;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -16,12 +17,14 @@ use super::query::Parameters;
 use super::server::{problem, stopping};
 use super::types::{
     AppliedAnswer, AttributeBody, AttributeRequest, CleanupRequest, ConfigAnswer,
-    ConfirmFencedRequest, EventText, FailRequest, HoldRequest, LifetimeText, MAX_NAME, MAX_VALUE,
-    TicketChangeText, TicketRequest,
+    ConfirmFencedRequest, DisableRequest, EventText, FailRequest, HoldRequest, LifetimeText,
+    MAX_NAME, MAX_VALUE, TicketChangeText, TicketRequest,
 };
 use crate::clock;
-use crate::cluster::Refusal;
 use crate::cluster::command::{Cleanup, CleanupOperation, Command, Epoch, Lifetime, TicketChange};
+use crate::cluster::feature::Feature;
+use crate::cluster::{Refusal, as_patch};
+use crate::drill::reserve;
 use crate::driver::{CoreHandle, SubmitError};
 use crate::policy::{self, NotAdmitted};
 use crate::support::{self, Missing};
@@ -90,8 +93,7 @@ pub(super) async fn config(
     // The cluster keeps its own status, so that of the given CIB need not be replicated.
     let root = cib.root();
     places::remove_children(&mut cib, root, "status");
-    let command = Command::ReplaceConfig { expected, cib: cib.to_xml().into_bytes() };
-    match core.submit(command).await {
+    match submit_config(&core, expected, cib, level).await {
         Ok(index) => match core.ask(|view| view.cluster().epoch().to_string()).await {
             Some(epoch) => {
                 let notes = notes.into_iter().map(Into::into).collect();
@@ -101,6 +103,60 @@ pub(super) async fn config(
             None => stopping(),
         },
         Err(error) => not_applied(&error, core.is_disk_full()),
+    }
+}
+
+/// Replicates a patch if there is one that is shorter than the new configuration, and otherwise all of that.
+async fn submit_config(
+    core: &CoreHandle,
+    expected: Option<Epoch>,
+    cib: Document,
+    level: u16,
+) -> Result<u64, SubmitError> {
+    let present = core.ask(move |view| {
+        let cluster = view.cluster();
+        let is_expected = expected.is_none_or(|expected| expected == cluster.epoch());
+        (Feature::ReplicatesChanges.is_in(level) && is_expected).then(|| cluster.cib().clone())
+    });
+    let present = present.await.ok_or(SubmitError::Stopping)?;
+    let encode = move || (present.and_then(|present| as_patch(present, &cib)), cib.to_xml());
+    let (patch, whole) =
+        tokio::task::spawn_blocking(encode).await.map_err(|_| SubmitError::Stopping)?;
+    let is_shorter = |command: &Command| matches!(command, Command::PatchConfig { patch, .. } if patch.len() < whole.len());
+    if let Some(patch) = patch.filter(is_shorter) {
+        match core.submit(patch).await {
+            // Another change got in first. That only matters if the client has named a version.
+            Err(SubmitError::Refused(_)) => {}
+            done => return done,
+        }
+    }
+    core.submit(Command::ReplaceConfig { expected, cib: whole.into_bytes() }).await
+}
+
+/// Stops a resource, and keeps it stopped
+///
+/// This is much quicker than replacing a large configuration. It is refused with 412 if a fence device or a node may
+/// stop with the resource.
+#[utoipa::path(post, path = "/v1/disable", request_body = DisableRequest,
+    responses((status = 200, body = AppliedAnswer)))]
+pub(super) async fn disable(State(core): State<CoreHandle>, body: Bytes) -> Response {
+    let resource = match read::<DisableRequest>(&body) {
+        Ok(DisableRequest { resource }) => resource,
+        Err(refused) => return *refused,
+    };
+    if let Err(refused) = check(&[&resource], None) {
+        return *refused;
+    }
+    let id = resource.clone();
+    match core.ask(move |view| reserve::may_depend_on(view.cluster().cib(), &id)).await {
+        Some(false) => apply(&core, Command::Disable { resource }).await,
+        Some(true) => {
+            let text = format!("a fence device or a node may stop together with {resource}");
+            let hint =
+                "Nothing was changed. `lockstep resource disable` checks what follows first.";
+            problem(StatusCode::PRECONDITION_FAILED, text, Some(hint))
+        }
+        None => stopping(),
     }
 }
 

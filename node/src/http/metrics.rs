@@ -47,9 +47,12 @@ pub async fn serve_metrics(listener: TcpListener, core: CoreHandle, membership: 
 async fn answer(State((core, membership)): State<(CoreHandle, Membership)>) -> Response {
     let asked = core.ask(|view| {
         let cib = view.cluster().cib_with_pending();
-        (view.status(), view.metrics(), cib, view.config(), view.time())
+        (view.status_draft(), view.metrics(), cib, view.config(), view.time())
     });
-    let Some((status, metrics, cib, config, now)) = asked.await else {
+    let Some((draft, metrics, cib, config, now)) = asked.await else {
+        return stopping();
+    };
+    let Some(status) = draft.complete_aside().await else {
         return stopping();
     };
     let status = with_problems(&core, status, None).await;

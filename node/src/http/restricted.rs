@@ -40,13 +40,13 @@ pub(super) async fn answer(
             Some(view) => xml(view.to_xml()),
             None => refused(&rights.denied("read the configuration")),
         },
-        (true, "/v1/status") => match core.ask(|view| view.status()).await {
+        (true, "/v1/status") => match core.status().await {
             Some(status) => match rights.view(&cib) {
                 Some(view) => {
                     let status = shown(status, &view, rights.see_all(&cib));
                     let judged = Query::<Judged>::try_from_uri(request.uri());
                     Json(match judged {
-                        Ok(Query(Judged { amiss: true })) => {
+                        Ok(Query(Judged { amiss: true, .. })) => {
                             with_problems(core, status, Some(view)).await
                         }
                         _ => status,

@@ -34,7 +34,7 @@ use crate::driver::{Asker, Behind, CoreHandle, Membership};
 use crate::fabric::{Answer, Asked};
 
 /// Maximum length of a CIB in a request, in bytes: it must fit into one log entry.
-pub(super) const MAX_CIB: usize = 15 << 20;
+pub(crate) const MAX_CIB: usize = 15 << 20;
 /// Maximum length of an answer that is forwarded to another node, in bytes: it must fit into one
 /// message.
 const MAX_PASSED_ON: usize = 32 << 20;
@@ -124,6 +124,10 @@ pub(super) fn shared() -> OpenApiRouter<CoreHandle> {
         .routes(routes!(change::config))
         .routes(routes!(change::attribute))
         .routes(routes!(change::cleanup))
+        .routes(routes!(change::disable))
+        .routes(routes!(change::ticket))
+        .routes(routes!(change::fail))
+        .routes(routes!(change::confirm_fenced))
         .merge(super::links::routes())
 }
 
@@ -146,9 +150,6 @@ pub(super) fn operators() -> OpenApiRouter<CoreHandle> {
         .routes(routes!(history::cib))
         .routes(routes!(history::changes))
         .routes(routes!(history::graph))
-        .routes(routes!(change::ticket))
-        .routes(routes!(change::fail))
-        .routes(routes!(change::confirm_fenced))
 }
 
 fn asked_here(core: &CoreHandle, membership: &Membership) -> Router {
@@ -229,6 +230,8 @@ pub(super) fn stopping() -> Response {
 pub(super) struct Judged {
     /// Whether to include all problems, with their remedies.
     pub(super) amiss: bool,
+    /// Whether to leave out nodes, resources and actions. Such an answer is quick in a cluster of any size.
+    brief: bool,
 }
 
 /// Get the state of the cluster
@@ -240,7 +243,10 @@ async fn status(
     Parameters(judged): Parameters<Judged>,
     behind: Option<Extension<Behind>>,
 ) -> Response {
-    let Some(mut status) = core.ask(|view| view.status()).await else {
+    let is_brief = judged.brief && !judged.amiss;
+    let status =
+        if is_brief { core.ask(|view| view.brief_status()).await } else { core.status().await };
+    let Some(mut status) = status else {
         return stopping();
     };
     if judged.amiss {
@@ -277,15 +283,18 @@ struct Detail {
 #[utoipa::path(get, path = "/v1/cib", params(Detail),
     responses((status = 200, body = String, content_type = "application/xml")))]
 async fn cib(State(core): State<CoreHandle>, Parameters(detail): Parameters<Detail>) -> Response {
-    core.ask(move |view| {
+    let copy = core.ask(move |view| {
         if detail.pending {
-            view.cluster().cib_with_pending().to_xml()
+            view.cluster().cib_with_pending()
         } else {
-            view.cluster().cib().to_xml()
+            view.cluster().cib().clone()
         }
-    })
-    .await
-    .map_or_else(stopping, xml)
+    });
+    let Some(copy) = copy.await else {
+        return stopping();
+    };
+    // Writing takes much longer than copying, and no order waits for it here.
+    tokio::task::spawn_blocking(move || copy.to_xml()).await.map_or_else(|_| stopping(), xml)
 }
 
 /// List failures since this controller started, with the output of the agents

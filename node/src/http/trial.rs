@@ -219,7 +219,7 @@ fn reserve_warnings(
         return None;
     }
     let until = thread_time() + PATIENCE;
-    let found = impact([cib.clone(), after], now, conditions, || thread_time() < until);
+    let found = impact([cib.clone(), after], now, conditions, |_| thread_time() < until);
     let Ok(Impact::Known(warnings)) = found else {
         return None;
     };

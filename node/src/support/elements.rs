@@ -11,10 +11,6 @@ pub(super) const AGENTS: &[Item] = &[
     ("ocf:*", Done),
     ("ocf:heartbeat:ClusterMon", Not(CLUSTER_MON)),
     ("ocf:pacemaker:ClusterMon", Not(CLUSTER_MON)),
-    (
-        "ocf:pacemaker:booth-site",
-        Not("booth cannot grant tickets here: use `lockstep ticket grant`"),
-    ),
     ("ocf:pacemaker:controld", Not("it does not start: the lock manager `dlm` needs Corosync")),
     ("service:*", Done),
     ("stonith:*", Done),

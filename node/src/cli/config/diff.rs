@@ -57,7 +57,9 @@ pub(super) fn patch(file: &Path, any_version: bool, insist: Insist, target: &Tar
     })?;
     revise::tell(&changed.notes);
     match changed.index {
-        Some(_) => output::print(&format!("configuration {} is in force\n", live.status()?.epoch)),
+        Some(_) => {
+            output::print(&format!("configuration {} is in force\n", live.brief_status()?.epoch))
+        }
         None => output::print("the configuration already has these changes\n"),
     }
 }

@@ -1,5 +1,7 @@
 //! Plays drills before a change takes effect, and applies `drill-policy` if it reduces the reserve.
 
+use std::time::Duration;
+
 use lockstep_engine::parse::Document;
 
 use crate::cli::live::Live;
@@ -64,8 +66,14 @@ fn check(
     let may_refuse = policy == DrillPolicy::Refuse && !force;
     let until = thread_time() + PATIENCE;
     let found = super::conditions(live).and_then(|conditions| {
-        let has_time = || may_refuse || thread_time() < until;
-        Ok(impact([before.clone(), after], Live::now(), &conditions, has_time)?)
+        let mut last = None;
+        // An operator does not wait for drills that cannot be finished in time.
+        let has_time_for = |drills: usize| {
+            let now = thread_time();
+            let each = last.replace(now).map_or(Duration::ZERO, |last| now.saturating_sub(last));
+            may_refuse || now + each.mul_f64(drills as f64) < until
+        };
+        Ok(impact([before.clone(), after], Live::now(), &conditions, has_time_for)?)
     });
     let mut warnings = match found {
         Ok(Impact::Known(warnings)) => warnings,

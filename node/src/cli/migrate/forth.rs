@@ -36,7 +36,7 @@ pub(super) fn begin(force: bool) -> Outcome {
     }
     units::start(&[LOCKSTEP])?;
     let live = lockstep()?.insisting(force);
-    if !live.status()?.configured {
+    if !live.brief_status()?.configured {
         step("it gets Pacemaker's configuration")?;
         live.replace(None, pacemaker.cib()?.to_xml().into_bytes())?;
     }

@@ -2,10 +2,10 @@
 
 use lockstep_engine::parse::{Document, ElementId};
 
+use super::super::Outcome;
 use super::super::goal::Goal;
 use super::super::live::Live;
 use super::super::revise::{NewErrors, revise};
-use super::super::{Failure, Outcome};
 use super::{Then, find, finish};
 use crate::edit::{self, meta};
 
@@ -29,23 +29,16 @@ pub(super) fn run(arguments: &Args, change: Change) -> Outcome {
     let Args { resource: id, then } = arguments;
     let live = Live::new(&then.target)?;
     let mut held_by = None;
-    let changed = revise(&live, NewErrors::Accept, |cib| {
-        let resource = find(cib, id)?;
-        match change {
-            Change::Enable => drop(meta::remove(cib, resource, "target-role")),
-            Change::Disable => meta::set(cib, resource, "target-role", "Stopped"),
-            Change::Manage => {
-                let inside = cib.subtree(resource);
-                let inside: Vec<_> = inside.filter(|e| edit::is_resource(cib, *e)).collect();
-                for e in inside {
-                    meta::remove(cib, e, "is-managed");
-                }
-            }
-            Change::Unmanage => meta::set(cib, resource, "is-managed", "false"),
-        }
-        held_by = holder(cib, resource, change);
-        Ok::<_, Failure>(())
-    })?;
+    let at_once = if matches!(change, Change::Disable) { live.disable(id)? } else { None };
+    let changed = match at_once {
+        Some(changed) => changed,
+        None => revise(&live, NewErrors::Accept, |cib| {
+            let resource = find(cib, id)?;
+            apply(cib, resource, change);
+            held_by = holder(cib, resource, change);
+            Ok(())
+        })?,
+    };
     let done = match change {
         Change::Enable => "is enabled",
         Change::Disable => "is disabled: it is stopped, and stays stopped",
@@ -61,6 +54,21 @@ pub(super) fn run(arguments: &Args, change: Change) -> Outcome {
         Change::Manage | Change::Unmanage => None,
     };
     finish(&live, then, &format!("{id} {done}"), &changed, goal)
+}
+
+fn apply(cib: &mut Document, resource: ElementId, change: Change) {
+    match change {
+        Change::Enable => drop(meta::remove(cib, resource, "target-role")),
+        Change::Disable => drop(meta::disable(cib, resource)),
+        Change::Manage => {
+            let inside = cib.subtree(resource);
+            let inside: Vec<_> = inside.filter(|e| edit::is_resource(cib, *e)).collect();
+            for e in inside {
+                meta::remove(cib, e, "is-managed");
+            }
+        }
+        Change::Unmanage => meta::set(cib, resource, "is-managed", "false"),
+    }
 }
 
 /// The group, clone or bundle around the resource that prevents the change, and the option that

@@ -144,7 +144,7 @@ fn watch(arguments: &Args, store: &Store, live: &Live) -> Outcome {
     let mut after = 0;
     loop {
         output::print(&format!("{CLEAR}{}", show(arguments, store)?))?;
-        after = live.status()?.controller.applied.max(after);
+        after = live.brief_status()?.controller.applied.max(after);
         let path = format!("/v1/events?after={after}&wait_ms={WAIT_MS}");
         let _: Events = live.get(&path)?;
     }

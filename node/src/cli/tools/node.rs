@@ -139,7 +139,7 @@ pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
     }
     if arguments.quorum {
         let has_quorum = match &store {
-            Store::Cluster(live) => live.status()?.controller.leader.is_some(),
+            Store::Cluster(live) => live.brief_status()?.controller.leader.is_some(),
             Store::File(_) => cib.attr(cib.root(), "have-quorum").is_some_and(is_true),
         };
         return answer.tell(&format!("{}\n", u8::from(has_quorum)), |answer| {

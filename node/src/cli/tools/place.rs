@@ -3,6 +3,9 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use rustix::fs::access;
+use rustix::io::Errno;
+
 use super::super::live::Live;
 use super::super::{Failure, Outcome, address, output};
 use super::store::{CibFile, Store};
@@ -75,7 +78,11 @@ impl Access {
 
     /// The cluster, through the executor if an agent asks, or else the controller at an address.
     pub(super) fn live(&self, api: SocketAddr) -> Result<Live, Failure> {
-        let client = match &self.socket {
+        // A service that an agent has started may have dropped its privileges, as booth does. The controller knows
+        // what its user may do.
+        let is_denied =
+            |socket: &PathBuf| access(socket, rustix::fs::Access::WRITE_OK) == Err(Errno::ACCESS);
+        let client = match self.socket.as_ref().filter(|socket| !is_denied(socket)) {
             Some(socket) => Client::new(socket.clone()),
             None => Client::new(api).telling(output::remark),
         };
@@ -224,7 +231,7 @@ impl Place {
         match (self.on_node.as_ref().or(self.executor_node.as_ref()), store) {
             (Some(node), _) => Ok(node.clone()),
             // An operator runs the tool: ask a controller, which knows.
-            (None, Store::Cluster(live)) => Ok(live.status()?.controller.node),
+            (None, Store::Cluster(live)) => Ok(live.brief_status()?.controller.node),
             (None, Store::File(_)) => Ok(host()),
         }
     }

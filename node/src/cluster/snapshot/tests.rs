@@ -17,7 +17,7 @@ fn a_snapshot_that_is_none_is_refused_whatever_it_is() {
     for (layout, expected) in [
         (
             9,
-            "the snapshot has layout 9, and this version only knows layouts up to 5: upgrade this controller and start it again",
+            "the snapshot has layout 9, and this version only knows layouts up to 6: upgrade this controller and start it again",
         ),
         (3, "the snapshot cannot be read: no release has written layout 3"),
     ] {
@@ -66,7 +66,7 @@ fn snapshots_in_all_layouts_of_releases_are_read() {
     rig.plan();
     let good = rig.cluster().snapshot();
     let (_, earlier): Newest = codec::decode(&good[2..]).unwrap();
-    for layout in OLDEST..=NEWEST {
+    for layout in OLDEST..COMPRESSED {
         let later = match layout {
             4 => codec::encode(&earlier).len(),
             _ => 0,
@@ -82,6 +82,23 @@ fn snapshots_in_all_layouts_of_releases_are_read() {
 }
 
 #[test]
+fn a_compressed_snapshot_restores_the_same_state_unless_it_is_damaged() {
+    let policy = Scripted::new(vec![graph(&[step("db_start_0", "n1", &[])])]);
+    let mut rig = Rig::ready(&policy);
+    rig.plan();
+    let plain = rig.cluster().snapshot();
+    let small = compress(&plain);
+    assert!(small.len() < plain.len() / 2, "{} of {} bytes", small.len(), plain.len());
+    let restore = |bytes: &[u8]| Cluster::restore("test", bytes, policy.clone());
+    assert!(restore(&small).unwrap().snapshot() == plain);
+    let mut flipped = small.clone();
+    flipped[small.len() / 2] ^= 1;
+    for damaged in [&small[..small.len() / 2], &flipped, &compress(&small)] {
+        assert!(matches!(restore(damaged), Err(SnapshotError::Malformed(_))));
+    }
+}
+
+#[test]
 fn the_newest_level_writes_the_newest_layout() {
-    assert_eq!(Versions::founded_at(command::VERSION).layout(), NEWEST);
+    assert_eq!(Versions::founded_at(command::VERSION).layout(), COMPRESSED - 1);
 }

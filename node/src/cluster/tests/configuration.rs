@@ -1,8 +1,10 @@
 //! Effects of a changed configuration.
 
+use lockstep_engine::parse::{Document, Limits};
+
 use crate::cluster::command::{Command, Epoch, Lifetime};
 use crate::cluster::testing::{CIB, Rig, Scripted};
-use crate::cluster::{Refusal, attributes, status};
+use crate::cluster::{Refusal, as_patch, attributes, status};
 
 #[test]
 fn a_configuration_replaces_the_expected_one_only() {
@@ -93,4 +95,64 @@ fn the_author_of_a_change_is_told_without_any_effect() {
     let told: Vec<_> = rig.events.iter().map(ToString::to_string).collect();
     assert_eq!(told, ["change 2 was made by ann on n1"]);
     assert_eq!(rig.cluster().cib().to_xml(), before);
+}
+
+fn document(text: &str) -> Document {
+    Document::parse(text.as_bytes(), &Limits::default()).unwrap()
+}
+
+#[test]
+fn a_patch_leads_to_the_same_state_as_the_whole_configuration() {
+    for (old, new) in [
+        ("type=\"Dummy\"", "type=\"Stateful\""),
+        (
+            "<constraints/>",
+            "<constraints><!-- why --><rsc_location id='l' rsc='db' node='n1' score='1'/></constraints>",
+        ),
+        // The node is online, so it stays.
+        ("<node id=\"2\" uname=\"n2\"/>", ""),
+        ("<node id=\"1\"", "<node id=\"7\""),
+    ] {
+        let [mut patched, mut replaced] = [(); 2].map(|()| Rig::ready(&Scripted::new(Vec::new())));
+        let wanted = CIB.replace(old, new);
+        let patch = as_patch(patched.cluster().cib().clone(), &document(&wanted)).expect(old);
+        patched.apply(patch.clone()).unwrap();
+        replaced.apply(Command::ReplaceConfig { expected: None, cib: wanted.into() }).unwrap();
+        assert_eq!(patched.cluster().cib().to_xml(), replaced.cluster().cib().to_xml());
+        assert!(patched.cluster().snapshot() == replaced.cluster().snapshot(), "{old}");
+        assert!(matches!(patched.apply(patch), Err(Refusal::OtherEpoch { .. })), "{old}");
+    }
+}
+
+#[test]
+fn a_patch_changes_neither_the_root_nor_the_status() {
+    let mut rig = Rig::ready(&Scripted::new(Vec::new()));
+    let (before, expected) = (rig.cluster().cib().clone(), rig.cluster().epoch());
+    for (old, new) in
+        [("admin_epoch=\"2\"", "admin_epoch=\"3\""), ("pacemaker-4.0", "pacemaker-3.9")]
+    {
+        let wanted = CIB.replace(old, new).replace("Dummy", "Stateful");
+        assert_eq!(as_patch(before.clone(), &document(&wanted)), None, "{new}");
+    }
+    for path in ["/cib/status", "/cib/configuration"] {
+        let patch = format!("<diff format='2'><change operation='delete' path='{path}'/></diff>");
+        let outcome = rig.apply(Command::PatchConfig { expected, patch: patch.into() });
+        assert!(matches!(outcome, Err(Refusal::NotACib(_))), "{outcome:?}");
+    }
+    assert_eq!(rig.cluster().cib().to_xml(), before.to_xml());
+}
+
+#[test]
+fn a_resource_is_disabled_once() {
+    let mut rig = Rig::ready(&Scripted::new(Vec::new()));
+    rig.plan();
+    let epoch = rig.cluster().epoch().epoch;
+    for _ in 0..2 {
+        rig.apply(Command::Disable { resource: "db".into() }).unwrap();
+        assert_eq!(rig.cluster().epoch().epoch, epoch + 1);
+    }
+    assert!(rig.events.is_empty() && rig.cluster().wanted().is_some());
+    assert!(rig.cluster().cib().to_xml().contains(r#"name="target-role" value="Stopped""#));
+    let unknown = rig.apply(Command::Disable { resource: "n1".into() });
+    assert_eq!(unknown, Err(Refusal::UnknownResource("n1".into())));
 }

@@ -80,6 +80,8 @@ impl Retries {
         let may_mend = matches!(
             command,
             Command::ReplaceConfig { .. }
+                | Command::PatchConfig { .. }
+                | Command::Disable { .. }
                 | Command::NodeUp { .. }
                 | Command::SetAttribute { .. }
                 | Command::Cleanup { .. }

@@ -222,6 +222,14 @@ impl From<TicketChangeText> for TicketChange {
     }
 }
 
+/// `POST /v1/disable`: stops a resource, and keeps it stopped.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DisableRequest {
+    /// The id of a primitive, group, clone or bundle.
+    #[schema(value_type = Name)]
+    pub resource: String,
+}
+
 /// `POST /v1/fail`: treats a resource as failed on a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FailRequest {
