@@ -78,6 +78,8 @@ pub struct SimSettings {
     pub aimed: bool,
     /// Whether the only faults are those that must do no harm: short pauses, or cuts of one of two links.
     pub harmless: bool,
+    /// Whether the cluster has 200 workers and 5,000 resources.
+    pub huge: bool,
     /// When to stop and look, in virtual microseconds.
     pub until_us: Option<u64>,
     /// The lines of the trace that are kept or printed.
@@ -96,6 +98,7 @@ impl SimSettings {
             disks: false,
             aimed: false,
             harmless: false,
+            huge: false,
             until_us: None,
             tracing: Tracing::Last,
         }

@@ -16,9 +16,9 @@ use lockstep_engine::parse::{Document, Limits};
 
 use super::families::{self, Moment};
 use super::process::{Cost, Run, measure};
+use super::program;
 
 mod cases;
-mod program;
 #[cfg(test)]
 mod tests;
 

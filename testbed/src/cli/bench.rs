@@ -3,9 +3,11 @@
 use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use lockstep_testbed::bench::engine::{self, BenchSettings};
 use lockstep_testbed::bench::families;
+use lockstep_testbed::bench::live::{self, LiveSettings, Size};
 use lockstep_testbed::say;
 
 use super::bench_cluster;
@@ -22,6 +24,7 @@ enum What {
     Cluster(bench_cluster::Args),
     Engine(EngineArgs),
     Family(FamilyArgs),
+    Live(LiveArgs),
 }
 
 /// Measure the engine beside Pacemaker's scheduler, as whole processes
@@ -44,6 +47,26 @@ struct EngineArgs {
     large: bool,
 }
 
+/// Measure running clusters of several sizes, with stand-ins for their agents
+#[derive(Clone, Debug, clap::Args)]
+struct LiveArgs {
+    /// The sizes, each as RESOURCESxWORKERS
+    #[arg(default_values = ["100x15", "600x15", "5000x20", "20000x200"])]
+    sizes: Vec<Size>,
+    /// The `lockstep` to measure, if not the one beside this program
+    #[arg(long, value_name = "FILE")]
+    program: Option<PathBuf>,
+    /// Keep everything in this folder while it runs: its disk is the one that is measured
+    #[arg(long, value_name = "DIR", default_value = ".")]
+    dir: PathBuf,
+    /// Watch the cluster at rest for SECONDS
+    #[arg(long, value_name = "SECONDS", default_value_t = 10)]
+    rest: u64,
+    /// Set the timer silence_ms. The default is high, because all machines share a few processors
+    #[arg(long, value_name = "MS", default_value_t = 5_000)]
+    silence_ms: u64,
+}
+
 /// Print a CIB of one of the families that `bench engine` measures
 #[derive(Clone, Debug, clap::Args)]
 struct FamilyArgs {
@@ -62,6 +85,16 @@ pub(crate) fn run(args: Args) -> io::Result<ExitCode> {
         What::Cluster(args) => return bench_cluster::run(&args),
         What::Engine(args) => args,
         What::Family(args) => return print_family(&args),
+        What::Live(LiveArgs { sizes, program, dir, rest, silence_ms }) => {
+            let settings = LiveSettings {
+                sizes,
+                program,
+                folder: dir,
+                rest: Duration::from_secs(rest),
+                silence_ms,
+            };
+            return live::run(&settings, &|line| say!("{line}")).map(|()| ExitCode::SUCCESS);
+        }
     };
     let settings = BenchSettings {
         peer: args.peer,

@@ -49,6 +49,9 @@ pub(crate) struct Args {
     /// Only pause machines briefly, or cut one of two links: no node may be lost
     #[arg(long, conflicts_with_all = ["watchdogs", "aimed"])]
     harmless: bool,
+    /// With 200 workers and 5,000 resources; a seed takes minutes
+    #[arg(long, conflicts_with_all = ["halves", "watchdogs", "disks", "harmless"])]
+    huge: bool,
     /// Run the seeds in FILE
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "replay", "plants"])]
     from: Option<PathBuf>,
@@ -132,8 +135,17 @@ pub(crate) fn run(args: Args) -> io::Result<ExitCode> {
 
 impl Args {
     fn settings(&self, seed: u64, bug: Option<Bug>) -> SimSettings {
-        let Self { halves, watchdogs, disks, aimed, harmless, .. } = *self;
-        SimSettings { bug, halves, watchdogs, disks, aimed, harmless, ..SimSettings::new(seed) }
+        let Self { halves, watchdogs, disks, aimed, harmless, huge, .. } = *self;
+        SimSettings {
+            bug,
+            halves,
+            watchdogs,
+            disks,
+            aimed,
+            harmless,
+            huge,
+            ..SimSettings::new(seed)
+        }
     }
 }
 

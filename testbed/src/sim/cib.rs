@@ -20,6 +20,9 @@ const OTHER: &str = "Other";
 /// Virtual time begins at this date, in seconds since the epoch.
 pub(super) const EPOCH: i64 = 1_700_000_000;
 
+/// Number of resources in a huge cluster.
+const HUGE: usize = 5_000;
+
 /// The kind of a top-level resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Shape {
@@ -156,6 +159,33 @@ impl Configuration {
             }
         }
         self.resources.push(resource);
+    }
+
+    /// Adds primitives until the cluster is huge. Each may run on two nodes, and is probed only there.
+    pub(super) fn fill(&mut self, random: &mut Random) {
+        while self.resources.len() < HUGE {
+            self.next_id += 1;
+            let id = format!("r{}", self.next_id);
+            for place in 0..2 {
+                let node = random.pick(&self.nodes).cloned().unwrap_or_default();
+                let xml = format!(
+                    r#"<rsc_location id="{id}-l{place}" rsc="{id}" node="{node}" score="1" resource-discovery="exclusive"/>"#
+                );
+                self.constraints.push((xml, vec![id.clone()]));
+            }
+            self.limits.insert(id.clone(), Limit { active: 1, promoted: 0 });
+            self.resources.push(Resource {
+                id,
+                shape: Shape::Primitive,
+                monitor_s: 20,
+                migration_threshold: None,
+                failure_timeout_s: None,
+                can_migrate: false,
+                stopped: false,
+                version: 0,
+                favourite: 0,
+            });
+        }
     }
 
     pub(super) fn remove_resource(&mut self, id: &str) {

@@ -6,10 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_consensus::group::Input as GroupInput;
-use lockstep_node::cluster::Refusal;
+use lockstep_engine::parse::{Document, Limits};
 use lockstep_node::cluster::command::{
     Cleanup, Command, Entry, Lifetime, RequestId, TicketChange, VERSION,
 };
+use lockstep_node::cluster::{Cluster, Refusal, as_patch};
 
 use super::world::{Event, MachineId, Part, Process, World, note};
 
@@ -364,13 +365,20 @@ impl World {
         self.submit_soon(Command::SetAttribute { node, name, value, lifetime });
     }
 
-    /// Gives the configuration to the cluster; often only if it has not changed meanwhile.
+    /// Gives the configuration to the cluster; often only if it has not changed meanwhile, and then as a patch if
+    /// that is possible.
     fn replace_configuration(&mut self) {
         let machine = self.random.below(self.scenario.controllers as u64) as usize;
         let careful = self.random.chance(500);
         let controller = self.machines[machine].controller.as_ref();
-        let epoch = controller.map(|controller| controller.core.cluster().epoch());
+        let known = controller.filter(|_| careful).map(|controller| controller.core.cluster());
         let cib = self.configuration.to_xml().into_bytes();
-        self.submit_soon(Command::ReplaceConfig { expected: epoch.filter(|_| careful), cib });
+        let patch = known.and_then(|cluster| {
+            let wanted = Document::parse(&cib, &Limits::default()).ok()?;
+            let patch = as_patch(cluster.cib().clone(), &wanted)?;
+            (cluster.is_configured() && cluster.versions().permit(&patch).is_ok()).then_some(patch)
+        });
+        let expected = known.map(Cluster::epoch);
+        self.submit_soon(patch.unwrap_or(Command::ReplaceConfig { expected, cib }));
     }
 }

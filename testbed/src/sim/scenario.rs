@@ -73,6 +73,11 @@ impl Scenario {
         Self { voters, controllers: voters, ..self }
     }
 
+    /// The same with the most workers, and with fewer copies of its much larger state.
+    pub(super) fn enlarged(self) -> Self {
+        Self { workers: 200, snapshot_entries: 20_000, compare_every: 10_000, ..self }
+    }
+
     pub(super) fn of(random: &mut Random) -> Self {
         let profile = match random.below(400) {
             0 => Profile::Large,

@@ -288,10 +288,13 @@ impl World {
     pub(super) fn new(settings: &SimSettings) -> Self {
         let mut random = Random::new(settings.seed ^ 0x10c5_7e90);
         let mut scenario = Scenario::of(&mut random.fork());
-        if let Some(profile) = settings.profile {
+        if let Some(profile) = settings.profile.or(settings.huge.then_some(Profile::Large)) {
             while scenario.profile != profile {
                 scenario = Scenario::of(&mut random.fork());
             }
+        }
+        if settings.huge {
+            scenario = scenario.enlarged();
         }
         let watchdogs = settings.watchdogs || settings.bug == Some(Bug::TrustItself);
         if watchdogs {
@@ -333,6 +336,9 @@ impl World {
             .collect();
         let quiet = scenario.profile == Profile::ControlPlane;
         let mut configuration = Configuration::new(&mut random.fork(), nodes, !quiet);
+        if settings.huge {
+            configuration.fill(&mut random.fork());
+        }
         configuration.double_supplies = supplies::are_double(settings.seed);
         configuration.watchdogs = watchdogs;
         configuration.shared_disks = shared_disks.as_ref().map(SharedDisks::paths);
