@@ -120,7 +120,7 @@ fn assign_with(
             priority_delay.and_then(|ms| u64::try_from(ms).ok()).unwrap_or(0);
     }
     let only = match levels.as_mut_slice() {
-        // A single operation would wait for the device's other pills, and go to the agent that started the device.
+        // A single operation would wait for the device's other pills.
         [level] if level.len() == 1 && level[0].operation.agent.kind != sbd::BUILT_IN => {
             level.pop()
         }

@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::orders::{
-    AgentName, Operation, Order, OrderKey, Outcome, REMAINS, Remains, Report, ResultCode,
+    AgentName, FENCE, Operation, Order, OrderKey, Outcome, REMAINS, Remains, Report, ResultCode,
     SENT_FROM, Status, Work,
 };
 
@@ -159,6 +159,10 @@ impl Holdings {
     /// Gives an operation to the agent that has to do it.
     pub(super) fn assign(&self, operation: &mut Operation) -> Recipient {
         let task = operation.task.as_str();
+        // The configured device fences, whatever was started under its name. Its parameters include the target.
+        if task == FENCE {
+            return Recipient::Final;
+        }
         let held = self.held.get(&operation.resource);
         let is_probe = task == "monitor" && operation.interval_ms == 0;
         let may_have_come = || {

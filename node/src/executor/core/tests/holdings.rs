@@ -47,6 +47,14 @@ fn running_nginx() -> Rig {
 }
 
 #[test]
+fn a_device_whose_agent_was_changed_fences_as_it_is_configured() {
+    let mut rig = Rig::led_by(LEADER, 1);
+    ordered(&mut rig, 1, by("fence_old", "start", 0), ResultCode::OK);
+    assert_eq!(ordered(&mut rig, 2, by("fence_new", FENCE, 0), ResultCode::OK).0, "fence_new");
+    assert_eq!(ordered(&mut rig, 3, by("fence_new", "stop", 0), ResultCode::OK).0, "fence_old");
+}
+
+#[test]
 fn what_runs_is_watched_demoted_and_stopped_by_who_started_it_also_after_a_restart() {
     for restarts in [false, true] {
         let mut rig = running_nginx();
