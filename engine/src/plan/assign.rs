@@ -23,6 +23,7 @@ mod colocation;
 mod full_nodes;
 mod group;
 mod hash_order;
+mod instance_index;
 mod instances;
 mod location;
 mod node_order;

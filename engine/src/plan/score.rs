@@ -3,8 +3,10 @@
 //! A [`ScoreTable`] has the scores of one resource; nodes without an entry are not available to it.
 //! The [`Ledger`] records how assignment has changed the scores.
 
+mod runs;
 mod table;
 
+pub(crate) use runs::{NodeRange, Runs, overlaps};
 pub use table::{NodeEntry, ProbeMode, ScoreTable};
 
 use crate::base::id::{NodeId, ResourceId};
@@ -115,8 +117,8 @@ impl Ledger {
         Ledger { records: true, ..Ledger::default() }
     }
 
-    /// Changes the score of a resource. Assignment changes scores only through this method and
-    /// [`Ledger::replace`].
+    /// Changes the score of a resource. Assignment changes scores only through the methods of
+    /// the ledger.
     pub fn change(
         &mut self,
         (resource, node): (ResourceId, NodeId),
@@ -125,12 +127,34 @@ impl Ledger {
         cause: Cause,
     ) {
         entry.score = change.apply(entry.score);
-        if self.changed.last() != Some(&resource) {
-            self.changed.push(resource);
-        }
+        self.note_changed(resource);
         if self.records {
             self.entries.push(LedgerEntry { resource, node, change, cause });
         }
+    }
+
+    /// Bans a resource from ranges of nodes, except where it is banned already or has no entry.
+    pub(crate) fn ban(
+        &mut self,
+        resource: ResourceId,
+        table: &mut ScoreTable,
+        bans: &[(NodeRange, Cause)],
+    ) {
+        let change = Change::Set(Score::MINUS_INFINITY);
+        let mut scores = Vec::new();
+        for (range, (entry, cause)) in overlaps(table.runs(), bans.iter().copied()) {
+            if entry.score.is_minus_infinite() {
+                continue;
+            }
+            scores.push((range, Score::MINUS_INFINITY));
+            self.note_changed(resource);
+            if self.records {
+                let entries =
+                    range.nodes().map(|node| LedgerEntry { resource, node, change, cause });
+                self.entries.extend(entries);
+            }
+        }
+        table.set_scores(&scores);
     }
 
     /// Replaces a score table, and records the differences.
@@ -168,7 +192,9 @@ impl Ledger {
 
     /// Marks the scores of a resource as changed without recording a change.
     pub(crate) fn note_changed(&mut self, resource: ResourceId) {
-        self.changed.push(resource);
+        if self.changed.last() != Some(&resource) {
+            self.changed.push(resource);
+        }
     }
 
     /// Returns the resources whose scores have changed since the last call. Works without

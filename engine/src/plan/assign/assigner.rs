@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use super::colocation::{AttributeClasses, ColocationLists, SumCache, max_merge_steps};
 use super::full_nodes::FullNodeCache;
+use super::instance_index::InstanceIndex;
 use super::nodes::Nodes;
 use super::omitted::OmittedResources;
 use super::ranking::Ranking;
@@ -30,6 +31,7 @@ pub(super) struct Assigner<'a> {
     pub(super) nodes: Nodes,
     pub(super) ranking: Option<Ranking>,
     pub(super) full_nodes: FullNodeCache,
+    pub(super) instance_index: InstanceIndex,
     pub(super) top: Vec<ResourceId>,
     /// The properties that decided the order of [`Self::top`], if there is a placement strategy.
     pub(super) ranked: Vec<Ranked>,
@@ -125,6 +127,7 @@ impl<'a> Assigner<'a> {
             nodes: Nodes::new(world),
             ranking: Ranking::new(world.state.nodes.len()),
             full_nodes: FullNodeCache::default(),
+            instance_index: InstanceIndex::default(),
             top: world.state.top.clone(),
             ranked: Vec::new(),
             turns: Vec::new(),
@@ -253,16 +256,16 @@ impl<'a> Assigner<'a> {
         mut banned: impl FnMut(&Nodes, NodeId) -> bool,
     ) {
         let change = Change::Set(Score::MINUS_INFINITY);
-        for (node, entry) in self.resources[resource].table.iter_mut() {
+        self.resources[resource].table.update(|node, entry| {
             if !entry.score.is_minus_infinite() && banned(&self.nodes, node) {
                 self.ledger.change((resource, node), entry, change, cause);
             }
-        }
+        });
     }
 
     /// Whether any node in the table is available and allowed.
     pub(super) fn any_usable(&self, table: &ScoreTable) -> bool {
-        table.iter().any(|(node, entry)| self.nodes.usable(node, entry.score))
+        table.allowed_nodes().any(|node| self.nodes.available(node))
     }
 
     /// The current role of a resource.

@@ -43,9 +43,9 @@ impl Assigner<'_> {
                 let inside = bundle.replicas.iter().any(|replica| replica.node == Some(node));
                 Change::Set(if inside { Score::ZERO } else { Score::MINUS_INFINITY })
             };
-            for (node, entry) in self.resources[child].table.iter_mut() {
+            self.resources[child].table.update(|node, entry| {
                 self.ledger.change((child, node), entry, change(node), Cause::Bundle);
-            }
+            });
             self.assign(child, prefer, attempt);
         }
         let scratch = &mut self.resources[resource];
@@ -64,16 +64,16 @@ impl Assigner<'_> {
         }
         let Some(child) = replica.child else { return };
         let may_run = replica.node.is_some_and(|node| !self.threshold_reached(child, node));
-        for (node, entry) in self.resources[child].table.iter_mut() {
+        self.resources[child].table.update(|node, entry| {
             let change = if replica.node != Some(node) {
                 Change::Set(Score::MINUS_INFINITY)
             } else if may_run {
                 Change::Set(Score::INFINITY)
             } else {
-                continue;
+                return;
             };
             self.ledger.change((child, node), entry, change, Cause::Bundle);
-        }
+        });
         let Some(parent) = self.configured(child).parent else {
             return;
         };

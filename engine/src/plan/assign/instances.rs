@@ -12,7 +12,7 @@ use crate::base::id::{NodeId, ResourceId};
 use crate::base::merge_sort::merge_sort;
 use crate::base::value::{Score, integer};
 use crate::cib::diagnostic::Severity;
-use crate::plan::score::{Cause, Change, Limit, ScoreTable};
+use crate::plan::score::{Cause, Limit, NodeEntry, NodeRange, ScoreTable, overlaps};
 
 impl Assigner<'_> {
     /// Assigns at most `max` instances, and at most `max_per_node` to each node.
@@ -56,10 +56,10 @@ impl Assigner<'_> {
     /// Returns the number of available nodes.
     fn reset_counts(&mut self, collective: ResourceId) -> i32 {
         let mut available = 0;
-        for (node, entry) in self.resources[collective].table.iter_mut() {
+        self.resources[collective].table.update(|node, entry| {
             entry.count = 0;
             available += i32::from(self.nodes.available(node));
-        }
+        });
         available
     }
 
@@ -170,26 +170,21 @@ impl Assigner<'_> {
         let parent = self.configured(instance).parent.unwrap_or(instance);
         let removed = self.configured(instance).removed;
         let collective = &self.resources[parent].table;
-        let table = &self.resources[instance].table;
-        let limit = |node: NodeId| match collective.get(node) {
+        let limit = |counted: Option<&NodeEntry>, available: bool| match counted {
             _ if removed => Some(Limit::Surplus),
-            _ if !self.nodes.available(node) => Some(Limit::NodeUnavailable),
+            _ if !available => Some(Limit::NodeUnavailable),
             None => Some(Limit::Forbidden),
             Some(entry) if entry.score.is_negative() => Some(Limit::Forbidden),
             Some(entry) if entry.count >= max_per_node => Some(Limit::PerNode),
             Some(_) => None,
         };
-        let banned: Vec<(NodeId, Limit)> =
-            table.iter().filter_map(|(node, _)| Some((node, limit(node)?))).collect();
-        let change = Change::Set(Score::MINUS_INFINITY);
-        for (node, limit) in banned {
-            for &part in std::iter::once(&instance).chain(&self.configured(instance).children) {
-                if let Some(entry) = self.resources[part].table.get_mut(node)
-                    && !entry.score.is_minus_infinite()
-                {
-                    self.ledger.change((part, node), entry, change, Cause::InstanceLimit(limit));
-                }
-            }
+        let limits = overlaps(collective.slots(), self.nodes.availability())
+            .filter_map(|(range, (counted, available))| Some((range, limit(counted, available)?)));
+        let bans: Vec<(NodeRange, Cause)> = overlaps(self.resources[instance].table.runs(), limits)
+            .map(|(range, (_, limit))| (range, Cause::InstanceLimit(limit)))
+            .collect();
+        for &part in std::iter::once(&instance).chain(&self.configured(instance).children) {
+            self.ledger.ban(part, &mut self.resources[part].table, &bans);
         }
     }
 

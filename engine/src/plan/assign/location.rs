@@ -99,11 +99,11 @@ impl Assigner<'_> {
             self.keep_to_discovered(child);
         }
         let change = Change::Set(Score::MINUS_INFINITY);
-        for (node, entry) in self.resources[resource].table.iter_mut() {
+        self.resources[resource].table.update(|node, entry| {
             if entry.probe != ProbeMode::Exclusive {
                 let cause = Cause::ExclusiveDiscovery;
                 self.ledger.change((resource, node), entry, change, cause);
             }
-        }
+        });
     }
 }

@@ -16,7 +16,7 @@ use crate::base::id::{NodeId, ResourceId};
 use crate::base::merge_sort::{first_of_sorted, merge_sort};
 use crate::base::value::Score;
 use crate::plan::config::PlacementStrategy;
-use crate::plan::score::{NodeEntry, ScoreTable};
+use crate::plan::score::{NodeEntry, ScoreTable, overlaps};
 use crate::plan::world::World;
 
 /// Number of ranked nodes that are checked for the highest score before falling back to a search.
@@ -132,7 +132,9 @@ impl NodeOrder<'_> {
     /// The best node.
     pub(super) fn best(&self, candidates: Candidates<'_>) -> Option<Assigned> {
         if !self.may_be_cyclic() {
-            let Some(best) = self.best_by_ranking(candidates.table) else {
+            let table = candidates.table;
+            let Some(best) = self.best_by_ranking(table).or_else(|| self.best_by_runs(table))
+            else {
                 return self.best_of(candidates, |_| true);
             };
             debug_assert_eq!(Some(best), self.best_of(candidates, |_| true));
@@ -154,11 +156,40 @@ impl NodeOrder<'_> {
         let is_highest =
             |node: &NodeId| !table.has_own(*node) && table.score(*node) == Some(highest);
         let first = self.ranking?.nodes().take(TRIED).find(is_highest)?;
-        let nodes = table.own().chain(self.active).chain([first]);
-        let best = nodes
+        self.best_among(table, table.own().chain(self.active).chain([first]))
+    }
+
+    /// Finds the best node among the available ones with the highest score. `None` if there is no
+    /// ranking, or if all available nodes are banned.
+    fn best_by_runs(&self, table: &ScoreTable) -> Option<Assigned> {
+        let ranking = self.ranking?;
+        let scores = || {
+            overlaps(table.runs(), self.nodes.availability())
+                .filter_map(|(range, (entry, available))| available.then_some((range, entry.score)))
+        };
+        let highest = scores().map(|(_, score)| score).max()?;
+        if highest.is_minus_infinite() {
+            return None; // unavailable nodes would be equal
+        }
+        let tied = || scores().filter(|(_, score)| *score == highest).map(|(range, _)| range);
+        // A longer search in the ranking would be slower than comparing the tied nodes.
+        let tried = tied().map(|range| range.len()).sum();
+        match ranking.nodes().take(tried).find(|&node| table.score(node) == Some(highest)) {
+            Some(first) => self.best_among(table, self.active.into_iter().chain([first])),
+            None => self.best_among(table, tied().flat_map(|range| range.nodes())),
+        }
+    }
+
+    /// The best of some nodes. The order must not be cyclic.
+    fn best_among(
+        &self,
+        table: &ScoreTable,
+        nodes: impl Iterator<Item = NodeId>,
+    ) -> Option<Assigned> {
+        nodes
             .filter_map(|node| Some(self.key(candidate((node, table.get(node)?)))))
-            .min_by(|a, b| self.compare(a, b))?;
-        Some(best.candidate)
+            .min_by(|a, b| self.compare(a, b))
+            .map(|key| key.candidate)
     }
 
     /// The rank of a node among nodes with the same score. `None` if it is unavailable.

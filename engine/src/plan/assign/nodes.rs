@@ -6,7 +6,7 @@ use super::types::PlacedNode;
 use crate::base::id::{NodeId, ResourceId, Table};
 use crate::base::value::Score;
 use crate::plan::config::{Node, NodeKind};
-use crate::plan::score::NodeEntry;
+use crate::plan::score::{NodeEntry, NodeRange, Runs};
 use crate::plan::state::topology;
 use crate::plan::world::World;
 
@@ -16,8 +16,9 @@ pub(super) struct Nodes {
     nodes: Table<NodeId, NodeScratch>,
     /// Whether each node is available. Stored separately because it is read most often.
     available: Table<NodeId, bool>,
-    /// The unavailable nodes, ascending.
-    unavailable: Vec<NodeId>,
+    /// The same as `available`, for work on ranges of nodes.
+    availability: Runs<bool>,
+    have_guests: bool,
     /// Number of changes of conditions so far.
     changes: u32,
 }
@@ -91,8 +92,9 @@ impl Nodes {
             nodes[node].name_rank = rank;
         }
         let available: Table<NodeId, bool> = nodes.iter().map(NodeScratch::is_available).collect();
-        let unavailable = available.ids().filter(|&node| !available[node]);
-        Nodes { unavailable: unavailable.collect(), nodes, available, changes: 0 }
+        let availability = available.enumerate().map(|(node, is)| (NodeRange::single(node), *is));
+        let have_guests = nodes.iter().any(|node| node.launcher.is_some());
+        Nodes { availability: availability.collect(), nodes, available, have_guests, changes: 0 }
     }
 
     /// Whether the node can run resources: online, clean, not shutting down, not in standby or
@@ -101,9 +103,9 @@ impl Nodes {
         self.available[node]
     }
 
-    /// The unavailable nodes, ascending.
-    pub(super) fn unavailable(&self) -> &[NodeId] {
-        &self.unavailable
+    /// Ranges of nodes, and whether they are available. They cover every possible node.
+    pub(super) fn availability(&self) -> impl Iterator<Item = (NodeRange, bool)> {
+        self.availability.iter().map(|(range, available)| (range, *available))
     }
 
     /// Whether the node is available and the score does not forbid it.
@@ -154,11 +156,7 @@ impl Nodes {
         self.nodes[node].condition = condition;
         let available = self.nodes[node].is_available();
         self.available[node] = available;
-        match self.unavailable.binary_search(&node) {
-            Ok(place) if available => drop(self.unavailable.remove(place)),
-            Err(place) if !available => self.unavailable.insert(place, node),
-            _ => {}
-        }
+        *self.availability.get_mut(node) = available;
         self.changes += 1;
     }
 
@@ -169,7 +167,7 @@ impl Nodes {
 
     /// Whether there is any guest.
     pub(super) fn have_guests(&self) -> bool {
-        self.nodes.iter().any(|node| node.launcher.is_some())
+        self.have_guests
     }
 
     pub(super) fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {

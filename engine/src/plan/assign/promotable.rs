@@ -49,9 +49,7 @@ impl Assigner<'_> {
     /// Chooses the roles of all instances after they are assigned.
     pub(super) fn choose_roles(&mut self, clone: ResourceId) {
         // From here on, the table counts promoted instances.
-        for (_, entry) in self.resources[clone].table.iter_mut() {
-            entry.count = 0;
-        }
+        self.resources[clone].table.update(|_, entry| entry.count = 0);
         let known = InstanceStates::new(self, clone);
         for &instance in self.children(clone).iter() {
             self.set_priority(clone, instance, &known);

@@ -73,6 +73,7 @@ impl Assigner<'_> {
                     entry.count += 1;
                 }
                 self.load(assigned.node, resource);
+                self.instance_index.insert(self.world.state, resource, assigned.node);
                 self.assigned.push((resource, Some(assigned.node)));
                 self.report.utilization(resource, assigned.node);
             }

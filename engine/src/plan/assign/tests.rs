@@ -3,7 +3,9 @@
 
 use std::path::PathBuf;
 
+use super::instance_index::InstanceIndex;
 use super::{Placement, assign_into};
+use crate::base::id::NodeId;
 use crate::base::time::Timestamp;
 use crate::cib::parse::{Document, Limits};
 use crate::plan::Cluster;
@@ -205,4 +207,22 @@ fn a_long_chain_of_colocated_resources_gets_one_node() {
     for index in 0..count {
         assert_eq!(case.node_of(&placement, &id(index)), Some("n2"), "{}", id(index));
     }
+}
+
+#[test]
+fn the_index_finds_an_instance_by_the_node_of_a_member() {
+    let case = Case::read(
+        "<cib validate-with='pacemaker-4.0'><configuration><crm_config/>\
+         <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>\
+         <clone id='c'><group id='g'><primitive id='a' class='systemd' type='a'/></group></clone>\
+         </resources><constraints/></configuration><status/></cib>",
+    );
+    let state = &case.cluster.state;
+    let clone = state.top[0];
+    let instance = state.resources[clone].children[1];
+    let mut index = InstanceIndex::default();
+    index.insert(state, state.resources[instance].children[0], NodeId(1));
+    assert!(index.on(clone, NodeId(1)).eq([instance]));
+    assert_eq!(index.on(clone, NodeId(0)).next(), None);
+    assert_eq!(index.on(instance, NodeId(1)).next(), None);
 }

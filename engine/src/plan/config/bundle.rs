@@ -261,11 +261,11 @@ impl Resolver<'_> {
         replica.connection = Some(connection);
         let nodes = &self.nodes.table;
         let resource = &mut self.resources[connection];
-        for (node, entry) in resource.allowed.iter_mut() {
+        resource.allowed.update(|node, entry| {
             if nodes[node].kind != NodeKind::Cluster {
                 entry.score = Score::MINUS_INFINITY;
             }
-        }
+        });
         resource.launcher = Some(container);
         resource.connection_to = Some(node);
         resource.meta.remote_nesting_allowed = true;

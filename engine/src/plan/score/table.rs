@@ -2,7 +2,8 @@
 
 use std::sync::{Arc, OnceLock};
 
-use crate::base::id::{Id, NodeId};
+use super::runs::{NodeRange, Runs, overlaps, with_gaps};
+use crate::base::id::NodeId;
 use crate::base::value::Score;
 
 /// The scores of a resource by node. A node can be missing (in asymmetric clusters, or for removed
@@ -10,7 +11,8 @@ use crate::base::value::Score;
 ///
 /// Large clusters have a hundred thousand resources that all start with the same thousand nodes,
 /// and differ in a few of them later. So clones of a table share their entries, and changed entries
-/// are stored separately as long as they are few.
+/// are stored separately as long as they are few. A change of many nodes, for example a ban from
+/// all but one, stays small because consecutive nodes with equal entries are stored once.
 #[derive(Clone, Debug, Default)]
 pub struct ScoreTable {
     shared: Arc<Entries>,
@@ -21,74 +23,32 @@ pub struct ScoreTable {
 /// Upper bound on separate entries. A table with more copies the shared ones.
 const FEW: usize = 16;
 
-/// Entries of most tables cover the first nodes without gaps. A resource in a bundle also has an
-/// entry for its own guest node, which can be one of thousands. Such distant nodes are stored
-/// separately, because a slot for every node in between would need quadratic memory.
+/// The entries that tables can share.
 #[derive(Clone, Debug, Default)]
 struct Entries {
-    /// Indexed by node.
-    near: Vec<Option<NodeEntry>>,
-    /// Distant nodes, ascending.
-    far: Vec<(NodeId, Option<NodeEntry>)>,
+    runs: Runs<Option<NodeEntry>>,
     /// Calculated on first use, and reset by every change.
     summary: OnceLock<Summary>,
 }
 
 /// Properties that all tables with the same shared entries use.
-#[derive(Clone, Debug)]
+#[derive(Clone, Copy, Debug)]
 struct Summary {
     highest: Score,
-    /// Whether all near nodes have an entry, and there are no others.
-    complete: bool,
-    /// Near nodes with a nonzero score, ascending.
-    not_zero: Vec<NodeId>,
+    /// Number of nodes with an entry.
+    len: usize,
 }
 
-/// Minimum distance from the last near node at which a node is stored separately.
-const FAR: usize = 32;
-
 impl Entries {
-    fn get(&self, node: NodeId) -> Option<&NodeEntry> {
-        match self.near.get(node.index()) {
-            Some(slot) => slot.as_ref(),
-            None => place(&self.far, node).ok().and_then(|place| self.far[place].1.as_ref()),
-        }
-    }
-
-    fn summary(&self) -> &Summary {
-        self.summary.get_or_init(|| {
-            let scores = || self.near.iter().flatten().map(|entry| entry.score);
-            let ids = (0..).map(NodeId);
-            let not_zero = ids
-                .zip(&self.near)
-                .filter(|(_, slot)| slot.is_some_and(|entry| entry.score != Score::ZERO));
+    fn summary(&self) -> Summary {
+        *self.summary.get_or_init(|| {
+            let runs = || self.runs.iter().filter_map(|(range, slot)| Some((range, (*slot)?)));
+            let highest = runs().map(|(_, entry)| entry.score).max();
             Summary {
-                highest: scores().max().unwrap_or(Score::MINUS_INFINITY),
-                complete: self.far.is_empty() && scores().count() == self.near.len(),
-                not_zero: not_zero.map(|(node, _)| node).collect(),
+                highest: highest.unwrap_or(Score::MINUS_INFINITY),
+                len: runs().map(|(range, _)| range.len()).sum(),
             }
         })
-    }
-
-    /// The entry of a node, which is added if necessary.
-    fn slot(&mut self, node: NodeId) -> &mut Option<NodeEntry> {
-        let Entries { near, far, .. } = self;
-        let index = node.index();
-        if index >= near.len() + FAR {
-            let place = place(far, node).unwrap_or_else(|place| {
-                far.insert(place, (node, None));
-                place
-            });
-            return &mut far[place].1;
-        }
-        if index >= near.len() {
-            near.resize(index + 1, None);
-            let reached = far.partition_point(|(id, _)| id.index() <= index);
-            for (id, entry) in far.drain(..reached) {
-                near[id.index()] = entry;
-            }
-        }
-        &mut near[index]
     }
 }
 
@@ -123,7 +83,7 @@ impl ScoreTable {
     pub fn get(&self, node: NodeId) -> Option<&NodeEntry> {
         match place(&self.own, node) {
             Ok(place) => self.own[place].1.as_ref(),
-            Err(_) => self.shared.get(node),
+            Err(_) => self.shared.runs.get(node).as_ref(),
         }
     }
 
@@ -156,98 +116,104 @@ impl ScoreTable {
         }
     }
 
-    /// Changes the scores of nodes that have an entry.
-    pub(crate) fn set_scores(&mut self, scores: &[(NodeId, Score)]) {
-        if self.own.len() + scores.len() > FEW {
-            self.unshare();
+    /// Changes the scores of nodes that have an entry. The ranges must be ascending.
+    pub(crate) fn set_scores(&mut self, scores: &[(NodeRange, Score)]) {
+        let nodes: usize = scores.iter().map(|(range, _)| range.len()).sum();
+        if self.own.len() + nodes > FEW {
+            let slots = overlaps(self.slots(), with_gaps(scores.iter().copied()));
+            *self = ScoreTable::from_slots(slots.map(|(range, (slot, score))| {
+                let changed =
+                    |entry: &NodeEntry| NodeEntry { score: score.unwrap_or(entry.score), ..*entry };
+                (range, slot.map(changed))
+            }));
+            return;
         }
-        for &(node, score) in scores {
-            if let Some(entry) = self.get_mut(node) {
-                entry.score = score;
+        for &(range, score) in scores {
+            for node in range.nodes() {
+                if let Some(entry) = self.get_mut(node) {
+                    entry.score = score;
+                }
             }
         }
     }
 
+    /// Changes every entry, in the order of node ids. Unlike [`ScoreTable::iter_mut`], this keeps
+    /// the table small.
+    pub(crate) fn update(&mut self, mut change: impl FnMut(NodeId, &mut NodeEntry)) {
+        *self = ScoreTable::from_slots(self.iter().map(|(node, &(mut entry))| {
+            change(node, &mut entry);
+            (NodeRange::single(node), Some(entry))
+        }));
+    }
+
+    fn from_slots(slots: impl Iterator<Item = (NodeRange, Option<NodeEntry>)>) -> ScoreTable {
+        let entries = Entries { runs: slots.collect(), summary: OnceLock::new() };
+        ScoreTable { shared: Arc::new(entries), own: Vec::new() }
+    }
+
     /// The entry of a node, stored separately from shared ones.
     fn slot(&mut self, node: NodeId) -> &mut Option<NodeEntry> {
-        let own = place(&self.own, node);
         let is_shared = Arc::strong_count(&self.shared) > 1 || !self.own.is_empty();
-        let few = self.own.len() < FEW && node.index() < self.shared.near.len();
-        let place = match own {
+        let place = match place(&self.own, node) {
             Ok(place) => place,
-            Err(place) if is_shared && few => {
-                let entry = self.shared.near[node.index()];
-                self.own.insert(place, (node, entry));
+            Err(place) if is_shared && self.own.len() < FEW => {
+                self.own.insert(place, (node, *self.shared.runs.get(node)));
                 place
             }
-            Err(_) => return self.unshare().slot(node),
+            Err(_) => return self.unshare().get_mut(node),
         };
         &mut self.own[place].1
     }
 
     /// Copies shared entries, so that all entries can be changed.
-    fn unshare(&mut self) -> &mut Entries {
+    fn unshare(&mut self) -> &mut Runs<Option<NodeEntry>> {
+        if !self.own.is_empty() {
+            *self =
+                ScoreTable::from_slots(self.slots().map(|(range, slot)| (range, slot.copied())));
+        }
         let entries = Arc::make_mut(&mut self.shared);
         entries.summary = OnceLock::new();
-        for (node, entry) in self.own.drain(..) {
-            entries.near[node.index()] = entry;
-        }
-        entries
+        &mut entries.runs
+    }
+
+    /// Ranges of nodes with the same entry or without one. They cover every possible node.
+    pub(crate) fn slots(&self) -> impl Iterator<Item = (NodeRange, Option<&NodeEntry>)> {
+        let own = self.own.iter().map(|(node, slot)| (NodeRange::single(*node), slot));
+        overlaps(self.shared.runs.iter(), with_gaps(own))
+            .map(|(range, (shared, own))| (range, own.unwrap_or(shared).as_ref()))
+    }
+
+    /// Ranges of nodes with the same entry, ascending.
+    pub(crate) fn runs(&self) -> impl Iterator<Item = (NodeRange, &NodeEntry)> {
+        self.slots().filter_map(|(range, slot)| Some((range, slot?)))
     }
 
     /// All entries, ordered by node id.
     pub fn iter(&self) -> impl Iterator<Item = (NodeId, &NodeEntry)> {
-        let Entries { near, far, .. } = &*self.shared;
-        let mut from = 0;
-        // Alternates between shared entries and the separate ones that replace them.
-        let own = self.own.iter().map(Some).chain([None]);
-        let near = own.flat_map(move |own| {
-            let to = own.map_or(near.len(), |(node, _)| node.index());
-            let shared = (from..to).map(NodeId::from_index).zip(&near[from..to]);
-            from = to + 1;
-            shared.chain(own.map(|(node, slot)| (*node, slot)))
-        });
-        let far = far.iter().map(|(node, slot)| (*node, slot));
-        near.chain(far).filter_map(|(node, slot)| Some((node, slot.as_ref()?)))
+        self.runs().flat_map(|(range, entry)| range.nodes().map(move |node| (node, entry)))
+    }
+
+    /// The nodes with a score that is not negative, ascending.
+    pub(crate) fn allowed_nodes(&self) -> impl Iterator<Item = NodeId> {
+        let allowed = self.runs().filter(|(_, entry)| !entry.score.is_negative());
+        allowed.flat_map(|(range, _)| range.nodes())
     }
 
     /// All entries for modification, ordered by node id.
     pub fn iter_mut(&mut self) -> impl Iterator<Item = (NodeId, &mut NodeEntry)> {
-        let Entries { near, far, .. } = self.unshare();
-        let near = near.iter_mut().enumerate();
-        let near = near.map(|(index, slot)| (NodeId::from_index(index), slot));
-        let far = far.iter_mut().map(|(node, slot)| (*node, slot));
-        near.chain(far).filter_map(|(node, slot)| Some((node, slot.as_mut()?)))
+        self.unshare().values_mut()
     }
 
-    /// The highest shared score, if the shared entries cover exactly the first `nodes` nodes.
+    /// The highest shared score, if the shared entries cover all `nodes` nodes of the cluster.
     pub(crate) fn highest_shared(&self, nodes: usize) -> Option<Score> {
-        Some(self.summary_of(nodes)?.highest)
+        let summary = self.shared.summary();
+        (summary.len == nodes).then_some(summary.highest)
     }
 
     /// An upper bound on the scores in the table.
     pub(crate) fn bound(&self) -> Score {
-        let shared = self.shared.summary().highest;
-        let far = self.shared.far.iter().filter_map(|(_, entry)| *entry);
         let own = self.own.iter().filter_map(|(_, entry)| *entry);
-        far.chain(own).map(|entry| entry.score).max().map_or(shared, |score| score.max(shared))
-    }
-
-    /// The nodes with a nonzero score, those with separate entries last. `None` if the table does
-    /// not cover exactly the first `nodes` nodes.
-    pub(crate) fn not_zero(&self, nodes: usize) -> Option<impl Iterator<Item = (NodeId, Score)>> {
-        let shared = self.summary_of(nodes)?.not_zero.iter().copied();
-        let shared = shared.filter(|node| !self.has_own(*node));
-        let own = self.own.iter().map(|(node, _)| *node);
-        let scores = shared.chain(own).map(|node| (node, self.score(node)));
-        let complete = self.own.iter().all(|(_, entry)| entry.is_some());
-        complete.then(|| scores.filter_map(|(node, score)| Some((node, score?))))
-    }
-
-    fn summary_of(&self, nodes: usize) -> Option<&Summary> {
-        (self.shared.near.len() == nodes)
-            .then(|| self.shared.summary())
-            .filter(|summary| summary.complete)
+        own.map(|entry| entry.score).fold(self.shared.summary().highest, Score::max)
     }
 
     /// The nodes with separate entries, ascending.
@@ -265,17 +231,17 @@ impl ScoreTable {
         ScoreTable { shared: Arc::clone(&self.shared), own: Vec::new() }
     }
 
-    /// Bans the nodes in the shared entries, unless they are forbidden already.
+    /// Bans the nodes in the shared entries, unless they are forbidden already. The nodes must be
+    /// ascending.
     pub(crate) fn ban_in_common(&mut self, nodes: &[NodeId]) {
-        let entries = self.unshare();
-        for &node in nodes {
-            let slot = entries.near.get_mut(node.index());
-            if let Some(entry) = slot.and_then(Option::as_mut)
-                && !entry.score.is_negative()
-            {
-                entry.score = Score::MINUS_INFINITY;
+        let banned = with_gaps(nodes.iter().map(|&node| (NodeRange::single(node), ())));
+        let slots = overlaps(self.slots(), banned).map(|(range, (slot, banned))| match slot {
+            Some(entry) if banned.is_some() && !entry.score.is_negative() => {
+                (range, Some(NodeEntry { score: Score::MINUS_INFINITY, ..*entry }))
             }
-        }
+            _ => (range, slot.copied()),
+        });
+        *self = ScoreTable::from_slots(slots);
     }
 
     /// Whether both tables share their entries.
@@ -286,7 +252,9 @@ impl ScoreTable {
     /// Replaces the shared entries by those of another table with the same nodes. Separate entries
     /// are kept.
     pub(crate) fn share(&mut self, other: &Self) {
-        debug_assert!(other.own.is_empty() && other.shared.near.len() == self.shared.near.len());
+        debug_assert!(
+            other.own.is_empty() && other.shared.summary().len == self.shared.summary().len
+        );
         self.shared = Arc::clone(&other.shared);
     }
 
@@ -302,7 +270,7 @@ impl ScoreTable {
     /// Whether there are no entries.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.iter().next().is_none()
+        self.runs().next().is_none()
     }
 }
 
@@ -311,7 +279,7 @@ impl PartialEq for ScoreTable {
     fn eq(&self, other: &Self) -> bool {
         match self.own_of_either(other) {
             Some(mut nodes) => nodes.all(|node| self.get(node) == other.get(node)),
-            None => self.iter().eq(other.iter()),
+            None => overlaps(self.slots(), other.slots()).all(|(_, (a, b))| a == b),
         }
     }
 }

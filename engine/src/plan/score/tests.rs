@@ -154,3 +154,48 @@ fn tables_that_share_entries_have_changes_of_their_own() {
         assert_eq!(first.iter().filter(|(_, entry)| entry.score != Score::ZERO).count(), 0);
     }
 }
+
+/// A table in which the first nodes have a score of 0.
+fn uniform(nodes: u32) -> ScoreTable {
+    let mut table = ScoreTable::new();
+    for id in 0..nodes {
+        table.set(node(id), Score::ZERO);
+    }
+    table
+}
+
+#[test]
+fn a_ban_of_ranges_equals_single_bans() {
+    let (resource, cause) = (ResourceId(0), Cause::InstanceLimit(Limit::PerNode));
+    let mut before = uniform(100);
+    before.remove(node(2));
+    before.set(node(3), Score::MINUS_INFINITY);
+    for count in [0, 5, 90, 120] {
+        let banned: Runs<bool> = (0..count).map(|id| (NodeRange::single(node(id)), true)).collect();
+        let bans = banned.iter().filter(|(_, banned)| **banned).map(|(range, _)| (range, cause));
+        let (mut table, mut ledger) = (before.clone(), Ledger::recording());
+        ledger.ban(resource, &mut table, &bans.collect::<Vec<_>>());
+
+        let (mut expected, mut single) = (before.clone(), Ledger::recording());
+        for (id, entry) in expected.iter_mut().filter(|(id, _)| id.0 < count && id.0 != 3) {
+            single.change((resource, id), entry, Change::Set(Score::MINUS_INFINITY), cause);
+        }
+        assert!(table.iter().eq(expected.iter()), "{count} nodes");
+        assert_eq!(ledger.entries(), single.entries(), "{count} nodes");
+        assert_eq!(ledger.take_changed(), single.take_changed(), "{count} nodes");
+    }
+}
+
+#[test]
+fn a_ban_from_all_nodes_but_one_keeps_a_table_small() {
+    let mut table = uniform(1_000);
+    table.update(|id, entry| {
+        if id != node(500) {
+            entry.score = Score::MINUS_INFINITY;
+        }
+    });
+    assert_eq!(table.runs().map(|(range, _)| range.len()).collect::<Vec<_>>(), [500, 1, 499]);
+    assert!(table.allowed_nodes().eq([node(500)]));
+    assert_eq!(table.highest_shared(1_000), Some(Score::ZERO));
+    assert_eq!(table.highest_shared(1_001), None);
+}

@@ -7,11 +7,11 @@
 //! Collective resources as primaries are handled in [`super::collective`].
 
 use super::{Link, MergedScores};
-use crate::base::id::{NodeId, ResourceId};
+use crate::base::id::ResourceId;
 use crate::base::value::Score;
 use crate::plan::assign::assigner::{Assigner, Attempt};
 use crate::plan::config::{Group, Role, Variant};
-use crate::plan::score::{Cause, NodeEntry};
+use crate::plan::score::{Cause, NodeEntry, NodeRange, overlaps};
 
 /// What a colocation can change at this point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -183,12 +183,14 @@ impl Assigner<'_> {
         if primary_node.is_none() && link.score.is_negative() {
             return; // the primary is not running, so there is nothing to avoid
         }
-        let place = self.class(link.attribute, primary_node, primary);
+        let matching = primary_node
+            .map(|node| self.matching_nodes(link.attribute, dependent, primary, node))
+            .unwrap_or_default();
         let mut table = self.resources[dependent].table.clone();
-        let changed = |(node, entry): (NodeId, &NodeEntry)| {
+        let changed = |(range, (entry, &matches)): (NodeRange, (&NodeEntry, &bool))| {
             let new = if primary_node.is_none() {
                 entry.score + -link.score
-            } else if self.class(link.attribute, Some(node), dependent) == place {
+            } else if matches {
                 // A mandatory colocation bans the other nodes and does not change this score.
                 if link.score.is_infinite() {
                     return None;
@@ -199,14 +201,9 @@ impl Assigner<'_> {
             } else {
                 return None;
             };
-            (new != entry.score).then_some((node, new))
+            (new != entry.score).then_some((range, new))
         };
-        let changed: Vec<_> = match primary_node {
-            Some(node) if !link.score.is_infinite() && self.is_distinct(link.attribute) => {
-                table.get(node).map(|entry| (node, entry)).and_then(changed).into_iter().collect()
-            }
-            _ => table.iter().filter_map(changed).collect(),
-        };
+        let changed: Vec<_> = overlaps(table.runs(), matching.iter()).filter_map(changed).collect();
         table.set_scores(&changed);
         let mandatory = link.score.is_infinite() || link.score.is_minus_infinite();
         if mandatory || self.any_usable(&table) {

@@ -7,6 +7,7 @@
 use crate::base::id::{NodeId, ResourceId, Table};
 use crate::plan::assign::assigner::Assigner;
 use crate::plan::config::{NodeKind, Variant};
+use crate::plan::score::{NodeRange, Runs};
 use crate::plan::state::topology;
 use crate::plan::world::World;
 
@@ -68,6 +69,23 @@ impl Assigner<'_> {
     /// Whether no two nodes match, from the point of view of any resource.
     pub(super) fn is_distinct(&self, attribute: u32) -> bool {
         self.classes.distinct[attribute as usize]
+    }
+
+    /// Which nodes of a dependent match `at`, the node of its primary.
+    pub(super) fn matching_nodes(
+        &self,
+        attribute: u32,
+        dependent: ResourceId,
+        primary: ResourceId,
+        at: NodeId,
+    ) -> Runs<bool> {
+        if self.is_distinct(attribute) {
+            return Runs::from_iter([(NodeRange::single(at), true)]);
+        }
+        let place = self.class(attribute, Some(at), primary);
+        let matches = |node| self.class(attribute, Some(node), dependent) == place;
+        let entries = self.resources[dependent].table.iter();
+        entries.map(|(node, _)| (NodeRange::single(node), matches(node))).collect()
     }
 
     /// The class of a node from the point of view of a resource. Without a node, the result is

@@ -10,7 +10,7 @@ use crate::base::id::{NodeId, ResourceId};
 use crate::base::value::Score;
 use crate::plan::assign::assigner::{Assigned, Assigner, Attempt};
 use crate::plan::config::{Bundle, CloneSettings, Group, Role, Variant};
-use crate::plan::score::{Cause, Change};
+use crate::plan::score::{Cause, Change, overlaps};
 
 impl Assigner<'_> {
     /// Applies a colocation with a group. If it is mandatory, the dependent follows the last
@@ -130,21 +130,36 @@ impl Assigner<'_> {
         role: Role,
         attribute: Option<u32>,
     ) -> Option<ResourceId> {
-        let instances = &self.resources[collective].children;
-        let find = |node| {
-            instances
-                .iter()
-                .find(|&&instance| self.matches(instance, node, role, attribute))
-                .copied()
-        };
-        match self.assigned_node(with) {
-            Some(assigned) => find(assigned.node),
-            None => self
-                .node_order(None)
-                .sorted(self.resources[with].candidates())
-                .into_iter()
-                .find_map(|candidate| find(candidate.node)),
+        let find = |node| self.instance_on(collective, node, role, attribute);
+        if let Some(assigned) = self.assigned_node(with) {
+            return find(assigned.node);
         }
+        let (order, candidates) = (self.node_order(None), self.resources[with].candidates());
+        // The best node usually has an instance, so the others need not be sorted.
+        find(order.best(candidates)?.node)
+            .or_else(|| order.sorted(candidates).into_iter().find_map(|other| find(other.node)))
+    }
+
+    /// The first instance of a clone that [matches](Self::matches) a node.
+    fn instance_on(
+        &self,
+        clone: ResourceId,
+        node: NodeId,
+        role: Role,
+        attribute: Option<u32>,
+    ) -> Option<ResourceId> {
+        let matches = |instance: &ResourceId| self.matches(*instance, node, role, attribute);
+        let search = || self.resources[clone].children.iter().copied().find(matches);
+        if attribute.is_some() {
+            return search();
+        }
+        let mut indexed = self.instance_index.on(clone, node).filter(matches);
+        let found = indexed.next();
+        if indexed.next().is_some() {
+            return search(); // the index does not have the order of instances
+        }
+        debug_assert_eq!(found, search());
+        found
     }
 
     /// Whether an instance will have a role on a node, or on a node with the same attribute value,
@@ -185,19 +200,19 @@ impl Assigner<'_> {
             nodes.iter().rev().map(|assigned| (assigned.node, assigned.score)).collect();
         scores.sort_by_key(|&(node, _)| node);
         let cause = Cause::Colocation(index);
-        for (node, entry) in self.resources[dependent].table.iter_mut() {
+        self.resources[dependent].table.update(|node, entry| {
             let position = scores.partition_point(|&(other, _)| other < node);
             let change = match scores.get(position) {
                 Some(&(other, score)) if other == node => {
                     if !add_scores {
-                        continue;
+                        return;
                     }
                     Change::Add(score)
                 }
                 _ => Change::Set(Score::MINUS_INFINITY),
             };
             self.ledger.change((dependent, node), entry, change, cause);
-        }
+        });
     }
 
     /// Applies a colocation with a role of a promotable clone to the node scores of the dependent.
@@ -233,13 +248,13 @@ impl Assigner<'_> {
         index: u32,
     ) {
         let link = self.lists.link(index);
-        let place = self.class(link.attribute, Some(at), primary);
+        let matching = self.matching_nodes(link.attribute, dependent, primary, at);
         let mut table = self.resources[dependent].table.clone();
-        for (node, entry) in table.iter_mut() {
-            if self.class(link.attribute, Some(node), dependent) == place {
-                entry.score += link.score;
-            }
-        }
+        let scores: Vec<_> = overlaps(table.runs(), matching.iter())
+            .filter(|(_, (_, matches))| **matches)
+            .map(|(range, (entry, _))| (range, entry.score + link.score))
+            .collect();
+        table.set_scores(&scores);
         let scratch = &mut self.resources[dependent];
         self.ledger.replace(dependent, &mut scratch.table, table, Cause::Colocation(index));
     }

@@ -14,7 +14,7 @@ use crate::base::stack;
 use crate::base::value::Score;
 use crate::plan::assign::assigner::Assigner;
 use crate::plan::config::Variant;
-use crate::plan::score::{NodeEntry, ScoreTable};
+use crate::plan::score::{NodeEntry, NodeRange, Runs, ScoreTable, overlaps};
 
 /// A copy of a score table into which the scores of colocated resources are merged.
 #[derive(Clone)]
@@ -93,14 +93,8 @@ impl MergedScores {
         !self.frozen.is_empty()
     }
 
-    /// Changes the scores. The table stays shared if no score changes.
-    pub(super) fn change_scores(&mut self, new: impl Fn(NodeId, Score) -> Score) {
-        let other = |(node, entry): (NodeId, &NodeEntry)| new(node, entry.score) != entry.score;
-        if self.table.iter().any(other) {
-            for (node, entry) in self.table.iter_mut() {
-                entry.score = new(node, entry.score);
-            }
-        }
+    pub(super) fn set_scores(&mut self, scores: &[(NodeRange, Score)]) {
+        self.table.set_scores(scores);
     }
 
     pub(super) fn count_copies(&mut self, copies: u32) {
@@ -180,8 +174,6 @@ impl Assigner<'_> {
             target,
             merging,
             cache,
-            best: Vec::new(),
-            scores: Vec::new(),
             changed: Vec::new(),
             left: self.merge_steps_left,
         };
@@ -228,8 +220,7 @@ impl Assigner<'_> {
 
     /// Whether a resource is allowed on exactly one node.
     fn allowed_on_one(&self, resource: ResourceId) -> bool {
-        let table = self.resources[resource].table.iter();
-        table.filter(|(_, entry)| !entry.score.is_negative()).take(2).count() == 1
+        self.resources[resource].table.allowed_nodes().take(2).count() == 1
     }
 }
 
@@ -241,10 +232,8 @@ pub(super) struct Merge<'a, 'w> {
     /// Resources on the current path, to detect cycles.
     merging: IdSet<ResourceId>,
     pub(super) cache: SumCache,
-    // Reused buffers: best score by class of node, scores to add, changed scores.
-    pub(super) best: Vec<Score>,
-    scores: Vec<(NodeId, Score)>,
-    changed: Vec<(NodeId, Score)>,
+    /// A reused buffer for changed scores.
+    changed: Vec<(NodeRange, Score)>,
     /// Number of colocations that may still be followed.
     left: u64,
 }
@@ -322,8 +311,8 @@ impl Merge<'_, '_> {
         let nodes = &self.assigner.nodes;
         merged
             .table
-            .iter()
-            .any(|(node, entry)| nodes.usable(node, entry.score) && !merged.frozen.contains(node))
+            .allowed_nodes()
+            .any(|node| nodes.available(node) && !merged.frozen.contains(node))
     }
 
     /// Adds the best score of `source` on a matching node to each node.
@@ -340,7 +329,8 @@ impl Merge<'_, '_> {
         }
         let assigner = self.assigner;
         let link = assigner.lists.link(index);
-        self.find_scores(&work.table, source, link);
+        let nodes = work.table.iter().map(|(node, _)| node);
+        let scores = self.best_scores(source, link, nodes, self.target);
         // If a dependent avoids its primary and also avoids a node, that does not make the node
         // attractive for the primary. The exception is a dependent that can run on one node only.
         let stuck = OnceCell::new();
@@ -353,87 +343,53 @@ impl Merge<'_, '_> {
                     })
         };
         self.changed.clear();
-        for &(node, score) in &self.scores {
-            let Some(entry) = work.table.get(node) else {
-                continue;
-            };
-            if score.is_negative() && !counts_when_negative(score) || work.frozen.contains(node) {
+        let any_frozen = work.any_frozen();
+        for (range, (entry, &score)) in overlaps(work.table.runs(), scores.iter()) {
+            if score == Score::ZERO || score.is_negative() && !counts_when_negative(score) {
                 continue;
             }
             let new = entry.score + weaken(factor, score);
             if nonnegative && new.is_negative() && entry.score >= Score::ZERO {
                 if entry.score > Score::ZERO {
-                    work.frozen.insert(node);
+                    work.frozen.extend(range.nodes());
                 }
+            } else if new != entry.score && any_frozen {
+                let others = range.nodes().filter(|&node| !work.frozen.contains(node));
+                self.changed.extend(others.map(|node| (NodeRange::single(node), new)));
             } else if new != entry.score {
-                self.changed.push((node, new));
+                self.changed.push((range, new));
             }
         }
         work.table.set_scores(&self.changed);
     }
 
-    /// Finds the best nonzero scores of a resource on nodes that match the given ones.
-    fn find_scores(&mut self, nodes: &ScoreTable, source: ResourceId, link: Link) {
+    /// For each of the ascending `nodes` of `target`: the best score of `source` on an available
+    /// node that matches it. The values for other nodes have no meaning.
+    pub(super) fn best_scores(
+        &self,
+        source: ResourceId,
+        link: Link,
+        nodes: impl Iterator<Item = NodeId>,
+        target: ResourceId,
+    ) -> Runs<Score> {
         let assigner = self.assigner;
-        self.scores.clear();
-        if assigner.is_distinct(link.attribute) && assigner.configured(source).parent.is_none() {
-            if self.find_few_scores(&assigner.resources[source].table) {
-                return;
-            }
-            let mut seen = 0;
-            for (node, entry) in assigner.resources[source].table.iter() {
-                seen += 1;
-                if !assigner.nodes.available(node) {
-                    self.scores.push((node, Score::MINUS_INFINITY));
-                } else if entry.score != Score::ZERO {
-                    self.scores.push((node, entry.score));
-                }
-            }
-            if seen == assigner.world.state.nodes.len() {
-                return;
-            }
-            self.scores.clear();
-        }
-        self.find_best_scores(source, link);
-        for (node, _) in nodes.iter() {
-            let class = assigner.class(link.attribute, Some(node), self.target);
-            let score = self.best[class as usize];
-            if score != Score::ZERO {
-                self.scores.push((node, score));
-            }
-        }
-    }
-
-    /// Like [`Merge::find_scores`], for a score table that covers all nodes of a large cluster. Returns
-    /// false for other tables.
-    fn find_few_scores(&mut self, table: &ScoreTable) -> bool {
-        let assigner = self.assigner;
-        let all = assigner.world.state.nodes.len();
-        let not_zero = table.not_zero(all).filter(|_| assigner.ranking.is_some());
-        let Some(not_zero) = not_zero else {
-            return false;
-        };
-        let nodes = &assigner.nodes;
-        let unavailable = nodes.unavailable().iter();
-        let unavailable = unavailable.map(|&node| (node, Score::MINUS_INFINITY));
-        let available = not_zero.filter(|(node, _)| nodes.available(*node));
-        self.scores.extend(unavailable.chain(available));
-        true
-    }
-
-    /// Finds the best score of a resource on an available node, by class of node.
-    pub(super) fn find_best_scores(&mut self, source: ResourceId, link: Link) {
-        let assigner = self.assigner;
-        self.best.clear();
-        self.best.resize(assigner.class_count(link.attribute), Score::MINUS_INFINITY);
         let with_locations = assigner.with_group_locations(source, link);
         let table = with_locations.as_ref().unwrap_or(&assigner.resources[source].table);
-        for (node, entry) in table.iter() {
-            if assigner.nodes.available(node) {
-                let class = assigner.class(link.attribute, Some(node), source) as usize;
-                self.best[class] = self.best[class].max(entry.score);
-            }
+        if assigner.is_distinct(link.attribute) {
+            let score = |slot: Option<&NodeEntry>, available: bool| {
+                slot.filter(|_| available).map_or(Score::MINUS_INFINITY, |entry| entry.score)
+            };
+            return overlaps(table.slots(), assigner.nodes.availability())
+                .map(|(range, (slot, available))| (range, score(slot, available)))
+                .collect();
         }
+        let class = |node, resource| assigner.class(link.attribute, Some(node), resource) as usize;
+        let mut by_class = vec![Score::MINUS_INFINITY; assigner.class_count(link.attribute)];
+        for (node, entry) in table.iter().filter(|(node, _)| assigner.nodes.available(*node)) {
+            let best = &mut by_class[class(node, source)];
+            *best = entry.score.max(*best);
+        }
+        nodes.map(|node| (NodeRange::single(node), by_class[class(node, target)])).collect()
     }
 }
 

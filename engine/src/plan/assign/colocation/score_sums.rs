@@ -15,11 +15,11 @@ use std::rc::Rc;
 
 use super::lists::Side;
 use super::merge::{Merge, MergeOptions, MergedScores};
-use crate::base::id::{NodeId, ResourceId, Table};
+use crate::base::id::ResourceId;
 use crate::base::stack;
 use crate::base::value::Score;
 use crate::plan::config::Variant;
-use crate::plan::score::NodeEntry;
+use crate::plan::score::{Runs, overlaps};
 
 /// A sequence of additions as a function of the initial score.
 ///
@@ -42,6 +42,12 @@ pub(super) struct ScoreFunction {
 const INFINITY: i32 = Score::INFINITY.value();
 /// Higher than any score.
 const NEVER: i32 = i32::MAX;
+
+impl Default for ScoreFunction {
+    fn default() -> Self {
+        ScoreFunction::adding(Score::ZERO)
+    }
+}
 
 impl ScoreFunction {
     /// Adds a score.
@@ -128,7 +134,7 @@ impl ScoreFunction {
 
 /// The combined effect of a resource and its dependents on the score of each node.
 pub(super) struct Sum {
-    nodes: Table<NodeId, ScoreFunction>,
+    nodes: Runs<ScoreFunction>,
     /// Number of these resources.
     sources: u32,
 }
@@ -203,22 +209,28 @@ impl Merge<'_, '_> {
             return false;
         };
         let nodes = &self.assigner.nodes;
-        let never_dropped = merged.table().iter().any(|(node, entry)| {
-            nodes.available(node) && entry.score.value() >= sum.nodes[node].nonnegative_from
-        });
-        let new = |node: NodeId, score: Score| {
-            let function = sum.nodes[node];
-            if options.nonnegative {
-                function.apply_nonnegative(score)
+        let mut never_dropped = false;
+        let mut changed = Vec::new();
+        for (range, (entry, function)) in overlaps(merged.table().runs(), sum.nodes.iter()) {
+            never_dropped = never_dropped
+                || entry.score.value() >= function.nonnegative_from
+                    && range.nodes().any(|node| nodes.available(node));
+            let new = if options.nonnegative {
+                function.apply_nonnegative(entry.score)
             } else {
-                Some(function.apply(score))
+                Some(function.apply(entry.score))
+            };
+            let Some(new) = new else {
+                return false;
+            };
+            if new != entry.score {
+                changed.push((range, new));
             }
-        };
-        let unknown = |(node, entry): (NodeId, &NodeEntry)| new(node, entry.score).is_none();
-        if !never_dropped || merged.table().iter().any(unknown) {
+        }
+        if !never_dropped {
             return false;
         }
-        merged.change_scores(|node, score| new(node, score).unwrap_or(score));
+        merged.set_scores(&changed);
         merged.count_copies(sum.sources);
         true
     }
@@ -260,19 +272,10 @@ impl Merge<'_, '_> {
         if self.assigner.with_group_locations(source, link).is_some() {
             return None; // locations can depend on roles
         }
-        self.find_best_scores(source, link);
-        let mut sum = Sum {
-            nodes: self
-                .assigner
-                .nodes
-                .ids()
-                .map(|node| {
-                    let class = self.assigner.class(link.attribute, Some(node), source);
-                    ScoreFunction::adding(self.best[class as usize]).checked()
-                })
-                .collect(),
-            sources: 1,
-        };
+        let scores = self.best_scores(source, link, self.assigner.nodes.ids(), source);
+        let functions =
+            scores.iter().map(|(range, &score)| (range, ScoreFunction::adding(score).checked()));
+        let mut sum = Sum { nodes: functions.collect(), sources: 1 };
         for further in self.influencing_colocations(source) {
             let link = self.assigner.lists.link(further);
             if !link.score.is_infinite() {
@@ -280,9 +283,9 @@ impl Merge<'_, '_> {
             }
             let more = self.sum(link.dependent, further)?;
             self.cache.part_of.entry(further).or_default().push(index);
-            for (sum, more) in sum.nodes.iter_mut().zip(more.nodes.iter()) {
-                *sum = sum.then(*more);
-            }
+            sum.nodes = overlaps(sum.nodes.iter(), more.nodes.iter())
+                .map(|(range, (first, next))| (range, first.then(*next)))
+                .collect();
             sum.sources += more.sources;
         }
         Some(sum)
