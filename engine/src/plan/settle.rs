@@ -32,7 +32,7 @@ use std::collections::BTreeMap;
 use crate::base::id::{ActionId, NodeId, ResourceId};
 use crate::plan::assign::Placement;
 use crate::plan::draft::{Action, Draft, LinkId};
-use crate::plan::relate::instances::When;
+use crate::plan::relate::instances::{InstancesByNode, When};
 use crate::plan::task::{Became, Reason, Task};
 use crate::plan::world::World;
 pub(crate) use inputs::{InputUse, is_carried_out, use_of_input};
@@ -110,6 +110,8 @@ struct Settler<'a> {
     group_nodes: BTreeMap<ResourceId, Option<NodeId>>,
     /// Cached instances that belong to another resource, now or after the transition.
     partners: BTreeMap<(ResourceId, ResourceId, When), Option<ResourceId>>,
+    /// Cached instances of clones and bundles, from which partners are chosen.
+    instances_by_node: BTreeMap<(ResourceId, When), InstancesByNode>,
     /// Remaining updates, to guarantee termination. Inputs that converge need far fewer.
     budget: u64,
 }
@@ -162,6 +164,7 @@ impl<'a> Settler<'a> {
             counts: CountCache::default(),
             group_nodes: BTreeMap::new(),
             partners: BTreeMap::new(),
+            instances_by_node: BTreeMap::new(),
             budget: 2_000 * size + 1_000_000,
         }
     }

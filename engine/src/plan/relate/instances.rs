@@ -29,23 +29,51 @@ pub fn compatible(
     collective: ResourceId,
     when: When,
 ) -> Option<ResourceId> {
-    let instances = instances(world, draft, collective);
-    let place = |instance: ResourceId| {
-        location(world.state, draft, instance, when).filter(|_| !any_blocked(draft, instance))
-    };
-    let on_node =
-        |node: NodeId| instances.iter().copied().find(|&instance| place(instance) == Some(node));
-    match location(world.state, draft, resource, when) {
-        Some(node) => on_node(node),
-        None => {
-            // Only nodes with an instance need to be compared.
-            let placed: Vec<NodeId> = instances.iter().filter_map(|&one| place(one)).collect();
+    InstancesByNode::new(world, draft, collective, when)
+        .compatible(world, placement, draft, resource)
+}
+
+/// The unblocked instances of a clone or bundle by node. Valid until an instance loses its node.
+pub(crate) struct InstancesByNode {
+    /// The first instance on each node, sorted by node.
+    instances: Vec<(NodeId, ResourceId)>,
+    when: When,
+}
+
+impl InstancesByNode {
+    pub(crate) fn new(world: World<'_>, draft: &Draft, collective: ResourceId, when: When) -> Self {
+        let mut instances: Vec<(NodeId, ResourceId)> = instances(world, draft, collective)
+            .iter()
+            .filter(|&&instance| !any_blocked(draft, instance))
+            .filter_map(|&instance| Some((location(world.state, draft, instance, when)?, instance)))
+            .collect();
+        instances.sort_by_key(|&(node, _)| node);
+        instances.dedup_by_key(|&mut (node, _)| node);
+        InstancesByNode { instances, when }
+    }
+
+    /// The instance that belongs to a resource; see [`compatible`].
+    pub(crate) fn compatible(
+        &self,
+        world: World<'_>,
+        placement: &Placement,
+        draft: &Draft,
+        resource: ResourceId,
+    ) -> Option<ResourceId> {
+        if self.instances.is_empty() {
+            return None;
+        }
+        let node = location(world.state, draft, resource, self.when).or_else(|| {
             let allowed = &draft.resource[resource].allowed;
             let loads = draft.loads.as_ref();
-            placement
-                .best_node(world, allowed, loads, |node| placed.contains(&node))
-                .and_then(on_node)
-        }
+            placement.best_node(world, allowed, loads, |node| self.on(node).is_some())
+        })?;
+        self.on(node)
+    }
+
+    fn on(&self, node: NodeId) -> Option<ResourceId> {
+        let position = self.instances.binary_search_by_key(&node, |&(node, _)| node).ok()?;
+        Some(self.instances[position].1)
     }
 }
 

@@ -10,7 +10,7 @@ use crate::plan::assign::Loads;
 use crate::plan::config::{Role, Variant};
 use crate::plan::draft::{LinkId, link};
 use crate::plan::relate::instances;
-use crate::plan::relate::instances::When;
+use crate::plan::relate::instances::{InstancesByNode, When};
 use crate::plan::task::{Effects, Need, Task};
 
 impl Settler<'_> {
@@ -52,10 +52,12 @@ impl Settler<'_> {
         if self.interleaves(link_effect.first, link_effect.then) {
             return self.interleave(link_effect);
         }
-        // Checking an instance that is a group can change the group's own verdicts.
+        // Checking an instance that is a group can change the group's own verdicts. All instances
+        // are of the same variant.
         let instances = self.instances(collective);
-        let mut kinds = instances.iter();
-        if self.is_idle(&link_effect) && kinds.all(|&instance| self.is_primitive(instance)) {
+        if self.is_idle(&link_effect)
+            && instances.first().is_none_or(|&first| self.is_primitive(first))
+        {
             return Changed::default();
         }
         let mut changed = self.apply_effect(link_effect);
@@ -154,8 +156,13 @@ impl Settler<'_> {
         collective: ResourceId,
         when: When,
     ) -> Option<ResourceId> {
-        let Settler { world, placement, draft, partners, .. } = self;
-        let find = || instances::compatible(*world, placement, draft, instance, collective, when);
+        let Settler { world, placement, draft, partners, instances_by_node, .. } = self;
+        let find = || {
+            instances_by_node
+                .entry((collective, when))
+                .or_insert_with(|| InstancesByNode::new(*world, draft, collective, when))
+                .compatible(*world, placement, draft, instance)
+        };
         let asked = (instance, collective, when);
         *partners.entry(asked).or_insert_with(find)
     }
@@ -216,6 +223,7 @@ impl Settler<'_> {
             self.given_up.push(GivenUp { resource, first, via });
             self.group_nodes.clear();
             self.partners.clear();
+            self.instances_by_node.clear();
         }
         for at in 0..self.draft.of(resource).len() {
             let id = self.draft.of(resource)[at];

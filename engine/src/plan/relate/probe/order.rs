@@ -6,6 +6,7 @@
 //! - stops and demotions that belong to a restart or repeated promotion which waits for the probe;
 //! - actions that wait for the resource's stop.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::apart::Apart;
@@ -13,8 +14,7 @@ use crate::base::id::{ActionId, Id, IdSet, ResourceId};
 use crate::plan::assign::Placement;
 use crate::plan::config::{FenceAction, Variant};
 use crate::plan::draft::{Draft, LinkId, link};
-use crate::plan::relate::instances;
-use crate::plan::relate::instances::When;
+use crate::plan::relate::instances::{InstancesByNode, When};
 use crate::plan::state::topology;
 use crate::plan::task::{Cause, Effects, End, Key, Task, TaskOrdering};
 use crate::plan::world::World;
@@ -24,7 +24,15 @@ const CAUSE: Cause = Cause::Rule("what relies on a resource's state waits for it
 /// Adds links from probes to the actions that have to wait for them.
 pub fn order(world: World<'_>, placement: &Placement, draft: &mut Draft) {
     let visited = vec![0; draft.actions.len()];
-    let mut pass = Pass { world, placement, draft, visited, walk: 0, isolated: IdSet::new() };
+    let mut pass = Pass {
+        world,
+        placement,
+        draft,
+        visited,
+        walk: 0,
+        isolated: IdSet::new(),
+        instances: BTreeMap::new(),
+    };
     for &resource in &placement.top {
         pass.resource(resource);
     }
@@ -46,6 +54,8 @@ struct Pass<'a, 'd> {
     walk: u32,
     /// See [`Apart`].
     isolated: IdSet<ResourceId>,
+    /// Cached instances of interleaved clones and bundles.
+    instances: BTreeMap<ResourceId, InstancesByNode>,
 }
 
 impl Pass<'_, '_> {
@@ -170,7 +180,7 @@ impl Pass<'_, '_> {
     /// For an action of an interleaved clone or bundle, the only instance that affects `resource`.
     /// The inner `None` means that there is none.
     fn interleaved_with(
-        &self,
+        &mut self,
         resource: ResourceId,
         action: ActionId,
     ) -> Option<Option<ResourceId>> {
@@ -179,7 +189,10 @@ impl Pass<'_, '_> {
             && self.world.state.resources[collective].meta_is_true("interleave");
         interleaved.then(|| {
             let Pass { world, placement, ref draft, .. } = *self;
-            instances::compatible(world, placement, draft, resource, collective, When::Planned)
+            self.instances
+                .entry(collective)
+                .or_insert_with(|| InstancesByNode::new(world, draft, collective, When::Planned))
+                .compatible(world, placement, draft, resource)
         })
     }
 
