@@ -115,14 +115,21 @@ impl<I: Id> HashIndex<I> {
     /// taken.
     fn place(&self, hash: u64, is_meant: impl Fn(I) -> bool) -> Option<usize> {
         let last = self.slots.len() - 1;
-        // The upper half of the hash is better mixed.
-        let first = (hash >> 32) as usize;
+        let first = first_slot(hash);
         let mut near = (first..first + PROBES).map(|place| place & last);
         near.find(|&place| match self.slots[place] {
             Some((known, id)) => known == hash && is_meant(id),
             None => true,
         })
     }
+}
+
+/// The preferred slot for a hash, before it is limited to the size of the table.
+///
+/// The last bytes of a text change few bits of its hash. Without the multiplication, numbered texts
+/// such as `db:1` and `db:2` would compete for the same slots.
+fn first_slot(hash: u64) -> usize {
+    (hash.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32) as usize
 }
 
 /// Sorts by hash, and by another order where hashes are equal. The latter is rarely needed.
@@ -156,7 +163,7 @@ pub(crate) fn hash(begin: u64, text: &str) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use super::{HashIndex, PROBES, hash_of};
+    use super::{HashIndex, PROBES, first_slot, hash_of};
     use crate::base::id::{Id as _, NodeId};
 
     fn check(texts: &[String]) {
@@ -191,9 +198,19 @@ mod tests {
     }
 
     #[test]
+    fn numbered_texts_find_free_slots() {
+        let names: Vec<String> = (0..10_000).map(|n| format!("cl{}:{}", n % 10, n / 10)).collect();
+        let mut index = HashIndex::with_capacity(names.len());
+        for number in 0..names.len() {
+            index.insert(NodeId::from_index(number), |id: NodeId| names[id.index()].as_str());
+        }
+        assert!(index.crowded.len() < 10, "{}", index.crowded.len());
+    }
+
+    #[test]
     fn texts_whose_hashes_meet_are_found_too() {
         let names = (0..).map(|number| format!("resource-{number}"));
-        let meeting = names.filter(|name| hash_of(name) >> 32 & 0xFF == 7);
+        let meeting = names.filter(|name| first_slot(hash_of(name)) & 0xFF == 7);
         let mut names: Vec<String> = meeting.take(4 * PROBES).collect();
         names.extend_from_within(..);
         check(&names);
