@@ -392,7 +392,7 @@ fn agents_on_workers_change_tickets_and_report_failures() {
 }
 
 #[test]
-fn a_service_is_disabled_with_one_request_and_a_fence_device_with_checks() {
+fn services_and_fence_devices_are_disabled() {
     let cluster = TestCluster::small();
     cluster.ok(&["resource", "disable", "web", "--wait"]);
     assert!(cluster.place("web").starts_with("stopped"), "{}", cluster.place("web"));
@@ -400,7 +400,8 @@ fn a_service_is_disabled_with_one_request_and_a_fence_device_with_checks() {
     cluster.fails(105, "did you mean 'web'?", &["resource", "disable", "wbe"]);
     cluster.ok(&["resource", "enable", "web", "--wait"]);
     assert_eq!(cluster.place("web"), "started on n1");
-    cluster.fails(0, "reduces the reserve", &["resource", "disable", "power"]);
+    cluster.ok(&["resource", "disable", "power", "--wait"]);
+    assert!(cluster.place("power").starts_with("stopped"), "{}", cluster.place("power"));
 }
 
 #[test]
