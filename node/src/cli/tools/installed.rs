@@ -31,6 +31,11 @@ const ADDED: &[(&str, &str, u32)] = &[
     ("cluster_options", "fencing-timeout-ms", 42),
 ];
 
+/// From this schema on, a ticket may have any attribute, such as those that booth sets.
+const TICKETS_OPEN_SINCE: u32 = 35;
+/// The attributes of a ticket in older schemas.
+const TICKET_ATTRIBUTES: [&str; 4] = ["id", "status", "standby", "last-granted"];
+
 /// The highest version among files that are called `PREFIX-VERSION.rng`.
 fn newest(folder: &Path, prefix: &str) -> Option<(u32, u32)> {
     let files = std::fs::read_dir(folder).ok()?;
@@ -86,6 +91,21 @@ fn fit_to(answer: &mut Document, minor: u32) {
             answer.remove_attr(e, attribute);
         }
     }
+    if minor < TICKETS_OPEN_SINCE {
+        trim_tickets(answer);
+    }
+}
+
+fn trim_tickets(answer: &mut Document) {
+    let tickets = answer.descendants(answer.root()).filter(|e| answer.name(*e) == "ticket");
+    let unknown: Vec<_> = tickets
+        .flat_map(|ticket| answer.attrs(ticket).map(move |(name, _)| (ticket, name)))
+        .filter(|(_, name)| !TICKET_ATTRIBUTES.contains(name))
+        .filter_map(|(ticket, name)| Some((ticket, answer.find_name(name)?)))
+        .collect();
+    for (ticket, attribute) in unknown {
+        answer.remove_attr(ticket, attribute);
+    }
 }
 
 /// Has a CIB name a schema that is installed, if it is valid in it.
@@ -135,6 +155,18 @@ mod tests {
         let fitted = answer.to_xml();
         assert!(fitted.contains("2.28") && !fitted.contains("removed"), "{fitted}");
         assert!(fitted.contains("<group maintenance"), "{fitted}");
+    }
+
+    #[test]
+    fn a_ticket_keeps_the_attributes_of_booth_only_in_newer_schemas() {
+        let fitted = |minor| {
+            let mut answer =
+                parse("<tickets><ticket id=\"shop\" status=\"granted\" owner=\"7\"/></tickets>");
+            fit_to(&mut answer, minor);
+            answer.to_xml()
+        };
+        assert!(fitted(25).contains("<ticket id=\"shop\" status=\"granted\"/>"));
+        assert!(fitted(35).contains("owner=\"7\""));
     }
 
     #[test]
