@@ -61,8 +61,10 @@ pub(super) async fn run(config: Config, executor: ExecutorProgram, stays: watch:
             Ok(mut child) => {
                 let begun_ms = clock.monotonic_ms();
                 tracing::info!(pid = child.id(), "executor started");
-                let ended = child.wait().await;
-                tracing::warn!(?ended, "executor ended");
+                match child.wait().await {
+                    Ok(status) => tracing::warn!("executor ended ({status})"),
+                    Err(error) => tracing::warn!("cannot wait for the executor: {error}"),
+                }
                 let at_once = clock.monotonic_ms() < begun_ms + AGAIN_LAST.as_millis() as u64;
                 pause = if at_once { (pause * 2).min(AGAIN_LAST) } else { AGAIN };
             }
