@@ -1,11 +1,12 @@
 //! The group's level, which lets controllers of different versions work together.
 //!
 //! A group is upgraded one controller at a time, and each controller must understand every entry of
-//! the log. The level is the highest version of commands that all voters are known to understand. A
-//! learner that is too old for it stops before it can vote. A controller that understands more
-//! announces it in an entry. When the last one has done so, the level rises, for all controllers at
-//! the same index. It never falls, because the log and snapshots then contain entries of that
-//! level; an older controller can no longer take part.
+//! the log. The level is the highest version of commands that all voters are known to understand.
+//! Learners do not count: one that is too old stops at the first snapshot or command of a higher
+//! level, and may have become a voter by then. A controller that understands more announces it in
+//! an entry. When the last one has done so, the level rises, for all controllers at the same index.
+//! It never falls, because the log and snapshots then contain entries of that level; an older
+//! controller can no longer take part.
 //!
 //! Everything on which controllers must agree depends on the level, not on the program:
 //!
