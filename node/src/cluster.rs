@@ -331,10 +331,7 @@ impl Cluster {
 
     /// The version of the configuration.
     pub fn epoch(&self) -> Epoch {
-        Epoch {
-            admin: status::number(&self.cib, "admin_epoch"),
-            epoch: status::number(&self.cib, "epoch"),
-        }
+        status::epoch(&self.cib)
     }
 
     /// The last part of a `transition-key`, which identifies the cluster in 36 characters.

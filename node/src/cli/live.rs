@@ -347,8 +347,7 @@ pub(super) fn without_status(cib: &Document) -> String {
 
 /// The version of a CIB's configuration.
 pub(super) fn epoch(cib: &Document) -> String {
-    let number = |counter| status::number(cib, counter);
-    format!("{}.{}", number("admin_epoch"), number("epoch"))
+    status::epoch(cib).to_string()
 }
 
 fn is_settled(status: &Status, since: u64) -> bool {

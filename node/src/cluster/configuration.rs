@@ -125,8 +125,7 @@ impl Cluster {
 #[must_use]
 pub fn as_patch(mut present: Document, wanted: &Document) -> Option<Command> {
     let root = present.root();
-    let number = |counter| status::number(&present, counter);
-    let expected = Epoch { admin: number("admin_epoch"), epoch: number("epoch") };
+    let expected = status::epoch(&present);
     let mut given = wanted.attrs(wanted.root()).filter(|(name, _)| !KEPT.contains(name));
     let keeps_root = given.all(|(name, value)| present.attr(root, name) == Some(value))
         && status::number(wanted, "admin_epoch") <= expected.admin;

@@ -13,6 +13,8 @@ pub mod ticket;
 mod transition_key;
 
 use lockstep_engine::parse::Document;
+
+use super::command::Epoch;
 pub use lockstep_engine::places::child_or_new;
 
 pub use configured::{ensure_node, interval_ms, node_id, node_names, option, recheck_interval_ms};
@@ -42,6 +44,11 @@ pub fn bump(cib: &mut Document, counter: &str) {
     let root = cib.root();
     let value = number(cib, counter) + 1;
     cib.set_attr(root, counter, &value.to_string());
+}
+
+/// The version of a CIB's configuration.
+pub(crate) fn epoch(cib: &Document) -> Epoch {
+    Epoch { admin: number(cib, "admin_epoch"), epoch: number(cib, "epoch") }
 }
 
 /// One of the root's counters.

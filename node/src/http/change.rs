@@ -122,7 +122,10 @@ async fn submit_config(
     let encode = move || (present.and_then(|present| as_patch(present, &cib)), cib.to_xml());
     let (patch, whole) =
         tokio::task::spawn_blocking(encode).await.map_err(|_| SubmitError::Stopping)?;
-    let is_shorter = |command: &Command| matches!(command, Command::PatchConfig { patch, .. } if patch.len() < whole.len());
+    let is_shorter = |command: &Command| match command {
+        Command::PatchConfig { patch, .. } => patch.len() < whole.len(),
+        _ => false,
+    };
     if let Some(patch) = patch.filter(is_shorter) {
         match core.submit(patch).await {
             // Another change got in first. That only matters if the client has named a version.

@@ -119,8 +119,7 @@ fn expecting(uri: &Uri, cib: &Document) -> Uri {
     if query.contains("expected=") {
         return uri.clone();
     }
-    let [admin, epoch] = ["admin_epoch", "epoch"].map(|counter| status::number(cib, counter));
-    let path = format!("{}?{query}&expected={admin}.{epoch}", uri.path());
+    let path = format!("{}?{query}&expected={}", uri.path(), status::epoch(cib));
     path.parse().unwrap_or_else(|_| uri.clone())
 }
 
