@@ -10,6 +10,7 @@
 //!   already done;
 //! - proposes the next plan when one is due and nothing of the last one is under way.
 
+mod announcements;
 pub mod assignment;
 mod boot_grace;
 #[cfg(test)]
@@ -384,12 +385,13 @@ impl Controller {
             Input::Members { index, voters } => {
                 let event = self.cluster.set_voters(index, voters);
                 out.extend(event.map(Effect::Event));
+                if let Some(leading) = &mut self.leading {
+                    leading.announced.clear();
+                }
             }
             Input::Restore { data } => {
                 let name = &self.settings.cluster;
-                let cluster = Cluster::restore(name, &data, Arc::clone(&self.policy))?;
-                self.understands(cluster.versions().level())?;
-                self.cluster = cluster;
+                self.cluster = Cluster::restore(name, &data, Arc::clone(&self.policy))?;
             }
             Input::Joined { connection, executor } => {
                 self.joined(now, connection, executor, &mut out)
@@ -413,10 +415,11 @@ impl Controller {
             Input::ByHand(said) => self.hear_operator(now, said, &mut out),
             Input::Tick => {}
         }
+        self.understands(self.cluster.versions().level())?;
         self.fill_places(now, &mut out);
         self.check_eligible(&mut out);
         self.report_digest(now, &mut out);
-        self.report_version(now, &mut out);
+        self.announce_version(now, &mut out);
         self.lead(now, cause, &mut out);
         self.act_without_quorum(now, &mut out);
         Ok(out)
@@ -479,15 +482,6 @@ impl Controller {
         said_ms.filter(|ms| *ms > 0).unwrap_or(self.settings.patience_ms)
     }
 
-    /// Whether it understands the commands of that version.
-    fn understands(&self, level: u16) -> Result<(), ControllerError> {
-        if level > self.version {
-            let knows = self.version;
-            return Err(ControllerError::TooOld { level, knows });
-        }
-        Ok(())
-    }
-
     fn acknowledge(&self, node: &str, out: &mut Vec<Effect>) {
         let (Some(peer), Some(record)) = (self.peers.get(node), self.cluster.nodes().get(node))
         else {
@@ -508,19 +502,6 @@ impl Controller {
         if eligible != self.eligible {
             self.eligible = eligible;
             out.push(Effect::Eligible(eligible));
-        }
-    }
-
-    /// Reports the version that this controller understands until it is in the log, unless all
-    /// controllers understand it.
-    fn report_version(&mut self, now: Moment, out: &mut Vec<Effect>) {
-        let id = self.settings.id;
-        if !self.cluster.versions().awaits(id, self.version) {
-            return;
-        }
-        if is_report_due(&mut self.version_reported_ms, now) {
-            let command = Command::Understands { controller: id, version: self.version };
-            out.push(propose(now, command));
         }
     }
 

@@ -2,11 +2,10 @@
 //!
 //! A group is upgraded one controller at a time, and each controller must understand every entry of
 //! the log. The level is the highest version of commands that all voters are known to understand.
-//! Learners do not count: one that is too old stops at the first snapshot or command of a higher
-//! level, and may have become a voter by then. A controller that understands more announces it in
-//! an entry. When the last one has done so, the level rises, for all controllers at the same index.
-//! It never falls, because the log and snapshots then contain entries of that level; an older
-//! controller can no longer take part.
+//! A controller that understands more announces it in an entry. When the last one has done so, the
+//! level rises, for all controllers at the same index. It never falls, because the log and snapshots
+//! then contain entries of that level; an older controller can no longer take part. Learners do not
+//! count, so a leader gives no vote to a learner that is older than itself.
 //!
 //! Everything on which controllers must agree depends on the level, not on the program:
 //!
@@ -87,6 +86,11 @@ impl Versions {
     /// Whether a voter that understands this version has not announced it yet.
     pub fn awaits(&self, controller: ControllerId, knows: u16) -> bool {
         self.voters.contains(&controller) && self.of(controller) != knows
+    }
+
+    /// Whether the group has voters, and this controller is not one of them.
+    pub(crate) fn is_learner(&self, controller: ControllerId) -> bool {
+        !self.voters.is_empty() && !self.voters.contains(&controller)
     }
 
     /// Checks that all controllers understand this command.

@@ -100,6 +100,8 @@ pub(super) struct Leading {
     pub(super) delays: Delays,
     /// Set while a plan is being carried out.
     pub(super) round: Option<Round>,
+    /// The versions that controllers have announced since the members last changed.
+    pub(super) announced: BTreeMap<ControllerId, u16>,
 }
 
 impl Following {
@@ -158,6 +160,7 @@ impl Leading {
             retries: Retries::default(),
             delays: Delays::default(),
             round: None,
+            announced: BTreeMap::new(),
         }
     }
 
@@ -238,6 +241,9 @@ impl Leading {
             Command::Plan { .. } => {
                 self.proposed_plan = false;
                 self.planned_at_ms = now_ms;
+            }
+            Command::Understands { controller, version } => {
+                self.announced.insert(*controller, *version);
             }
             Command::NodeUp { node, .. } | Command::NodeLost { node, .. } => {
                 if let Some(following) = self.nodes.get_mut(node) {

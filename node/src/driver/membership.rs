@@ -1,9 +1,9 @@
 //! Changes the members of the group. Any controller accepts requests; the leader carries them out.
 //!
 //! A machine that joins becomes a learner ([`crate::security::join`]), and the leader makes it a
-//! voter when it has caught up. Of two controllers, one that leaves in order first gives up its
-//! vote, so that the other one can continue, and gets it back in the same way. All changes use
-//! Raft's joint consensus.
+//! voter when it has caught up, unless its program is older. Of two controllers, one that leaves in
+//! order first gives up its vote, so that the other one can continue, and gets it back in the same
+//! way. All changes use Raft's joint consensus.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -24,6 +24,8 @@ const PATIENCE: Duration = Duration::from_secs(15);
 const AGAIN: Duration = Duration::from_millis(200);
 /// A learner at most this many entries behind has caught up.
 const CAUGHT_UP: u64 = 64;
+/// Number of times that a learner is passed over, until the log says that its program is too old.
+const PASSED_OVER: u32 = 50;
 /// Number of attempts to add a member. Another controller may choose the same id at the same time;
 /// then the next id is tried.
 const TRIES: usize = 5;
@@ -213,23 +215,38 @@ impl Membership {
 
     /// As leader, makes learners voters when they have caught up. Ends with the group.
     pub(crate) async fn promote(self) {
-        let ready = |status: &GroupStatus| ready_learner(status).is_some();
-        while let Some(status) = self.group.wait_for(ready).await {
-            let Some(id) = ready_learner(&status) else {
-                continue;
-            };
-            if status.members.voters.len() == 1 && self.is_away(&status, id).await {
-                // This one has just given up its vote.
-                tokio::time::sleep(AGAIN).await;
-                continue;
-            }
-            tracing::info!(controller = id, "controller has caught up and votes from now on");
-            let (address, name) = (String::new(), String::new());
-            let step = MemberStep::AddVoter { id, address, name };
-            if let Err(error) = self.group.change_members(change([step])).await {
-                tracing::warn!(controller = id, %error, "cannot make the controller a voter yet");
+        let is_ready = |status: &GroupStatus| !ready_learners(status).is_empty();
+        let mut passed_over = BTreeMap::new();
+        while let Some(status) = self.group.wait_for(is_ready).await {
+            for id in ready_learners(&status) {
+                if status.members.voters.len() == 1 && self.is_away(&status, id).await {
+                    // This one has just given up its vote.
+                    continue;
+                }
+                if self.core.ask(move |view| view.may_promote(id)).await == Some(true) {
+                    passed_over.remove(&id);
+                    self.make_voter(id).await;
+                    break;
+                }
+                let times: &mut u32 = passed_over.entry(id).or_default();
+                *times = times.saturating_add(1);
+                if *times == PASSED_OVER {
+                    tracing::warn!(
+                        controller = id,
+                        "controller gets no vote, because its program seems older than the leader's: upgrade it"
+                    );
+                }
             }
             tokio::time::sleep(AGAIN).await;
+        }
+    }
+
+    async fn make_voter(&self, id: NodeId) {
+        tracing::info!(controller = id, "controller has caught up and votes from now on");
+        let (address, name) = (String::new(), String::new());
+        let step = MemberStep::AddVoter { id, address, name };
+        if let Err(error) = self.group.change_members(change([step])).await {
+            tracing::warn!(controller = id, %error, "cannot make the controller a voter yet");
         }
     }
 }
@@ -248,17 +265,17 @@ pub(crate) fn successor(status: &GroupStatus, leader: NodeId) -> Option<NodeId> 
     best.or((me != leader && status.members.voters.contains(&me)).then_some(me))
 }
 
-/// A learner that this leader may promote.
-fn ready_learner(status: &GroupStatus) -> Option<NodeId> {
+/// The learners that have caught up with this leader.
+fn ready_learners(status: &GroupStatus) -> Vec<NodeId> {
     if status.role != Role::Leader || status.members.is_joint() {
-        return None;
+        return Vec::new();
     }
     let learners = status.peers.iter().filter(|peer| status.members.learners.contains(&peer.id));
-    let mut ready = learners.filter(|peer| {
+    let ready = learners.filter(|peer| {
         let matched = peer.matched.unwrap_or(0);
         peer.connected && !peer.snapshot && matched > 0 && matched + CAUGHT_UP >= status.commit
     });
-    ready.next().map(|peer| peer.id)
+    ready.map(|peer| peer.id).collect()
 }
 
 /// Carries out a request on the leader.

@@ -68,6 +68,11 @@ impl<'c> View<'c> {
         self.core.controller.cluster()
     }
 
+    /// Whether this controller leads, and the learner's program is new enough for a vote.
+    pub(super) fn may_promote(&self, learner: u64) -> bool {
+        self.core.controller.may_promote(learner)
+    }
+
     /// The present time.
     pub fn now(&self) -> Moment {
         self.core.about.clock.moment()

@@ -78,6 +78,7 @@ impl World {
                 && !peer.snapshot
                 && peer.matched > 0
                 && peer.matched + CAUGHT_UP >= position.commit
+                && controller.core.may_promote(peer.id)
         });
         if let Some(id) = ready.map(|peer| peer.id) {
             let (address, name) = (String::new(), String::new());

@@ -8,9 +8,11 @@
 //! The newer program's engine decides otherwise than the older one's did: it numbers actions from the
 //! other end, so that a result means another action to a controller that has another plan.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use lockstep_consensus::random::Random;
+use lockstep_consensus::types::NodeId;
 use lockstep_engine::encode;
 use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
@@ -54,15 +56,21 @@ impl Program {
 #[derive(Debug)]
 pub(super) struct Upgrade {
     random: Random,
-    /// Machines that run, or ran, the older program against the order of an upgrade.
-    against: Vec<MachineId>,
+    /// Machines on which the older program was put back.
+    put_back: Vec<MachineId>,
+    /// The latest voters that any controller knows, with their index in the log.
+    voters: (u64, BTreeSet<NodeId>),
 }
 
 impl Upgrade {
     /// Whether there is one in a run, as its seed says.
     pub(super) fn of(seed: u64) -> Option<Self> {
         let mut random = Random::new(seed ^ 0x0bad_cafe);
-        random.chance(UPGRADED).then(|| Self { random, against: Vec::new() })
+        random.chance(UPGRADED).then(|| Self {
+            random,
+            put_back: Vec::new(),
+            voters: Default::default(),
+        })
     }
 }
 
@@ -95,7 +103,7 @@ impl World {
         note!(self, "controller {} is to be {program:?}", machine + 1);
         self.machines[machine].program = program;
         match (program, &mut self.upgrade) {
-            (Program::Older, Some(upgrade)) => upgrade.against.push(machine),
+            (Program::Older, Some(upgrade)) => upgrade.put_back.push(machine),
             _ => self.summary.upgrades += 1,
         }
         self.restart_controller(machine);
@@ -156,15 +164,24 @@ impl World {
         }
     }
 
-    /// A controller says that it is too old, and stops. That must happen only where the older program
-    /// is against the order of an upgrade: put back, or on a machine that joins later.
+    /// Records the voters that a controller has at an index.
+    pub(super) fn record_voters(&mut self, index: u64, voters: &BTreeSet<NodeId>) {
+        if let Some(upgrade) = &mut self.upgrade
+            && index >= upgrade.voters.0
+        {
+            upgrade.voters = (index, voters.clone());
+        }
+    }
+
+    /// A controller says that it is too old, and stops. That may only happen to a learner, or where the
+    /// older program was put back.
     pub(super) fn is_too_old(&mut self, machine: MachineId, level: u16, knows: u16) {
-        let number = machine + 1;
+        let number = machine as NodeId + 1;
         note!(self, "controller {number} stops: it knows {knows}, and the others are at {level}");
-        let against = self.upgrade.as_ref().is_some_and(|upgrade| {
-            upgrade.against.contains(&machine) || machine >= self.scenario.voters
+        let is_excused = self.upgrade.as_ref().is_some_and(|upgrade| {
+            upgrade.put_back.contains(&machine) || !upgrade.voters.1.contains(&number)
         });
-        if !against || knows == VERSION {
+        if !is_excused || knows == VERSION {
             let what = format!(
                 "controller {number} knows version {knows} and is told something of version {level}"
             );

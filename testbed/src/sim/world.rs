@@ -202,7 +202,8 @@ pub(super) enum Event {
 
 struct Scheduled {
     at: (u64, u64),
-    event: Event,
+    /// Boxed, because the queue moves its elements all the time.
+    event: Box<Event>,
 }
 
 impl PartialEq for Scheduled {
@@ -411,7 +412,7 @@ impl World {
             }
             self.now = at.0;
             self.trace.mix(at.0 ^ at.1.rotate_left(32));
-            self.happen(event);
+            self.happen(*event);
             if let Some((rule, what)) = self.violation.take() {
                 note!(self, "VIOLATED {rule}: {what}");
                 return Err(Finding { rule, what });
@@ -426,7 +427,7 @@ impl World {
     pub(super) fn step(&mut self) {
         let Reverse(Scheduled { at, event }) = self.queue.pop().expect("clocks keep ticking");
         self.now = at.0;
-        self.happen(event);
+        self.happen(*event);
         assert_eq!(self.violation, None);
     }
 
@@ -464,7 +465,7 @@ impl World {
     pub(super) fn after(&mut self, delay: u64, event: Event) {
         self.scheduled += 1;
         let at = (self.now + delay, self.scheduled);
-        self.queue.push(Reverse(Scheduled { at, event }));
+        self.queue.push(Reverse(Scheduled { at, event: Box::new(event) }));
     }
 
     /// Schedules an event after a random time with this mean.

@@ -88,3 +88,37 @@ fn the_first_leader_hears_at_once_what_a_controller_understands() {
     assert!(!says(Input::Tick), "not again at once");
     assert!(says(Input::Quorum { has: true }));
 }
+
+#[test]
+fn a_leader_promotes_only_a_learner_that_has_announced_the_leaders_version() {
+    let policy: Arc<dyn Policy> = Scripted::new(Vec::new());
+    let mut leader = Controller::new(settings(1), policy);
+    let now = Moment { monotonic_ms: 10_000, at: 1_000, utc_offset: 0 };
+    let mut may_promote_after = |input| {
+        leader.step(now, input).expect("a well-formed input");
+        leader.may_promote(2)
+    };
+    let announcement = |index, version| {
+        let command = Command::Understands { controller: 2, version };
+        Input::Committed { index, data: Entry { at: now.at, request: None, command }.encode() }
+    };
+    assert!(!may_promote_after(Input::Members { index: 1, voters: [1].into() }));
+    assert!(!may_promote_after(Input::Role { leads: true, term: 1 }), "old learners are silent");
+    assert!(!may_promote_after(announcement(2, VERSION - 1)));
+    assert!(may_promote_after(announcement(3, VERSION)));
+    let changed = Input::Members { index: 4, voters: [1].into() };
+    assert!(!may_promote_after(changed), "it may have another program by now");
+}
+
+#[test]
+fn a_learner_stops_as_soon_as_the_level_exceeds_its_version() {
+    let policy: Arc<dyn Policy> = Scripted::new(Vec::new());
+    let older = VERSION - 1;
+    let mut learner = Controller::new(settings(2), policy).of_versions(older, older);
+    let now = Moment { monotonic_ms: 10_000, at: 1_000, utc_offset: 0 };
+    learner.step(now, Input::Members { index: 1, voters: [1].into() }).expect("the same level");
+    let command = Command::Understands { controller: 1, version: VERSION };
+    let data = Entry { at: now.at, request: None, command }.encode();
+    let stopped = learner.step(now, Input::Committed { index: 2, data });
+    assert!(matches!(stopped, Err(ControllerError::TooOld { level: VERSION, .. })), "{stopped:?}");
+}
