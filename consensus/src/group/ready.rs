@@ -70,7 +70,19 @@ impl Group {
         let entries = ready.take_entries();
         self.node.mut_store().append(&entries);
         let entries = entries.iter().map(convert::entry_from_raft).collect();
-        self.writes.add(ready.number(), ready.must_sync(), entries, snapshot, hard_state, held);
+        let must_sync = ready.must_sync() || self.commits_members(ready);
+        self.writes.add(ready.number(), must_sync, entries, snapshot, hard_state, held);
+    }
+
+    /// Whether a step commits a change of the members, which the disk does not know to be committed.
+    ///
+    /// Otherwise the commit index waits for the next entry. After a restart without it, a candidate would also need a
+    /// majority of the former voters ([`super::electorate`]), who may be gone by then.
+    fn commits_members(&self, ready: &Ready) -> bool {
+        ready.committed_entries().iter().any(|entry| {
+            entry.get_entry_type() != eraftpb::EntryType::EntryNormal
+                && entry.index > self.writes.written_commit()
+        })
     }
 
     /// Continues with what waited for writes that are durable now.

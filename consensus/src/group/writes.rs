@@ -70,6 +70,11 @@ impl Writes {
         term == self.current.term && self.term_in <= self.durable
     }
 
+    /// The commit index that was last given out to be written.
+    pub(super) fn written_commit(&self) -> u64 {
+        self.written.commit
+    }
+
     pub(super) fn durable(&mut self, upto: u64) {
         self.durable = self.durable.max(upto.min(self.next.saturating_sub(1)));
     }

@@ -76,10 +76,10 @@ fn half_of_a_group_goes_on_and_takes_the_others_back() {
 #[test]
 fn planted_bugs_are_found() {
     let found_by = [
-        (Plant::NotInStep, 0),
+        (Plant::NotInStep, 15),
         (Plant::Unconfirmed, 36),
         (Plant::CutOff, 9),
-        (Plant::OldMembers, 1),
+        (Plant::OldMembers, 12),
     ];
     for (plant, seed) in found_by {
         let found = run_halves(seed..seed + 1, Some(plant)).remove(0);

@@ -373,9 +373,10 @@ fn by_force_also_one_without_a_vote_goes_on() {
     assert_eq!(net.voters(last), [leader]);
     net.switch_off(last);
     net.switch_off(leader);
+    // Its power failed before it had written that the change is committed.
+    net.disks.get_mut(&last).expect("its disk").hard_state.commit -= 1;
     net.switch_on(last);
     net.ticks(LONG);
-    // After a restart, it does not know whether the change was committed.
     let refusal = net.prepare(last, false);
     assert_eq!(refusal, Err(NoTakeOver::MembersUnsettled));
     let prepared = net.prepare(last, true).expect("by force");
