@@ -47,6 +47,7 @@ use crate::driver::{core, proposer};
 use crate::exit::Exit;
 use crate::fabric::address_book::AddressBook;
 use crate::founding::QDEVICE;
+use crate::founding::admission::Elsewhere;
 use crate::founding::ask::ADMISSIONS;
 use crate::http::{self, Login};
 use crate::lock::{FolderLock, LockError};
@@ -117,7 +118,7 @@ pub enum DaemonError {
     #[error(
         "the machines in corosync.conf have a cluster, and this one waited for another one to begin"
     )]
-    Elsewhere,
+    Elsewhere(Elsewhere),
     /// The cluster has removed this controller.
     #[error(
         "this controller was removed from the cluster: `lockstep cluster join` makes this machine a node again, once \
@@ -153,7 +154,7 @@ impl DaemonError {
             Self::Fenced(_) => Exit::Fenced,
             // The unit does not start it again.
             Self::Removed { .. } => Exit::NoInput,
-            Self::Fatal(_) | Self::Elsewhere => Exit::Software,
+            Self::Fatal(_) | Self::Elsewhere(_) => Exit::Software,
         }
     }
 }
@@ -426,7 +427,7 @@ impl Running {
             _ = stop.wait_for(|signals| *signals > 0) => Ok(Why::Stopped),
             () = leave::asked(&self.config.node, began, &self.core, &self.group) => Ok(Why::Asked),
             () = self.membership.wait_for_leave() => Ok(Why::ForGood),
-            () = self.admissions.belongs_elsewhere() => Err(DaemonError::Elsewhere),
+            why = self.admissions.belongs_elsewhere() => Err(DaemonError::Elsewhere(why)),
         }
     }
 

@@ -21,8 +21,6 @@ pub mod conf;
 pub mod members;
 pub mod origin;
 pub mod secret;
-#[cfg(test)]
-mod tests;
 
 /// The file that describes a cluster.
 pub const COROSYNC_CONF: &str = "/etc/corosync/corosync.conf";

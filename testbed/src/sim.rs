@@ -25,6 +25,7 @@ mod drills;
 mod executor;
 mod failed_syncs;
 mod faults;
+mod founding;
 mod guard;
 mod half_open;
 mod harmless;
@@ -57,6 +58,7 @@ pub use scenario::Profile;
 pub use situations::{Ending, Situation};
 pub use trace::Tracing;
 
+use founding::Site;
 use world::World;
 
 /// The settings of a run.
@@ -80,6 +82,8 @@ pub struct SimSettings {
     pub harmless: bool,
     /// Whether the cluster has 200 workers and 5,000 resources.
     pub huge: bool,
+    /// Whether machines found a cluster from `corosync.conf`, instead of running one.
+    pub founding: bool,
     /// When to stop and look, in virtual microseconds.
     pub until_us: Option<u64>,
     /// The lines of the trace that are kept or printed.
@@ -99,6 +103,7 @@ impl SimSettings {
             aimed: false,
             harmless: false,
             huge: false,
+            founding: false,
             until_us: None,
             tracing: Tracing::Last,
         }
@@ -172,22 +177,29 @@ pub struct Report {
 
 /// Runs one seed. A panic of a core is a finding.
 pub fn run(settings: &SimSettings) -> Report {
+    let seed = settings.seed;
+    if settings.founding || settings.bug.is_some_and(Bug::is_in_founding) {
+        let mut site = Site::new(settings);
+        let finding = find(|| site.run());
+        let (trace, fingerprint) = site.trace.into_parts();
+        let (summary, situations) = (site.summary, BTreeSet::new());
+        return Report { seed, summary, situations, finding, trace, cib: None, fingerprint };
+    }
     let mut world = World::new(settings);
-    let outcome = catch_unwind(AssertUnwindSafe(|| world.run()));
-    let finding = match outcome {
-        Ok(outcome) => outcome.err(),
-        Err(panic) => {
-            let text = panic.downcast_ref::<String>().cloned();
-            let text = text.or_else(|| panic.downcast_ref::<&str>().map(|s| (*s).to_owned()));
-            Some(Finding {
-                rule: "robustness",
-                what: format!("panic: {}", text.unwrap_or_default()),
-            })
-        }
-    };
+    let finding = find(|| world.run());
     let cib = world.latest_cib();
     let (summary, situations, trace) = world.into_parts();
     let situations = situations.into_reached();
     let (trace, fingerprint) = trace.into_parts();
-    Report { seed: settings.seed, summary, situations, finding, trace, cib, fingerprint }
+    Report { seed, summary, situations, finding, trace, cib, fingerprint }
+}
+
+/// The rule that a run breaks, if any.
+fn find(run: impl FnOnce() -> Result<(), Finding>) -> Option<Finding> {
+    let outcome = catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
+        let text = panic.downcast_ref::<String>().cloned();
+        let text = text.or_else(|| panic.downcast_ref::<&str>().map(|s| (*s).to_owned()));
+        Err(Finding { rule: "robustness", what: format!("panic: {}", text.unwrap_or_default()) })
+    });
+    outcome.err()
 }

@@ -12,7 +12,9 @@ use tokio::sync::Semaphore;
 use crate::clock::Clock;
 use crate::config::Config;
 use crate::driver::CoreHandle;
-use crate::founding::admission::{Answer, Controller, Known, Verdict, belongs_elsewhere};
+use crate::founding::admission::{
+    Answer, Controller, Elsewhere, Known, Past, Verdict, belongs_elsewhere,
+};
 use crate::founding::ask::{Question, ask_all, serve as serve_question};
 use crate::founding::origin::{Description, Origin};
 use crate::security::files::Files;
@@ -103,6 +105,7 @@ impl Admissions {
                 .map(|(id, _)| Controller { id: *id, is_connected: is_connected(*id) }),
             // The core ends: nothing is granted any more.
             was_connected: was_connected.unwrap_or(true),
+            was_member: question.was_member,
         };
         match (known.judge(&question.node), first) {
             (Verdict::Found, Some(first)) => {
@@ -133,7 +136,7 @@ impl Admissions {
 
     /// Completes if this machine is one of the first members of a cluster that has not begun, and the others have one
     /// without it.
-    pub(super) async fn belongs_elsewhere(&self) {
+    pub(super) async fn belongs_elsewhere(&self) -> Elsewhere {
         while !self.group.status().has_begun() {
             let begins = self.group.wait_for(|status| status.has_begun());
             if tokio::time::timeout(AGAIN, begins).await.is_ok() {
@@ -145,11 +148,11 @@ impl Admissions {
             let Config { cluster, node, controllers, .. } = &self.config;
             let others = controllers.iter().filter(|other| other.node != *node);
             let others: Vec<_> = others.map(|other| other.address).collect();
-            let question = Question::new(cluster, node);
+            let question = Question::new(cluster, node, Past::New);
             let answers = ask_all(&others, &now.secret, &question).await;
             let answers: Vec<Answer> = answers.into_iter().filter_map(|(_, a)| a.ok()).collect();
-            if belongs_elsewhere(&first, &answers) {
-                return;
+            if let Some(elsewhere) = belongs_elsewhere(&first, &answers) {
+                return elsewhere;
             }
         }
         std::future::pending().await

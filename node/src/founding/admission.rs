@@ -2,7 +2,7 @@
 //!
 //! | the machine is | and | then it |
 //! |---|---|---|
-//! | one of the first members | was never connected | takes its place among them |
+//! | one of the first members | was never a member | takes its place among them |
 //! | one of the first members | lost its data | joins again, and replaces its former controller |
 //! | listed later | a cluster exists | joins that cluster |
 //! | listed | no other machine answers | founds the cluster, which begins once a majority does so |
@@ -60,6 +60,8 @@ pub struct Known<'a> {
     pub controller: Option<Controller>,
     /// Whether a node with that name was ever connected.
     pub was_connected: bool,
+    /// Whether the machine says that it has been a member before.
+    pub was_member: bool,
 }
 
 /// A controller of the group.
@@ -88,11 +90,8 @@ pub enum Verdict {
 impl Known<'_> {
     /// Decides how the machine `node` becomes a member.
     pub fn judge(&self, node: &str) -> Verdict {
-        let Self { first, has_begun, has_leader, is_listed, controller, was_connected } = self;
-        let place = first.and_then(|first| first.named(node)).map(|member| member.id);
-        let is_free =
-            place.is_some() && place == controller.map(|known| known.id) && !was_connected;
-        if is_free {
+        let Self { has_begun, has_leader, is_listed, controller, .. } = self;
+        if self.has_free_place(node) {
             return Verdict::Found;
         }
         let wait = |reason: &str| Verdict::Wait(reason.to_owned());
@@ -109,6 +108,31 @@ impl Known<'_> {
             known => Verdict::Join { replaces: known.map(|known| known.id) },
         }
     }
+
+    /// Whether the machine may take its place among the first members.
+    ///
+    /// A former member may have voted under that id without this controller's knowledge, and has forgotten it. Only in a
+    /// pair is this controller part of every majority.
+    fn has_free_place(&self, node: &str) -> bool {
+        let Some((first, controller)) = self.first.zip(self.controller) else {
+            return false;
+        };
+        let is_new_pair = first.nodes.len() == 2 && !self.has_begun;
+        let may_have_voted = self.was_connected || (self.was_member && !is_new_pair);
+        first.named(node).is_some_and(|place| place.id == controller.id) && !may_have_voted
+    }
+}
+
+/// What a machine that is not a member has recorded about itself.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Past {
+    /// It has had no part in a cluster that has begun, and may found one.
+    #[default]
+    New,
+    /// It has tried to join, so a cluster exists. Its place among the first members may still be free.
+    Invited,
+    /// It has lost its data, or given them up, and has forgotten its votes.
+    Member,
 }
 
 /// What a machine does next to become a member.
@@ -123,7 +147,7 @@ pub enum Step {
 }
 
 /// Decides what the machine `node` does next, from the answers of the others. `own` is what its file says.
-pub fn next_step(node: &str, own: &FirstMembers, answers: &[Answer]) -> Step {
+pub fn next_step(node: &str, own: &FirstMembers, past: Past, answers: &[Answer]) -> Step {
     let joins = answers.iter().find_map(|answer| match answer {
         Answer::Join { token } => Some(Step::Join(token.clone())),
         _ => None,
@@ -146,17 +170,50 @@ pub fn next_step(node: &str, own: &FirstMembers, answers: &[Answer]) -> Step {
         })
     };
     let step = joins.or_else(|| founds(true)).or_else(|| founds(false)).or_else(waits);
-    step.unwrap_or_else(|| Step::Found(own.clone()))
+    step.unwrap_or_else(|| match past {
+        Past::New => Step::Found(own.clone()),
+        Past::Invited | Past::Member => Step::Wait("no other member answers".into()),
+    })
+}
+
+/// Checks a file that adds machines. `is_running` says whether a node is a connected member.
+///
+/// # Errors
+/// If the other machines are a majority of the file. They may never have been started, and would found a second cluster
+/// if they did not reach this one.
+pub fn check_growth(
+    listed: &FirstMembers,
+    is_running: impl Fn(&str) -> bool,
+) -> Result<(), String> {
+    let nodes = listed.nodes.iter().map(|member| member.node.as_str());
+    let absent: Vec<&str> = nodes.filter(|node| !is_running(node)).collect();
+    if 2 * absent.len() <= listed.nodes.len() {
+        return Ok(());
+    }
+    Err(format!(
+        "{} are more than half of the machines in corosync.conf, and are not running members: add and start one machine \
+         after the other",
+        absent.join(", ")
+    ))
+}
+
+/// Why a first member gives up a group that has not begun.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Elsewhere {
+    /// A group with other first members has begun. The machine has had no part in it, and counts as new.
+    OtherGroup,
+    /// The machine is to join. That may be its own group, so it counts as a former member.
+    Joins,
 }
 
 /// Whether a first member whose group has decided nothing yet belongs elsewhere: the others have a cluster without it. This
 /// happens if the file was changed before a majority was started.
-pub fn belongs_elsewhere(first: &FirstMembers, answers: &[Answer]) -> bool {
-    answers.iter().any(|answer| match answer {
-        Answer::Join { .. } => true,
-        Answer::Found { first: others, has_begun } => *has_begun && others != first,
-        Answer::Wait { .. } => false,
-    })
+pub fn belongs_elsewhere(first: &FirstMembers, answers: &[Answer]) -> Option<Elsewhere> {
+    let is_other_group = |answer: &Answer| matches!(answer, Answer::Found { first: others, has_begun: true } if others != first);
+    if answers.iter().any(is_other_group) {
+        return Some(Elsewhere::OtherGroup);
+    }
+    answers.iter().any(|answer| matches!(answer, Answer::Join { .. })).then_some(Elsewhere::Joins)
 }
 
 #[cfg(test)]
@@ -187,6 +244,7 @@ mod tests {
             is_listed: true,
             controller: connected(3, false),
             was_connected: false,
+            was_member: false,
         };
         assert_eq!(known.judge("n3"), Verdict::Found);
         let lost = Known { was_connected: true, ..known.clone() };
@@ -196,6 +254,24 @@ mod tests {
         assert_eq!(again.judge("n3"), Verdict::Join { replaces: Some(4) });
         let twin = Known { controller: connected(4, true), ..lost };
         assert!(matches!(twin.judge("n3"), Verdict::Wait(_)));
+    }
+
+    #[test]
+    fn a_former_member_takes_its_place_again_only_in_a_pair_that_has_not_begun() {
+        let (pair, three) = (first(&[1, 2]), first(&[1, 2, 3]));
+        let known = |first, has_begun| Known {
+            first: Some(first),
+            has_begun,
+            is_listed: true,
+            controller: connected(2, false),
+            was_member: true,
+            ..Known::default()
+        };
+        assert_eq!(known(&pair, false).judge("n2"), Verdict::Found);
+        assert!(matches!(known(&pair, true).judge("n2"), Verdict::Wait(_)));
+        assert!(matches!(known(&three, false).judge("n2"), Verdict::Wait(_)));
+        let with_quorum = Known { has_leader: true, ..known(&three, true) };
+        assert_eq!(with_quorum.judge("n2"), Verdict::Join { replaces: Some(2) });
     }
 
     #[test]
@@ -213,26 +289,27 @@ mod tests {
     #[test]
     fn a_machine_founds_a_cluster_only_if_it_hears_of_none() {
         let own = first(&[1, 2]);
-        assert_eq!(next_step("n2", &own, &[]), Step::Found(own.clone()));
+        assert_eq!(next_step("n2", &own, Past::New, &[]), Step::Found(own.clone()));
+        assert!(matches!(next_step("n2", &own, Past::Invited, &[]), Step::Wait(_)));
         let wait = Answer::Wait { reason: "no quorum".into() };
         assert_eq!(
-            next_step("n2", &own, std::slice::from_ref(&wait)),
+            next_step("n2", &own, Past::New, std::slice::from_ref(&wait)),
             Step::Wait("no quorum".into())
         );
         let others = first(&[1, 2, 3]);
         let found = |has_begun| Answer::Found { first: others.clone(), has_begun };
         assert_eq!(
-            next_step("n2", &own, &[wait.clone(), found(false)]),
+            next_step("n2", &own, Past::New, &[wait.clone(), found(false)]),
             Step::Found(others.clone())
         );
         let join = Answer::Join { token: "t".into() };
         assert_eq!(
-            next_step("n2", &own, &[wait, found(true), join.clone()]),
+            next_step("n2", &own, Past::New, &[wait, found(true), join.clone()]),
             Step::Join("t".into())
         );
-        assert!(belongs_elsewhere(&own, &[found(true)]));
-        assert!(belongs_elsewhere(&own, &[join]));
-        assert!(!belongs_elsewhere(&own, &[found(false)]));
-        assert!(!belongs_elsewhere(&others, &[found(true)]));
+        assert_eq!(belongs_elsewhere(&own, &[found(true)]), Some(Elsewhere::OtherGroup));
+        assert_eq!(belongs_elsewhere(&own, &[join]), Some(Elsewhere::Joins));
+        assert_eq!(belongs_elsewhere(&own, &[found(false)]), None);
+        assert_eq!(belongs_elsewhere(&others, &[found(true)]), None);
     }
 }

@@ -12,7 +12,7 @@ use ring::hmac;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsStream;
 
-use super::admission::Answer;
+use super::admission::{Answer, Past};
 use super::secret::SharedSecret;
 use crate::codec;
 use crate::fabric::{read_frame, write_frame};
@@ -45,12 +45,15 @@ pub struct Question {
     pub cluster: String,
     /// Name of the machine's node.
     pub node: String,
+    /// Whether the machine has been a member before, and has lost its data or given it up.
+    pub was_member: bool,
 }
 
 impl Question {
     /// The question of a machine.
-    pub fn new(cluster: &str, node: &str) -> Self {
-        Self { version: VERSION, cluster: cluster.to_owned(), node: node.to_owned() }
+    pub fn new(cluster: &str, node: &str, past: Past) -> Self {
+        let was_member = past == Past::Member;
+        Self { version: VERSION, cluster: cluster.to_owned(), node: node.to_owned(), was_member }
     }
 }
 

@@ -11,6 +11,7 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
 use serde::{Deserialize, Serialize};
 
+use super::admission::Past;
 use super::conf::CorosyncConf;
 use super::members::{FirstMembers, KnownNames, parse_hosts};
 use super::secret::SharedSecret;
@@ -37,6 +38,9 @@ pub struct Origin {
     /// The first members, if this machine is one of them; none if it joined later.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first: Option<FirstMembers>,
+    /// Whether the machine has ever lost or given up a membership in this cluster.
+    #[serde(default)]
+    pub was_member: bool,
 }
 
 /// The place of the record beside a configuration file.
@@ -47,7 +51,18 @@ pub fn path(config: &Path) -> PathBuf {
 impl Origin {
     /// The origin of a machine that has this secret.
     pub fn new(conf: &Path, secret: String, first: Option<FirstMembers>) -> Self {
-        Self { format: FORMAT, conf: conf.to_owned(), secret, first }
+        Self { format: FORMAT, conf: conf.to_owned(), secret, first, was_member: false }
+    }
+
+    /// The past of a machine that has this record, and is not a member now.
+    pub fn past(&self) -> Past {
+        if self.was_member {
+            Past::Member
+        } else if self.first.is_some() {
+            Past::New
+        } else {
+            Past::Invited
+        }
     }
 
     /// Reads what the files say now.

@@ -52,6 +52,9 @@ pub(crate) struct Args {
     /// With 200 workers and 5,000 resources; a seed takes minutes
     #[arg(long, conflicts_with_all = ["halves", "watchdogs", "disks", "harmless"])]
     huge: bool,
+    /// Found clusters from corosync.conf: machines start in any order, and are added under faults
+    #[arg(long, conflicts_with_all = ["halves", "watchdogs", "disks", "aimed", "harmless", "huge", "until", "cib", "select"])]
+    founding: bool,
     /// Run the seeds in FILE
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "replay", "plants"])]
     from: Option<PathBuf>,
@@ -135,7 +138,7 @@ pub(crate) fn run(args: Args) -> io::Result<ExitCode> {
 
 impl Args {
     fn settings(&self, seed: u64, bug: Option<Bug>) -> SimSettings {
-        let Self { halves, watchdogs, disks, aimed, harmless, huge, .. } = *self;
+        let Self { halves, watchdogs, disks, aimed, harmless, huge, founding, .. } = *self;
         SimSettings {
             bug,
             halves,
@@ -144,6 +147,7 @@ impl Args {
             aimed,
             harmless,
             huge,
+            founding,
             ..SimSettings::new(seed)
         }
     }
@@ -228,7 +232,7 @@ fn told(outcome: &Outcome) -> String {
         "{seeds} seeds, {} with findings: {:.1} h of virtual time, {} faults, {} operations, \
          {} elections, {} log entries, {} changes acknowledged, {} plans, {} agent runs, \
          {} fencings, {} resets by watchdogs, {} snapshots made and {} taken up, {} writes to full disks, \
-         {} controllers removed, {} controllers upgraded and {} too old, {} configurations without rest",
+         {} changes of members, {} controllers upgraded and {} too old, {} configurations without rest",
         found.len(),
         total.time_us as f64 / 3.6e9,
         total.faults,

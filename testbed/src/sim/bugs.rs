@@ -76,6 +76,10 @@ pub enum Bug {
     FirstLinkOnly,
     /// Machines that pause have the timers of bare metal.
     ShortTimers,
+    /// A machine that lost its data takes its place among the first members again.
+    RetakePlace,
+    /// Members that were never started count as running when `corosync.conf` grows.
+    CountAbsentMembers,
 }
 
 /// All bugs, with the names by which they are called and what they stand for.
@@ -182,12 +186,27 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
     ),
     (Bug::FirstLinkOnly, "first-link-only", "connections use only the first of two links"),
     (Bug::ShortTimers, "short-timers", "machines that pause have the timers of bare metal"),
+    (
+        Bug::RetakePlace,
+        "retake-place",
+        "a first member that lost its data returns under its old id",
+    ),
+    (
+        Bug::CountAbsentMembers,
+        "count-absent-members",
+        "corosync.conf grows although most of its machines never ran",
+    ),
 ];
 
 impl Bug {
     /// The bug of that name.
     pub fn by_name(name: &str) -> Option<Self> {
         BUGS.iter().find(|(_, known, _)| *known == name).map(|(bug, _, _)| *bug)
+    }
+
+    /// Whether the bug only does harm while a cluster is founded.
+    pub(super) fn is_in_founding(self) -> bool {
+        matches!(self, Self::RetakePlace | Self::CountAbsentMembers)
     }
 
     /// The name on the command line.

@@ -6,13 +6,14 @@ use super::SimSettings;
 type Set = fn(&mut SimSettings);
 
 /// Options of a seed in a list; the command line has the same.
-const OPTIONS: [(&str, Set); 6] = [
+const OPTIONS: [(&str, Set); 7] = [
     ("--halves", |settings| settings.halves = true),
     ("--watchdogs", |settings| settings.watchdogs = true),
     ("--disks", |settings| settings.disks = true),
     ("--aimed", |settings| settings.aimed = true),
     ("--harmless", |settings| settings.harmless = true),
     ("--huge", |settings| settings.huge = true),
+    ("--founding", |settings| settings.founding = true),
 ];
 
 /// Reads a list. Lines that begin with `#` are comments.
@@ -40,10 +41,10 @@ fn read_line(line: &str) -> Result<SimSettings, String> {
 
 /// The options of a run, as on the command line: each with a space before it.
 pub fn options(settings: &SimSettings) -> String {
-    let SimSettings { halves, watchdogs, disks, aimed, harmless, huge, .. } = *settings;
+    let SimSettings { halves, watchdogs, disks, aimed, harmless, huge, founding, .. } = *settings;
     let given = OPTIONS
         .iter()
-        .zip([halves, watchdogs, disks, aimed, harmless, huge])
+        .zip([halves, watchdogs, disks, aimed, harmless, huge, founding])
         .filter(|(_, given)| *given);
     given.map(|((name, _), _)| format!(" {name}")).collect()
 }

@@ -67,6 +67,17 @@ fn machines_that_reset_themselves_keep_the_rules() {
 }
 
 #[test]
+fn machines_with_one_file_found_one_cluster() {
+    let mut joined = 0;
+    for seed in 0..20 {
+        let report = run(&SimSettings { founding: true, ..SimSettings::new(seed) });
+        assert_clean(&report);
+        joined += report.summary.membership_changes;
+    }
+    assert!(joined > 20, "{joined} machines joined");
+}
+
+#[test]
 fn a_seed_does_the_same_each_time() {
     for seed in [1, 2] {
         let settings = SimSettings { tracing: Tracing::All, ..SimSettings::new(seed) };

@@ -76,7 +76,7 @@ fn write_text(out: &mut String, answer: &MembersAnswer) -> std::fmt::Result {
 fn state(member: &MemberText) -> String {
     let mut parts = Vec::new();
     match (member.connected, &member.refused) {
-        (None, _) => parts.push("answers this".to_owned()),
+        (None, _) => parts.push("this controller".to_owned()),
         (Some(true), _) => parts.push("connected".to_owned()),
         (Some(false), None) => parts.push("not connected".to_owned()),
         (Some(false), Some(why)) => parts.push(format!("not connected: {why}")),

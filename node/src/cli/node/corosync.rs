@@ -19,7 +19,7 @@ use super::super::{ConfigFile, Failure, Outcome, address, runtime};
 use crate::config::{ControllerAddress, Timers};
 use crate::daemon::copies::{self, TOOLS_FOLDER, is_link_to_lockstep};
 use crate::exit::Exit;
-use crate::founding::admission::{Answer, Step, next_step};
+use crate::founding::admission::{Answer, Past, Step, next_step};
 use crate::founding::ask::{AskError, Question, ask_all};
 use crate::founding::members::{FirstMember, FirstMembers};
 use crate::founding::origin::{self, CIB, Description, Origin, host_name, is_own, source_towards};
@@ -60,7 +60,7 @@ fn enrol(file: &ConfigFile, conf: &Path) -> Outcome {
         let message = "Corosync is installed on this machine. `lockstep migrate` takes over its cluster while services run";
         return Err(Failure::new(Exit::Config, message));
     }
-    let mut may_found = true;
+    let mut past = Past::New;
     match origin {
         None if is_configured => return Ok(()),
         Some(origin) if is_configured => {
@@ -73,33 +73,51 @@ fn enrol(file: &ConfigFile, conf: &Path) -> Outcome {
             } else if Files::of_config(&config).ensure_new().is_ok() {
                 tracing::warn!("the data of this machine is lost: it joins its cluster again");
                 prepare_to_rejoin(origin, path, &config.data_dir).map_err(failed)?;
-                may_found = false;
+                past = Past::Member;
             } else {
                 return Ok(());
             }
         }
         // An earlier process has ended while it waited.
-        Some(origin) => may_found = origin.first.is_some() || was_thrown_away(&origin, conf)?,
-        None => {}
+        Some(origin) if origin.past() != Past::New && !was_thrown_away(&origin, conf)? => {
+            past = origin.past()
+        }
+        _ => {}
     }
-    become_member(file, conf, may_found)
+    become_member(file, conf, past)
 }
 
-/// Makes a machine that its cluster removed a member again, if its `corosync.conf` still lists it, or one that waited for a
-/// cluster that will not begin. Returns whether it is one.
+/// Makes a former member a member again, if its `corosync.conf` still lists it. Returns whether it is one.
 pub(super) fn rejoin(file: &ConfigFile, conf: &Path) -> Result<bool, Failure> {
     let Some(origin) = Origin::read(&file.config).ok().flatten().filter(|_| describes(conf)) else {
         return Ok(false);
     };
+    let data_dir = end_executor(file)?;
+    prepare_to_rejoin(origin, &file.config, &data_dir)
+        .map_err(|error| Failure::new(Exit::CannotCreate, error))?;
+    become_member(file, conf, Past::Member)?;
+    Ok(true)
+}
+
+/// Gives up a group that will never begin, and continues like a new machine. Returns whether it is a member then.
+pub(super) fn start_over(file: &ConfigFile, conf: &Path) -> Result<bool, Failure> {
+    if !describes(conf) {
+        return Ok(false);
+    }
+    let data_dir = end_executor(file)?;
+    set_aside(&[&file.config, &data_dir])
+        .map_err(|error| Failure::new(Exit::CannotCreate, error))?;
+    become_member(file, conf, Past::New)?;
+    Ok(true)
+}
+
+/// Ends this machine's executor, and returns the data folder. Services keep running, and the next executor finds them.
+fn end_executor(file: &ConfigFile) -> Result<PathBuf, Failure> {
     let config = file.read()?;
-    // Services keep running, and the new executor finds them.
     if let Some(executor) = crate::lock::holder(&config.executor_dir()) {
         executor.kill();
     }
-    prepare_to_rejoin(origin, &file.config, &config.data_dir)
-        .map_err(|error| Failure::new(Exit::CannotCreate, error))?;
-    become_member(file, conf, false)?;
-    Ok(true)
+    Ok(config.data_dir)
 }
 
 /// Whether the former cluster was thrown away. `pcs cluster destroy` and `crm cluster init` delete Pacemaker's
@@ -115,6 +133,7 @@ fn was_thrown_away(origin: &Origin, conf: &Path) -> Result<bool, Failure> {
 /// Ends a membership, and records that this machine must not found the cluster again, even after a restart.
 fn prepare_to_rejoin(mut origin: Origin, config: &Path, data_dir: &Path) -> std::io::Result<()> {
     origin.first = None;
+    origin.was_member = true;
     origin.write(config)?;
     set_aside(&[config, data_dir])
 }
@@ -141,10 +160,10 @@ fn free_name(path: &Path) -> PathBuf {
     free.next().unwrap_or_else(|| unreachable!("there are always further numbers"))
 }
 
-fn become_member(file: &ConfigFile, conf: &Path, may_found: bool) -> Outcome {
+fn become_member(file: &ConfigFile, conf: &Path, past: Past) -> Outcome {
     let mut told = String::new();
     loop {
-        match attempt(file, conf, may_found)? {
+        match attempt(file, conf, past)? {
             None => return Ok(()),
             // The same reason is logged once.
             Some(reason) if reason != told => {
@@ -162,7 +181,7 @@ fn become_member(file: &ConfigFile, conf: &Path, may_found: bool) -> Outcome {
 }
 
 /// Tries to become a member. Returns what it has to wait for.
-fn attempt(file: &ConfigFile, conf: &Path, may_found: bool) -> Result<Option<String>, Failure> {
+fn attempt(file: &ConfigFile, conf: &Path, past: Past) -> Result<Option<String>, Failure> {
     let wrong = |error: String| Failure::new(Exit::Config, error);
     let described = Description::read(conf).map_err(wrong)?;
     let members = &described.members;
@@ -173,7 +192,7 @@ fn attempt(file: &ConfigFile, conf: &Path, may_found: bool) -> Result<Option<Str
         Err(error) => return Ok(Some(error)),
     };
     let others: Vec<SocketAddr> = others;
-    let question = Question::new(&members.cluster, &me.node);
+    let question = Question::new(&members.cluster, &me.node, past);
     let answers = runtime(1)?.block_on(ask_all(&others, &described.secret, &question));
     let mut said: Vec<Answer> = Vec::new();
     for (from, answer) in answers {
@@ -188,9 +207,6 @@ fn attempt(file: &ConfigFile, conf: &Path, may_found: bool) -> Result<Option<Str
             }
         }
     }
-    if !may_found && said.is_empty() {
-        return Ok(Some("no other member answers".into()));
-    }
     let origin = |first| Origin::new(conf, described.secret.fingerprint(), first);
     let record = |origin: Origin| {
         machine::make_folder(&file.config).and_then(|()| origin.write(&file.config)).map_err(
@@ -198,10 +214,12 @@ fn attempt(file: &ConfigFile, conf: &Path, may_found: bool) -> Result<Option<Str
         )
     };
     let machine = |address| Machine::of(file, me.node.clone(), address);
-    match next_step(&me.node, members, &said) {
+    match next_step(&me.node, members, past, &said) {
         Step::Wait(reason) => Ok(Some(reason)),
         Step::Join(token) => {
-            record(origin(None))?;
+            let mut origin = origin(None);
+            origin.was_member = past == Past::Member;
+            record(origin)?;
             let machine = machine(own_address(me, &others)?);
             discard_attempt(machine.data_dir())?;
             match machine::enter(&token, false, &machine) {

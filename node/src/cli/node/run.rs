@@ -12,6 +12,7 @@ use crate::cluster::policy::Policy;
 use crate::daemon::{self, DaemonError, ExecutorProgram};
 use crate::exit::Exit;
 use crate::founding::COROSYNC_CONF;
+use crate::founding::admission::Elsewhere;
 
 // A doc comment would replace the description of the command.
 #[derive(Debug, clap::Args)]
@@ -49,10 +50,15 @@ pub(in crate::cli) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
             Ok(()) => return Ok(()),
             Err(error) => error,
         };
-        // An operator who removes a running controller does not want it back at once.
-        let may_rejoin =
-            matches!(error, DaemonError::Elsewhere | DaemonError::Removed { while_running: false });
-        if !may_rejoin || !corosync::rejoin(&arguments.file, &arguments.corosync_conf)? {
+        let (file, conf) = (&arguments.file, &arguments.corosync_conf);
+        let is_member = match error {
+            DaemonError::Elsewhere(Elsewhere::OtherGroup) => corosync::start_over(file, conf)?,
+            // An operator who removes a running controller does not want it back at once.
+            DaemonError::Elsewhere(Elsewhere::Joins)
+            | DaemonError::Removed { while_running: false } => corosync::rejoin(file, conf)?,
+            _ => false,
+        };
+        if !is_member {
             return Err(Failure::new(error.exit(), error));
         }
     }

@@ -107,7 +107,7 @@ fn a_leader_promotes_only_a_learner_that_has_announced_the_leaders_version() {
     assert!(!may_promote_after(announcement(2, VERSION - 1)));
     assert!(may_promote_after(announcement(3, VERSION)));
     let changed = Input::Members { index: 4, voters: [1].into() };
-    assert!(!may_promote_after(changed), "it may have another program by now");
+    assert!(!may_promote_after(changed), "its program may have changed");
 }
 
 #[test]

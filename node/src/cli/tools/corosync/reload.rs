@@ -11,13 +11,14 @@ use super::super::super::live::Live;
 use super::super::super::{Failure, Outcome, output};
 use crate::exit::Exit;
 use crate::founding::QDEVICE;
+use crate::founding::admission::check_growth;
 use crate::founding::members::FirstMembers;
 use crate::founding::origin::Description;
 use crate::http::types::{MemberAnswer, MemberText, MembersAnswer};
 
-/// Pause between two looks whether a controller has stopped.
+/// Pause between two looks whether controllers have stopped or connected.
 const AGAIN: Duration = Duration::from_millis(500);
-/// Number of such looks: its connection may end seconds after it was stopped.
+/// Number of such looks: a connection may end or begin seconds after its controller.
 const LOOKS: u32 = 20;
 
 /// What a changed file asks for.
@@ -30,20 +31,11 @@ struct Changes<'m> {
 impl<'m> Changes<'m> {
     /// Compares the file with the members.
     fn of(listed: &FirstMembers, members: &'m [MemberText]) -> Result<Self, String> {
-        let is_member = |node: &str| members.iter().any(|member| member.node == node);
-        let added: Vec<&str> = listed
-            .nodes
-            .iter()
-            .map(|node| node.node.as_str())
-            .filter(|node| !is_member(node))
-            .collect();
-        // Without a connection to this cluster, a majority of new machines would found another one.
-        if 2 * added.len() > listed.nodes.len() {
-            return Err(format!(
-                "{} are more than half of the machines in corosync.conf, and have not joined yet: add and start one after \
-                 the other",
-                added.join(", ")
-            ));
+        let member = |node: &str| members.iter().find(|member| member.node == node);
+        if listed.nodes.iter().any(|listed| member(&listed.node).is_none()) {
+            check_growth(listed, |node| {
+                member(node).is_some_and(|it| it.connected != Some(false))
+            })?;
         }
         if let Some(MemberText { node, address, .. }) =
             members.iter().find(|member| has_moved(member, listed))
@@ -85,8 +77,10 @@ pub(super) fn apply(live: &Live, conf: &Path) -> Outcome {
     }
     let mut answer: MembersAnswer = live.get("/v1/members")?;
     for _ in 0..LOOKS {
-        let removed = Changes::of(&listed, &answer.members).map_err(wrong)?.removed;
-        if removed.iter().all(|member| member.connected == Some(false)) {
+        let have_stopped = |changes: Changes<'_>| {
+            changes.removed.iter().all(|member| member.connected == Some(false))
+        };
+        if Changes::of(&listed, &answer.members).is_ok_and(have_stopped) {
             break;
         }
         live.pause(AGAIN);
@@ -130,7 +124,7 @@ mod tests {
             node: (*node).to_owned(),
             address: format!("{node}:4748"),
             role: "voter".into(),
-            connected: Some(false),
+            connected: Some(true),
             refused: None,
             behind: None,
             snapshot: None,
@@ -162,5 +156,15 @@ mod tests {
         let refused =
             Changes::of(&listed(&["n1", "n2", "n3"]), &members).expect_err("two of three");
         assert!(refused.contains("n2, n3"), "{refused}");
+    }
+
+    #[test]
+    fn members_that_do_not_run_count_as_new_machines() {
+        let mut members = members(&["n1", "n2", "n3"]);
+        members[2].connected = Some(false);
+        assert!(Changes::of(&listed(&["n1", "n2", "n3", "n4"]), &members).is_ok());
+        let five = listed(&["n1", "n2", "n3", "n4", "n5"]);
+        let refused = Changes::of(&five, &members).expect_err("three of five");
+        assert!(refused.contains("n3, n4, n5"), "{refused}");
     }
 }
