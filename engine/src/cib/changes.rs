@@ -1,8 +1,8 @@
 //! Detects what has changed in a CIB since an earlier copy of it.
 //!
 //! Most events in a cluster change only its status. The planner uses this to find out whether the
-//! configuration that it has read is still valid. It compares every element, which takes a fraction
-//! of the time for reading the configuration.
+//! configuration that it has read is still valid. It compares the elements that were
+//! edited.
 
 use std::collections::BTreeSet;
 
@@ -55,6 +55,10 @@ pub(crate) fn since(before: &Document, now: &Document) -> Option<Changes> {
     while let Some(e) = next {
         if !now.has_same_place(before, e) {
             return None;
+        }
+        if now.is_untouched(before, e) {
+            next = following(now, e, false);
+            continue;
         }
         let is_resource = resources.is_some() && now.parent(e) == resources;
         if is_resource && !is_same_subtree(before, now, e) {
@@ -127,6 +131,9 @@ fn only_sets_target_role(document: &Document, e: ElementId) -> bool {
 fn is_same_history(before: &Document, now: &Document, history: ElementId) -> bool {
     let is_same = |e| now.has_same_place(before, e) && now.has_same_attributes(before, e, &[]);
     let mut entries = now.children(history);
+    if now.is_untouched(before, history) {
+        return now.has_same_place(before, history);
+    }
     is_same(history) && now.has_same_children(before, history) && entries.all(is_same)
 }
 

@@ -17,12 +17,15 @@ mod error;
 mod excerpt;
 mod ids;
 pub mod names;
+mod revision;
+mod rewrite;
 mod scan;
 #[cfg(test)]
 mod tests;
 mod write;
 
 use std::fmt;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 
 pub use chars::is_attribute_name;
@@ -31,6 +34,8 @@ pub use error::{ErrorKind, ParseError};
 pub use ids::{IdIndex, Referent, Scope};
 pub use names::Name;
 use names::Names;
+use revision::Revisions;
+pub use rewrite::Rewriter;
 pub(crate) use scan::is_xml_name;
 pub use write::escape_attribute;
 
@@ -102,11 +107,13 @@ struct Source {
     text: String,
     /// Offsets of the line starts; computed when the first position is needed.
     lines: OnceLock<Vec<u32>>,
+    /// Number of [revisions](revision) that these documents have taken.
+    revisions: AtomicU64,
 }
 
 impl Source {
     fn new(text: String) -> Self {
-        Self { text, lines: OnceLock::new() }
+        Self { text, ..Self::default() }
     }
 
     fn position(&self, offset: usize) -> Position {
@@ -164,6 +171,7 @@ pub struct Document {
     names: Names,
     elements: Vec<Element>,
     attributes: Vec<Attribute>,
+    revisions: Revisions,
 }
 
 impl Document {
@@ -196,6 +204,7 @@ impl Document {
             names,
             elements: vec![root],
             attributes: Vec::new(),
+            revisions: Revisions::default(),
         }
     }
 

@@ -10,6 +10,11 @@ impl Document {
         Arc::ptr_eq(&self.source, &other.source) && self.names.agree(&other.names)
     }
 
+    /// Whether it is certain that an element and everything below it is the same in two related documents.
+    pub(crate) fn is_untouched(&self, other: &Self, e: ElementId) -> bool {
+        self.revision(e) == other.revision(e)
+    }
+
     /// Whether a name occurs in the document, including removed elements.
     pub(crate) fn mentions(&self, name: Name) -> bool {
         self.elements.iter().any(|element| element.name == name)

@@ -20,6 +20,7 @@ impl Document {
     pub fn append_by(&mut self, parent: ElementId, name: Name) -> ElementId {
         let e = self.new_element(name);
         self.link(e, parent, NONE);
+        self.revise(e);
         e
     }
 
@@ -53,6 +54,7 @@ impl Document {
     pub fn move_to(&mut self, e: ElementId, parent: ElementId) {
         self.unlink(e);
         self.link(e, parent, NONE);
+        self.revise_subtree(e);
     }
 
     /// Moves an element before `sibling`. It must not be the root or an ancestor of `sibling`.
@@ -63,6 +65,7 @@ impl Document {
         if e != sibling {
             self.unlink(e);
             self.link(e, parent, sibling.0);
+            self.revise_subtree(e);
         }
     }
 
@@ -81,11 +84,13 @@ impl Document {
             self.elements[below.index()].attributes = 0;
         }
         self.unlink(e);
+        self.revise_subtree(e);
     }
 
     /// Renames an element.
     pub fn rename(&mut self, e: ElementId, name: &str) {
         self.elements[e.index()].name = self.names.intern(name);
+        self.revise(e);
     }
 
     /// Sets an attribute. A new one is added at the end.
@@ -99,6 +104,7 @@ impl Document {
 
     /// Like [`Document::set_attr`], by interned name.
     pub fn set_attr_by(&mut self, e: ElementId, name: Name, value: &str) {
+        self.revise(e);
         self.pack_edits();
         let value = &*chars::expressible(value);
         let start = u32::try_from(self.source.text.len() + self.edits.len());
@@ -129,6 +135,7 @@ impl Document {
         self.stale_edits += self.edited_bytes(&self.attributes[first + place]);
         self.attributes.copy_within(first + place + 1..end, first + place);
         self.stale_attributes += 1;
+        self.revise(e);
         Some(value)
     }
 
@@ -140,6 +147,7 @@ impl Document {
             return;
         }
         self.remove_attr(e, to);
+        self.revise(e);
         let element = &self.elements[e.index()];
         let first = element.first_attribute as usize;
         let attributes = &mut self.attributes[first..first + element.attributes as usize];
@@ -169,6 +177,7 @@ impl Document {
             self.link(copy, above, NONE);
             copies.insert(original, copy);
         }
+        self.revise_subtree(ElementId(top));
         ElementId(top)
     }
 
@@ -233,6 +242,7 @@ impl Document {
         self.attributes = attributes;
         self.stale_elements = 0;
         self.stale_attributes = 0;
+        self.revise_all();
         self.rewrite_edits();
     }
 
@@ -268,6 +278,7 @@ impl Document {
         element.previous = NONE;
         element.next = NONE;
         self.join(parent, previous, next);
+        self.revise(ElementId(parent));
     }
 
     /// Makes two children of `parent` neighbours. If one is `NONE`, the other becomes the first or

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{Document, Element, ElementId, NONE};
+use super::{Document, Element, ElementId, NONE, Revisions};
 
 impl Document {
     /// A document with only these elements: first the root, and each after its parent. The position
@@ -17,7 +17,9 @@ impl Document {
             names: self.names.clone(),
             elements: Vec::with_capacity(elements.len()),
             attributes: Vec::new(),
+            revisions: Revisions::default(),
         };
+        excerpt.revise_all();
         let mut copies = vec![NONE; self.elements.len()];
         for (copy, &original) in (0..).zip(elements) {
             let element = self.element(original);

@@ -108,6 +108,7 @@ impl<'t> Scanner<'t> {
             names: self.names,
             elements: self.elements,
             attributes: self.attributes,
+            revisions: super::Revisions::default(),
         }
     }
 

@@ -32,15 +32,25 @@ impl Document {
                 }
                 let Some(parent) = self.parent(node) else { return };
                 (node, depth) = (parent, depth - 1);
-                indent(depth, text);
-                text.push_str("</");
-                text.push_str(self.name(node));
-                text.push_str(">\n");
+                self.write_end(node, depth, text);
             }
         }
     }
 
-    fn write_start(&self, node: ElementId, depth: usize, empty: bool, text: &mut String) {
+    pub(super) fn write_end(&self, node: ElementId, depth: usize, text: &mut String) {
+        indent(depth, text);
+        text.push_str("</");
+        text.push_str(self.name(node));
+        text.push_str(">\n");
+    }
+
+    pub(super) fn write_start(
+        &self,
+        node: ElementId,
+        depth: usize,
+        empty: bool,
+        text: &mut String,
+    ) {
         indent(depth, text);
         if let Some(comment) = self.comment(node) {
             text.push_str("<!--");
