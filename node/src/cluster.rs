@@ -9,6 +9,7 @@ pub mod agreement;
 pub mod command;
 mod configuration;
 pub mod event;
+mod expiry;
 pub mod feature;
 pub mod fencing_cause;
 pub mod fencings;
@@ -41,8 +42,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bincode::{Decode, Encode};
+use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphActionKind;
-use lockstep_engine::parse::{Document, Limits};
+use lockstep_engine::parse::{Document, Limits, Rewriter};
 use lockstep_engine::time::Timestamp;
 
 pub use configuration::as_patch;
@@ -181,12 +183,19 @@ struct Derived {
     remote_nodes: BTreeMap<String, Reached>,
     /// Whether restoring a snapshot produced another graph than the one recorded in it.
     diverged_from_snapshot: bool,
+    /// Writes the inputs of plans.
+    inputs: Rewriter,
 }
 
 impl Derived {
     /// For a cluster whose configuration was not read yet.
     fn new(name: &str) -> Self {
-        Self { uuid: uuid_of(name), remote_nodes: BTreeMap::new(), diverged_from_snapshot: false }
+        Self {
+            uuid: uuid_of(name),
+            remote_nodes: BTreeMap::new(),
+            diverged_from_snapshot: false,
+            inputs: Rewriter::default(),
+        }
     }
 }
 
@@ -466,7 +475,7 @@ impl Cluster {
         if self.cib.stale_bytes() > PACK_FROM {
             self.cib.compact();
         }
-        let cib: Arc<str> = self.cib.to_xml().into();
+        let cib = self.derived.inputs.write(&self.cib);
         let now = Timestamp { seconds: self.clock, offset: utc_offset };
         let level = self.versions.level();
         let planned = self.policy.plan(&self.cib, number, now, level);
@@ -510,18 +519,24 @@ impl Cluster {
         let Some(transition) = &mut self.transition else {
             return;
         };
-        let mut went_down = Vec::new();
+        let (mut went_down, mut clearings) = (Vec::new(), Vec::new());
         while let Some(synapse) = transition.next_own() {
             let action = transition.action(synapse).clone();
             carry_out_here(&mut self.cib, &action);
             transition.confirm(synapse, true);
             went_down.extend(guest_that_goes_down(&action));
+            if action.to_task() == Task::ClearFailCount {
+                clearings.push(action);
+            }
         }
         if transition.aborted.is_none() && transition.is_over() {
             news.push(What::Completed { transition: transition.number });
         }
         for guest in went_down {
             self.remote_is_down(&guest);
+        }
+        for clearing in clearings {
+            self.probe_if_unhandled(&clearing, news);
         }
     }
 }

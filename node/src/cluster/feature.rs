@@ -54,6 +54,8 @@ pub enum Feature {
     ReplicatesChanges,
     /// Snapshots are compressed.
     CompressesSnapshots,
+    /// A resource is probed if its failure expires before anything was done about it.
+    ProbesAfterExpiry,
 }
 
 impl Feature {
@@ -83,6 +85,7 @@ impl Feature {
             | Self::FencesThroughDisks
             | Self::ReplicatesChanges
             | Self::CompressesSnapshots
+            | Self::ProbesAfterExpiry
             | Self::KeepsWatchdogs => 4,
         }
     }

@@ -187,6 +187,16 @@ pub(in crate::cluster) fn is_role_known(cib: &Document, node: &str, resource: &s
     history.is_some_and(|history| entries(cib, history).any(|entry| entry.task() != "notify"))
 }
 
+/// Whether the latest operation that changes the state of a resource on a node has failed.
+pub(in crate::cluster) fn last_change_failed(cib: &Document, node: &str, resource: &str) -> bool {
+    let all =
+        resource_history(cib, node, resource).into_iter().flat_map(|history| entries(cib, history));
+    let changes = all.filter(|entry| {
+        entry.interval_ms() == Some(0) && !matches!(entry.task(), "monitor" | "notify")
+    });
+    changes.max_by_key(|entry| entry.call()).is_some_and(Entry::has_failed)
+}
+
 /// The role in which the results of one history leave a resource, one after the other, as a group of this level
 /// understands them. Where a resource is takes more than that: [`super::super::view`].
 pub(in crate::cluster) fn role_in(cib: &Document, history: ElementId, level: u16) -> Role {

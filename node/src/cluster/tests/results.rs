@@ -145,6 +145,28 @@ fn a_monitor_whose_failure_expired_is_not_known_any_more() {
     assert_eq!(count, None);
 }
 
+#[test]
+fn a_failure_that_expires_before_its_recovery_has_the_resource_probed() {
+    let cases = [
+        ("db_stop_0", 1, "db_start_0", "n2", true),
+        ("db_start_0", 1, "db_stop_0", "n2", true),
+        ("db_start_0", 1, "db_stop_0", "n1", false),
+        ("db_stop_0", 0, "db_start_0", "n2", false),
+    ];
+    for (first, code, next, node, is_probed) in cases {
+        let mut clearing = graph(&[step(first, "n1", &[]), step(next, node, &[])]);
+        let action = &mut clearing.synapses[0].action;
+        (action.kind, action.task) = (GraphActionKind::Cluster, "clear_failcount".into());
+        let mut rig = Rig::ready(&Scripted::new(vec![graph(&[step(first, "n1", &[])]), clearing]));
+        rig.plan();
+        rig.report("n1", (1, 1), code).unwrap();
+        rig.plan();
+        let history = status::resource_history(rig.cluster().cib(), "n1", "db");
+        assert_eq!(history.is_none(), is_probed, "{first} with code {code}, then {next} on {node}");
+        assert_eq!(rig.transition().aborted.is_some(), is_probed);
+    }
+}
+
 /// The last task in the history of `db` on n1.
 fn last_task(rig: &Rig) -> String {
     let cib = rig.cluster().cib();

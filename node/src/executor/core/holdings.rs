@@ -109,8 +109,11 @@ impl Holdings {
             return;
         }
         let is_known = self.held.contains_key(resource);
-        // The agent that finds it running need not have started it.
-        if is_known && operation.task == "monitor" {
+        // The agent that finds it running need not have started it. One that fails to take over a migrated service
+        // may have been given other parameters than those with which it arrived.
+        let has_missed =
+            operation.task == "migrate_from" && report.outcome.code.effective() != ResultCode::OK;
+        if is_known && (operation.task == "monitor" || has_missed) {
             return;
         }
         self.held.insert(resource.to_owned(), this());

@@ -260,3 +260,14 @@ fn a_resource_whose_agent_was_changed_is_not_migrated() {
     assert_eq!(reports(&effects)[0].3, ResultCode::UNKNOWN_ERROR);
     assert_eq!(ordered(&mut rig, 3, by("Dummy", "stop", 0), ResultCode::OK).0, "nginx");
 }
+
+/// The configuration changed after the service had arrived and was probed.
+#[test]
+fn a_migrated_service_is_only_held_by_a_new_agent_that_took_it_over() {
+    for (code, holder) in [(ResultCode::NOT_RUNNING, "nginx"), (ResultCode::OK, "Dummy")] {
+        let mut rig = Rig::led_by(LEADER, 1);
+        ordered(&mut rig, 1, by("nginx", "monitor", 0), ResultCode::OK);
+        ordered(&mut rig, 2, by("Dummy", "migrate_from", 0), code);
+        assert_eq!(ordered(&mut rig, 3, by("Dummy", "stop", 0), ResultCode::OK).0, holder);
+    }
+}
