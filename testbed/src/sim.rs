@@ -14,6 +14,7 @@
 //! shells are in a running cluster: clocks, disks, connections, processes, agents.
 
 mod agents;
+mod ambushes;
 mod bugs;
 pub mod campaign;
 mod check;

@@ -141,6 +141,19 @@ impl World {
         }
     }
 
+    /// Lets the agents that are at work on a task fail, without further effects.
+    pub(super) fn fail_runs(&mut self, task: &str) {
+        let runs = self.runs.values_mut();
+        for run in runs.filter(|run| run.operation.task == task && !run.steps.is_empty()) {
+            run.steps.retain(|(_, step)| *step == Step::End);
+            run.ended = Ending::Says(Outcome::new(
+                ResultCode::UNKNOWN_ERROR,
+                Status::Done,
+                "simulated failure",
+            ));
+        }
+    }
+
     /// A strike may have waited for this run.
     fn agent_is_half_done(&mut self, machine: MachineId, operation: &Operation) {
         let Some(moment) = Moment::of(operation) else {

@@ -119,8 +119,6 @@ impl Configuration {
     }
 
     pub(super) fn add_resource(&mut self, random: &mut Random) {
-        self.next_id += 1;
-        let id = format!("r{}", self.next_id);
         let nodes = self.nodes.len();
         let some = |random: &mut Random| 1 + random.below(nodes as u64) as usize;
         let shape = match random.below(10) {
@@ -129,6 +127,12 @@ impl Configuration {
             7 => Shape::Clone(some(random)),
             _ => Shape::Promotable(some(random)),
         };
+        self.add_shaped(shape, random);
+    }
+
+    pub(super) fn add_shaped(&mut self, shape: Shape, random: &mut Random) {
+        self.next_id += 1;
+        let id = format!("r{}", self.next_id);
         let resource = Resource {
             shape,
             monitor_s: 1 + random.below(5),

@@ -36,11 +36,7 @@ pub(super) const FAULTS: &[Fault] = &[
         let victim = w.some_controller();
         w.kill_controller(victim, true);
     }),
-    fault("all controllers die", 1, true, |w| {
-        for victim in 0..w.scenario.controllers {
-            w.kill_controller(victim, false);
-        }
-    }),
+    fault("all controllers die", 1, true, World::kill_controllers),
     fault("an executor dies", 2, false, |w| {
         let victim = w.some_machine();
         w.kill_executor(victim, false);
@@ -238,6 +234,12 @@ impl World {
             return machine;
         }
         self.random.below(self.machines.len() as u64) as usize
+    }
+
+    pub(super) fn kill_controllers(&mut self) {
+        for victim in 0..self.scenario.controllers {
+            self.kill_controller(victim, false);
+        }
     }
 
     fn kill_controller(&mut self, victim: MachineId, writing: bool) {

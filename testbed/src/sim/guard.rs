@@ -10,6 +10,7 @@ use lockstep_node::cluster::event::What;
 use lockstep_node::controller::GuardAct;
 
 use super::bugs::Bug;
+use super::members::Membership;
 use super::world::{Event, MachineId, Part, World, note};
 
 /// The least time that the others wait for a reset.
@@ -110,6 +111,18 @@ impl World {
             What::Done { key, node, expected: true, .. } if key.starts_with("stonith") => {
                 if let Some(target) = self.machine_of(node) {
                     self.machines[target].died_with.clear();
+                }
+            }
+            // A machine whose controller was removed has no watchdog, so only an operator can fence it.
+            What::Done { key, node, .. }
+                if key.starts_with("stonith") && self.is_leader(machine) =>
+            {
+                let is_worker =
+                    |target: &MachineId| self.machines[*target].membership == Membership::Removed;
+                if let Some(target) =
+                    self.machine_of(node).filter(is_worker).filter(|_| !self.is_trouble())
+                {
+                    self.after(0, Event::ConfirmDown(target));
                 }
             }
             _ => {}

@@ -33,6 +33,10 @@ pub enum Moment {
     Snapshot,
     TakeOver,
     QuorumLoss,
+    /// A controller has given its vote.
+    Vote,
+    /// A leader has proposed a plan.
+    Plan,
 }
 
 /// The moments that strikes wait for, each with the greatest delay of the strike in microseconds. A longer one than the
@@ -122,6 +126,7 @@ impl World {
 
     /// Something has begun. A strike that waited for it follows soon.
     pub(super) fn half_done(&mut self, moment: Moment, target: Target) {
+        self.spring_ambush(moment, target.machine);
         let Some(aim) = &mut self.aim else {
             return;
         };

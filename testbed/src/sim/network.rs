@@ -4,11 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use lockstep_consensus::group::Input as GroupInput;
-use lockstep_consensus::message::Message;
+use lockstep_consensus::message::{Body, Message, Plain};
 use lockstep_node::fabric::{FromController, ToController};
 
 use super::bugs::Bug;
 use super::harmless::Cable;
+use super::moments::Moment;
 use super::world::{Event, MachineId, Part, Process, World};
 
 /// Time without any message after which a connection is over.
@@ -147,6 +148,9 @@ impl World {
         } else if lost && self.random.chance(300) {
             let input = GroupInput::PeerUnreachable(message.to);
             self.after(1_000, Event::GroupInput(from, input));
+        }
+        if matches!(message.body, Body::Plain(Plain::Vote { pre: false, granted: true, .. })) {
+            self.passes(Moment::Vote, sender, None);
         }
         for delay in delays {
             self.after(delay, Event::Packet(message.clone()));

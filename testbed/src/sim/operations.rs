@@ -98,18 +98,9 @@ pub(super) const OPERATIONS: &[Operation] = &[
         });
     }),
     operation("confirm that a node is down", 1, |w| {
-        // The operator who confirms it has pulled the plug, and keeps it until the confirmation is old news:
-        // one that comes true after the node came back would be a lie.
         let node = w.some_node();
         if let Some(machine) = w.machine_of(&node).filter(|_| w.may_lose_machines()) {
-            note!(w, "{node} is unplugged");
-            w.power_off(machine);
-            w.machines[machine].unplugged_until = w.now + 2 * PATIENCE_US;
-            w.machines[machine].died_with.clear();
-            w.after(1_000, Event::PowerOn(machine));
-            let wait = w.random.below(5_000_000);
-            let change = w.want(Command::ConfirmFenced { node }, false);
-            w.after(wait, Event::ClientAgain(change));
+            w.confirm_down(machine);
         }
     }),
     operation("grant or revoke a ticket", 1, |w| {
@@ -221,7 +212,7 @@ impl World {
     /// Asks some controller.
     pub(super) fn ask(&mut self, number: u64) {
         let machine = self.random.below(self.scenario.controllers as u64) as usize;
-        let Some(change) = self.client.changes.get(&number).cloned() else {
+        let Some(change) = self.client.changes.get(&number) else {
             return;
         };
         if self.now > change.until_us && !change.insists {
@@ -243,12 +234,13 @@ impl World {
         }
         let until_us = self.now + PATIENCE_US;
         let process = self.process(machine, Part::Controller);
-        let request = self.submit(machine, change.command);
+        let (command, insists) = (change.command.clone(), change.insists);
+        let request = self.submit(machine, command);
         if let Some(change) = self.client.changes.get_mut(&number) {
             change.until_us = until_us;
             change.asked = request.map(|request| (process, request));
         }
-        if request.is_none() || change.insists {
+        if request.is_none() || insists {
             self.after(AGAIN_US, Event::ClientAgain(number));
         }
     }
@@ -316,8 +308,22 @@ impl World {
         });
     }
 
+    /// Pulls the plug of a machine, and tells the cluster so. The plug stays out until the confirmation is old news:
+    /// one that comes true after the node came back would be a lie.
+    pub(super) fn confirm_down(&mut self, machine: MachineId) {
+        let node = self.machines[machine].name.clone();
+        note!(self, "{node} is unplugged");
+        self.power_off(machine);
+        self.machines[machine].unplugged_until = self.now + 2 * PATIENCE_US;
+        self.machines[machine].died_with.clear();
+        self.after(1_000, Event::PowerOn(machine));
+        let wait = self.random.below(5_000_000);
+        let change = self.want(Command::ConfirmFenced { node }, false);
+        self.after(wait, Event::ClientAgain(change));
+    }
+
     /// Whether the group is at this version's level.
-    fn is_upgraded(&self) -> bool {
+    pub(super) fn is_upgraded(&self) -> bool {
         let core = self.leader().and_then(|leader| {
             let controller = self.machines[leader].controller.as_ref()?;
             Some(&controller.core)
@@ -325,7 +331,7 @@ impl World {
         core.is_some_and(|core| core.cluster().versions().level() == VERSION)
     }
 
-    fn some_node(&mut self) -> String {
+    pub(super) fn some_node(&mut self) -> String {
         let aimed = self.aimed_machine();
         let any = |world: &mut Self| world.random.below(world.machines.len() as u64) as MachineId;
         let machine = aimed.unwrap_or_else(|| any(self));
@@ -367,7 +373,7 @@ impl World {
 
     /// Gives the configuration to the cluster; often only if it has not changed meanwhile, and then as a patch if
     /// that is possible.
-    fn replace_configuration(&mut self) {
+    pub(super) fn replace_configuration(&mut self) {
         let machine = self.random.below(self.scenario.controllers as u64) as usize;
         let careful = self.random.chance(500);
         let controller = self.machines[machine].controller.as_ref();

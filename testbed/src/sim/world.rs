@@ -9,6 +9,7 @@ use lockstep_consensus::message::Message;
 use lockstep_consensus::random::Random;
 
 use super::agents::{AgentRun, RunNumber};
+use super::ambushes::{Ambush, Ambushes};
 use super::bugs::Bug;
 use super::check::Checks;
 use super::cib::{Configuration, EPOCH};
@@ -43,6 +44,8 @@ const CORE_TICK_US: u64 = 100_000;
 const PULSE_US: u64 = 100_000;
 /// Time between two looks whether the cluster has converged, in microseconds.
 const LOOK_US: u64 = 500_000;
+/// Time until the first ambush, in microseconds: services have to run first.
+const FIRST_AMBUSH_US: u64 = 5_000_000;
 
 /// The two processes of a machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -196,6 +199,12 @@ pub(super) enum Event {
     Aim,
     /// What is half done is struck.
     Strike(Moment, Target),
+    /// The cause of an ambush strikes.
+    LayAmbush,
+    /// The moment of an ambush has come, on this machine.
+    Ambush(&'static Ambush, MachineId),
+    /// An operator switches a machine off, and confirms that.
+    ConfirmDown(MachineId),
     Heal,
     Look,
 }
@@ -260,6 +269,7 @@ pub(super) struct World {
     pub(super) overtaking: Option<Overtaking>,
     pub(super) failed_syncs: Option<FailedSyncs>,
     pub(super) aim: Option<Aim>,
+    pub(super) ambushes: Option<Ambushes>,
     pub(super) shared_disks: Option<SharedDisks>,
     pub(super) situations: Situations,
     pub(super) configuration: Configuration,
@@ -343,6 +353,7 @@ impl World {
         configuration.double_supplies = supplies::are_double(settings.seed);
         configuration.watchdogs = watchdogs;
         configuration.shared_disks = shared_disks.as_ref().map(SharedDisks::paths);
+        let ambushes = settings.aimed.then(|| Ambushes::new(settings.seed, &mut configuration));
         let checks = Checks::new(scenario.compare_every);
         let upgrade = Upgrade::of(settings.seed);
         if upgrade.is_some() {
@@ -377,6 +388,7 @@ impl World {
             overtaking: Overtaking::of(settings.seed),
             failed_syncs: FailedSyncs::of(settings.seed),
             aim: settings.aimed.then(|| Aim::new(settings.seed)),
+            ambushes,
             situations: Situations::default(),
             shared_disks,
         }
@@ -437,6 +449,9 @@ impl World {
         self.plan_overtaking();
         self.plan_failed_sync();
         self.plan_strike();
+        if self.ambushes.is_some() {
+            self.after(FIRST_AMBUSH_US, Event::LayAmbush);
+        }
         let wait = self.random.below(2 * self.scenario.fault_us);
         self.after(wait, Event::Fault);
         self.after(self.scenario.trouble_us, Event::Heal);
@@ -536,6 +551,9 @@ impl World {
             Event::CutPower(machine) => self.cut_power(machine),
             Event::Aim => self.take_aim(),
             Event::Strike(moment, target) => self.strike_at(moment, target),
+            Event::LayAmbush => self.lay_ambush(),
+            Event::Ambush(ambush, machine) => self.strike_from_ambush(ambush, machine),
+            Event::ConfirmDown(machine) => self.confirm_down(machine),
             Event::Heal => self.heal(),
             Event::Look => {
                 self.after(LOOK_US, Event::Look);

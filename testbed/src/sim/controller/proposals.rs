@@ -6,6 +6,7 @@ use lockstep_node::controller::Input;
 use lockstep_node::fabric::ToController;
 
 use super::super::bugs::Bug;
+use super::super::moments::Moment;
 use super::super::network::{End, LinkId, Parcel};
 use super::super::world::{Event, MachineId, Part, World};
 use super::{Open, PassedOn};
@@ -38,7 +39,11 @@ impl World {
                 if controller.disk_full {
                     return self.not_proposed(machine, entry, false);
                 }
+                let is_plan = matches!(entry.command, Command::Plan { .. });
                 controller.open.insert(number, Open::Own(Box::new(entry)));
+                if is_plan {
+                    self.passes(Moment::Plan, machine, None);
+                }
                 // Not at once, and in order: the core and the group are different threads.
                 let process = self.process(machine, Part::Controller);
                 let input = GroupInput::Propose { id: number, data };
