@@ -1,5 +1,6 @@
 //! A connection as two queues, with a heartbeat.
 
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use bincode::{Decode, Encode};
@@ -8,6 +9,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::mpsc;
 
 use super::frame::{self, FrameError};
+use crate::clock::Clock;
 use crate::codec;
 
 /// Maximum length of a message in bytes: the largest CIB that can be replicated.
@@ -82,11 +84,19 @@ async fn write_all<Out: Encode>(
     every: Duration,
 ) -> Result<(), FrameError> {
     loop {
-        let payload = match tokio::time::timeout(every, outgoing.recv()).await {
+        let payload = match tokio::time::timeout(until_next_beat(every), outgoing.recv()).await {
             Ok(Some(message)) => codec::encode(&message),
             Ok(None) => return Ok(()),
             Err(_) => Vec::new(),
         };
         frame::write(&mut target, &payload).await?;
     }
+}
+
+/// The time until the next heartbeat, at most `every`. All connections of a process beat at the same moments, because
+/// waking up costs more than sending.
+fn until_next_beat(every: Duration) -> Duration {
+    static CLOCK: LazyLock<Clock> = LazyLock::new(Clock::start);
+    let since_last = CLOCK.elapsed().as_micros().checked_rem(every.as_micros()).unwrap_or(0);
+    every.saturating_sub(Duration::from_micros(since_last as u64))
 }
