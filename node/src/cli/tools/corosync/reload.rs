@@ -37,13 +37,6 @@ impl<'m> Changes<'m> {
                 member(node).is_some_and(|it| it.connected != Some(false))
             })?;
         }
-        if let Some(MemberText { node, address, .. }) =
-            members.iter().find(|member| has_moved(member, listed))
-        {
-            return Err(format!(
-                "the first address of {node} cannot change from {address}: remove the node, and add it again"
-            ));
-        }
         let nodes = members.iter().filter(|member| member.node != QDEVICE);
         let (removed, kept): (Vec<_>, Vec<_>) =
             nodes.partition(|member| listed.named(&member.node).is_none());
@@ -54,11 +47,17 @@ impl<'m> Changes<'m> {
     }
 }
 
-/// Whether the file has another IP address for a member.
-fn has_moved(member: &MemberText, listed: &FirstMembers) -> bool {
-    let wanted = listed.named(&member.node).and_then(|node| node.address.parse::<IpAddr>().ok());
-    let present = member.address.parse::<SocketAddr>().ok();
-    wanted.zip(present).is_some_and(|(wanted, present)| wanted != present.ip())
+/// Refuses a file that has another IP address for a member.
+fn check_addresses(listed: &FirstMembers, members: &[MemberText]) -> Result<(), String> {
+    let has_moved = |member: &&MemberText| {
+        let wanted =
+            listed.named(&member.node).and_then(|node| node.address.parse::<IpAddr>().ok());
+        let present = member.address.parse::<SocketAddr>().ok();
+        wanted.zip(present).is_some_and(|(wanted, present)| wanted != present.ip())
+    };
+    members.iter().find(has_moved).map_or(Ok(()), |MemberText { node, address, .. }| {
+        Err(format!("the first address of {node} cannot change from {address}: remove the node, and add it again"))
+    })
 }
 
 fn remove(live: &Live, member: &MemberText) -> Outcome {
@@ -76,6 +75,7 @@ pub(super) fn apply(live: &Live, conf: &Path) -> Outcome {
         output::remark(&format!("corosync.conf has {unused}, which Lockstep does not use"));
     }
     let mut answer: MembersAnswer = live.get("/v1/members")?;
+    check_addresses(&listed, &answer.members).map_err(wrong)?;
     for _ in 0..LOOKS {
         let have_stopped = |changes: Changes<'_>| {
             changes.removed.iter().all(|member| member.connected == Some(false))
@@ -145,7 +145,7 @@ mod tests {
     fn a_new_first_address_is_not_said_to_be_in_force() {
         let mut listed = listed(&["10.0.0.1"]);
         listed.nodes[0].address = "10.1.0.1".into();
-        let refused = Changes::of(&listed, &members(&["10.0.0.1"])).expect_err("it has moved");
+        let refused = check_addresses(&listed, &members(&["10.0.0.1"])).expect_err("it has moved");
         assert!(refused.contains("cannot change"), "{refused}");
     }
 
