@@ -2,11 +2,15 @@
 //!
 //! Three controllers and any number of workers run as processes on this machine, with real disks and mutual TLS.
 //! Stand-ins replace the agents, and record when they are called. Each cluster goes through the same story: all
-//! resources are started, the cluster rests, single resources are disabled, and a worker is lost.
+//! resources are started, the cluster rests, single resources are disabled, and a worker is lost. An installed Pacemaker
+//! can be taken through that story, too.
 
 mod calls;
 mod cib;
+mod lockstep;
+mod pacemaker;
 mod story;
+mod subject;
 mod usage;
 
 use std::io;
@@ -14,15 +18,17 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
-use lockstep_node::local_cluster::LocalCluster;
-
 use super::program;
+use lockstep::Lockstep;
+use pacemaker::Pacemaker;
 use story::Story;
 
 /// What to measure.
 #[derive(Clone, Debug)]
 pub struct LiveSettings {
     pub sizes: Vec<Size>,
+    /// The sizes in which the installed Pacemaker is measured.
+    pub pacemaker: Vec<Size>,
     /// The `lockstep` to measure; without it the one beside this program.
     pub program: Option<PathBuf>,
     /// The clusters keep their files below this folder.
@@ -55,6 +61,13 @@ impl FromStr for Size {
     }
 }
 
+/// The program that manages a cluster.
+#[derive(Clone, Copy, Debug)]
+enum Manager {
+    Lockstep,
+    Pacemaker,
+}
+
 /// The name of a row, and its value for one cluster.
 type Cell = (&'static str, String);
 
@@ -65,25 +78,36 @@ type Cell = (&'static str, String);
 pub fn run(settings: &LiveSettings, say: &dyn Fn(&str)) -> io::Result<()> {
     let (program, name) = program::choose(settings.program.as_deref())?;
     say(&format!("measuring {name}"));
+    if !settings.pacemaker.is_empty() {
+        say(&format!("and {}", pacemaker::version()?));
+    }
     let runtime = crate::runtime::runtime(1)?;
+    let own = settings.sizes.iter().map(|size| (Manager::Lockstep, *size));
+    let peers = settings.pacemaker.iter().map(|size| (Manager::Pacemaker, *size));
     let mut columns = Vec::new();
     let mut failure = None;
-    for &size in &settings.sizes {
+    for (manager, size) in own.chain(peers) {
         let folder =
             tempfile::Builder::new().prefix(".lockstep-bench-").tempdir_in(&settings.folder)?;
-        let mut cells =
-            vec![("resources × workers", format!("{} × {}", size.resources, size.workers))];
-        let config = cib::cluster(size, std::path::absolute(&program)?, settings.silence_ms);
-        let cluster = LocalCluster::start(folder.path(), &config).map_err(io::Error::other)?;
+        let title = format!("{manager:?}, {} × {}", size.resources, size.workers);
+        let mut cells = vec![("resources × workers", title.clone())];
         let mut record = |row, value: String| {
-            say(&format!("{} × {}: {row}: {value}", size.resources, size.workers));
+            say(&format!("{title}: {row}: {value}"));
             cells.push((row, value));
         };
-        let told = runtime.block_on(async {
-            let told = Story::new(&cluster, &program, size).tell(settings.rest, &mut record).await;
-            cluster.stop().await;
-            told
-        });
+        let LiveSettings { rest, silence_ms, .. } = *settings;
+        let told = match manager {
+            Manager::Lockstep => {
+                let mut cluster = Lockstep::start(folder.path(), size, &program, silence_ms)?;
+                let told = runtime.block_on(Story::new(&mut cluster, size).tell(rest, &mut record));
+                runtime.block_on(cluster.stop());
+                told
+            }
+            Manager::Pacemaker => {
+                let mut cluster = Pacemaker::start(folder.path(), size, &program, silence_ms)?;
+                runtime.block_on(Story::new(&mut cluster, size).tell(rest, &mut record))
+            }
+        };
         if let Err(error) = told {
             say(&format!("{error}; the logs are in {}", folder.keep().display()));
             failure = Some(error);

@@ -53,6 +53,9 @@ struct LiveArgs {
     /// The sizes, each as RESOURCESxWORKERS
     #[arg(default_values = ["100x15", "600x15", "5000x20", "20000x200"])]
     sizes: Vec<Size>,
+    /// Also measure the installed Pacemaker in this size (needs root; can be repeated)
+    #[arg(long, value_name = "SIZE")]
+    pacemaker: Vec<Size>,
     /// The `lockstep` to measure, if not the one beside this program
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
@@ -85,9 +88,10 @@ pub(crate) fn run(args: Args) -> io::Result<ExitCode> {
         What::Cluster(args) => return bench_cluster::run(&args),
         What::Engine(args) => args,
         What::Family(args) => return print_family(&args),
-        What::Live(LiveArgs { sizes, program, dir, rest, silence_ms }) => {
+        What::Live(LiveArgs { sizes, pacemaker, program, dir, rest, silence_ms }) => {
             let settings = LiveSettings {
                 sizes,
+                pacemaker,
                 program,
                 folder: dir,
                 rest: Duration::from_secs(rest),

@@ -102,6 +102,15 @@ impl Inside {
         run(&all)
     }
 
+    /// The ids, as seen from outside, of its processes whose names match a regular expression.
+    ///
+    /// # Errors
+    /// If there are none.
+    pub(crate) fn processes(self, names: &str) -> io::Result<Vec<u32>> {
+        let ids = run(&["pgrep", "--ns", &self.pid.to_string(), "--nslist", "pid", names])?;
+        ids.lines().map(|id| id.parse().map_err(io::Error::other)).collect()
+    }
+
     /// The arguments of `nsenter` for a program with this time limit in seconds.
     fn entering(self, seconds: &str, words: &[&str]) -> Vec<String> {
         let pid = self.pid.to_string();
