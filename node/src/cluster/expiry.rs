@@ -6,6 +6,7 @@
 
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
+use lockstep_engine::value::boolean;
 
 use super::event::What;
 use super::feature::Feature;
@@ -18,6 +19,8 @@ impl Cluster {
         let (Some(node), Some(primitive)) = (&clearing.node, &clearing.primitive) else { return };
         let (node, resource) = (&node.name, &primitive.id);
         if !Feature::ProbesAfterExpiry.is_in(self.versions.level())
+            // Without a probe, a service without history would count as stopped.
+            || status::option(&self.cib, "enable-startup-probes").and_then(boolean) == Some(false)
             || !status::last_change_failed(&self.cib, node, resource)
             || self.transition.as_ref().is_some_and(|plan| stops(plan, node, resource))
         {
@@ -26,10 +29,8 @@ impl Cluster {
         news.append(&mut migrations::forget_targets(&mut self.cib, node, resource));
         unasked::forget(&mut self.cib, node, resource);
         self.suspect_unasked();
-        self.interrupt(
-            &format!("a failure of {resource} on {node} expired before its recovery"),
-            news,
-        );
+        let reason = format!("a failure of {resource} on {node} expired before its recovery");
+        self.interrupt(&reason, news);
     }
 }
 

@@ -113,19 +113,20 @@ impl World {
                     self.machines[target].died_with.clear();
                 }
             }
-            // A machine whose controller was removed has no watchdog, so only an operator can fence it.
             What::Done { key, node, .. }
                 if key.starts_with("stonith") && self.is_leader(machine) =>
             {
-                let is_worker =
-                    |target: &MachineId| self.machines[*target].membership == Membership::Removed;
-                if let Some(target) =
-                    self.machine_of(node).filter(is_worker).filter(|_| !self.is_trouble())
-                {
-                    self.after(0, Event::ConfirmDown(target));
-                }
+                self.call_operator(node);
             }
             _ => {}
+        }
+    }
+
+    /// A fencing has failed. A machine whose controller was removed has no watchdog, so only an operator can fence it.
+    fn call_operator(&mut self, node: &str) {
+        let Some(target) = self.machine_of(node) else { return };
+        if self.machines[target].membership == Membership::Removed && !self.is_trouble() {
+            self.after(0, Event::ConfirmDown(target));
         }
     }
 }
