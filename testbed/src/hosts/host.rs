@@ -102,12 +102,14 @@ impl Inside {
         run(&all)
     }
 
-    /// The ids, as seen from outside, of its processes whose names match a regular expression.
+    /// The ids, as seen from outside, of its daemons whose names match a regular expression. Their short-lived
+    /// children have the same names, and are left out.
     ///
     /// # Errors
     /// If there are none.
-    pub(crate) fn processes(self, names: &str) -> io::Result<Vec<u32>> {
-        let ids = run(&["pgrep", "--ns", &self.pid.to_string(), "--nslist", "pid", names])?;
+    pub(crate) fn daemons(self, names: &str) -> io::Result<Vec<u32>> {
+        let pid = self.pid.to_string();
+        let ids = run(&["pgrep", "--older", "10", "--ns", &pid, "--nslist", "pid", names])?;
         ids.lines().map(|id| id.parse().map_err(io::Error::other)).collect()
     }
 

@@ -25,7 +25,8 @@ use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sched::{CloneFlags, setns};
 use nix::sys::socket::{
-    AddressFamily, LinkAddr, MsgFlags, SockFlag, SockProtocol, SockType, recvfrom, sendto, socket,
+    AddressFamily, LinkAddr, MsgFlags, SockFlag, SockProtocol, SockType, recvfrom, sendto,
+    setsockopt, socket, sockopt,
 };
 
 use super::system::run;
@@ -37,6 +38,8 @@ use link::{Line, Waiting};
 const OUTGOING: u8 = 4;
 /// No frame is longer, in bytes: the cables do not take segments to be cut up later.
 const MAX_FRAME: usize = 65_536;
+/// Memory for frames that wait for the switch, in bytes. Many hosts send more at once than a socket holds by default.
+const BACKLOG: usize = 32 << 20;
 
 /// The two networks on which hosts can have addresses. They share the cables, but can be cut separately.
 const SUBNETS: [[u8; 3]; 2] = [[10, 77, 0], [10, 78, 0]];
@@ -211,6 +214,8 @@ impl Switch {
             SockFlag::SOCK_CLOEXEC | SockFlag::SOCK_NONBLOCK,
             SockProtocol::EthAll,
         )?;
+        // A container may not permit this. The default is enough for a few hosts.
+        let _ = setsockopt(&socket, sockopt::RcvBufForce, &BACKLOG);
         Ok(Self {
             socket,
             links,

@@ -128,12 +128,12 @@ impl Subject for Pacemaker {
     }
 
     fn leader(&self) -> io::Result<Vec<u32>> {
-        self.on(self.leader)?.processes(DAEMONS)
+        self.on(self.leader)?.daemons(DAEMONS)
     }
 
     fn workers(&self) -> io::Result<Vec<Vec<u32>>> {
         let others = (0..self.machines.count()).filter(|worker| *worker != self.leader);
-        others.map(|worker| self.on(worker)?.processes(DAEMONS)).collect()
+        others.map(|worker| self.on(worker)?.daemons(DAEMONS)).collect()
     }
 
     async fn lose_worker(&self) -> io::Result<usize> {
