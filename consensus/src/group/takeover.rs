@@ -304,6 +304,11 @@ impl Group {
             if !is_own && (&after.voters, &after.outgoing) != (&now.voters, &now.outgoing) {
                 return false;
             }
+            // As leader it would commit its own removal, and leave before the take-over is committed. The others could
+            // then never be elected, because they would need its vote.
+            if !after.contains(self.config.id) {
+                return false;
+            }
             now = after;
         }
         !self.members.now().is_joint()

@@ -360,6 +360,20 @@ fn who_is_removed_takes_part_in_a_take_over_and_is_no_member_after_it() {
     assert_eq!(net.commands(leader), ["before", "after"]);
 }
 
+#[test]
+fn a_leader_that_has_proposed_its_own_removal_does_not_take_over() {
+    let (mut net, leader) = working(4);
+    let dead = [leader % 4 + 1, (leader + 1) % 4 + 1];
+    dead.into_iter().for_each(|id| net.switch_off(id));
+    let change = MembersChange { steps: vec![MemberStep::Remove { id: leader }] };
+    net.input(leader, Input::ChangeMembers { id: 1, change });
+    net.ticks(LONG);
+    assert_eq!(net.prepare(leader, false), Err(NoTakeOver::MembersUnsettled));
+    dead.into_iter().for_each(|id| net.switch_on(id));
+    net.ticks(2 * LONG);
+    assert!(net.leader().is_some());
+}
+
 /// Of two, one gave its vote back, as it does when it is shut down; then the other one was lost for
 /// good.
 #[test]
