@@ -146,11 +146,7 @@ impl World {
         let runs = self.runs.values_mut();
         for run in runs.filter(|run| run.operation.task == task && !run.steps.is_empty()) {
             run.steps.retain(|(_, step)| *step == Step::End);
-            run.ended = Ending::Says(Outcome::new(
-                ResultCode::UNKNOWN_ERROR,
-                Status::Done,
-                "simulated failure",
-            ));
+            run.ended = Ending::Says(failure());
         }
     }
 
@@ -236,7 +232,7 @@ impl World {
         takes: u64,
         timeout_us: u64,
     ) -> (Option<u64>, u64, Ending) {
-        let failed = Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Done, "simulated failure");
+        let failed = failure();
         let timed_out = Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Timeout, "");
         let effect = Some(takes / 2);
         match wrong {
@@ -475,6 +471,11 @@ impl World {
             run.machine == machine && !run.over && !repeats
         })
     }
+}
+
+/// The result of an agent that fails.
+fn failure() -> Outcome {
+    Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Done, "simulated failure")
 }
 
 /// Whether an agent knows promotion, and reloads its parameters.
