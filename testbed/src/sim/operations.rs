@@ -18,6 +18,9 @@ use super::world::{Event, MachineId, Part, Process, World, note};
 const PATIENCE_US: u64 = 20_000_000;
 /// Pause before a command that found no leader is asked for again.
 const AGAIN_US: u64 = 100_000;
+/// Upper bound on the refusals of one change that lead to another attempt. If the operator insists, each of them adds a
+/// series of attempts, and these would flood a cluster that stays without a leader.
+const MAX_REFUSALS: u32 = 500;
 
 /// One kind of operation.
 pub(super) struct Operation {
@@ -136,6 +139,7 @@ struct Change {
     until_us: u64,
     /// The process that was asked for it last, and the id of that request.
     asked: Option<(Process, RequestId)>,
+    refusals: u32,
 }
 
 /// The operators with their requests, and the answers that they got.
@@ -204,7 +208,7 @@ impl World {
     fn want(&mut self, command: Command, insists: bool) -> u64 {
         let number = self.number();
         let until_us = self.now + PATIENCE_US;
-        let change = Change { command, insists, until_us, asked: None };
+        let change = Change { command, insists, until_us, asked: None, refusals: 0 };
         self.client.changes.insert(number, change);
         number
     }
@@ -269,11 +273,14 @@ impl World {
     /// A controller says that a command had no effect.
     pub(super) fn client_refused(&mut self, request: RequestId) {
         self.client.refused.insert(request);
-        if let Some(number) = self.change_of(request) {
-            if let Some(change) = self.client.changes.get_mut(&number) {
-                change.asked = None;
+        if let Some(number) = self.change_of(request)
+            && let Some(change) = self.client.changes.get_mut(&number)
+        {
+            change.asked = None;
+            change.refusals += 1;
+            if change.refusals <= MAX_REFUSALS {
+                self.after(AGAIN_US, Event::ClientAgain(number));
             }
-            self.after(AGAIN_US, Event::ClientAgain(number));
         }
     }
 
