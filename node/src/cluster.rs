@@ -535,9 +535,7 @@ impl Cluster {
         for guest in went_down {
             self.remote_is_down(&guest);
         }
-        for clearing in clearings {
-            self.probe_if_unhandled(&clearing, news);
-        }
+        self.probe_unhandled(&clearings, news);
     }
 }
 

@@ -19,6 +19,11 @@ pub fn is_own(action: &GraphAction) -> bool {
     }
 }
 
+/// Whether an action is for this node. A fencing is for its target.
+pub(crate) fn is_on(action: &GraphAction, node: &str) -> bool {
+    action.node.as_ref().is_some_and(|on| on.name == node)
+}
+
 /// Whether an action is about a connection to a remote node.
 pub(crate) fn is_on_connection(action: &GraphAction) -> bool {
     action.primitive.as_ref().is_some_and(|primitive| {

@@ -14,6 +14,7 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
 
+use super::action::is_on;
 use super::event::What;
 use super::policy::ActionResult;
 use super::status::{Entry, entries};
@@ -39,7 +40,7 @@ impl Cluster {
         let here = |action: &GraphAction| {
             action.kind == GraphActionKind::Resource
                 && action.to_task() == Task::MigrateTo
-                && action.node.as_ref().is_some_and(|on| on.name == node)
+                && is_on(action, node)
         };
         let open = transition.ready().filter(|synapse| {
             here(transition.action(*synapse)) && transition.progress(*synapse) == Progress::Waiting

@@ -10,7 +10,7 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::value::boolean;
 
 use super::Cluster;
-use super::action::{expected_code, meta};
+use super::action::{expected_code, is_on, meta};
 use super::policy::ActionResult;
 use crate::orders::OrderKey;
 
@@ -34,9 +34,7 @@ impl Cluster {
         let Some(transition) = &self.transition else {
             return Vec::new();
         };
-        let is_here = |synapse: u32| {
-            transition.action(synapse).node.as_ref().is_some_and(|on| on.name == node)
-        };
+        let is_here = |synapse: u32| is_on(transition.action(synapse), node);
         let synapses = (0u32..).zip(&transition.graph.synapses);
         let mut shutdowns = synapses
             .filter(|(at, synapse)| is_here(*at) && synapse.action.to_task() == Task::Shutdown);

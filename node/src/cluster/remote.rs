@@ -16,7 +16,7 @@ use lockstep_engine::config::Role;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::{Document, ElementId};
 
-use super::action::{expected_code, meta};
+use super::action::{expected_code, is_on, meta};
 use super::event::What;
 use super::feature::Feature;
 use super::policy::Reached;
@@ -57,9 +57,10 @@ impl Cluster {
         let transition = self.transition.as_ref()?;
         let mut ready = transition.ready().map(|ready| transition.action(ready));
         ready.find(|action| {
-            let here = action.node.as_ref().is_some_and(|node| node.name == host);
             let primitive = action.primitive.as_ref();
-            here && action.task == "start" && primitive.is_some_and(|it| it.id == container)
+            is_on(action, host)
+                && action.task == "start"
+                && primitive.is_some_and(|it| it.id == container)
         })?;
         let all = transition.graph.synapses.iter();
         let launched = all.filter(|synapse| meta(&synapse.action, "container") == Some(container));

@@ -13,7 +13,7 @@ use super::feature::Feature;
 use super::fencings::FencingRecord;
 use super::policy::ActionResult;
 use super::transition::Transition;
-use super::{Cluster, Refusal, attributes, event, migrations, recurring, status, unasked};
+use super::{Cluster, Refusal, attributes, event, migrations, recurring, status};
 use crate::orders::{FENCE, OrderKey, Outcome, Report, ResultCode};
 
 impl Cluster {
@@ -58,15 +58,7 @@ impl Cluster {
         } else {
             // Its graph is no longer saved, so its effect is unknown: the resource has to be
             // probed.
-            let resource = &report.resource;
-            news.append(&mut migrations::forget_targets(&mut self.cib, node, resource));
-            if Feature::LearnsWhatRemains.is_in(self.versions.level()) {
-                unasked::forget(&mut self.cib, node, resource);
-                // Resources that are no longer configured are not probed.
-                self.suspect_unasked();
-            } else {
-                status::forget_resource(&mut self.cib, node, resource);
-            }
+            self.forget_for_probe(node, &report.resource, news);
             self.interrupt(&format!("{} of {} ended late", report.task, report.resource), news);
         }
         Ok(())

@@ -10,7 +10,7 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::Document;
 use lockstep_engine::value::{boolean, duration_ms};
 
-use super::action::parameter;
+use super::action::{is_on, parameter};
 use super::event::What;
 use super::feature::Feature;
 use super::transition::Progress;
@@ -61,9 +61,7 @@ impl Cluster {
 
     /// Whether the latest plan has a node fenced, and that is not done.
     pub fn is_to_be_fenced(&self, node: &str) -> bool {
-        let is_wanted_off = |action: &GraphAction| {
-            is_switching_off(action) && action.node.as_ref().is_some_and(|on| on.name == node)
-        };
+        let is_wanted_off = |action: &GraphAction| is_switching_off(action) && is_on(action, node);
         let mut transition = self.transition.iter();
         transition.any(|transition| {
             let mut synapses = transition.all_progress().iter().zip(&transition.graph.synapses);

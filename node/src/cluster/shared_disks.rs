@@ -2,6 +2,7 @@
 
 use lockstep_engine::action::Task;
 
+use super::action::is_on;
 use super::feature::Feature;
 use super::self_fencing::is_switching_off;
 use super::transition::Progress;
@@ -40,8 +41,7 @@ impl Cluster {
         };
         let is_shutdown = |synapse: u32| {
             let action = transition.action(synapse);
-            action.to_task() == Task::Shutdown
-                && action.node.as_ref().is_some_and(|on| on.name == node)
+            action.to_task() == Task::Shutdown && is_on(action, node)
         };
         let progress = (0u32..).zip(transition.all_progress());
         let done = progress.filter(|(_, progress)| **progress == Progress::Done).map(|(at, _)| at);

@@ -2,6 +2,7 @@
 
 mod agreement;
 mod configuration;
+mod expiry;
 mod held;
 mod nodes;
 mod plans;

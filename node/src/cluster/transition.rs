@@ -18,6 +18,7 @@ use lockstep_engine::time::Timestamp;
 
 pub(crate) use self::candidates::Candidates;
 use self::ready::{INFINITY, Ready};
+use super::action::is_on;
 use super::feature::Feature;
 use super::policy::Digest;
 
@@ -241,9 +242,10 @@ impl Transition {
             return;
         }
         let is_there = |action: &GraphAction| {
-            let own = action.node.as_ref().is_some_and(|own| own.name == node);
             // Other nodes fence it.
-            own && action.kind != GraphActionKind::Pseudo && action.to_task() != Task::Fence
+            is_on(action, node)
+                && action.kind != GraphActionKind::Pseudo
+                && action.to_task() != Task::Fence
         };
         let synapses = (0u32..).zip(&self.graph.synapses);
         let lost = synapses.filter(|(_, synapse)| is_there(&synapse.action));

@@ -14,10 +14,11 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::{Document, ElementId};
 
-use super::action::is_on_connection;
+use super::action::{is_on, is_on_connection};
+use super::event::What;
 use super::feature::Feature;
 use super::policy::ActionResult;
-use super::{Cluster, status, upkeep};
+use super::{Cluster, migrations, status, upkeep};
 use crate::orders::{AgentName, OrderKey, Remains, ResultCode};
 
 /// Deletes the entries of a resource's history, but keeps the mark that it may be running there.
@@ -42,6 +43,17 @@ fn may_run(cib: &Document, history: ElementId) -> bool {
 }
 
 impl Cluster {
+    /// Forgets a resource on a node, and where it was migrated from there, so that the next plan probes it.
+    pub(super) fn forget_for_probe(&mut self, node: &str, resource: &str, news: &mut Vec<What>) {
+        news.append(&mut migrations::forget_targets(&mut self.cib, node, resource));
+        if !Feature::LearnsWhatRemains.is_in(self.versions.level()) {
+            return status::forget_resource(&mut self.cib, node, resource);
+        }
+        forget(&mut self.cib, node, resource);
+        // Resources that are no longer configured are not probed.
+        self.suspect_unasked();
+    }
+
     /// Before a node counts as lost: marks the resources that are being started there.
     pub(super) fn suspect_open_starts(&mut self, node: &str) {
         let Some(transition) = &self.transition else {
@@ -85,7 +97,7 @@ impl Cluster {
 fn is_start_on(action: &GraphAction, node: &str) -> bool {
     action.kind == GraphActionKind::Resource
         && matches!(action.to_task(), Task::Start | Task::MigrateFrom)
-        && action.node.as_ref().is_some_and(|on| on.name == node)
+        && is_on(action, node)
         && !is_on_connection(action)
 }
 

@@ -9,6 +9,7 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::parse::{Document, is_attribute_name};
 
+use super::action::is_on;
 use super::command::{Cleanup, CleanupOperation, TicketChange};
 use super::event::What;
 use super::failures::Failure;
@@ -206,7 +207,7 @@ impl Cluster {
             let action = &synapse.action;
             action.kind == GraphActionKind::Cluster
                 && action.to_task() == Task::Fence
-                && action.node.as_ref().is_some_and(|on| on.name == node)
+                && is_on(action, node)
                 && transition.progress(*at) == Progress::Waiting
         });
         found.map(|(at, _)| at)

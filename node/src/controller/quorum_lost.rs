@@ -28,7 +28,7 @@ use lockstep_engine::time::Timestamp;
 use super::assignment::{self, Assignment};
 use super::take_over::TakeOver;
 use super::{Controller, Effect, tell};
-use crate::cluster::action::resource;
+use crate::cluster::action::{is_on, resource};
 use crate::cluster::{Cluster, digest_of, status};
 use crate::edit::nvpairs;
 use crate::moment::Moment;
@@ -451,7 +451,7 @@ fn plan(
     }
     let time = Timestamp { seconds: now.at, offset: now.utc_offset };
     let planned = policy.plan(&cib, cluster.planned(), time, cluster.versions().level())?;
-    let is_here = |action: &GraphAction| action.node.as_ref().is_some_and(|on| on.name == node);
+    let is_here = |action: &GraphAction| is_on(action, node);
     let fenced = |action: &GraphAction| {
         action.kind == GraphActionKind::Cluster
             && action.to_task() == Task::Fence

@@ -17,7 +17,7 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::time::Timestamp;
 
 use super::{Controller, Effect, assignment, fencing, propose, tell};
-use crate::cluster::action::{self, parameter};
+use crate::cluster::action::{self, is_on, parameter};
 use crate::cluster::command::{Command, ControllerId};
 use crate::cluster::feature::Feature;
 use crate::cluster::{digest_of, status};
@@ -468,7 +468,5 @@ impl Controller {
 }
 
 fn is_about(action: &GraphAction, node: &str) -> bool {
-    action.kind == GraphActionKind::Cluster
-        && action.task == "stonith"
-        && action.node.as_ref().is_some_and(|on| on.name == node)
+    action.kind == GraphActionKind::Cluster && action.task == "stonith" && is_on(action, node)
 }

@@ -9,7 +9,7 @@ use lockstep_engine::graph::{Graph, Synapse};
 use lockstep_engine::parse::Document;
 use lockstep_engine::value::boolean;
 
-use crate::cluster::action::fencing;
+use crate::cluster::action::{fencing, is_on};
 use crate::cluster::status::{self, attributes};
 
 /// Adds an action for each node that is up and to be fenced by request, unless the plan has one.
@@ -20,8 +20,7 @@ pub(super) fn add_fencing(graph: &mut Graph, cib: &Document) {
     for node in status::members(cib) {
         let is_fenced = |synapse: &Synapse| {
             let action = &synapse.action;
-            action.to_task() == Task::Fence
-                && action.node.as_ref().is_some_and(|on| on.name == node)
+            action.to_task() == Task::Fence && is_on(action, node)
         };
         if !attributes::is_fencing_asked(cib, node) || graph.synapses.iter().any(is_fenced) {
             continue;

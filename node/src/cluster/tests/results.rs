@@ -4,7 +4,7 @@ use lockstep_engine::graph::{Graph, GraphActionKind};
 
 use crate::cluster::command::{Cleanup, Command, VERSION};
 use crate::cluster::testing::{
-    CIB, Rig, Scripted, Step, cluster_step, graph, monitor_report, node_up, probe, step,
+    CIB, Rig, Scripted, cluster_step, graph, monitor_report, node_up, probe, step,
 };
 use crate::cluster::transition::Progress;
 use crate::cluster::{Cluster, Refusal, attributes, status};
@@ -145,39 +145,20 @@ fn a_monitor_whose_failure_expired_is_not_known_any_more() {
     assert_eq!(count, None);
 }
 
-/// `failed` ends on n1 with this code. The next plan clears its failures, and contains `next`.
-fn cleared(cib: &str, failed: &'static str, code: i32, next: Step) -> Rig {
-    let first = step(failed, "n1", &[]);
-    let mut clearing = graph(&[first.clone(), next]);
-    let action = &mut clearing.synapses[0].action;
-    (action.kind, action.task) = (GraphActionKind::Cluster, "clear_failcount".into());
-    let mut rig = Rig::ready(&Scripted::new(vec![graph(&[first]), clearing]));
-    rig.apply(Command::ReplaceConfig { expected: None, cib: cib.into() }).unwrap();
-    rig.plan();
-    rig.report("n1", (1, 1), code).unwrap();
-    rig.plan();
-    rig
-}
-
 #[test]
-fn a_failure_that_expires_before_its_recovery_has_the_resource_probed() {
-    let without_probes = CIB.replace(
-        "<crm_config/>",
-        "<crm_config><cluster_property_set id='o'><nvpair id='p' name='enable-startup-probes' value='no'/>
-         </cluster_property_set></crm_config>",
-    );
-    let cases = [
-        (CIB, "db_stop_0", 1, "db_start_0", "n2", true),
-        (CIB, "db_start_0", 1, "db_stop_0", "n2", true),
-        (CIB, "db_start_0", 1, "db_stop_0", "n1", false),
-        (CIB, "db_stop_0", 0, "db_start_0", "n2", false),
-        (&without_probes, "db_stop_0", 1, "db_start_0", "n2", false),
-    ];
-    for (at, (cib, first, code, next, node, is_probed)) in cases.into_iter().enumerate() {
-        let rig = cleared(cib, first, code, step(next, node, &[]));
+fn an_expired_failure_is_not_probed_if_the_same_plan_stops_the_resource_there() {
+    for (stop_on, is_probed) in [("n1", false), ("n2", true)] {
+        let start = step("db_start_0", "n1", &[]);
+        let mut clearing = graph(&[start.clone(), step("db_stop_0", stop_on, &[])]);
+        let action = &mut clearing.synapses[0].action;
+        (action.kind, action.task) = (GraphActionKind::Cluster, "clear_failcount".into());
+        let probing = graph(&[probe("db_monitor_0", "n1", &[])]);
+        let mut rig = Rig::ready(&Scripted::new(vec![graph(&[start]), clearing, probing]));
+        rig.plan();
+        rig.report("n1", (1, 1), 1).unwrap();
+        rig.plan();
         let history = status::resource_history(rig.cluster().cib(), "n1", "db");
-        assert_eq!(history.is_none(), is_probed, "case {at}");
-        assert_eq!(rig.transition().aborted.is_some(), is_probed, "case {at}");
+        assert_eq!(history.is_none(), is_probed, "stop on {stop_on}");
     }
 }
 
