@@ -146,19 +146,27 @@ fn a_monitor_whose_failure_expired_is_not_known_any_more() {
 }
 
 #[test]
-fn an_expired_failure_is_not_probed_if_the_same_plan_stops_the_resource_there() {
-    for (stop_on, is_probed) in [("n1", false), ("n2", true)] {
-        let start = step("db_start_0", "n1", &[]);
-        let mut clearing = graph(&[start.clone(), step("db_stop_0", stop_on, &[])]);
+fn an_expired_failure_is_probed_unless_the_same_plan_stops_the_resource_there() {
+    // `first` ends on n1 with this code. The next plan clears its failures, and contains `next` on `node`.
+    for (first, code, next, node, is_probed) in [
+        ("db_stop_0", 1, "db_start_0", "n2", true),
+        ("db_start_0", 1, "db_stop_0", "n2", true),
+        ("db_start_0", 1, "db_stop_0", "n1", false),
+        ("db_stop_0", 0, "db_start_0", "n2", false),
+    ] {
+        let case = format!("{first} with code {code}, then {next} on {node}");
+        let first = step(first, "n1", &[]);
+        let mut clearing = graph(&[first.clone(), step(next, node, &[])]);
         let action = &mut clearing.synapses[0].action;
         (action.kind, action.task) = (GraphActionKind::Cluster, "clear_failcount".into());
         let probing = graph(&[probe("db_monitor_0", "n1", &[])]);
-        let mut rig = Rig::ready(&Scripted::new(vec![graph(&[start]), clearing, probing]));
+        let mut rig = Rig::ready(&Scripted::new(vec![graph(&[first]), clearing, probing]));
         rig.plan();
-        rig.report("n1", (1, 1), 1).unwrap();
+        rig.report("n1", (1, 1), code).unwrap();
         rig.plan();
         let history = status::resource_history(rig.cluster().cib(), "n1", "db");
-        assert_eq!(history.is_none(), is_probed, "stop on {stop_on}");
+        assert_eq!(history.is_none(), is_probed, "{case}");
+        assert_eq!(rig.transition().aborted.is_some(), is_probed, "{case}");
     }
 }
 
