@@ -4,7 +4,6 @@
 //! a role covers the elements that an XPath selects and everything inside them, unless another permission overrides it.
 //! [`Rights`] are a function of documents. The API ([`crate::http`]) and the tools that work on files apply them.
 
-mod account;
 #[cfg(test)]
 mod tests;
 

@@ -14,7 +14,7 @@
 //! | `remote.rs` | what `ocf:pacemaker:remote` says of itself: controllers do its work |
 //! | `bundled.rs` | the agents of provider `ocf:lockstep`, which are part of this binary |
 //! | `power.rs` | the fence agent that is part of this binary |
-//! | `metadata.rs` | what agents say about themselves |
+//! | `metadata.rs` | asks agents for their meta-data |
 //! | `reload.rs` | which changed parameters take no restart |
 //! | `secrets.rs` | which parameters the configuration does not show |
 //! | `environment.rs` | the variables that agents inherit |

@@ -23,6 +23,7 @@ pub(crate) use frame::{read as read_frame, write as write_frame};
 pub use link::{Heartbeat, Link};
 
 use crate::codec;
+pub use crate::http::types::Answer;
 use crate::orders::{Capacity, FromExecutor, ToExecutor};
 
 /// Version of preface, greeting and messages.
@@ -133,14 +134,6 @@ impl Asked {
         let is_told = self.path == CAPACITY;
         is_told.then(|| serde_json::from_slice(&self.body).ok())?
     }
-}
-
-/// The API's answer to an agent.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Answer {
-    /// HTTP status code.
-    pub code: u16,
-    pub body: Vec<u8>,
 }
 
 /// Requests about the group that only the leader can carry out.

@@ -25,7 +25,7 @@ pub use variation::{Timeout, Variation};
 use crate::decisions::{Difference, decide};
 use crate::drill::{Baseline, DrillError, Fault, Scenario, TimedFault};
 use crate::http::types::{Drill, DrillConditions, PlannedAction, SavedPlanText};
-use crate::report::Secrets;
+use crate::redact::Secrets;
 
 /// The version of the file format. New optional fields do not need a new one.
 const FORMAT: u32 = 1;
@@ -106,8 +106,8 @@ impl Incident {
         name: &str,
         mut conditions: DrillConditions,
         past: Vec<PastPlan>,
+        mut secrets: Secrets,
     ) -> Result<Self, IncidentError> {
-        let mut secrets = Secrets::of_this_machine();
         // A secret that a later input names may occur in an earlier one.
         for plan in &past {
             secrets.take_out_of_cib(&plan.cib.to_xml());

@@ -34,9 +34,11 @@
 //! - [`support`]: lists which parts of a configuration this version supports.
 //! - [`local_cluster`]: runs a whole cluster on one machine, for the demo and for tests.
 
+mod account;
 pub mod acl;
 pub mod agent;
 mod alerts;
+mod block_device;
 pub mod cli;
 pub mod clock;
 pub mod cluster;
@@ -57,15 +59,19 @@ pub mod http;
 pub mod incident;
 pub mod local_cluster;
 pub mod lock;
+mod metadata;
 pub mod moment;
 pub mod orders;
 pub mod policy;
 pub mod problems;
 pub mod process;
+mod redact;
 mod report;
 pub mod sbd;
 pub mod security;
+mod stock_sbd;
 pub mod support;
+mod timers;
 
 /// Former names of [`problems`].
 #[doc(hidden)]

@@ -18,6 +18,7 @@ pub use device::{Ask, Device, Reach, lists};
 pub use fencing::{Attempt, FENCE, Fencing, TARGET, WATCHDOG_AGENT};
 pub(crate) use fencing::{CUTS_POWER, fencing_device, fencing_report};
 pub use message::{ConnectionId, FromExecutor, OrderRefusal, ToExecutor};
+pub(crate) use operation::SECRET;
 pub use operation::{AgentName, NoAgentName, Operation};
 pub use order::{Order, OrderKey, Report, Work};
 pub use outcome::{Outcome, ResultCode, Status};

@@ -23,6 +23,7 @@ use lockstep_engine::{Cluster, Decided, Severity};
 
 use crate::cluster::fencings::FencingRecord;
 use crate::cluster::policy::guarded;
+use crate::http::types::{TroubleText, severity_text};
 
 pub(crate) use past::Past;
 
@@ -53,6 +54,23 @@ pub struct Problem {
     pub latest: Option<i64>,
     /// Length of the beginning of `text` that is enough for a headline.
     pub(crate) headline: usize,
+}
+
+impl From<Problem> for TroubleText {
+    fn from(problem: Problem) -> Self {
+        Self {
+            severity: severity_text(problem.severity).to_owned(),
+            text: problem.text,
+            resource: problem.resource,
+            help: problem.help,
+            command: problem.command,
+            advice: problem.advice,
+            affects: problem.affects,
+            nodes: problem.nodes,
+            since: problem.since,
+            latest: problem.latest,
+        }
+    }
 }
 
 impl Problem {

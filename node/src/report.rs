@@ -6,7 +6,6 @@
 mod disk;
 mod gather;
 mod machine;
-mod secrets;
 pub(crate) mod wire;
 
 use std::io;
@@ -15,14 +14,11 @@ use bincode::{Decode, Encode};
 
 pub(crate) use disk::Left;
 pub(crate) use gather::{Scope, gather};
-pub(crate) use secrets::Secrets;
 
 /// Folder for files that all controllers share. The others belong to one machine.
 pub(crate) const SHARED: &str = "cluster/";
 /// Name of a part that is not a file of the report: notes about a machine's files, one per line.
 pub(crate) const NOTES: &str = "notes";
-/// Prefix of a note that names a parameter whose values were removed.
-pub(crate) const SECRET_NOTE: &str = "secret: ";
 
 /// A file of a report.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]

@@ -5,16 +5,13 @@
 //! behind that. [`DiskGuard`](crate::controller::DiskGuard) has the rules.
 
 mod announcement;
-mod block;
 mod format;
 mod pill;
 mod poll;
-pub(crate) mod stock;
 #[cfg(test)]
 pub(crate) mod tests;
 
 pub use announcement::{Announcement, Slot, Trouble, Watch};
-pub(crate) use block::BlockDevice;
 pub use format::{Disk, DiskError, Header, Mailbox, Message, Sectors};
 pub use pill::{Pill, Undeliverable};
 pub use poll::{Poll, Reading};
@@ -41,7 +38,7 @@ pub(crate) fn configured_paths(device: Device<'_>) -> Vec<String> {
     split_paths(device.get("devices").or(device.get("sbd_device")).unwrap_or_default())
 }
 
-fn split_paths(list: &str) -> Vec<String> {
+pub(crate) fn split_paths(list: &str) -> Vec<String> {
     let paths = list.split([',', ';']).map(str::trim);
     paths.filter(|path| !path.is_empty()).map(str::to_owned).collect()
 }

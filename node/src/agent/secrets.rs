@@ -14,11 +14,10 @@ use md5::{Digest as _, Md5};
 
 use super::{Operation, Outcome, ResultCode, Status};
 use crate::hex::hex;
+use crate::orders::SECRET;
 
 /// The folder with the secrets.
 pub(crate) const FOLDER: &str = "/var/lib/pacemaker/lrm/secrets";
-/// Stands for a secret.
-pub(crate) const SECRET: &str = "lrm://";
 
 /// The files of one secret.
 pub(crate) struct Secret<'a> {
@@ -90,6 +89,21 @@ fn text(path: &Path) -> io::Result<Option<String>> {
     }
 }
 
+/// The values of all secrets that this machine stores.
+pub(crate) fn stored_values() -> Vec<String> {
+    values_in(Path::new(FOLDER))
+}
+
+fn values_in(folder: &Path) -> Vec<String> {
+    let entries = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten();
+    entries(folder)
+        .flat_map(|resource| entries(&resource.path()))
+        .filter(|file| file.path().extension().is_none_or(|kind| kind != "sign"))
+        .filter_map(|file| fs::read_to_string(file.path()).ok())
+        .map(|text| text.trim_ascii_end().to_owned())
+        .collect()
+}
+
 /// Puts secrets in their places. If one is missing, only a stop is carried out: then the agent has
 /// to manage without it.
 ///
@@ -144,6 +158,16 @@ fn read(folder: &Path, resource: &str, name: &str) -> Result<String, String> {
 mod tests {
     use super::*;
     use crate::agent::AgentName;
+
+    #[test]
+    fn stored_values_are_listed_without_their_sums() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let of_db = folder.path().join("db");
+        std::fs::create_dir(&of_db).expect("it is new");
+        std::fs::write(of_db.join("password"), "correct horse\n").expect("a file");
+        std::fs::write(of_db.join("password.sign"), "0123456789\n").expect("a file");
+        assert_eq!(values_in(folder.path()), ["correct horse"]);
+    }
 
     #[test]
     fn a_secret_comes_from_its_file() {

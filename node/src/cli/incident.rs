@@ -12,10 +12,12 @@ use serde_json::json;
 use super::drill::{self, text};
 use super::live::Live;
 use super::{Failure, Outcome, Target, output};
+use crate::agent::secrets::stored_values;
 use crate::drill::{TimedFault, saved};
 use crate::exit::Exit;
 use crate::http::types::{MembersAnswer, PlannedGraph, SavedPlanText};
 use crate::incident::{Incident, IncidentError, MAX_PLANS, PastPlan, Timeout, Variation};
+use crate::redact::Secrets;
 use crate::{clock, edit};
 
 #[derive(Debug, clap::Args)]
@@ -156,7 +158,8 @@ fn save(SaveArgs { plan, name, within, file_only, target }: &SaveArgs) -> Outcom
     // After a take-over, the lost controllers have no vote until they return.
     let members: MembersAnswer = live.get("/v1/members")?;
     conditions.voters.extend(members.members.into_iter().map(|member| member.node));
-    let incident = Incident::new(name, conditions, plans_around(&live, *plan, *within)?)?;
+    let plans = plans_around(&live, *plan, *within)?;
+    let incident = Incident::new(name, conditions, plans, Secrets::with_values(&stored_values()))?;
     let faults = incident.faults()?;
     if incident.compare(&Variation::default())?.iter().any(Option::is_some) {
         output::remark(

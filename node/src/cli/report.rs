@@ -17,8 +17,9 @@ use crate::config::Config;
 use crate::exit::Exit;
 use crate::http::client::{Client, ClientError};
 use crate::http::types::MembersAnswer;
+use crate::redact::SECRET_NOTE;
 use crate::report::wire::{Missing, fetch};
-use crate::report::{Left, NOTES, Part, SECRET_NOTE, SHARED, Scope, gather};
+use crate::report::{Left, NOTES, Part, SHARED, Scope, gather};
 use crate::security::files::Files;
 use archive::Archive;
 

@@ -10,9 +10,9 @@ use lockstep_engine::places;
 use crate::cluster::action::{is_on_connection, resource};
 use crate::cluster::event::{Event, What};
 use crate::cluster::{Cluster, base_name};
-use crate::config::Timers;
 use crate::controller::forecast::FenceMethod;
 use crate::http::types::{DrillConditions, OutagePhase};
+use crate::timers::Timers;
 
 /// Guess for a change of role, if the resource has never been started.
 const OPERATION_MS: u64 = 1_000;

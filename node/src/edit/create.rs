@@ -9,8 +9,7 @@ use lockstep_engine::spelling::nearest;
 use lockstep_engine::value::interval;
 
 use super::{add_pair, meta, resource, section_or_new};
-use crate::agent::Metadata;
-use crate::agent::metadata::Action;
+use crate::metadata::{Action, Metadata};
 use crate::orders::AgentName;
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use super::create::{CannotCreate, ParameterCheck};
 use super::nvpairs::{self, Pairs};
 use super::operation::{self, BadOperation, OperationSetting};
 use super::{meta, parent, primitives, resource};
-use crate::agent::Metadata;
+use crate::metadata::Metadata;
 use crate::orders::AgentName;
 
 #[cfg(test)]

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::cluster::fencings::FencingRecord;
 use crate::cluster::view;
-use crate::fabric::Answer;
 
 pub(crate) mod behalf;
 mod change;
@@ -423,6 +423,14 @@ pub struct Problem {
     /// The remedy, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hint: Option<String>,
+}
+
+/// The API's answer to an agent.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Answer {
+    /// HTTP status code.
+    pub code: u16,
+    pub body: Vec<u8>,
 }
 
 impl Answer {

@@ -8,10 +8,10 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::duration_ms;
 
 use super::{IncidentError, digests};
-use crate::config::Timers;
 use crate::drill::with_configuration;
 use crate::edit;
 use crate::http::types::DrillConditions;
+use crate::timers::Timers;
 
 /// What is different in a replay; by default nothing.
 #[derive(Clone, Debug, Default)]

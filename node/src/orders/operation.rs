@@ -6,6 +6,9 @@ use serde::{Deserialize, Serialize};
 use super::FENCE;
 use crate::process::KillScope;
 
+/// The value of a parameter that each machine reads from a secret file.
+pub(crate) const SECRET: &str = "lrm://";
+
 /// The agent of a resource: `class:provider:kind`, as in a CIB's `primitive`.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 pub struct AgentName {

@@ -5,10 +5,11 @@ use std::io;
 
 use serde_json::Value;
 
-use super::secrets::Secrets;
 use super::{Ask, NOTES, Part, SHARED, Take, machine};
+use crate::agent::secrets::stored_values;
 use crate::config::Config;
 use crate::http::types::{Events, SavedPlanText};
+use crate::redact::Secrets;
 
 /// The files to collect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,8 +30,13 @@ pub(crate) fn gather(
     ask: &Ask<'_>,
     take: &mut Take<'_>,
 ) -> io::Result<()> {
-    let mut gathering =
-        Gathering { secrets: Secrets::of_this_machine(), notes: Vec::new(), scope, ask, take };
+    let mut gathering = Gathering {
+        secrets: Secrets::with_values(&stored_values()),
+        notes: Vec::new(),
+        scope,
+        ask,
+        take,
+    };
     gathering.configuration()?;
     for (name, path) in
         [("status.json", "/v1/status?amiss=true"), ("failures.json", "/v1/failures")]

@@ -114,10 +114,3 @@ fn two_paths_to_one_disk_count_once() {
     let [a, b] = ["a", "b"].map(|disk| Slot { disk: disk.into(), index: 0 });
     assert!(!pill.is_enough([&a, &a]) && pill.is_enough([&a, &b]));
 }
-
-#[test]
-fn the_settings_of_sbd_are_read() {
-    let text = "#SBD_DEVICE=/dev/x\nSBD_DEVICE=\"/dev/a; /dev/b;\"\nSBD_WATCHDOG_DEV=\n";
-    let paths = vec!["/dev/a".into(), "/dev/b".into()];
-    assert_eq!(stock::Settings::parse(text), stock::Settings { paths, watchdog: None });
-}

@@ -10,9 +10,11 @@ use lockstep_engine::value::duration_ms;
 use tokio::sync::{Semaphore, mpsc};
 
 use super::locked;
+use crate::block_device::BlockDevice;
 use crate::clock::Clock;
 use crate::orders::{Device, Operation, Outcome, ResultCode, Status};
-use crate::sbd::{self, BlockDevice, DiskError, Pill, Slot, Undeliverable, stock};
+use crate::sbd::{self, DiskError, Pill, Slot, Undeliverable};
+use crate::stock_sbd;
 
 /// Upper bound on the threads that wait for one disk.
 const MAX_THREADS: usize = 32;
@@ -69,7 +71,7 @@ impl Sender {
         let device = Device::new(&operation.parameters);
         let mut paths = sbd::configured_paths(device);
         if paths.is_empty() {
-            paths = stock::Settings::read().paths;
+            paths = stock_sbd::Settings::read().paths;
         }
         paths.truncate(sbd::MAX_DISKS);
         let wait_ms = pill.watch.off_within_ms;

@@ -7,11 +7,12 @@ use std::{fs, io, thread};
 use rustix::system::{RebootCommand, reboot};
 
 use super::device::Device;
+use crate::block_device::BlockDevice;
 use crate::cluster::command::Command;
 use crate::config::Config;
 use crate::controller::{Controller, DiskAct, DiskGuard, Promise};
 use crate::exit::Exit;
-use crate::sbd::{BlockDevice, DiskError, Mailbox, Message, Poll, Reading};
+use crate::sbd::{DiskError, Mailbox, Message, Poll, Reading};
 
 /// The folder for promises. It is empty after a boot.
 const PROMISES: &str = "/run/lockstep-sbd";

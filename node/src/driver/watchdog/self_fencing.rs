@@ -9,7 +9,7 @@ use crate::cluster::Cluster;
 use crate::cluster::command::{Command, Epoch};
 use crate::config::Config;
 use crate::controller::{Controller, DiskAct, Guard, WithoutQuorum};
-use crate::sbd::stock;
+use crate::stock_sbd;
 
 /// The watchdog for shared disks, unless a file names another.
 const DEFAULT_DEVICE: &str = "/dev/watchdog";
@@ -45,7 +45,11 @@ impl SelfFencing {
         keep_in_touch: impl FnOnce() + Send + 'static,
     ) -> io::Result<Option<Self>> {
         let runs_services = is_machine && config.executor && !config.agents.stand_in;
-        let sbd = if runs_services { stock::Settings::read() } else { stock::Settings::default() };
+        let sbd = if runs_services {
+            stock_sbd::Settings::read()
+        } else {
+            stock_sbd::Settings::default()
+        };
         let (path, source) = match (config.watchdog.as_deref(), sbd.watchdog.as_deref()) {
             (Some(path), _) => (path, Source::Own),
             (None, Some(path)) => (path, Source::Sbd),
@@ -89,7 +93,7 @@ impl SelfFencing {
             commands.extend(self.watchdog.in_touch(controller.cluster(), asked_ms)?);
         }
         if let Some(disks) = self.usable_disks() {
-            disks.guard.set_daemon(stock::daemon());
+            disks.guard.set_daemon(stock_sbd::daemon());
             let acts = disks.guard.in_touch(controller, asked_ms);
             commands.extend(self.carry_out(acts, asked_ms)?);
         }

@@ -48,23 +48,6 @@ pub struct TroubleText {
     pub latest: Option<i64>,
 }
 
-impl From<crate::problems::Problem> for TroubleText {
-    fn from(problem: crate::problems::Problem) -> Self {
-        Self {
-            severity: severity_text(problem.severity).to_owned(),
-            text: problem.text,
-            resource: problem.resource,
-            help: problem.help,
-            command: problem.command,
-            advice: problem.advice,
-            affects: problem.affects,
-            nodes: problem.nodes,
-            since: problem.since,
-            latest: problem.latest,
-        }
-    }
-}
-
 pub(crate) fn severity_text(severity: Severity) -> &'static str {
     match severity {
         Severity::Error => "error",

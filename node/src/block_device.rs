@@ -7,7 +7,7 @@ use std::os::unix::fs::{FileExt, FileTypeExt};
 
 use rustix::fs::{Mode, OFlags};
 
-use super::Sectors;
+use crate::sbd::Sectors;
 
 /// An open block device.
 #[derive(Debug)]

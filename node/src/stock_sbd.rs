@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::{Trouble, split_paths};
+use crate::sbd::{Trouble, split_paths};
 
 /// The settings of `sbd`: on SUSE and Red Hat, and on Debian.
 const FILES: [&str; 2] = ["/etc/sysconfig/sbd", "/etc/default/sbd"];
@@ -29,7 +29,7 @@ impl Settings {
         Self::parse(&text.unwrap_or_default())
     }
 
-    pub(super) fn parse(text: &str) -> Self {
+    fn parse(text: &str) -> Self {
         let value = |name: &str| {
             let mut lines = text.lines().rev();
             let value = lines.find_map(|line| line.trim().strip_prefix(name)?.strip_prefix('='))?;
@@ -50,4 +50,16 @@ pub(crate) fn daemon() -> Option<Trouble> {
         return Some(Trouble::DaemonRuns);
     }
     UNIT_LINKS.iter().any(|link| Path::new(link).exists()).then_some(Trouble::DaemonEnabled)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_settings_of_sbd_are_read() {
+        let text = "#SBD_DEVICE=/dev/x\nSBD_DEVICE=\"/dev/a; /dev/b;\"\nSBD_WATCHDOG_DEV=\n";
+        let paths = vec!["/dev/a".into(), "/dev/b".into()];
+        assert_eq!(Settings::parse(text), Settings { paths, watchdog: None });
+    }
 }

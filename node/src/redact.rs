@@ -2,16 +2,16 @@
 //! else they appear, for example in an agent's output.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 use std::sync::LazyLock;
 
 use lockstep_engine::parse::{Document, Limits};
 use regex::bytes::{Regex, RegexBuilder};
 use serde_json::Value;
 
-use super::SECRET_NOTE;
-use crate::agent::secrets::{FOLDER, SECRET};
+use crate::orders::SECRET;
 
+/// Prefix of a note that names a parameter whose values were removed.
+pub(crate) const SECRET_NOTE: &str = "secret: ";
 /// The text that replaces a secret.
 const TAKEN_OUT: &str = "(taken out)";
 /// Minimum length of a value that is removed wherever it appears. Shorter ones would match
@@ -73,22 +73,11 @@ pub(crate) struct Secrets {
 }
 
 impl Secrets {
-    /// Secrets that are kept in files of this machine; the configuration only refers to them.
-    pub(crate) fn of_this_machine() -> Self {
+    /// Begins with secrets that are stored outside of the configuration.
+    pub(crate) fn with_values(values: &[String]) -> Self {
         let mut secrets = Self::default();
-        secrets.learn_files(Path::new(FOLDER));
+        values.iter().for_each(|value| secrets.learn(value));
         secrets
-    }
-
-    fn learn_files(&mut self, folder: &Path) {
-        let entries = |folder: &Path| std::fs::read_dir(folder).into_iter().flatten().flatten();
-        for file in entries(folder).flat_map(|resource| entries(&resource.path())) {
-            if file.path().extension().is_none_or(|kind| kind != "sign")
-                && let Ok(text) = std::fs::read_to_string(file.path())
-            {
-                self.learn(text.trim_ascii_end());
-            }
-        }
     }
 
     fn learn(&mut self, value: &str) {
@@ -98,7 +87,7 @@ impl Secrets {
     }
 
     /// One note per parameter whose value was removed.
-    pub(super) fn notes(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn notes(&self) -> impl Iterator<Item = String> {
         self.names.iter().map(|name| format!("{SECRET_NOTE}{name}"))
     }
 
@@ -138,7 +127,7 @@ impl Secrets {
     }
 
     /// Removes the known secrets from a JSON answer.
-    pub(super) fn take_out_of_json(&self, text: &str) -> String {
+    pub(crate) fn take_out_of_json(&self, text: &str) -> String {
         match serde_json::from_str::<Value>(text) {
             Ok(mut value) => {
                 self.take_out_of_value(&mut value);
@@ -263,18 +252,5 @@ mod tests {
         secrets.learn("admin");
         let text = secrets.take_out("admin_epoch=1 user admin, x");
         assert_eq!(text, "admin_epoch=1 user (taken out), x");
-    }
-
-    #[test]
-    fn what_the_configuration_only_refers_to_is_known() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let of_db = folder.path().join("db");
-        std::fs::create_dir(&of_db).expect("it is new");
-        std::fs::write(of_db.join("password"), "correct horse\n").expect("a file");
-        std::fs::write(of_db.join("password.sign"), "0123456789\n").expect("a file");
-        let mut secrets = Secrets::default();
-        secrets.learn_files(folder.path());
-        let text = secrets.take_out("said correct horse, 0123456789");
-        assert_eq!(text, "said (taken out), 0123456789");
     }
 }

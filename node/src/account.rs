@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use super::Person;
+use crate::acl::Person;
 
 impl Person {
     /// The user with this id; `None` if the system has no such account.
