@@ -16,6 +16,7 @@ mod goal;
 mod history;
 mod incident;
 mod live;
+pub mod local_cluster;
 mod login;
 mod manual;
 mod migrate;
@@ -45,11 +46,11 @@ use std::sync::Arc;
 
 use clap::{Parser, Subcommand};
 
-use crate::cluster::policy::Policy;
-use crate::exit::Exit;
-use crate::http::client::{Client, ClientError};
-use crate::local_cluster::LocalClusterError;
-use crate::policy::Replanner;
+use crate::api::client::{Client, ClientError};
+use crate::base::exit::Exit;
+use crate::cli::local_cluster::LocalClusterError;
+use crate::model::cluster::policy::Policy;
+use crate::model::policy::Replanner;
 use remoted::Called;
 
 /// Keeps services running when machines fail. Compatible with Pacemaker's configuration and agents.
@@ -172,7 +173,7 @@ struct Target {
 impl Target {
     /// This machine's controller, at the default address.
     fn local() -> Self {
-        Self { api: crate::config::default_api() }
+        Self { api: crate::host::config::default_api() }
     }
 
     fn client(&self) -> Client {
@@ -231,8 +232,9 @@ impl ConfigFile {
     /// The path of the configuration file, unless `--config` is given.
     const DEFAULT: &str = "/etc/lockstep/lockstep.toml";
 
-    fn read(&self) -> Result<crate::config::Config, Failure> {
-        crate::config::Config::read(&self.config).map_err(|error| Failure::new(error.exit(), error))
+    fn read(&self) -> Result<crate::host::config::Config, Failure> {
+        crate::host::config::Config::read(&self.config)
+            .map_err(|error| Failure::new(error.exit(), error))
     }
 }
 

@@ -12,66 +12,87 @@
 //!   └────────────────────────────────┘   every executor is connected to every controller
 //! ```
 //!
-//! - [`orders`]: messages between controllers and executors.
-//! - [`cluster`]: the replicated state machine, with the same state on every controller.
-//! - [`controller`]: a state machine without I/O that decides when to plan, what to dispatch and what to
-//!   propose.
-//! - [`executor`]: carries out the leader's orders at most once, and continues when its controller restarts.
-//! - [`agent`]: calls resource agents and fence agents.
-//! - [`sbd`]: reads and writes the shared disks through which nodes are fenced.
-//! - `alerts`: runs alert agents after events.
-//! - [`acl`]: decides which users may read and change which parts of the configuration.
-//! - [`edit`]: edits configurations for operators' commands.
-//! - [`fabric`]: connections between controllers and executors.
-//! - [`security`]: enrols machines and authenticates nodes.
-//! - [`founding`]: makes a machine a member of the cluster that its `corosync.conf` describes.
-//! - [`drill`]: plays failures through before they happen.
-//! - `driver`: the thread that runs a controller, and answers queries about it.
-//! - `report`: collects information for support.
-//! - [`decisions`]: compares two plans.
-//! - [`incident`]: saves the plans around an event as a file, and replays it.
-//! - [`daemon`]: the shell around these: sockets, timers, processes.
-//! - [`support`]: lists which parts of a configuration this version supports.
-//! - [`local_cluster`]: runs a whole cluster on one machine, for the demo and for tests.
+//! The crate has seven folders. Each uses only those before it: [`base`], [`model`], [`api`],
+//! [`analysis`], [`host`], [`server`], [`cli`].
 
-mod account;
-pub mod acl;
-pub mod agent;
-mod alerts;
-mod block_device;
+/// Small types and functions that know nothing about clusters.
+mod base {
+    pub mod clock;
+    pub mod codec;
+    pub mod exit;
+    pub mod hex;
+    pub mod lock;
+    pub mod moment;
+    pub mod process;
+    pub(crate) mod timers;
+}
+
+/// The replicated state, and the decisions that follow from it. No I/O.
+mod model {
+    pub mod acl;
+    pub mod cluster;
+    pub mod controller;
+    pub mod edit;
+    pub(crate) mod metadata;
+    pub mod orders;
+    pub mod policy;
+    pub mod sbd;
+    pub mod support;
+}
+
+/// The requests and answers of the HTTP API, and both ends of its connections.
+mod api {
+    pub mod client;
+    pub(crate) mod connections;
+    pub mod types;
+}
+
+/// Conclusions about a cluster: problems, drills, incidents. No I/O.
+mod analysis {
+    pub mod decisions;
+    pub mod drill;
+    pub mod incident;
+    pub mod problems;
+    pub(crate) mod redact;
+}
+
+/// The machine of a node: its files, keys, connections and agents.
+mod host {
+    mod account;
+    pub mod agent;
+    pub(crate) mod alerts;
+    pub(crate) mod block_device;
+    pub mod config;
+    pub mod executor;
+    pub mod fabric;
+    pub mod founding;
+    pub mod security;
+    pub(crate) mod stock_sbd;
+}
+
+/// The process of a controller: its threads, sockets and timers.
+mod server {
+    pub mod daemon;
+    pub(crate) mod driver;
+    pub(crate) mod http;
+    pub(crate) mod report;
+}
+
 pub mod cli;
-pub mod clock;
-pub mod cluster;
-pub mod codec;
-pub mod config;
-pub mod controller;
-pub mod daemon;
-pub mod decisions;
-pub mod drill;
-mod driver;
-pub mod edit;
-pub mod executor;
-pub mod exit;
-pub mod fabric;
-pub mod founding;
-pub mod hex;
-pub mod http;
-pub mod incident;
-pub mod local_cluster;
-pub mod lock;
-mod metadata;
-pub mod moment;
-pub mod orders;
-pub mod policy;
-pub mod problems;
-pub mod process;
-mod redact;
-mod report;
-pub mod sbd;
-pub mod security;
-mod stock_sbd;
-pub mod support;
-mod timers;
+
+// Other crates use the modules without their folders. This crate uses the real paths.
+pub use analysis::{decisions, drill, incident, problems};
+pub use base::{clock, codec, exit, hex, lock, moment, process};
+pub use cli::local_cluster;
+pub use host::{agent, config, executor, fabric, founding, security};
+pub use model::{acl, cluster, controller, edit, orders, policy, sbd, support};
+pub use server::daemon;
+
+/// The HTTP API of a controller: its types, a client and the server.
+pub mod http {
+    pub use crate::api::{client, types};
+    pub use crate::server::http::*;
+}
 
 /// Former names of [`problems`].
 #[doc(hidden)]

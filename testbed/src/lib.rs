@@ -1,20 +1,46 @@
-//! The testbed: each module tests Lockstep as a whole in another way.
+//! The testbed, which tests Lockstep as a whole.
+//!
+//! Each folder uses only those before it: [`base`], [`record`], [`plans`], [`sim`], [`live`],
+//! [`bench`](mod@bench).
+
+/// Random numbers, output and threads.
+mod base {
+    pub mod output;
+    pub mod random;
+    pub(crate) mod runtime;
+}
+
+/// Records of what agents, the power switch and clients saw, and checks of these records.
+mod record {
+    pub mod checkers;
+    pub mod report;
+    pub mod witness;
+}
+
+/// Tests of the engine's plans for random clusters.
+mod plans {
+    pub mod convergence;
+    pub mod determinism;
+    pub mod differential;
+}
+
+pub mod sim;
+
+/// Clusters of real processes, and the faults that strike them.
+mod live {
+    pub mod faults;
+    pub mod guide;
+    pub mod hosts;
+    pub mod kill_controllers;
+    pub mod observer;
+    pub mod plants;
+    pub mod scenarios;
+}
 
 pub mod bench;
-pub mod checkers;
-pub mod convergence;
-pub mod determinism;
-pub mod differential;
-pub mod faults;
-pub mod guide;
-pub mod hosts;
-pub mod kill_controllers;
-pub mod observer;
-pub mod output;
-pub mod plants;
-pub mod random;
-pub mod report;
-mod runtime;
-pub mod scenarios;
-pub mod sim;
-pub mod witness;
+
+// Other crates use the modules without their folders. This crate uses the real paths.
+pub use base::{output, random};
+pub use live::{faults, guide, hosts, kill_controllers, observer, plants, scenarios};
+pub use plans::{convergence, determinism, differential};
+pub use record::{checkers, report, witness};

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::process::Command;
 
-use crate::config::default_api;
+use crate::host::config::default_api;
 
 /// The port of controllers for other machines.
 pub(super) const CLUSTER: u16 = 4748;

@@ -8,12 +8,12 @@ use std::time::Duration;
 use lockstep_engine::spelling::nearest;
 
 use super::{ConfigFile, Failure, Outcome, output, runtime};
-use crate::agent::bundled::{self, Context};
-use crate::agent::process::{self, Ended};
-use crate::agent::{Agents, Callbacks, Metadata, MetadataError, Run, Services, Site, power};
-use crate::config::AgentSettings;
-use crate::exit::Exit;
-use crate::orders::{AgentName, Operation, ResultCode, Status};
+use crate::base::exit::Exit;
+use crate::host::agent::bundled::{self, Context};
+use crate::host::agent::process::{self, Ended};
+use crate::host::agent::{Agents, Callbacks, Metadata, MetadataError, Run, Services, Site, power};
+use crate::host::config::AgentSettings;
+use crate::model::orders::{AgentName, Operation, ResultCode, Status};
 
 /// Maximum number of bytes to keep of each output of an agent.
 const MAX_OUTPUT: usize = 16 << 20;
@@ -241,7 +241,7 @@ fn prepare(operation: &mut Operation, timeout: Duration, site: &Site) {
         let own = [
             ("CRM_meta_timeout", operation.timeout_ms.to_string()),
             ("CRM_meta_on_node", site.node.clone()),
-            ("crm_feature_set", crate::agent::FEATURE_SET.to_owned()),
+            ("crm_feature_set", crate::host::agent::FEATURE_SET.to_owned()),
         ];
         let own = own.map(|(name, value)| (name.to_owned(), value));
         operation.parameters.extend(own);

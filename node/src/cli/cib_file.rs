@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use lockstep_engine::parse::{Document, Limits, ParseError};
 
 use super::Failure;
-use crate::exit::Exit;
+use crate::base::exit::Exit;
 
 pub(super) use plain::plain;
 

@@ -16,12 +16,12 @@ use super::drill::guard;
 use super::live::{Live, without_status};
 use super::revise::{self, NewErrors};
 use super::{Failure, Outcome, Target, cib_file, output};
-use crate::controller::halves;
-use crate::edit::keep::{dropped, keep};
-use crate::edit::section;
-use crate::exit::Exit;
-use crate::http::types::{MembersAnswer, NoteText};
-use crate::policy::{self, NotAdmitted};
+use crate::api::types::{MembersAnswer, NoteText};
+use crate::base::exit::Exit;
+use crate::model::controller::halves;
+use crate::model::edit::keep::{dropped, keep};
+use crate::model::edit::section;
+use crate::model::policy::{self, NotAdmitted};
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

@@ -3,7 +3,7 @@
 use std::io::{BufRead, IsTerminal, Write};
 
 use super::{Failure, Outcome, output};
-use crate::exit::Exit;
+use crate::base::exit::Exit;
 
 /// What happens if there is no terminal to ask on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,8 +8,8 @@ use super::live::{Changed, Live};
 use super::resource::{self, Then, finish};
 use super::revise::{Force, revise};
 use super::{Failure, Outcome, Target, output};
-use crate::edit::constrain::{self, outermost};
-use crate::exit::Exit;
+use crate::base::exit::Exit;
+use crate::model::edit::constrain::{self, outermost};
 
 /// Manage rules about where resources run, with which others, and in which order
 #[derive(Debug, clap::Args)]

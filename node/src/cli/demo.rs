@@ -11,8 +11,8 @@ mod printer;
 use std::path::{Path, PathBuf};
 
 use super::{Failure, Outcome, runtime};
-use crate::exit::Exit;
-use crate::local_cluster::{LocalCluster, cluster};
+use crate::base::exit::Exit;
+use crate::cli::local_cluster::{LocalCluster, cluster};
 
 /// With more nodes, the files are kept in memory: each node writes to its journal before it does anything, which would
 /// keep a disk busy.

@@ -13,10 +13,10 @@ use lockstep_engine::simulate::execution_date;
 use super::cib_file::{self, Source, Unreadable};
 use super::live::Live;
 use super::{Failure, Outcome, Target, output};
-use crate::clock;
-use crate::drill::{Baseline, DrillError};
-use crate::exit::Exit;
-use crate::http::types::{Drill, DrillConditions, DrillKind, Drills};
+use crate::analysis::drill::{Baseline, DrillError};
+use crate::api::types::{Drill, DrillConditions, DrillKind, Drills};
+use crate::base::clock;
+use crate::base::exit::Exit;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

@@ -6,12 +6,12 @@ use tokio::sync::{oneshot, watch};
 
 use super::node::{exit_with_stdin, signals};
 use super::{ConfigFile, Failure, Logging, Outcome, runtime};
-use crate::agent::{Callbacks, Services, Site, is_unit_restarting};
-use crate::executor::journal::JournalError;
-use crate::executor::shell::{self, ExecutorSettings, StartError};
-use crate::exit::Exit;
-use crate::lock::LockError;
-use crate::security::files::Files;
+use crate::base::exit::Exit;
+use crate::base::lock::LockError;
+use crate::host::agent::{Callbacks, Services, Site, is_unit_restarting};
+use crate::host::executor::journal::JournalError;
+use crate::host::executor::shell::{self, ExecutorSettings, StartError};
+use crate::host::security::files::Files;
 
 /// Run this machine's executor (systemd does that on workers).
 ///

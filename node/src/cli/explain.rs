@@ -13,10 +13,10 @@ use super::live::Live;
 use super::output::print;
 use super::status::{Look, waits, write_problems};
 use super::{Failure, Outcome, Target, cib_file, simulate};
-use crate::exit::Exit;
-use crate::http::happening;
-use crate::http::types::TroubleText;
-use crate::problems::{Problem, Seen};
+use crate::analysis::problems::{Problem, Seen};
+use crate::api::types::TroubleText;
+use crate::base::exit::Exit;
+use crate::server::http::happening;
 
 /// Explain where a resource runs, why not elsewhere, and why an action happens
 #[derive(Clone, Debug, clap::Args)]

@@ -10,9 +10,9 @@ use lockstep_engine::parse::Document;
 use super::live::Live;
 use super::status::{sentence, whereabouts};
 use super::{Failure, Outcome};
-use crate::edit;
-use crate::exit::Exit;
-use crate::http::types::{ResourceStatus, Status, TroubleText};
+use crate::api::types::{ResourceStatus, Status, TroubleText};
+use crate::base::exit::Exit;
+use crate::model::edit;
 
 /// The state that a command expects once the cluster has nothing left to do.
 #[derive(Clone, Copy, Debug)]
@@ -157,7 +157,7 @@ mod tests {
     use lockstep_engine::parse::Limits;
 
     use super::*;
-    use crate::http::types::ActiveOn;
+    use crate::api::types::ActiveOn;
 
     fn status(active: &[(&str, &str, &str)]) -> Status {
         let text = r#"{"cluster": "c", "controller": {"id": 1, "node": "n1", "pid": 1, "role": "leader", "leader": 1,

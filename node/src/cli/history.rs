@@ -13,10 +13,10 @@ use serde::Serialize;
 
 use super::live::Live;
 use super::{Failure, Outcome, Target, explain, output};
-use crate::clock;
-use crate::exit::Exit;
-use crate::hex::hex;
-use crate::http::types::{ProgressText, SavedPlanText};
+use crate::api::types::{ProgressText, SavedPlanText};
+use crate::base::clock;
+use crate::base::exit::Exit;
+use crate::base::hex::hex;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

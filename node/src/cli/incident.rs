@@ -12,12 +12,12 @@ use serde_json::json;
 use super::drill::{self, text};
 use super::live::Live;
 use super::{Failure, Outcome, Target, output};
-use crate::agent::secrets::stored_values;
-use crate::drill::{TimedFault, saved};
-use crate::exit::Exit;
-use crate::http::types::{MembersAnswer, PlannedGraph, SavedPlanText};
-use crate::incident::{Incident, IncidentError, MAX_PLANS, PastPlan, Timeout, Variation};
-use crate::redact::Secrets;
+use crate::analysis::drill::{TimedFault, saved};
+use crate::analysis::incident::{Incident, IncidentError, MAX_PLANS, PastPlan, Timeout, Variation};
+use crate::analysis::redact::Secrets;
+use crate::api::types::{MembersAnswer, PlannedGraph, SavedPlanText};
+use crate::base::exit::Exit;
+use crate::host::agent::secrets::stored_values;
 use crate::{clock, edit};
 
 #[derive(Debug, clap::Args)]

@@ -16,14 +16,14 @@ use tokio::sync::watch;
 
 use super::status::waits;
 use super::{Failure, Target, runtime};
-use crate::clock::{self, Clock};
-use crate::cluster::status;
-use crate::exit::Exit;
-use crate::http::MAX_CIB;
-use crate::http::client::{Client, ClientError};
-use crate::http::types::{
+use crate::api::client::{Client, ClientError};
+use crate::api::types::{
     AppliedAnswer, ConfigAnswer, DisableRequest, EventText, Events, NoteText, Status,
 };
+use crate::base::clock::{self, Clock};
+use crate::base::exit::Exit;
+use crate::model::cluster::status;
+use crate::server::http::MAX_CIB;
 
 /// Number of attempts to change a configuration that others are changing, too.
 const ATTEMPTS: usize = 20;

@@ -1,7 +1,7 @@
 //! `lockstep login`: creates a login link for the web page.
 
 use super::{Outcome, Target, output, runtime};
-use crate::http::types::LoginAnswer;
+use crate::api::types::LoginAnswer;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

@@ -8,7 +8,7 @@ use clap::CommandFactory;
 use clap_complete::Shell;
 
 use super::{Cli, Failure, Outcome, output};
-use crate::exit::Exit;
+use crate::base::exit::Exit;
 
 #[cfg(test)]
 mod tests;

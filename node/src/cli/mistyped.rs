@@ -15,7 +15,7 @@ use clap::{CommandFactory, Parser};
 use lockstep_engine::spelling::nearest;
 
 use super::{Cli, output};
-use crate::exit::Exit;
+use crate::base::exit::Exit;
 use table::TABLE;
 
 /// What happens with the right command.

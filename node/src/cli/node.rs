@@ -19,12 +19,12 @@ use super::live::{Live, Waiting};
 use super::revise::Force;
 use super::status::node_state;
 use super::{Failure, Outcome, Target, output};
-use crate::cluster::policy::Policy;
-use crate::cluster::status;
-use crate::exit::Exit;
-use crate::http::types::{
+use crate::api::types::{
     AppliedAnswer, AttributeRequest, ConfirmFencedRequest, LifetimeText, ResourceStatus,
 };
+use crate::base::exit::Exit;
+use crate::model::cluster::policy::Policy;
+use crate::model::cluster::status;
 
 #[derive(Debug, clap::Args)]
 #[command(

@@ -9,9 +9,9 @@ use super::live::Live;
 use super::resource::{Then, finish, pairs};
 use super::revise::{Force, revise};
 use super::{Failure, Outcome, Target, output};
-use crate::edit::option;
-use crate::exit::Exit;
-use crate::support::{self, Kind};
+use crate::base::exit::Exit;
+use crate::model::edit::option;
+use crate::model::support::{self, Kind};
 
 /// Show or change cluster options
 #[derive(Debug, clap::Args)]

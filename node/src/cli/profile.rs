@@ -8,8 +8,8 @@ use lockstep_engine::schema;
 
 use super::cib_file::{self, Source};
 use super::{Failure, Outcome, output};
-use crate::clock::Clock;
-use crate::exit::Exit;
+use crate::base::clock::Clock;
+use crate::base::exit::Exit;
 
 /// Plans `repeat` times for every `.xml` file of a folder, and prints how long that took. Skips
 /// invalid CIBs, as Pacemaker does.

@@ -12,8 +12,8 @@ use std::process::{Command, ExitCode};
 use rustix::process::{Pid, Signal, WaitOptions, WaitStatus, kill_process, wait};
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::exit::Exit;
-use crate::security::guest;
+use crate::base::exit::Exit;
+use crate::host::security::guest;
 
 /// The names by which images call the program.
 const NAMES: [&str; 2] = ["pacemaker-remoted", "pacemaker_remoted"];

@@ -12,15 +12,15 @@ use serde_json::Value;
 use tokio::runtime::Runtime;
 
 use super::{ConfigFile, Failure, Outcome, output, runtime};
-use crate::clock::{self, Clock};
-use crate::config::Config;
-use crate::exit::Exit;
-use crate::http::client::{Client, ClientError};
-use crate::http::types::MembersAnswer;
-use crate::redact::SECRET_NOTE;
-use crate::report::wire::{Missing, fetch};
-use crate::report::{Left, NOTES, Part, SHARED, Scope, gather};
-use crate::security::files::Files;
+use crate::analysis::redact::SECRET_NOTE;
+use crate::api::client::{Client, ClientError};
+use crate::api::types::MembersAnswer;
+use crate::base::clock::{self, Clock};
+use crate::base::exit::Exit;
+use crate::host::config::Config;
+use crate::host::security::files::Files;
+use crate::server::report::wire::{Missing, fetch};
+use crate::server::report::{Left, NOTES, Part, SHARED, Scope, gather};
 use archive::Archive;
 
 /// Collect logs and configuration into one archive for support

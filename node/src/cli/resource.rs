@@ -21,11 +21,11 @@ use lockstep_engine::spelling::nearest;
 use super::goal::Goal;
 use super::live::{Changed, Live, Waiting};
 use super::{Failure, Outcome, Target, explain, output, revise};
-use crate::cluster::status;
-use crate::cluster::view::{self, Role};
-use crate::edit;
-use crate::exit::Exit;
-use crate::http::types::{MembersAnswer, Status};
+use crate::api::types::{MembersAnswer, Status};
+use crate::base::exit::Exit;
+use crate::model::cluster::status;
+use crate::model::cluster::view::{self, Role};
+use crate::model::edit;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

@@ -10,12 +10,12 @@ use lockstep_engine::parse::Document;
 use super::drill::guard;
 use super::live::{Changed, Live, without_status};
 use super::{Failure, agent, output};
-use crate::agent::Metadata;
-use crate::edit::create::ParameterCheck;
-use crate::edit::update::{AddedParameters, added_parameters};
-use crate::exit::Exit;
-use crate::http::types::NoteText;
-use crate::policy::{self, Note};
+use crate::api::types::NoteText;
+use crate::base::exit::Exit;
+use crate::host::agent::Metadata;
+use crate::model::edit::create::ParameterCheck;
+use crate::model::edit::update::{AddedParameters, added_parameters};
+use crate::model::policy::{self, Note};
 
 // Whether to apply a change that causes errors.
 #[derive(Clone, Copy, Debug, clap::Args)]

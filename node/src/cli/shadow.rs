@@ -10,8 +10,8 @@ use lockstep_engine::value::interval;
 use serde::Serialize;
 
 use super::{Failure, Outcome, Target, node, output, runtime};
-use crate::decisions::Difference;
-use crate::exit::Exit;
+use crate::analysis::decisions::Difference;
+use crate::base::exit::Exit;
 use pacemaker::Pacemaker;
 use release::Release;
 

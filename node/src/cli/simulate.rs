@@ -15,8 +15,8 @@ use super::cib_file::{self, Source, Unreadable};
 use super::live::Live;
 use super::status::OutputAs;
 use super::{Failure, Outcome, Target, output, profile};
-use crate::clock::{self, Clock};
-use crate::exit::Exit;
+use crate::base::clock::{self, Clock};
+use crate::base::exit::Exit;
 
 pub(super) use plain::plain;
 

@@ -10,10 +10,10 @@ use lockstep_engine::listing::{Asked, Fenced, Sections, status_text, status_xml}
 use lockstep_engine::parse::{Document, Limits};
 
 use super::{Failure, Outcome, Target, output, runtime};
-use crate::clock::{self, Clock};
-use crate::exit::Exit;
-use crate::http::client::Client;
-use crate::http::types::{Events, FencingText, Status};
+use crate::api::client::Client;
+use crate::api::types::{Events, FencingText, Status};
+use crate::base::clock::{self, Clock};
+use crate::base::exit::Exit;
 
 use text::text;
 pub(super) use text::{Look, node_state, sentence, waits, whereabouts, write_problems};

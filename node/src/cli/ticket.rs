@@ -7,8 +7,8 @@ use serde::Serialize;
 use super::confirm::{Unattended, confirm};
 use super::live::{Live, Waiting};
 use super::{Outcome, Target, output};
-use crate::edit;
-use crate::http::types::{TicketChangeText, TicketRequest};
+use crate::api::types::{TicketChangeText, TicketRequest};
+use crate::model::edit;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

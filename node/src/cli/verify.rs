@@ -11,8 +11,8 @@ use lockstep_engine::verify::{self, Finding, Importance, Verification};
 use super::cib_file::{self, Source};
 use super::status::OutputAs;
 use super::{Failure, Outcome, Target, output, simulate};
-use crate::clock::Clock;
-use crate::exit::Exit;
+use crate::base::clock::Clock;
+use crate::base::exit::Exit;
 
 /// Check a configuration for errors, like crm_verify
 #[derive(Clone, Debug, clap::Args)]

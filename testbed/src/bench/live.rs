@@ -81,7 +81,7 @@ pub fn run(settings: &LiveSettings, say: &dyn Fn(&str)) -> io::Result<()> {
     if !settings.pacemaker.is_empty() {
         say(&format!("and {}", pacemaker::version()?));
     }
-    let runtime = crate::runtime::runtime(1)?;
+    let runtime = crate::base::runtime::runtime(1)?;
     let own = settings.sizes.iter().map(|size| (Manager::Lockstep, *size));
     let peers = settings.pacemaker.iter().map(|size| (Manager::Pacemaker, *size));
     let mut columns = Vec::new();

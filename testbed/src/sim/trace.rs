@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use crate::output::say;
+use crate::base::output::say;
 
 /// Number of lines that are kept, to show what led to a violation.
 const KEPT: usize = 60;

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use crate::agent::fence::glue;
-use crate::agent::process::is_program;
-use crate::agent::{Site, power};
-use crate::orders::AgentName;
+use crate::host::agent::fence::glue;
+use crate::host::agent::process::is_program;
+use crate::host::agent::{Site, power};
+use crate::model::orders::AgentName;
 
 /// The folders in which fence agents are installed.
 const FENCE_FOLDERS: [&str; 2] = ["/usr/sbin", "/usr/bin"];

@@ -8,7 +8,7 @@ use std::io::{self, Read, Write};
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
-use crate::metadata::blank_doctype;
+use crate::model::metadata::blank_doctype;
 
 /// Number of bytes that are searched for a document type.
 const PROLOG: usize = 4096;

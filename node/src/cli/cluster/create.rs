@@ -12,11 +12,11 @@ use super::machine::{self, Machine};
 use super::members;
 use super::platform::Platform;
 use super::ssh::{Found, Remote};
-use crate::clock::Clock;
-use crate::config::Config;
-use crate::exit::Exit;
-use crate::http::types::MembersAnswer;
-use crate::security::token::Admits;
+use crate::api::types::MembersAnswer;
+use crate::base::clock::Clock;
+use crate::base::exit::Exit;
+use crate::host::config::Config;
+use crate::host::security::token::Admits;
 
 /// Time for a controller to answer after its start, or to become a voter, in milliseconds.
 const PATIENCE_MS: u64 = 60_000;
@@ -190,7 +190,7 @@ fn start_here() -> Outcome {
 
 /// Asks for the controllers until they are as wanted; `None` if that takes too long.
 fn until(target: &Target, wanted: impl Fn(&MembersAnswer) -> bool) -> Option<MembersAnswer> {
-    let client = crate::http::client::Client::new(target.api);
+    let client = crate::api::client::Client::new(target.api);
     let clock = Clock::start();
     runtime(1).ok()?.block_on(async {
         loop {

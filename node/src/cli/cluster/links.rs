@@ -4,11 +4,11 @@ use std::net::SocketAddr;
 
 use super::super::live::Live;
 use super::super::{ConfigFile, Failure, Outcome, Target, address, output};
-use crate::config::network::{NetworkSettings, check_links};
-use crate::exit::Exit;
-use crate::founding::origin::{Origin, is_own};
-use crate::http::client::Client;
-use crate::http::types::{ControllerLinks, LinkText, LinksAnswer};
+use crate::api::client::Client;
+use crate::api::types::{ControllerLinks, LinkText, LinksAnswer};
+use crate::base::exit::Exit;
+use crate::host::config::network::{NetworkSettings, check_links};
+use crate::host::founding::origin::{Origin, is_own};
 
 /// List the links between controllers, or change those of this machine
 ///

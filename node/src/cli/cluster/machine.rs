@@ -9,16 +9,16 @@ use lockstep_consensus::tls::Authority;
 use super::super::{ConfigFile, Failure, Outcome, Target, address, output, runtime};
 use super::links;
 use super::platform::Platform;
-use crate::clock::Clock;
-use crate::config::network::NetworkSettings;
-use crate::config::{AgentSettings, Config, ControllerAddress, Timers, is_name};
-use crate::daemon::{IdentityError, claim_new};
-use crate::exit::Exit;
-use crate::http::types::MembersAnswer;
-use crate::security::files::{self, Files};
-use crate::security::join::{self, JoinError};
-use crate::security::token::{self, Admits, Token};
-use crate::security::{SecurityError, renew as renewal};
+use crate::api::types::MembersAnswer;
+use crate::base::clock::Clock;
+use crate::base::exit::Exit;
+use crate::host::config::network::NetworkSettings;
+use crate::host::config::{AgentSettings, Config, ControllerAddress, Timers, is_name};
+use crate::host::security::files::{self, Files};
+use crate::host::security::join::{self, JoinError};
+use crate::host::security::token::{self, Admits, Token};
+use crate::host::security::{SecurityError, renew as renewal};
+use crate::server::daemon::{IdentityError, claim_new};
 
 /// The folder that exists while systemd is in charge of the machine.
 const SYSTEMD: &str = "/run/systemd/system";

@@ -11,12 +11,12 @@ use super::super::confirm::{Unattended, confirm};
 use super::super::live::Live;
 use super::super::{ConfigFile, Failure, Outcome, Target, output, runtime};
 use super::machine::is_node;
-use crate::cluster::status;
-use crate::config::Config;
-use crate::exit::Exit;
-use crate::http::client::{Client, ClientError};
-use crate::http::types::behalf::encoded;
-use crate::http::types::{MemberAnswer, MemberText, MembersAnswer};
+use crate::api::client::{Client, ClientError};
+use crate::api::types::behalf::encoded;
+use crate::api::types::{MemberAnswer, MemberText, MembersAnswer};
+use crate::base::exit::Exit;
+use crate::host::config::Config;
+use crate::model::cluster::status;
 
 /// Pause between two checks whether the controller has ended.
 const POLL: Duration = Duration::from_millis(300);

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsStream;
 
-use crate::fabric::{read_frame, write_frame};
+use crate::host::fabric::{read_frame, write_frame};
 
 const PROTOCOL: Protocol = Protocol { name: "lockstep-qdevice", anonymous: false };
 /// Largest message in bytes.

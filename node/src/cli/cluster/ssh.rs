@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use super::super::{Failure, output};
-use crate::exit::Exit;
+use crate::base::exit::Exit;
 
 /// Options for OpenSSH: give up on a machine that does not answer.
 const OPTIONS: [&str; 4] = ["-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=15"];

@@ -10,8 +10,8 @@ use super::super::live::Live;
 use super::super::revise::{self, revise};
 use super::super::{Failure, Outcome, Target, output};
 use super::{Insist, read};
-use crate::cluster::status;
-use crate::exit::Exit;
+use crate::base::exit::Exit;
+use crate::model::cluster::status;
 
 pub(super) fn diff(old: &Path, new: Option<&Path>, status: bool, target: &Target) -> Outcome {
     let (mut old, mut new) = match new {

@@ -13,10 +13,10 @@ use super::super::live::{Live, epoch};
 use super::super::revise;
 use super::super::{Failure, Outcome, Target, output};
 use super::{Insist, not_admitted};
-use crate::exit::Exit;
-use crate::http::client::ClientError;
-use crate::http::types::NoteText;
-use crate::policy;
+use crate::api::client::ClientError;
+use crate::api::types::NoteText;
+use crate::base::exit::Exit;
+use crate::model::policy;
 
 pub(super) fn run(insist: Insist, target: &Target) -> Outcome {
     let live = Live::new(target)?.insisting(insist.force);

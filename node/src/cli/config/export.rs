@@ -8,8 +8,8 @@ use lockstep_engine::schema::{self, Version, Violation};
 use super::super::live::Live;
 use super::super::{Failure, Outcome, Target, output};
 use super::read;
-use crate::edit::older::{self, to_older};
-use crate::exit::Exit;
+use crate::base::exit::Exit;
+use crate::model::edit::older::{self, to_older};
 
 /// Print the configuration for another cluster, optionally in an older schema.
 ///

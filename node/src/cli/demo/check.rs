@@ -11,13 +11,13 @@ use lockstep_engine::parse::{Document, Limits};
 
 use super::live::{Follower, is_played, say};
 use super::printer::Printer;
+use crate::api::types::{ConfigAnswer, EventText, PlanStatus, StateDigest, Status};
+use crate::base::exit::Exit;
+use crate::cli::local_cluster::LocalCluster;
+use crate::cli::local_cluster::evidence::Evidence;
 use crate::cli::output::print;
 use crate::cli::{Failure, node};
-use crate::cluster::{attributes, status};
-use crate::exit::Exit;
-use crate::http::types::{ConfigAnswer, EventText, PlanStatus, StateDigest, Status};
-use crate::local_cluster::LocalCluster;
-use crate::local_cluster::evidence::Evidence;
+use crate::model::cluster::{attributes, status};
 
 /// Time limit of every wait. It only runs out if something is wrong.
 const BOUND: Duration = Duration::from_secs(60);

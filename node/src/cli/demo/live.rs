@@ -4,11 +4,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::printer::Printer;
+use crate::api::types::{EventText, Events, ResourceStatus, Status};
+use crate::base::exit::Exit;
+use crate::cli::local_cluster::{Controller, LocalCluster};
 use crate::cli::output::{print, shell_word};
 use crate::cli::{Failure, node, status};
-use crate::exit::Exit;
-use crate::http::types::{EventText, Events, ResourceStatus, Status};
-use crate::local_cluster::{Controller, LocalCluster};
 
 /// Pause before the demo restarts a killed controller.
 const COMES_BACK: Duration = Duration::from_secs(3);

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::http::types::{EventText, parts_of};
-use crate::local_cluster::LocalCluster;
+use crate::api::types::{EventText, parts_of};
+use crate::cli::local_cluster::LocalCluster;
 
 /// Exit codes by which a check says that a resource is active, by the OCF standard.
 const ACTIVE: [i32; 4] = [0, 8, 190, 191];

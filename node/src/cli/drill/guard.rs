@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use lockstep_engine::parse::Document;
 
+use crate::analysis::drill::reserve::{DrillPolicy, Impact, PATIENCE, impact};
+use crate::analysis::drill::with_configuration;
+use crate::api::types::LifetimeText;
+use crate::base::clock::thread_time;
+use crate::base::exit::Exit;
 use crate::cli::live::Live;
 use crate::cli::revise::Force;
 use crate::cli::{Failure, Outcome, output};
-use crate::clock::thread_time;
-use crate::cluster::attributes;
-use crate::drill::reserve::{DrillPolicy, Impact, PATIENCE, impact};
-use crate::drill::with_configuration;
-use crate::exit::Exit;
-use crate::http::types::LifetimeText;
-use crate::policy;
+use crate::model::cluster::attributes;
+use crate::model::policy;
 
 /// Number of failures that are named.
 const WARNINGS_SHOWN: usize = 3;

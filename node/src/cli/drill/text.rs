@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use crate::analysis::drill::{duration_text, listed, reserve};
+use crate::api::types::{Drill, DrillKind, Outage};
 use crate::cli::output;
-use crate::drill::{duration_text, listed, reserve};
-use crate::http::types::{Drill, DrillKind, Outage};
 
 /// Number of drills of one kind that each part of the overview shows.
 const DRILLS_SHOWN: usize = 16;

@@ -13,10 +13,10 @@ use super::pacemaker::Pacemaker;
 use super::system::{System, hand_over, lockstep};
 use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, PACEMAKER};
 use super::{Failure, Outcome, step};
-use crate::cluster::status;
-use crate::config::Config;
-use crate::edit::older::to_older;
-use crate::exit::Exit;
+use crate::base::exit::Exit;
+use crate::host::config::Config;
+use crate::model::cluster::status;
+use crate::model::edit::older::to_older;
 
 pub(super) fn back(force: bool) -> Outcome {
     let file = ConfigFile::default();

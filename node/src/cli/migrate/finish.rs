@@ -4,7 +4,7 @@ use super::super::output;
 use super::pacemaker::Pacemaker;
 use super::system::{System, lockstep};
 use super::{Failure, Outcome, is_ours, review, step};
-use crate::exit::Exit;
+use crate::base::exit::Exit;
 
 pub(super) fn finish(force: bool) -> Outcome {
     let (name, system): (_, Box<dyn System>) = if is_ours() {

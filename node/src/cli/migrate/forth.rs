@@ -8,9 +8,9 @@ use super::pacemaker::{Here, Pacemaker};
 use super::system::{MAINTENANCE, System, hand_over, lockstep};
 use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, PACEMAKER};
 use super::{Failure, Outcome, is_ours, review, step};
-use crate::config::Timers;
-use crate::edit::option;
-use crate::exit::Exit;
+use crate::base::exit::Exit;
+use crate::host::config::Timers;
+use crate::model::edit::option;
 
 pub(super) fn check() -> Outcome {
     review::look_at(&Pacemaker::running()?.cib()?, false)?;

@@ -13,9 +13,9 @@ use lockstep_engine::schema;
 use super::super::address;
 use super::system::{MAINTENANCE, System};
 use super::{Failure, Outcome, units};
-use crate::daemon::copies::{CIBS, TOOLS_FOLDER, is_link_to_lockstep};
-use crate::exit::Exit;
-use crate::fabric::address_book::MAX_LINKS;
+use crate::base::exit::Exit;
+use crate::host::fabric::address_book::MAX_LINKS;
+use crate::server::daemon::copies::{CIBS, TOOLS_FOLDER, is_link_to_lockstep};
 
 /// What a tool is told besides its arguments: it would work on something else than the cluster.
 const ASIDE: [&str; 3] = ["CIB_file", "CIB_shadow", "CIB_user"];

@@ -12,13 +12,13 @@ use lockstep_engine::{Cluster, Input, plan};
 use super::super::live::Live;
 use super::super::{config, output};
 use super::{Failure, Outcome};
-use crate::agent::TOOLS;
-use crate::cluster::policy::{Policy, Reached};
-use crate::cluster::view::{self, Role};
-use crate::daemon::copies::TOOLS_FOLDER;
-use crate::edit::option;
-use crate::exit::Exit;
-use crate::policy::{self, Engine};
+use crate::base::exit::Exit;
+use crate::host::agent::TOOLS;
+use crate::model::cluster::policy::{Policy, Reached};
+use crate::model::cluster::view::{self, Role};
+use crate::model::edit::option;
+use crate::model::policy::{self, Engine};
+use crate::server::daemon::copies::TOOLS_FOLDER;
 
 /// The class of fence devices. They run on no node, and each system starts to use them by itself.
 const DEVICES: &str = "stonith";

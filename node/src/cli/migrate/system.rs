@@ -7,12 +7,12 @@ use lockstep_engine::parse::Document;
 use super::super::live::{Live, Patience};
 use super::super::{Target, output};
 use super::{Failure, Outcome, review};
-use crate::clock::Clock;
-use crate::cluster::status::attributes;
-use crate::edit::option;
-use crate::exit::Exit;
-use crate::http::client::Client;
-use crate::http::types::{AppliedAnswer, AttributeRequest, LifetimeText};
+use crate::api::client::Client;
+use crate::api::types::{AppliedAnswer, AttributeRequest, LifetimeText};
+use crate::base::clock::Clock;
+use crate::base::exit::Exit;
+use crate::model::cluster::status::attributes;
+use crate::model::edit::option;
 
 /// The option by which both leave all services as they are.
 pub(super) const MAINTENANCE: &str = "maintenance-mode";

@@ -5,7 +5,7 @@ use std::process::Command;
 use std::{fs, io};
 
 use super::{Failure, Outcome};
-use crate::exit::Exit;
+use crate::base::exit::Exit;
 
 /// The folder of settings that do not survive a boot.
 const SETTINGS: &str = "/run/systemd/system";

@@ -7,9 +7,9 @@ use super::super::live::Live;
 use super::super::revise::Force;
 use super::super::{Failure, Outcome, Target, output};
 use super::Lifetime;
-use crate::cluster::{attributes, status};
-use crate::exit::Exit;
-use crate::http::types::AttributeRequest;
+use crate::api::types::AttributeRequest;
+use crate::base::exit::Exit;
+use crate::model::cluster::{attributes, status};
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

@@ -16,14 +16,16 @@ use lockstep_consensus::durable::{self, Access};
 use super::super::cluster::machine::{self, Machine};
 use super::super::tools::{cib_schema, empty_cib};
 use super::super::{ConfigFile, Failure, Outcome, address, runtime};
-use crate::config::{ControllerAddress, Timers};
-use crate::daemon::copies::{self, TOOLS_FOLDER, is_link_to_lockstep};
-use crate::exit::Exit;
-use crate::founding::admission::{Answer, Past, Step, next_step};
-use crate::founding::ask::{AskError, Question, ask_all};
-use crate::founding::members::{FirstMember, FirstMembers};
-use crate::founding::origin::{self, CIB, Description, Origin, host_name, is_own, source_towards};
-use crate::security::files::Files;
+use crate::base::exit::Exit;
+use crate::host::config::{ControllerAddress, Timers};
+use crate::host::founding::admission::{Answer, Past, Step, next_step};
+use crate::host::founding::ask::{AskError, Question, ask_all};
+use crate::host::founding::members::{FirstMember, FirstMembers};
+use crate::host::founding::origin::{
+    self, CIB, Description, Origin, host_name, is_own, source_towards,
+};
+use crate::host::security::files::Files;
+use crate::server::daemon::copies::{self, TOOLS_FOLDER, is_link_to_lockstep};
 
 /// Pause between two attempts.
 const AGAIN: Duration = Duration::from_secs(1);
@@ -114,7 +116,7 @@ pub(super) fn start_over(file: &ConfigFile, conf: &Path) -> Result<bool, Failure
 /// Ends this machine's executor, and returns the data folder. Services keep running, and the next executor finds them.
 fn end_executor(file: &ConfigFile) -> Result<PathBuf, Failure> {
     let config = file.read()?;
-    if let Some(executor) = crate::lock::holder(&config.executor_dir()) {
+    if let Some(executor) = crate::base::lock::holder(&config.executor_dir()) {
         executor.kill();
     }
     Ok(config.data_dir)

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use super::Then;
 use super::shutdown::{is_online, running_on};
+use crate::api::types::LifetimeText;
+use crate::base::clock::Clock;
+use crate::base::exit::Exit;
 use crate::cli::live::Live;
 use crate::cli::{Failure, Outcome};
-use crate::clock::Clock;
-use crate::cluster::status;
-use crate::exit::Exit;
-use crate::http::types::LifetimeText;
+use crate::model::cluster::status;
 
 /// Time for a node to return after Lockstep was restarted there, in milliseconds.
 const BACK_MS: u64 = 60_000;

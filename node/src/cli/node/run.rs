@@ -8,11 +8,11 @@ use tokio::sync::watch;
 
 use super::super::{ConfigFile, Failure, Logging, Outcome, runtime};
 use super::corosync;
-use crate::cluster::policy::Policy;
-use crate::daemon::{self, DaemonError, ExecutorProgram};
-use crate::exit::Exit;
-use crate::founding::COROSYNC_CONF;
-use crate::founding::admission::Elsewhere;
+use crate::base::exit::Exit;
+use crate::host::founding::COROSYNC_CONF;
+use crate::host::founding::admission::Elsewhere;
+use crate::model::cluster::policy::Policy;
+use crate::server::daemon::{self, DaemonError, ExecutorProgram};
 
 // A doc comment would replace the description of the command.
 #[derive(Debug, clap::Args)]

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use super::Then;
+use crate::api::types::{AttributeRequest, LifetimeText, MembersAnswer, Status};
+use crate::base::clock::Clock;
+use crate::base::exit::Exit;
+use crate::base::process::Process;
 use crate::cli::confirm::{Unattended, confirm};
 use crate::cli::live::Live;
 use crate::cli::{Failure, Outcome, output};
-use crate::clock::Clock;
-use crate::cluster::attributes::SHUTDOWN;
-use crate::exit::Exit;
-use crate::http::types::{AttributeRequest, LifetimeText, MembersAnswer, Status};
-use crate::process::Process;
+use crate::model::cluster::attributes::SHUTDOWN;
 
 /// Time for the controller to end after its node has left, in milliseconds.
 const ENDS_WITHIN_MS: u64 = 30_000;

@@ -10,8 +10,8 @@ use tokio::runtime::Handle;
 
 use super::super::Failure;
 use super::super::node::signals;
-use crate::clock::Clock;
-use crate::exit::Exit;
+use crate::base::clock::Clock;
+use crate::base::exit::Exit;
 
 /// An unfinished archive. It has a temporary name, and is deleted if it is never finished.
 pub(super) struct Archive {

@@ -12,16 +12,16 @@ use super::super::revise::{Force, revise};
 use super::super::{Failure, Outcome, agent};
 use super::disks::{DiskArgs, wait_for_watchers};
 use super::{Then, find, finish};
-use crate::agent::Metadata;
-use crate::cluster::status;
-use crate::edit::create::{CannotCreate, New, Place, create};
-use crate::edit::operation::{self, OperationSetting};
-use crate::edit::{self, constrain};
-use crate::exit::Exit;
-use crate::orders::{AgentName, Device};
-use crate::policy;
-use crate::sbd;
-use crate::support::{self, Kind};
+use crate::base::exit::Exit;
+use crate::host::agent::Metadata;
+use crate::model::cluster::status;
+use crate::model::edit::create::{CannotCreate, New, Place, create};
+use crate::model::edit::operation::{self, OperationSetting};
+use crate::model::edit::{self, constrain};
+use crate::model::orders::{AgentName, Device};
+use crate::model::policy;
+use crate::model::sbd;
+use crate::model::support::{self, Kind};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct CreateArgs {
@@ -306,8 +306,10 @@ fn plugs(parameters: &BTreeMap<String, String>, nodes: &[String]) -> Vec<String>
 /// The meta attributes of a new fence device.
 fn device_options(metadata: Option<&Metadata>, cuts_power: bool) -> BTreeMap<String, String> {
     let unfences = metadata.is_some_and(Metadata::unfences);
-    let all =
-        [(unfences, "provides", "unfencing"), (cuts_power, crate::orders::CUTS_POWER, "true")];
+    let all = [
+        (unfences, "provides", "unfencing"),
+        (cuts_power, crate::model::orders::CUTS_POWER, "true"),
+    ];
     let wanted = all.into_iter().filter(|(is_wanted, ..)| *is_wanted);
     wanted.map(|(_, name, value)| (name.to_owned(), value.to_owned())).collect()
 }

@@ -9,11 +9,11 @@ use ring::rand::{SystemRandom, generate};
 use super::super::live::Live;
 use super::super::{Failure, Outcome, output};
 use super::Then;
-use crate::block_device::BlockDevice;
-use crate::cluster::status;
-use crate::exit::Exit;
-use crate::problems::disks::{DiskState, of_nodes};
-use crate::sbd::{self, Disk, DiskError, Header, Trouble};
+use crate::analysis::problems::disks::{DiskState, of_nodes};
+use crate::base::exit::Exit;
+use crate::host::block_device::BlockDevice;
+use crate::model::cluster::status;
+use crate::model::sbd::{self, Disk, DiskError, Header, Trouble};
 
 /// The default timeout of watchdogs in seconds, as in `sbd`.
 const WATCHDOG_S: u32 = 5;

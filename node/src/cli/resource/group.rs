@@ -4,8 +4,8 @@ use super::super::live::Live;
 use super::super::revise::{Force, revise};
 use super::super::{Failure, Outcome};
 use super::{Then, finish};
-use crate::edit::group::{self, CannotGroup, Position};
-use crate::exit::Exit;
+use crate::base::exit::Exit;
+use crate::model::edit::group::{self, CannotGroup, Position};
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

@@ -3,9 +3,9 @@
 use super::super::live::Live;
 use super::super::{Outcome, Target, output};
 use super::find;
-use crate::clock;
-use crate::edit;
-use crate::http::types::{FailureText, Failures};
+use crate::api::types::{FailureText, Failures};
+use crate::base::clock;
+use crate::model::edit;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {

@@ -9,8 +9,8 @@ use super::super::live::{Live, until};
 use super::super::revise::{self, Force, NewErrors, revise, revise_with};
 use super::super::{Failure, Outcome, output};
 use super::{Then, check_node, find, finish, whereabouts};
-use crate::edit::{self, place};
-use crate::exit::Exit;
+use crate::base::exit::Exit;
+use crate::model::edit::{self, place};
 
 // Arguments that `move` and `ban` share.
 #[derive(Debug, clap::Args)]

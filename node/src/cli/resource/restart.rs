@@ -13,9 +13,9 @@ use lockstep_engine::parse::{Document, ElementId};
 use super::super::live::{Changed, Live, Patience};
 use super::super::{Failure, Outcome, Target, output};
 use super::{check_node, find, whereabouts};
-use crate::clock::Clock;
-use crate::edit::{self, meta, place};
-use crate::exit::Exit;
+use crate::base::clock::Clock;
+use crate::base::exit::Exit;
+use crate::model::edit::{self, meta, place};
 
 /// How long to try to restore the earlier setting, in milliseconds. A controller may be restarting.
 const PUT_BACK_MS: u64 = 60_000;

@@ -7,7 +7,7 @@ use super::super::goal::Goal;
 use super::super::live::Live;
 use super::super::revise::{NewErrors, revise};
 use super::{Then, find, finish};
-use crate::edit::{self, meta};
+use crate::model::edit::{self, meta};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {

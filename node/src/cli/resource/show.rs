@@ -10,9 +10,9 @@ use super::super::live::Live;
 use super::super::status::{Look, whereabouts, write_problems};
 use super::super::{Outcome, Target, output};
 use super::find;
-use crate::cluster::{attributes, failures, status};
-use crate::edit::{self, meta};
-use crate::http::types::{ActiveOn, ResourceStatus, Status};
+use crate::api::types::{ActiveOn, ResourceStatus, Status};
+use crate::model::cluster::{attributes, failures, status};
+use crate::model::edit::{self, meta};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ListArgs {

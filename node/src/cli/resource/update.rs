@@ -5,10 +5,10 @@ use super::super::revise::{Force, revise};
 use super::super::{Failure, Outcome};
 use super::create::{check_options, pairs};
 use super::{Then, find, finish};
+use crate::base::exit::Exit;
 use crate::cli::agent;
-use crate::edit::operation::OperationSetting;
-use crate::edit::update::{CannotUpdate, Update, agent_of, update};
-use crate::exit::Exit;
+use crate::model::edit::operation::OperationSetting;
+use crate::model::edit::update::{CannotUpdate, Update, agent_of, update};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {

@@ -5,8 +5,8 @@ use super::super::live::{Live, Patience};
 use super::super::status::whereabouts;
 use super::super::{Outcome, Target, output};
 use super::{Then, find};
-use crate::edit;
-use crate::http::types::CleanupRequest;
+use crate::api::types::CleanupRequest;
+use crate::model::edit;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct CleanupArgs {

@@ -11,13 +11,13 @@ use lockstep_engine::simulate::execution_date;
 use tokio::process::Command;
 
 use super::{Compared, Incumbent};
+use crate::analysis::decisions::{Difference, decide, read_graph};
+use crate::api::types::PlannedAction;
+use crate::base::clock::{self, Clock};
+use crate::base::exit::Exit;
 use crate::cli::Failure;
 use crate::cli::cib_file::{self, Source};
 use crate::cli::drill::read_cib;
-use crate::clock::{self, Clock};
-use crate::decisions::{Difference, decide, read_graph};
-use crate::exit::Exit;
-use crate::http::types::PlannedAction;
 
 /// The scheduler numbers its inputs in three series, by the worst message of the plan.
 const SERIES: [&str; 3] = ["pe-input-", "pe-warn-", "pe-error-"];

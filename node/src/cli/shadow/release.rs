@@ -6,10 +6,10 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 
 use super::{Compared, Incumbent};
+use crate::analysis::decisions::{Difference, decide};
+use crate::api::client::Client;
+use crate::api::types::{PlannedGraph, SavedPlanText};
 use crate::cli::Failure;
-use crate::decisions::{Difference, decide};
-use crate::http::client::Client;
-use crate::http::types::{PlannedGraph, SavedPlanText};
 
 pub(super) struct Release {
     client: Client,

@@ -7,12 +7,12 @@ use lockstep_engine::time::Timestamp;
 use serde_json::json;
 
 use super::text::{Look, text};
-use crate::cluster::fencings::FencingRecord;
-use crate::cluster::view;
-use crate::driver::{OwnFacts, Voters};
-use crate::http::problems::Known;
-use crate::http::types::{ResourceStatus, Status};
-use crate::problems::{self, Past};
+use crate::analysis::problems::{self, Past};
+use crate::api::types::{ResourceStatus, Status};
+use crate::model::cluster::fencings::FencingRecord;
+use crate::model::cluster::view;
+use crate::server::driver::{OwnFacts, Voters};
+use crate::server::http::problems::Known;
 
 /// 2026-05-04 12:00:00 UTC.
 const NOW: i64 = 1_777_896_000;

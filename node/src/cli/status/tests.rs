@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::text::{Look, text, whereabouts};
-use crate::http::types::Status;
+use crate::api::types::Status;
 
 const PLAIN: Look = Look { width: 80, colour: false };
 

@@ -7,12 +7,12 @@ use std::io::IsTerminal;
 use clap::builder::styling::AnsiColor;
 use lockstep_engine::time::Date;
 
-use crate::clock;
-use crate::http::problems;
-use crate::http::types::{
+use crate::api::types::{
     ActionStatus, FencingText, Headline, NodeStatus, PlanStatus, ResourceStatus, Status,
     TroubleText, UNKNOWN, task_of,
 };
+use crate::base::clock;
+use crate::server::http::problems;
 
 /// Number of recent fencings to show.
 const FENCINGS_SHOWN: usize = 5;

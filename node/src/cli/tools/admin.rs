@@ -10,9 +10,9 @@ use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
-use crate::clock;
-use crate::exit::Exit;
-use crate::http::types::Status;
+use crate::api::types::Status;
+use crate::base::clock;
+use crate::base::exit::Exit;
 
 /// Query and manage the Pacemaker controller
 #[derive(Debug, Parser)]

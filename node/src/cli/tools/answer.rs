@@ -15,7 +15,7 @@ use super::super::{Failure, Outcome, output};
 use super::call::PACEMAKER;
 use super::installed;
 use super::options::escaped;
-use crate::exit::Exit;
+use crate::base::exit::Exit;
 
 /// Attributes of an element.
 type Attributes<'a> = &'a [(&'a str, &'a str)];

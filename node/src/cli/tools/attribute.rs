@@ -13,10 +13,10 @@ use super::options::{self, List};
 use super::pairs;
 use super::place::Place;
 use super::store::Store;
-use crate::cluster::status;
-use crate::edit::{self, nvpairs::Search, sum::expand};
-use crate::exit::Exit;
-use crate::http::types::LifetimeText;
+use crate::api::types::LifetimeText;
+use crate::base::exit::Exit;
+use crate::model::cluster::status;
+use crate::model::edit::{self, nvpairs::Search, sum::expand};
 
 /// Query and update cluster options and node attributes
 #[derive(Debug, Parser)]

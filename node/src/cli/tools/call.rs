@@ -7,7 +7,7 @@ use clap::{ArgAction, Parser};
 
 use super::super::Failure;
 use super::answer::Answer;
-use crate::exit::Exit;
+use crate::base::exit::Exit;
 
 /// The Pacemaker whose tools these are like.
 pub(super) const PACEMAKER: &str = "3.0.3";

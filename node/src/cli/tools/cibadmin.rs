@@ -17,11 +17,11 @@ use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
 use super::store::Store;
-use crate::acl;
-use crate::cluster::status;
-use crate::edit::object::{self, NotDone};
-use crate::exit::Exit;
-use crate::hex::hex;
+use crate::base::exit::Exit;
+use crate::base::hex::hex;
+use crate::model::acl;
+use crate::model::cluster::status;
+use crate::model::edit::object::{self, NotDone};
 
 /// Query and edit the Pacemaker configuration
 #[derive(Debug, Parser)]
@@ -360,7 +360,7 @@ pub(in crate::cli) fn empty(schema: &str) -> Document {
     let latest = Version::LATEST.name();
     let schema = if schema.is_empty() { &latest } else { schema };
     for (name, value) in [
-        ("crm_feature_set", crate::agent::FEATURE_SET),
+        ("crm_feature_set", crate::host::agent::FEATURE_SET),
         ("validate-with", schema),
         ("admin_epoch", "0"),
         ("epoch", "1"),

@@ -14,13 +14,13 @@ use super::super::live::Live;
 use super::super::{ConfigFile, Failure, Outcome, output};
 use super::call::About;
 use super::place::Place;
-use crate::clock::{self, Clock};
-use crate::cluster::status;
-use crate::daemon::copies::{self, Voter};
-use crate::exit::Exit;
-use crate::founding::QDEVICE;
-use crate::founding::origin::Origin;
-use crate::http::types::{LinksAnswer, MembersAnswer};
+use crate::api::types::{LinksAnswer, MembersAnswer};
+use crate::base::clock::{self, Clock};
+use crate::base::exit::Exit;
+use crate::host::founding::QDEVICE;
+use crate::host::founding::origin::Origin;
+use crate::model::cluster::status;
+use crate::server::daemon::copies::{self, Voter};
 
 /// Where Corosync 3 and 2 keep their members. crmsh 4 reads the latter.
 const MEMBERS_KEYS: [&str; 2] = ["runtime.members", "runtime.totem.pg.mrp.srp.members"];

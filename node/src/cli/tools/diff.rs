@@ -11,7 +11,7 @@ use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
 use super::cibadmin::digest;
-use crate::exit::Exit;
+use crate::base::exit::Exit;
 
 /// Compare two Pacemaker configurations (in XML format) to produce a custom diff-like output, or
 /// apply such an output as a patch

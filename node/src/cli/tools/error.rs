@@ -6,7 +6,7 @@ use lockstep_engine::value::exit_text;
 use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
-use crate::exit::Exit;
+use crate::base::exit::Exit;
 
 /// Display name or description of a Pacemaker error code
 #[derive(Debug, Parser)]

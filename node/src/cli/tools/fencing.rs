@@ -14,13 +14,13 @@ use super::call::Common;
 use super::monitor::fenced;
 use super::place::Place;
 use super::{given, no_such};
-use crate::clock::{self, Clock};
-use crate::edit::{self, nvpairs::Pairs};
-use crate::exit::Exit;
-use crate::http::types::{
+use crate::api::types::{
     AppliedAnswer, AttributeRequest, ConfirmFencedRequest, LifetimeText, NodeStatus,
 };
-use crate::orders::{AgentName, Operation};
+use crate::base::clock::{self, Clock};
+use crate::base::exit::Exit;
+use crate::model::edit::{self, nvpairs::Pairs};
+use crate::model::orders::{AgentName, Operation};
 
 /// Time limit for fencing, in seconds.
 const PATIENCE: u64 = 120;
@@ -383,7 +383,7 @@ fn fence(arguments: &Args, node: &str, action: &str) -> Outcome {
     let tolerance = lockstep_engine::value::interval_ms(Some(&arguments.tolerance));
     let since = now - i64::from(tolerance / 1000);
     let was_fenced = |since: i64| {
-        move |one: &crate::http::types::FencingText| {
+        move |one: &crate::api::types::FencingText| {
             one.target == node && one.succeeded && one.at >= since
         }
     };

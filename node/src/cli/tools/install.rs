@@ -9,11 +9,11 @@ use std::path::{Path, PathBuf};
 use super::super::live::Live;
 use super::super::{Failure, Outcome, Target, output};
 use super::corosync::Membership;
-use crate::agent::TOOLS;
-use crate::daemon::copies::{
+use crate::base::exit::Exit;
+use crate::host::agent::TOOLS;
+use crate::server::daemon::copies::{
     self, COROSYNC, DAEMONS, FOLDERS, TOOLS_FOLDER, is_daemon, is_link_to_lockstep,
 };
-use crate::exit::Exit;
 
 #[cfg(test)]
 mod tests;

@@ -7,7 +7,7 @@ use super::super::live::Live;
 use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
-use crate::exit::Exit;
+use crate::base::exit::Exit;
 
 /// Seconds from the beginning of the year 1 to the epoch.
 const YEAR_1: i64 = 62_135_596_800;

@@ -16,10 +16,10 @@ use super::html;
 use super::installed;
 use super::place::Place;
 use super::store::Store;
-use crate::clock::{self, Clock};
-use crate::cluster::attributes;
-use crate::exit::Exit;
-use crate::http::types::{Events, Status};
+use crate::api::types::{Events, Status};
+use crate::base::clock::{self, Clock};
+use crate::base::exit::Exit;
+use crate::model::cluster::attributes;
 
 /// Time without news after which the display is made again, in milliseconds.
 const WAIT_MS: u64 = 5_000;
@@ -177,7 +177,8 @@ fn show(arguments: &Args, store: &Store) -> Result<String, Failure> {
     let (stack, version) = match &store {
         Store::Cluster(_) => ("lockstep", env!("CARGO_PKG_VERSION")),
         Store::File(_) => {
-            let noted = |name| crate::cluster::status::option(&cib, name).unwrap_or("unknown");
+            let noted =
+                |name| crate::model::cluster::status::option(&cib, name).unwrap_or("unknown");
             (noted("cluster-infrastructure"), noted("dc-version"))
         }
     };
@@ -228,11 +229,11 @@ fn as_before(answer: &mut Document) {
 /// What nodes that are up support, as Pacemaker's controllers note it: Lockstep's are never older
 /// than this.
 fn add_features(cib: &mut Document) {
-    for name in crate::cluster::status::node_names(cib) {
-        let state = crate::cluster::status::find_state(cib, &name);
+    for name in crate::model::cluster::status::node_names(cib) {
+        let state = crate::model::cluster::status::find_state(cib, &name);
         let is_member = state.and_then(|state| cib.attr(state, "in_ccm"));
         if is_member.is_some_and(|since| since != "0" && since != "false") {
-            let features = Some(crate::agent::FEATURE_SET);
+            let features = Some(crate::host::agent::FEATURE_SET);
             attributes::set_transient(cib, &name, "#feature-set", features);
         }
     }
@@ -246,7 +247,7 @@ pub(super) fn fenced(status: &Status) -> Vec<Fenced> {
 /// The node that led when a file was written.
 fn dc(cib: &Document) -> Option<String> {
     let id = cib.attr(cib.root(), "dc-uuid")?;
-    let nodes = crate::edit::section(cib, "nodes")?;
+    let nodes = crate::model::edit::section(cib, "nodes")?;
     let mut nodes = cib.children_named(nodes, "node");
     let dc = nodes.find(|node| cib.id(*node) == Some(id))?;
     cib.attr(dc, "uname").map(str::to_owned)

@@ -11,9 +11,9 @@ use super::no_such;
 use super::options;
 use super::place::Place;
 use super::store::Store;
-use crate::cluster::status;
-use crate::edit::{is_true, section};
-use crate::exit::Exit;
+use crate::base::exit::Exit;
+use crate::model::cluster::status;
+use crate::model::edit::{is_true, section};
 
 /// Low-level information about the cluster's nodes
 #[derive(Debug, Parser)]
@@ -66,7 +66,7 @@ pub(super) struct Manager {
 
 pub(super) fn manager(arguments: &Manager, answer: &mut Answer) -> Outcome {
     if arguments.features {
-        let (own, level) = (env!("CARGO_PKG_VERSION"), crate::agent::FEATURE_SET);
+        let (own, level) = (env!("CARGO_PKG_VERSION"), crate::host::agent::FEATURE_SET);
         let text = format!(
             "Pacemaker {PACEMAKER} (Build: Lockstep {own})\n Supporting v{level}: systemd\n"
         );

@@ -12,7 +12,7 @@ use lockstep_engine::parse::escape_attribute;
 use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::PACEMAKER;
-use crate::exit::Exit;
+use crate::base::exit::Exit;
 
 /// An entry of a list: an option, or its older name.
 #[derive(Clone, Copy, Debug)]

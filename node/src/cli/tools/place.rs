@@ -9,10 +9,10 @@ use rustix::io::Errno;
 use super::super::live::Live;
 use super::super::{Failure, Outcome, address, output};
 use super::store::{CibFile, Store};
-use crate::acl;
-use crate::daemon::copies::CIBS;
-use crate::exit::Exit;
-use crate::http::client::Client;
+use crate::api::client::Client;
+use crate::base::exit::Exit;
+use crate::model::acl;
+use crate::server::daemon::copies::CIBS;
 
 /// The address of the cluster, and what the executor tells an agent about its place.
 #[derive(Clone, Debug, clap::Args)]

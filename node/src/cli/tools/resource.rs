@@ -28,8 +28,8 @@ use super::call::Common;
 use super::no_such;
 use super::options::{self, List};
 use super::place::Place;
-use crate::edit;
-use crate::exit::Exit;
+use crate::base::exit::Exit;
+use crate::model::edit;
 
 pub(super) use parameters::{parameter, set_parameter};
 

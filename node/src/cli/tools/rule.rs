@@ -11,7 +11,7 @@ use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
-use crate::exit::Exit;
+use crate::base::exit::Exit;
 
 /// Evaluate rules from the Pacemaker configuration
 #[derive(Debug, Parser)]

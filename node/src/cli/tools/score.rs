@@ -9,10 +9,10 @@ use super::call::Common;
 use super::place::Place;
 use super::store::Store;
 use super::{attribute, no_such};
-use crate::cluster::{attributes, failures, status};
-use crate::edit::sum::{score, score_text};
-use crate::exit::Exit;
-use crate::http::types::{CleanupRequest, LifetimeText};
+use crate::api::types::{CleanupRequest, LifetimeText};
+use crate::base::exit::Exit;
+use crate::model::cluster::{attributes, failures, status};
+use crate::model::edit::sum::{score, score_text};
 
 /// Query, update, or delete a resource's promotion score
 #[derive(Debug, Parser)]

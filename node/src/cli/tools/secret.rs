@@ -12,9 +12,9 @@ use super::call::Common;
 use super::place::Place;
 use super::resource;
 use super::store::Store;
-use crate::agent::secrets::{FOLDER, Secret};
-use crate::exit::Exit;
-use crate::orders::SECRET;
+use crate::base::exit::Exit;
+use crate::host::agent::secrets::{FOLDER, Secret};
+use crate::model::orders::SECRET;
 use others::Others;
 
 /// Manage sensitive information in Pacemaker CIB

@@ -15,8 +15,8 @@ use super::call::Common;
 use super::cibadmin;
 use super::place::Place;
 use super::store::Store;
-use crate::edit::object;
-use crate::exit::Exit;
+use crate::base::exit::Exit;
+use crate::model::edit::object;
 
 /// Perform Pacemaker configuration changes in a sandbox
 #[derive(Debug, Parser)]

@@ -9,12 +9,12 @@ use serde::Serialize;
 use super::super::live::{Changed, Live};
 use super::super::{Failure, Outcome, cib_file};
 use super::installed;
-use crate::acl::{Denied, Person, Rights};
-use crate::cluster::{attributes, status};
-use crate::exit::Exit;
-use crate::http::types::{
+use crate::api::types::{
     AppliedAnswer, AttributeRequest, CleanupRequest, HoldRequest, LifetimeText,
 };
+use crate::base::exit::Exit;
+use crate::model::acl::{Denied, Person, Rights};
+use crate::model::cluster::{attributes, status};
 
 #[derive(Serialize)]
 struct HeldAttribute {

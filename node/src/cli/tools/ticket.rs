@@ -10,12 +10,12 @@ use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
 use super::store::Store;
-use crate::clock;
-use crate::cluster::command::TicketChange;
-use crate::cluster::status::ticket;
-use crate::edit::{self, is_true};
-use crate::exit::Exit;
-use crate::http::types::{AppliedAnswer, TicketChangeText, TicketRequest};
+use crate::api::types::{AppliedAnswer, TicketChangeText, TicketRequest};
+use crate::base::clock;
+use crate::base::exit::Exit;
+use crate::model::cluster::command::TicketChange;
+use crate::model::cluster::status::ticket;
+use crate::model::edit::{self, is_true};
 
 /// Perform tasks related to cluster tickets
 #[derive(Debug, Parser)]

@@ -8,10 +8,10 @@ use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
-use crate::cluster::{attributes, held, status};
-use crate::edit::sum::expand;
-use crate::exit::Exit;
-use crate::http::types::{HoldRequest, LifetimeText};
+use crate::api::types::{HoldRequest, LifetimeText};
+use crate::base::exit::Exit;
+use crate::model::cluster::{attributes, held, status};
+use crate::model::edit::sum::expand;
 
 /// Query and update node attributes
 ///

@@ -14,8 +14,8 @@ use tokio::net::TcpStream;
 use tokio::time::Instant;
 
 use super::{Figure, median};
-use crate::observer::{Observer, Seen};
-use crate::report::chronicle::Chronicle;
+use crate::live::observer::{Observer, Seen};
+use crate::record::report::chronicle::Chronicle;
 
 const CLIENTS: usize = 64;
 /// Duration of each run.
@@ -32,7 +32,7 @@ const TARGET: f64 = 2_000.0;
 pub fn run(folder: &Path, runs: usize, tell: &dyn Fn(&str)) -> io::Result<Figure> {
     let folder = folder.join("attributes");
     std::fs::create_dir_all(&folder)?;
-    let runtime = crate::runtime::runtime(1)?;
+    let runtime = crate::base::runtime::runtime(1)?;
     runtime.block_on(async {
         let local = LocalCluster::start(&folder, &cluster::built_in()).map_err(io::Error::other)?;
         let measured = measure(&local, runs, tell).await;

@@ -36,7 +36,7 @@ pub struct MemberSettings {
 /// # Errors
 /// If it cannot start or continue.
 pub fn run(settings: &MemberSettings) -> io::Result<()> {
-    crate::runtime::runtime(2)?.block_on(serve(settings))
+    crate::base::runtime::runtime(2)?.block_on(serve(settings))
 }
 
 async fn serve(settings: &MemberSettings) -> io::Result<()> {

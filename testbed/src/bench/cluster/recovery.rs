@@ -1,7 +1,7 @@
 //! Measures how soon a cluster recovers from the loss of a leader or a node.
 //!
 //! Three hosts out of namespaces run real controllers and agents on real disks. Agents and the
-//! power switch record the times outside of the cluster ([`crate::witness`]). Only the time of a
+//! power switch record the times outside of the cluster ([`crate::record::witness`]). Only the time of a
 //! leader's first order comes from that leader.
 
 use std::io;
@@ -13,12 +13,12 @@ use lockstep_node::http::types::Status;
 use nix::sys::signal::Signal;
 
 use super::{Figure, median};
-use crate::hosts::host::Off;
-use crate::report::chronicle::Chronicle;
-use crate::scenarios::StorySettings;
-use crate::scenarios::cib::{DATABASE, SHOP_MEMBERS, STORE, WATCH};
-use crate::scenarios::story::{Broken, SETTLES_WITHIN, Story, Told};
-use crate::witness::Testimony;
+use crate::live::hosts::host::Off;
+use crate::live::scenarios::StorySettings;
+use crate::live::scenarios::cib::{DATABASE, SHOP_MEMBERS, STORE, WATCH};
+use crate::live::scenarios::story::{Broken, SETTLES_WITHIN, Story, Told};
+use crate::record::report::chronicle::Chronicle;
+use crate::record::witness::Testimony;
 
 /// Nodes of the cluster that is measured.
 const HOSTS: usize = 3;
@@ -39,7 +39,7 @@ const TUNED: [(&str, u64); 4] =
 /// # Errors
 /// If a cluster cannot be run, or does not recover.
 pub fn run(folder: &Path, runs: usize, print: &dyn Fn(&str)) -> io::Result<Vec<Figure>> {
-    let runtime = crate::runtime::runtime(2)?;
+    let runtime = crate::base::runtime::runtime(2)?;
     runtime
         .block_on(async {
             let mut figures = Vec::new();

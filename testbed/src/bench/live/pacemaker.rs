@@ -1,4 +1,4 @@
-//! A Pacemaker cluster to measure: the installed Pacemaker and Corosync, on one [host](crate::hosts) for each worker.
+//! A Pacemaker cluster to measure: the installed Pacemaker and Corosync, on one [host](crate::live::hosts) for each worker.
 //!
 //! Every worker is a full member there, and one of them leads.
 
@@ -9,9 +9,9 @@ use lockstep_engine::parse::{Document, Limits};
 
 use super::subject::{PAUSE, Subject};
 use super::{Size, cib};
-use crate::hosts::host::{Inside, Off, Unit};
-use crate::hosts::{Machines, system, wire};
-use crate::report::chronicle::Chronicle;
+use crate::live::hosts::host::{Inside, Off, Unit};
+use crate::live::hosts::{Machines, system, wire};
+use crate::record::report::chronicle::Chronicle;
 
 /// All hosts see the load of the one machine, so Pacemaker must not slow down for that.
 const OPTIONS: [(&str, &str); 2] = [("stonith-enabled", "false"), ("load-threshold", "0%")];

@@ -7,8 +7,8 @@ use std::process::Command;
 
 use lockstep_consensus::tls::Credentials;
 
+use crate::base::exit::Exit;
 use crate::cli::Failure;
-use crate::exit::Exit;
 
 /// The common name in the certificate of the device's host.
 pub(super) const SERVER_NAME: &str = "Qnetd Server";

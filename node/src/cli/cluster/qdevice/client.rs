@@ -12,13 +12,13 @@ use tokio::time::timeout;
 use super::super::machine::new_token;
 use super::certificates::{self, SERVER_NAME};
 use super::{PROTOCOL, REQUEST_TIME, Reply, Request, receive, send, status_socket};
+use crate::api::client::Client;
+use crate::api::types::MembersAnswer;
 use crate::cli::{ConfigFile, Logging, Outcome, address, runtime};
-use crate::config::Config;
-use crate::founding::conf::CorosyncConf;
-use crate::founding::{COROSYNC_CONF, QDEVICE};
-use crate::http::client::Client;
-use crate::http::types::MembersAnswer;
-use crate::security::token::Admits;
+use crate::host::config::Config;
+use crate::host::founding::conf::CorosyncConf;
+use crate::host::founding::{COROSYNC_CONF, QDEVICE};
+use crate::host::security::token::Admits;
 
 /// Pause between two checks.
 const AGAIN: Duration = Duration::from_secs(1);

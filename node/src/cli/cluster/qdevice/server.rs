@@ -13,11 +13,11 @@ use tokio::process::Command;
 
 use super::super::machine::{self, Machine};
 use super::{PROTOCOL, Reply, Request, certificates, receive, send, status_socket};
+use crate::base::exit::Exit;
 use crate::cli::{ConfigFile, Failure, Logging, Outcome, runtime};
-use crate::config::{Config, ControllerAddress};
-use crate::exit::Exit;
-use crate::founding::QDEVICE;
-use crate::founding::conf::QNETD_PORT;
+use crate::host::config::{Config, ControllerAddress};
+use crate::host::founding::QDEVICE;
+use crate::host::founding::conf::QNETD_PORT;
 
 /// The ports of witnesses.
 const PORTS: Range<u16> = 4751..4851;

@@ -6,8 +6,8 @@ use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 
+use crate::base::exit::Exit;
 use crate::cli::{Failure, Outcome};
-use crate::exit::Exit;
 
 /// Longest request in bytes.
 const MAX_REQUEST: u64 = 1024;

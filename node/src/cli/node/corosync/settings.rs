@@ -6,8 +6,8 @@ use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
 
 use super::{AGAIN, address, describes, own};
-use crate::config::network::{NetworkSettings, check_links};
-use crate::founding::origin::{Description, Origin};
+use crate::host::config::network::{NetworkSettings, check_links};
+use crate::host::founding::origin::{Description, Origin};
 
 /// Copies the settings now, and after each change for as long as this process runs.
 pub(super) fn follow(config: &Path, conf: &Path) {

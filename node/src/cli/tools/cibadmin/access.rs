@@ -5,8 +5,8 @@ use std::io::IsTerminal;
 use lockstep_engine::parse::{Document, escape_attribute};
 
 use super::super::super::Failure;
-use crate::acl::{Access, Person, Rights};
-use crate::exit::Exit;
+use crate::base::exit::Exit;
+use crate::model::acl::{Access, Person, Rights};
 
 /// How access is marked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

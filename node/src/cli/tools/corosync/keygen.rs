@@ -7,8 +7,8 @@ use clap::Parser;
 use lockstep_consensus::durable::{self, Access};
 
 use super::super::super::{Failure, Outcome, output};
-use crate::exit::Exit;
-use crate::security;
+use crate::base::exit::Exit;
+use crate::host::security;
 
 /// The largest key that Corosync accepts, in bytes.
 const MAX: usize = 4096;
@@ -54,7 +54,7 @@ pub(in crate::cli::tools) fn run(arguments: &Args) -> Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::founding::secret::SharedSecret;
+    use crate::host::founding::secret::SharedSecret;
 
     #[test]
     fn the_key_is_a_secret_that_a_cluster_can_be_founded_with() {

@@ -1,8 +1,8 @@
 //! The links between members, in the formats of `corosync-cfgtool`.
 
 use super::{Member, Membership};
+use crate::api::types::LinkText;
 use crate::cli::address;
-use crate::http::types::LinkText;
 
 /// A member's address on one link.
 pub(super) struct Link {

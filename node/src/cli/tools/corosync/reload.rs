@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use super::super::super::live::Live;
 use super::super::super::{Failure, Outcome, output};
-use crate::exit::Exit;
-use crate::founding::QDEVICE;
-use crate::founding::admission::check_growth;
-use crate::founding::members::FirstMembers;
-use crate::founding::origin::Description;
-use crate::http::types::{MemberAnswer, MemberText, MembersAnswer};
+use crate::api::types::{MemberAnswer, MemberText, MembersAnswer};
+use crate::base::exit::Exit;
+use crate::host::founding::QDEVICE;
+use crate::host::founding::admission::check_growth;
+use crate::host::founding::members::FirstMembers;
+use crate::host::founding::origin::Description;
 
 /// Pause between two looks whether controllers have stopped or connected.
 const AGAIN: Duration = Duration::from_millis(500);
@@ -104,7 +104,7 @@ pub(super) fn apply(live: &Live, conf: &Path) -> Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::founding::members::FirstMember;
+    use crate::host::founding::members::FirstMember;
 
     fn listed(nodes: &[&str]) -> FirstMembers {
         let member = |(at, node): (usize, &&str)| FirstMember {

@@ -9,10 +9,10 @@ use lockstep_engine::value::exit_text;
 use super::super::answer::Answer;
 use super::super::given;
 use super::{Failure, Outcome, read, resolved};
+use crate::base::exit::Exit;
 use crate::cli::agent::{self, Acted};
 use crate::cli::live::Live;
-use crate::exit::Exit;
-use crate::orders::{AgentName, Operation};
+use crate::model::orders::{AgentName, Operation};
 
 /// Agents called by hand get no longer.
 const PATIENCE: Duration = Duration::from_secs(60);

@@ -8,9 +8,9 @@ use lockstep_engine::state::digest::Digest;
 use super::super::answer::Answer;
 use super::super::given;
 use super::{Failure, Outcome, lists, no_such, read, resolved};
+use crate::base::exit::Exit;
 use crate::cli::live::Live;
-use crate::cluster::status;
-use crate::exit::Exit;
+use crate::model::cluster::status;
 
 /// A digest, and the parameters that it is of.
 struct Told {

@@ -11,12 +11,12 @@ use lockstep_engine::schema;
 use super::super::answer::Answer;
 use super::super::installed;
 use super::{Failure, Outcome, find, no_such};
+use crate::base::clock::{self, Clock};
+use crate::base::exit::Exit;
 use crate::cli::explain;
 use crate::cli::live::Live;
-use crate::clock::{self, Clock};
-use crate::cluster::view::{self, Role};
-use crate::edit;
-use crate::exit::Exit;
+use crate::model::cluster::view::{self, Role};
+use crate::model::edit;
 
 #[derive(Debug, clap::Args)]
 #[group(skip)]

@@ -9,9 +9,9 @@ use super::super::answer::Answer;
 use super::super::pairs::name_and_value;
 use super::super::store::Store;
 use super::{Failure, Outcome, find, lists, read, resolved};
+use crate::base::exit::Exit;
 use crate::cli::live::Live;
-use crate::edit::nvpairs::Search;
-use crate::exit::Exit;
+use crate::model::edit::nvpairs::Search;
 use change::{Change, Verb};
 
 #[derive(Debug, clap::Args)]

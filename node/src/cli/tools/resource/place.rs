@@ -4,10 +4,10 @@ use lockstep_engine::parse::Document;
 
 use super::super::answer::Answer;
 use super::{Failure, NOTHING, Outcome, find};
+use crate::base::exit::Exit;
 use crate::cli::live::{self, Live};
 use crate::cli::resource::{check_node, place as decide};
-use crate::edit::{self, place};
-use crate::exit::Exit;
+use crate::model::edit::{self, place};
 
 #[derive(Debug, clap::Args)]
 #[group(skip)]

@@ -4,12 +4,12 @@ use lockstep_engine::value::{interval_ms, timeout_ms};
 
 use super::super::answer::Answer;
 use super::{Failure, Outcome, find};
+use crate::api::types::{AppliedAnswer, CleanupRequest, FailRequest};
+use crate::base::exit::Exit;
 use crate::cli::live::Patience;
 use crate::cli::resource::restart;
-use crate::cluster::status;
-use crate::edit;
-use crate::exit::Exit;
-use crate::http::types::{AppliedAnswer, CleanupRequest, FailRequest};
+use crate::model::cluster::status;
+use crate::model::edit;
 
 #[derive(Debug, clap::Args)]
 #[group(skip)]

@@ -8,10 +8,10 @@ use std::process::{Command, Stdio};
 
 use super::super::super::{Failure, Outcome, output};
 use super::super::store::Store;
-use crate::agent::secrets::{FOLDER, Secret};
-use crate::cluster::status::node_names;
-use crate::exit::Exit;
-use crate::http::types::NodeStatus;
+use crate::api::types::NodeStatus;
+use crate::base::exit::Exit;
+use crate::host::agent::secrets::{FOLDER, Secret};
+use crate::model::cluster::status::node_names;
 
 /// The other machines of the cluster.
 pub(super) struct Others {

@@ -9,8 +9,8 @@ use lockstep_engine::value::Score;
 use super::super::super::answer::Answer;
 use super::super::super::pairs::several;
 use super::super::{Args, Failure};
-use crate::edit::{self, nvpairs::Search};
-use crate::exit::Exit;
+use crate::base::exit::Exit;
+use crate::model::edit::{self, nvpairs::Search};
 
 /// What is done, in the words of messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,0 +1,206 @@
+//! Evidence of what really ran: the agents' records and the executors' journals.
+//!
+//! Neither is written by a controller: agents write their records themselves, and executors write
+//! their journals before they run anything.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{LocalCluster, LocalClusterError};
+use crate::api::types::PlanStatus;
+use crate::base::exit::Exit;
+use crate::host::agent::bundled::{FENCED, Phase, Testimony};
+use crate::host::executor::journal::Journal;
+use crate::host::executor::{Record, shell};
+use crate::model::orders::Work;
+
+#[cfg(test)]
+mod tests;
+
+/// What agents and executors really did.
+#[derive(Debug, Default)]
+pub struct Evidence {
+    /// All records of agents, by time.
+    pub testimonies: Vec<Testimony>,
+    /// Orders that executors accepted, with their nodes and whether an agent ran for them.
+    orders: BTreeMap<String, Vec<(String, bool)>>,
+}
+
+impl Evidence {
+    /// Reads everything recorded so far.
+    ///
+    /// # Errors
+    /// If a file cannot be read or is malformed.
+    pub fn read(local: &LocalCluster) -> Result<Self, LocalClusterError> {
+        let mut evidence = Self::default();
+        let path = local.witness();
+        let failed = |error: String| {
+            LocalClusterError::new(Exit::Io, format!("{}: {error}", path.display()))
+        };
+        let text = std::fs::read_to_string(&path).map_err(|error| failed(error.to_string()))?;
+        for line in text.lines() {
+            let testimony =
+                serde_json::from_str(line).map_err(|error| failed(error.to_string()))?;
+            evidence.testimonies.push(testimony);
+        }
+        evidence.testimonies.sort_by_key(|testimony| testimony.at_us);
+        for node in &local.nodes {
+            let path = shell::journal_path(&local.executor_folder(node));
+            let records = Journal::read(&path)
+                .map_err(|error| LocalClusterError::new(Exit::BadData, error))?;
+            for record in records {
+                if let Record::Began(order) = record {
+                    // Fence devices only record what they do to other nodes.
+                    let runs_agent = matches!(
+                        &order.work,
+                        Work::Operate(operation) if operation.agent.class != "stonith"
+                    );
+                    let began = evidence.orders.entry(order.key.to_string()).or_default();
+                    began.push((node.clone(), runs_agent));
+                }
+            }
+        }
+        Ok(evidence)
+    }
+
+    /// Checks that every action of the plan ran exactly once, and nothing else ran for it.
+    pub fn exactly_once(&self, plan: &PlanStatus) -> Result<(), String> {
+        let runs = self.runs();
+        for action in &plan.actions {
+            let accepted = self.orders.get(&action.order);
+            let count = accepted.map_or(0, Vec::len);
+            if count != 1 {
+                return Err(format!(
+                    "{} ({}) was accepted by {count} executors",
+                    action.order, action.key
+                ));
+            }
+            let ran = runs.get(action.order.as_str()).copied().unwrap_or(0);
+            let expected = usize::from(accepted.is_some_and(|all| all.iter().all(|(_, run)| *run)));
+            if ran != expected {
+                return Err(format!("{} ({}) was run {ran} times", action.order, action.key));
+            }
+        }
+        let planned: BTreeSet<_> = plan.actions.iter().map(|action| &action.order).collect();
+        let prefix = format!("{}:", plan.transition);
+        let extra = self.orders.keys().find(|k| k.starts_with(&prefix) && !planned.contains(k));
+        match extra {
+            Some(order) => Err(format!("{order} was run and is not in the plan")),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks that no order was accepted by two executors, or run twice.
+    pub fn nothing_twice(&self) -> Result<(), String> {
+        if let Some((order, nodes)) = self.orders.iter().find(|(_, nodes)| nodes.len() != 1) {
+            return Err(format!("{order} was accepted {} times", nodes.len()));
+        }
+        match self.runs().into_iter().find(|(_, count)| *count != 1) {
+            Some((order, count)) => Err(format!("{order} was run {count} times")),
+            None => Ok(()),
+        }
+    }
+
+    /// Number of agent runs per order.
+    fn runs(&self) -> BTreeMap<&str, usize> {
+        let mut runs = BTreeMap::new();
+        for line in &self.testimonies {
+            // Repeated monitors have no order.
+            if line.phase == Phase::Begin && !line.order.is_empty() {
+                *runs.entry(line.order.as_str()).or_default() += 1;
+            }
+        }
+        runs
+    }
+
+    /// Checks that no resource was active on two nodes at once, except those in `several`. A
+    /// resource is active from the beginning of its start until the successful end of its stop, or
+    /// until its node was fenced.
+    pub fn never_on_two_nodes(&self, several: &BTreeSet<String>) -> Result<(), String> {
+        let mut active: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        for line in &self.testimonies {
+            if line.task == FENCED {
+                for nodes in active.values_mut() {
+                    nodes.remove(line.node.as_str());
+                }
+                continue;
+            }
+            if several.contains(&line.resource) {
+                continue;
+            }
+            let nodes = active.entry(&line.resource).or_default();
+            match (line.task.as_str(), line.phase, line.code) {
+                ("start" | "migrate_from", Phase::Begin, _) => {
+                    nodes.insert(&line.node);
+                    if nodes.len() > 1 {
+                        return Err(format!("{} was active on {nodes:?} at a time", line.resource));
+                    }
+                }
+                ("stop" | "migrate_to", Phase::End, Some(0)) => {
+                    nodes.remove(line.node.as_str());
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Number of a plan's orders that began within a period, in microseconds since the epoch.
+    pub fn begun_between(&self, transition: u64, from_us: u64, to_us: u64) -> usize {
+        let prefix = format!("{transition}:");
+        let lines = self.testimonies.iter().filter(|line| line.order.starts_with(&prefix));
+        let begins = lines.filter(|line| line.phase == Phase::Begin);
+        begins.filter(|line| (from_us..to_us).contains(&line.at_us)).count()
+    }
+
+    /// Number of a plan's orders that were running at a moment.
+    pub fn under_way_at(&self, transition: u64, at_us: u64) -> usize {
+        let prefix = format!("{transition}:");
+        let mut open = BTreeSet::new();
+        let lines = self.testimonies.iter().filter(|line| line.at_us < at_us);
+        for line in lines.filter(|line| line.order.starts_with(&prefix)) {
+            match line.phase {
+                Phase::Begin => open.insert(&line.order),
+                Phase::End => open.remove(&line.order),
+            };
+        }
+        open.len()
+    }
+
+    /// Time at which a node was first fenced after a moment, in microseconds since the epoch.
+    pub fn fenced_after(&self, node: &str, at_us: u64) -> Option<u64> {
+        let mut lines = self.testimonies.iter().filter(|line| line.at_us >= at_us);
+        lines.find(|line| line.task == FENCED && line.node == node).map(|line| line.at_us)
+    }
+
+    /// Checks that what was active on a lost node was not started elsewhere before the node was
+    /// fenced.
+    pub fn recovered_only_after_fencing(&self, node: &str, lost_us: u64) -> Result<(), String> {
+        let Some(fenced_us) = self.fenced_after(node, lost_us) else {
+            return Err(format!("{node} was never fenced"));
+        };
+        let mut active: BTreeSet<&str> = BTreeSet::new();
+        for line in &self.testimonies {
+            let (here, lost) = (line.node == node, line.at_us >= lost_us);
+            match (line.task.as_str(), line.phase, line.code) {
+                ("start", Phase::Begin, _) if here && !lost => {
+                    active.insert(&line.resource);
+                }
+                ("stop", Phase::End, Some(0)) if here && !lost => {
+                    active.remove(line.resource.as_str());
+                }
+                ("start", Phase::Begin, _)
+                    if lost
+                        && !here
+                        && line.at_us < fenced_us
+                        && active.contains(line.resource.as_str()) =>
+                {
+                    let early_ms = (fenced_us - line.at_us) / 1000;
+                    let (resource, on) = (&line.resource, &line.node);
+                    return Err(format!("{resource} began on {on} {early_ms} ms before it"));
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,380 @@
+//! Tests the input and the results of fence agents, with shell scripts.
+
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use super::*;
+use crate::host::agent::{Agents, Services};
+
+/// A device that notes what it reads, and does as `$DIR/ACTION` says: fails while that file has lines,
+/// one of which it takes away each time. It fails for a plug that is in `$DIR/stuck`, too, a whole line.
+const SCRIPT: &str = r#"#!/bin/sh
+dir=${0%/*}
+input=$(cat)
+action=$(echo "$input" | sed -n 's/^action=//p')
+if [ "$action" = metadata ]; then cat "$dir/metadata"; exit 0; fi
+{ echo "--"; echo "$input"; } >>"$dir/log"
+case "$action" in
+list) cat "$dir/hosts"; exit;;
+status) exit "$(cat "$dir/state")";;
+esac
+plug=$(echo "$input" | sed -n 's/^pl\?[uo][gr]t\?=//p')
+if [ -e "$dir/stuck" ] && grep -qxF -e "$plug" "$dir/stuck"; then exit 1; fi
+if [ -s "$dir/$action" ]; then
+  sed -i 1d "$dir/$action"
+  echo "no answer" >&2; exit 1
+fi
+exit 0
+"#;
+
+struct Shed {
+    folder: tempfile::TempDir,
+    agents: Agents,
+}
+
+impl Shed {
+    /// Agents with these actions, whose meta-data names the plug like this.
+    fn new(actions: &str, plug: &str) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let fence = folder.path().join("fence");
+        std::fs::create_dir(&fence).unwrap();
+        for name in ["fence_a", "fence_b"] {
+            let path = fence.join(name);
+            std::fs::write(&path, SCRIPT).unwrap();
+            std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).unwrap();
+        }
+        let actions: String =
+            actions.split(' ').map(|action| format!("<action name=\"{action}\"/>")).collect();
+        let metadata = format!(
+            "<?xml version=\"1.0\" ?>\n<resource-agent name=\"fence_a\"><parameters><parameter \
+             name=\"{plug}\"/></parameters><actions>{actions}</actions></resource-agent>"
+        );
+        std::fs::write(fence.join("metadata"), metadata).unwrap();
+        let agents = Agents::new(site(folder.path()));
+        Self { folder, agents }
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.folder.path().join("fence").join(name)
+    }
+
+    fn put(&self, name: &str, text: &str) {
+        std::fs::write(self.path(name), text).unwrap();
+    }
+
+    /// The inputs that agents have read, one entry a call, without the lines that are always the
+    /// same.
+    fn calls(&self) -> Vec<String> {
+        let log = std::fs::read_to_string(self.path("log")).unwrap_or_default();
+        let calls = log.split("--\n").filter(|call| !call.is_empty());
+        calls.map(|call| call.trim().replace('\n', " ")).collect()
+    }
+
+    async fn fence(&self, kind: &str, action: &str, parameters: &[(&str, &str)]) -> Outcome {
+        self.agents.run(fence(kind, action, parameters), quiet()).await
+    }
+}
+
+fn site(folder: &Path) -> Site {
+    Site {
+        node: "n1".into(),
+        ocf_root: folder.to_owned(),
+        fence_folder: Some(folder.join("fence")),
+        bundled_state_dir: folder.join("state"),
+        witness: None,
+        stand_in: false,
+        program: "/nonexistent/lockstep".into(),
+        callbacks: None,
+        services: Services::default(),
+    }
+}
+
+fn quiet() -> Run {
+    Run { order: "3:7".into(), started: Box::new(|_| ()) }
+}
+
+/// Fencing of n2 by a device.
+fn fence(kind: &str, action: &str, parameters: &[(&str, &str)]) -> Operation {
+    let given = [("action", action), (TARGET, "n2")];
+    let all = parameters.iter().chain(&given);
+    let all = all.map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+    Operation {
+        resource: kind.replace("fence_", "device-"),
+        task: FENCE.into(),
+        timeout_ms: 20_000,
+        parameters: all.collect(),
+        ..Operation::alone(format!("stonith:{kind}").parse().unwrap(), FENCE)
+    }
+}
+
+const LISTED: (&str, &str) = ("pcmk_host_list", "n1 n2");
+
+#[tokio::test]
+async fn an_agent_reads_what_is_its_business() {
+    let shed = Shed::new("on off reboot", "port");
+    let parameters = [
+        ("ip", "10.0.0.9"),
+        ("pcmk_host_map", "n1:1;n2:2"),
+        ("CRM_meta_timeout", "20000"),
+        ("evil", "a\naction=on"),
+    ];
+    let outcome = shed.fence("fence_a", "off", &parameters).await;
+    assert_eq!(outcome.code, ResultCode::OK, "{outcome:?}");
+    assert_eq!(outcome.reason, "off of n2 by device-a");
+    assert_eq!(shed.calls(), ["action=off ip=10.0.0.9 nodename=n2 port=2"]);
+}
+
+#[tokio::test]
+async fn all_plugs_of_a_node_are_switched() {
+    const MAP: (&str, &str) = ("pcmk_host_map", "n1:7;n2:1,2");
+    let shed = Shed::new("on off reboot", "plug");
+    assert_eq!(shed.fence("fence_a", "reboot", &[MAP]).await.code.0, 0);
+    assert_eq!(shed.calls(), ["action=reboot nodename=n2 plug=1,2"]);
+
+    // An agent that takes one at a time: all are off before one is on.
+    let shed = Shed::new("on off reboot", "plug");
+    shed.put("stuck", "1,2\n");
+    let once = ("pcmk_reboot_retries", "1");
+    let outcome = shed.fence("fence_a", "reboot", &[MAP, once]).await;
+    assert_eq!(outcome.code, ResultCode::OK, "{outcome:?}");
+    let each = ["reboot 1,2", "off 1", "off 2", "on 1", "on 2"];
+    let each = each.map(|call| call.split_once(' ').unwrap());
+    let each = each.map(|(action, plug)| format!("action={action} nodename=n2 plug={plug}"));
+    assert_eq!(shed.calls(), each);
+
+    // One that stays on feeds the node: it runs, and nothing is switched on again.
+    let shed = Shed::new("on off reboot", "port");
+    shed.put("stuck", "1,2\n2\n");
+    let parameters = [MAP, once, ("pcmk_off_retries", "1")];
+    let outcome = shed.fence("fence_a", "reboot", &parameters).await;
+    assert_eq!(outcome.code, ResultCode::UNKNOWN_ERROR);
+    let calls = shed.calls();
+    assert_eq!(calls[1..], ["action=off nodename=n2 port=1", "action=off nodename=n2 port=2"]);
+}
+
+#[tokio::test]
+async fn what_takes_no_power_away_fences_nobody() {
+    for harmless in ["status", "on", "monitor"] {
+        let shed = Shed::new("on off reboot", "plug");
+        shed.put("state", "0");
+        let parameters = [LISTED, ("pcmk_off_action", harmless)];
+        let outcome = shed.fence("fence_a", "off", &parameters).await;
+        assert_ne!(outcome.code, ResultCode::OK, "{harmless}");
+        assert!(shed.calls().is_empty());
+    }
+    // Nor does the configuration say what is wanted, and of whom.
+    let shed = Shed::new("on off reboot", "plug");
+    let own = [LISTED, ("action", "on"), ("nodename", "n1")];
+    assert_eq!(shed.fence("fence_a", "off", &own).await.code.0, 0);
+    assert_eq!(shed.calls(), ["action=off nodename=n2 plug=n2"]);
+}
+
+#[tokio::test]
+async fn a_disk_is_given_back_to_the_machine_that_asks_for_it() {
+    const OWN: &str = r#"<resource-agent name="a"><parameters><parameter name="plug"/></parameters>
+        <actions><action name="on" on_target="1" automatic="1"/><action name="off"/></actions></resource-agent>"#;
+    let shed = Shed::new("on off", "plug");
+    shed.put("metadata", OWN);
+    // This machine is n1: it would register itself.
+    let refused = shed.fence("fence_a", "on", &[LISTED]).await;
+    assert_eq!((refused.code, refused.status), (ResultCode::UNIMPLEMENTED, Status::NotSupported));
+    assert!(refused.reason.contains("only n2 itself"), "{refused:?}");
+    assert_eq!(shed.calls(), [""; 0]);
+    let own = [LISTED, (TARGET, "n1")];
+    let mut operation = fence("fence_a", "on", &own);
+    operation.parameters.retain(|(name, value)| name != TARGET || value == "n1");
+    assert_eq!(shed.agents.run(operation, quiet()).await.code, ResultCode::OK);
+    assert_eq!(shed.fence("fence_a", "off", &[LISTED]).await.code, ResultCode::OK);
+    assert_eq!(shed.calls(), ["action=on nodename=n1 plug=n1", "action=off nodename=n2 plug=n2"]);
+}
+
+#[test]
+fn each_node_has_a_key_for_shared_disks() {
+    let key = |target: &str, own: &[(&str, &str)]| {
+        let mut operation = fence("fence_scsi", "off", own);
+        operation.parameters.push((TARGET.into(), target.into()));
+        let input = standard_input(&operation, "off", None);
+        let mut lines = input.lines().filter_map(|line| line.strip_prefix("key="));
+        let key = lines.next().unwrap().to_owned();
+        assert_eq!(lines.next(), None);
+        key
+    };
+    assert_eq!(key("n1", &[]), key("n1", &[]));
+    assert_ne!(key("n1", &[]), key("n2", &[]));
+    assert!(u32::from_str_radix(&key("n1", &[]), 16).unwrap() >= 1 << 31);
+    assert_eq!(key("n1", &[("key", "7")]), "7");
+}
+
+#[tokio::test]
+async fn actions_and_arguments_have_other_names_where_parameters_say_so() {
+    let shed = Shed::new("on off reboot", "plug");
+    let parameters = [LISTED, ("pcmk_reboot_action", "cycle"), ("pcmk_host_argument", "outlet")];
+    assert_eq!(shed.fence("fence_a", "reboot", &parameters).await.code.0, 0);
+    assert_eq!(shed.calls(), ["action=cycle nodename=n2 outlet=n2"]);
+}
+
+#[tokio::test]
+async fn what_an_agent_cannot_reboot_it_turns_off() {
+    let shed = Shed::new("on off", "plug");
+    assert_eq!(shed.fence("fence_a", "reboot", &[LISTED]).await.code.0, 0);
+    assert_eq!(shed.calls(), ["action=off nodename=n2 plug=n2"]);
+}
+
+#[tokio::test]
+async fn an_action_is_tried_as_often_as_parameters_say() {
+    for (tries, fails, expected) in
+        [(None, 1, 0), (None, 2, 1), (Some("3"), 2, 0), (Some("1"), 1, 1)]
+    {
+        let shed = Shed::new("on off reboot", "plug");
+        shed.put("off", &"no\n".repeat(fails));
+        let mut parameters = vec![LISTED];
+        parameters.extend(tries.map(|tries| ("pcmk_off_retries", tries)));
+        let outcome = shed.fence("fence_a", "off", &parameters).await;
+        assert_eq!(outcome.code.0, expected, "{tries:?} {fails}");
+        let tries = tries.map_or(2, |tries| tries.parse().unwrap());
+        assert_eq!(shed.calls().len(), tries.min(fails + 1));
+    }
+}
+
+#[tokio::test]
+async fn a_device_is_asked_what_its_parameters_do_not_say() {
+    let cases = [
+        // Its agent lists: what is not listed is not fenced.
+        ("on off reboot list status", None, "n1,\nn2,second\n", "7", 0),
+        ("on off reboot list status", None, "n1,\nn22,\n", "0", 1),
+        // Its agent knows states only: on and off are states, other answers are not.
+        ("on off reboot status", None, "", "2", 0),
+        ("on off reboot status", None, "", "1", 1),
+        ("on off reboot", None, "", "1", 0),
+        ("on off reboot list", Some("none"), "", "1", 0),
+        ("on off reboot list", Some("static-list"), "n2,", "0", 1),
+        ("on off reboot list status", Some("status"), "", "0", 0),
+        ("on off reboot list status", Some("dynamic-list"), "n3,", "0", 1),
+    ];
+    for (actions, check, hosts, state, expected) in cases {
+        let shed = Shed::new(actions, "plug");
+        shed.put("hosts", hosts);
+        shed.put("state", state);
+        let check = check.map(|check| ("pcmk_host_check", check));
+        let parameters: Vec<_> = check.into_iter().collect();
+        let outcome = shed.fence("fence_a", "off", &parameters).await;
+        assert_eq!(outcome.code.0, expected, "{actions} {check:?} {hosts:?} {state}");
+        let fenced = shed.calls().iter().any(|call| call.starts_with("action=off"));
+        assert_eq!(fenced, expected == 0);
+        let cannot = outcome.status == Status::NoFenceDevice;
+        assert_eq!(cannot, expected == 1);
+    }
+}
+
+#[tokio::test]
+async fn a_device_that_cannot_list_is_asked_for_the_state_or_what_it_listed_last_counts() {
+    let actions = "on off reboot list status";
+    let shed = Shed::new(actions, "plug");
+    shed.put("state", "2");
+    let list = ("pcmk_host_check", "dynamic-list");
+    let asked = |own: &'static [(&'static str, &'static str)]| shed.fence("fence_a", "off", own);
+    assert_eq!(asked(&[]).await.code.0, 0, "it knows the state of n2");
+    let only_list: &[_] = &[("pcmk_host_check", "dynamic-list")];
+    assert_eq!(asked(only_list).await.status, Status::NoFenceDevice);
+    shed.put("hosts", "n1,\nN2,\n");
+    assert_eq!(asked(only_list).await.code.0, 0);
+    std::fs::remove_file(shed.path("hosts")).unwrap();
+    assert_eq!(asked(only_list).await.code.0, 0, "as it said a moment ago");
+    // With other parameters it may be another device.
+    let moved = [list, ("ip", "10.0.0.8")];
+    let outcome = shed.fence("fence_a", "off", &moved).await;
+    assert_eq!(outcome.status, Status::NoFenceDevice);
+}
+
+#[tokio::test]
+async fn levels_are_tried_until_one_succeeds_with_all_of_its_devices() {
+    let step = |kind: &str, action: &str, required| Attempt {
+        operation: fence(kind, action, &[LISTED, ("pcmk_off_retries", "1"), ("kind", kind)]),
+        required,
+    };
+    let fencing = |levels| Fencing { lane: "fencing n2".into(), levels };
+    let shed = Shed::new("on off reboot", "plug");
+    // The first off fails, then both of the second level work, and power that does not come back
+    // does not matter.
+    shed.put("off", "no\n");
+    shed.put("on", "no\nno\n");
+    let both = fencing(vec![
+        vec![step("fence_a", "off", true), step("fence_b", "off", true)],
+        vec![
+            step("fence_b", "off", true),
+            step("fence_a", "off", true),
+            step("fence_b", "on", false),
+        ],
+        vec![step("fence_a", "reboot", true)],
+    ]);
+    let outcome = shed.agents.fence(both, quiet()).await;
+    assert_eq!(outcome.code, ResultCode::OK, "{outcome:?}");
+    let calls = shed.calls();
+    let calls: Vec<_> = calls.iter().map(|call| call.split(' ').take(3)).collect();
+    let calls = calls.into_iter().map(|words| words.collect::<Vec<_>>()[..2].join(" "));
+    let expected = [
+        "action=off kind=fence_a",
+        "action=off kind=fence_b",
+        "action=off kind=fence_a",
+        "action=on kind=fence_b",
+        "action=on kind=fence_b",
+    ];
+    assert!(calls.eq(expected.map(str::to_owned)), "{:?}", shed.calls());
+
+    shed.put("off", "no\nno\n");
+    let all = fencing(vec![vec![step("fence_a", "off", true)], vec![step("fence_b", "off", true)]]);
+    let outcome = shed.agents.fence(all, quiet()).await;
+    assert_eq!(outcome.code.0, 1);
+    assert!(outcome.reason.contains("device-a") && outcome.reason.contains("device-b"));
+}
+
+#[tokio::test]
+async fn a_device_counts_as_started_once_it_answers() {
+    let shed = Shed::new("on off reboot monitor", "plug");
+    let device = |task: &str| {
+        let mut operation = fence("fence_a", "off", &[LISTED, ("pcmk_monitor_retries", "1")]);
+        operation.task = task.into();
+        shed.agents.run(operation, quiet())
+    };
+    assert_eq!(device("monitor").await.code, ResultCode::NOT_RUNNING);
+    shed.put("monitor", "no\n");
+    assert_ne!(device("start").await.code, ResultCode::OK);
+    assert_eq!(device("monitor").await.code, ResultCode::NOT_RUNNING);
+    assert_eq!(device("start").await.code, ResultCode::OK);
+    assert_eq!(device("monitor").await.code, ResultCode::OK);
+    assert_eq!(device("stop").await.code, ResultCode::OK);
+    assert_eq!(device("monitor").await.code, ResultCode::NOT_RUNNING);
+}
+
+#[tokio::test]
+async fn plugins_get_arguments_and_variables_as_from_pacemaker() {
+    let shed = Shed::new("reboot", "plug");
+    std::fs::create_dir(shed.path("external")).unwrap();
+    shed.put("external/board", "");
+    std::fs::rename(shed.path("fence_b"), shed.path("stonith")).unwrap();
+    let script =
+        r#"printf -- '--\n%s\n' "$* $port$plug$pcmk_delay_max" >>"${0%/*}/log"; echo $hosts"#;
+    shed.put("stonith", &format!("#!/bin/sh\n{script}"));
+    let parameters = [("hosts", "n2"), ("port", "623"), ("plug", "n2"), ("pcmk_delay_max", "0")];
+    assert_eq!(shed.fence("external/board", "reboot", &parameters).await.code, ResultCode::OK);
+    assert_eq!(
+        shed.calls(),
+        ["-t external/board -E -l 623", "-t external/board -E -T reset n2 623"]
+    );
+    let of_another = shed.fence("external/board", "off", &[("hosts", "n3")]).await;
+    assert_eq!(of_another.status, Status::NoFenceDevice);
+    let missing = shed.fence("external/none", "off", &[("pcmk_host_list", "n2")]).await;
+    assert_eq!(missing.status, Status::NotInstalled);
+}
+
+#[tokio::test]
+async fn a_node_that_does_not_watch_is_not_fenced_through_disks() {
+    let shed = Shed::new("reboot", "plug");
+    std::fs::rename(shed.path("fence_b"), shed.path("fence_sbd")).unwrap();
+    for kind in ["fence_sbd", "external/sbd", sbd::BUILT_IN] {
+        let outcome = shed.fence(kind, "reboot", &[]).await;
+        assert_eq!(outcome.reason, "n2 has not announced that it watches the shared disks");
+        assert_ne!(outcome.code, ResultCode::OK);
+    }
+    assert!(shed.calls().is_empty(), "the installed agent would report success");
+}

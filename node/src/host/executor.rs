@@ -1,0 +1,50 @@
+//! Runs operations on this node, as the leader orders them.
+//!
+//! An executor is a process of its own, so that the death of a controller kills nothing: services
+//! and monitors continue, and the next leader is followed over its own connection. It promises:
+//!
+//! - **at most once**: an order is journaled durably before it runs and is known by its
+//!   [`OrderKey`]; a repeat is answered with the recorded result, never run again;
+//! - **one leader**: a lower term than the highest seen is refused, also after a restart;
+//! - **one at a time**: orders for one resource run in the order in which they came;
+//! - **nothing lost**: a result is kept, and sent again, until the leader says that it is committed.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `core.rs` | decides which order runs when, and what is answered: pure, driven by inputs |
+//! | `journal.rs` | what survives a crash: records in a checksummed file |
+//! | `boot.rs` | whether the machine was restarted since the last run |
+//! | `callbacks.rs`, `relay.rs` | agents' questions: their local socket, and the way to a controller |
+//! | `cancellation.rs` | how the agent of a pre-empted run is killed |
+//! | `keeper.rs` | attributes that agents set without a quorum |
+//! | `capacity.rs` | how much work this machine can do at a time |
+//! | `container.rs` | files that make a container a node of its own |
+//! | `departure.rs` | moves all services off a worker before its executor ends |
+//! | `directory.rs` | the addresses of the controllers, and which of them is believed |
+//! | `dial.rs` | a connection to each of them |
+//! | `stall.rs` | ends an executor whose disk neither writes nor fails |
+//! | `shell.rs` | sockets, clock, disk and processes around the core |
+
+mod boot;
+mod callbacks;
+mod cancellation;
+mod capacity;
+mod container;
+mod core;
+mod departure;
+mod dial;
+mod directory;
+pub mod journal;
+mod keeper;
+mod relay;
+pub mod shell;
+mod stall;
+
+pub use core::{Effects, Executor, Identity, Input, Orphan, RunId, StartRun};
+pub use journal::Record;
+
+// Programs look for these here.
+pub use crate::model::orders::{
+    ConnectionId, FromExecutor, Order, OrderKey, OrderRefusal, REMAINS, Remains, Report,
+    ToExecutor, Work,
+};

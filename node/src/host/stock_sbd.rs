@@ -1,0 +1,65 @@
+//! Reads the settings and the state of the package `sbd` on this machine.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::model::sbd::{Trouble, split_paths};
+
+/// The settings of `sbd`: on SUSE and Red Hat, and on Debian.
+const FILES: [&str; 2] = ["/etc/sysconfig/sbd", "/etc/default/sbd"];
+const PID_FILE: &str = "/run/sbd.pid";
+/// The links that `systemctl enable sbd` makes.
+const UNIT_LINKS: [&str; 2] = [
+    "/etc/systemd/system/corosync.service.requires/sbd.service",
+    "/etc/systemd/system/pacemaker.service.requires/sbd.service",
+];
+
+/// The settings of `sbd` that Lockstep uses as defaults.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Settings {
+    /// `SBD_DEVICE`
+    pub(crate) paths: Vec<String>,
+    /// `SBD_WATCHDOG_DEV`
+    pub(crate) watchdog: Option<PathBuf>,
+}
+
+impl Settings {
+    pub(crate) fn read() -> Self {
+        let text = FILES.iter().find_map(|file| fs::read_to_string(file).ok());
+        Self::parse(&text.unwrap_or_default())
+    }
+
+    fn parse(text: &str) -> Self {
+        let value = |name: &str| {
+            let mut lines = text.lines().rev();
+            let value = lines.find_map(|line| line.trim().strip_prefix(name)?.strip_prefix('='))?;
+            Some(value.trim_matches(['"', '\''])).filter(|value| !value.is_empty())
+        };
+        Self {
+            paths: split_paths(value("SBD_DEVICE").unwrap_or_default()),
+            watchdog: value("SBD_WATCHDOG_DEV").map(PathBuf::from),
+        }
+    }
+}
+
+/// Whether the daemon runs or is enabled.
+pub(crate) fn daemon() -> Option<Trouble> {
+    let pid = fs::read_to_string(PID_FILE).ok().and_then(|text| text.trim().parse::<u32>().ok());
+    let program = pid.and_then(|pid| fs::read_to_string(format!("/proc/{pid}/comm")).ok());
+    if program.is_some_and(|program| program.trim() == "sbd") {
+        return Some(Trouble::DaemonRuns);
+    }
+    UNIT_LINKS.iter().any(|link| Path::new(link).exists()).then_some(Trouble::DaemonEnabled)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_settings_of_sbd_are_read() {
+        let text = "#SBD_DEVICE=/dev/x\nSBD_DEVICE=\"/dev/a; /dev/b;\"\nSBD_WATCHDOG_DEV=\n";
+        let paths = vec!["/dev/a".into(), "/dev/b".into()];
+        assert_eq!(Settings::parse(text), Settings { paths, watchdog: None });
+    }
+}

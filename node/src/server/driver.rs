@@ -1,0 +1,41 @@
+//! Runs a controller: passes inputs to it, carries out its effects, and answers questions about it.
+//!
+//! ```text
+//!   consensus runtime ──events──▶ ┌──────────────┐ ──proposals──▶ proposer ─▶ consensus
+//!   executors' links ──inputs───▶ │ core thread  │ ──orders─────▶ executors' links
+//!   HTTP ──questions, commands──▶ │ (Controller) │
+//!   timer ──ticks───────────────▶ └──────────────┘
+//! ```
+//!
+//! The core has its own thread, because planning may take long, and connections have to be kept
+//! alive meanwhile. Sockets, timers and processes belong to [`crate::server::daemon`].
+
+pub(crate) mod core;
+mod drills;
+mod event_log;
+mod first_cib;
+mod freshness;
+pub(crate) mod handle;
+pub(crate) mod links;
+mod log_lines;
+pub(crate) mod membership;
+pub(crate) mod metrics;
+mod others;
+pub(crate) mod proposer;
+mod report;
+mod silence;
+mod snapshots;
+mod status;
+mod submissions;
+mod take_over;
+mod teller;
+mod watchdog;
+pub(crate) mod withdrawal;
+
+pub(crate) use freshness::{Asker, Behind};
+pub use handle::{CoreHandle, SubmitError};
+pub use membership::Membership;
+pub(crate) use others::OwnFacts;
+pub use report::View;
+pub(crate) use silence::{Silence, Voters};
+pub(crate) use take_over::NotByHand;

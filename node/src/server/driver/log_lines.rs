@@ -1,0 +1,46 @@
+//! Log lines about events, quorum and the watchdog.
+
+use crate::api::types::EventText;
+use crate::model::cluster::event::Event;
+use crate::model::controller::WithoutQuorum;
+
+/// Logs a problem with the watchdog.
+pub(super) fn warn_of_watchdog(outcome: Option<std::io::Result<()>>) {
+    if let Some(Err(error)) = outcome {
+        tracing::error!(%error, "cannot use the watchdog: this node cannot fence itself");
+    }
+}
+
+pub(super) fn without_quorum(fate: &WithoutQuorum, watchdog: bool) {
+    match fate {
+        WithoutQuorum::Acts(count) => {
+            tracing::error!(count, "quorum LOST: applying no-quorum-policy to this node");
+        }
+        WithoutQuorum::Done => tracing::warn!("no quorum: nothing is left to stop on this node"),
+        WithoutQuorum::FenceSelf(reason) => {
+            let how = if watchdog {
+                "its watchdog will reset it"
+            } else {
+                "it has no watchdog: the others have to"
+            };
+            tracing::error!(reason, "no quorum: this node has to be FENCED, {how}");
+        }
+        WithoutQuorum::Regained => tracing::info!("quorum regained"),
+    }
+}
+
+/// Logs an event in one line, with its details as fields.
+pub(super) fn log(event: &Event) {
+    let EventText { index, kind, text, transition, order, node, controller, code, .. } =
+        EventText::from(event);
+    tracing::info!(
+        index,
+        kind,
+        plan = transition,
+        order = order.as_deref(),
+        node = node.as_deref(),
+        controller,
+        code,
+        "{text}"
+    );
+}

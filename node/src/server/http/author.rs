@@ -1,0 +1,51 @@
+//! Records in the log which user made a change, so that every controller's history can say so.
+
+use axum::extract::{Request, State};
+use axum::middleware::Next;
+use axum::response::Response;
+use tokio::task::spawn_blocking;
+
+use crate::model::acl::Person;
+use crate::model::cluster::command::Command;
+use crate::server::driver::CoreHandle;
+
+/// The user who sent a request.
+#[derive(Clone, Debug)]
+pub(super) struct Author(String);
+
+impl Author {
+    /// The user on whose behalf a request was made, or the one with this id.
+    pub(super) async fn find(behalf: Option<String>, uid: Option<u32>) -> Option<Self> {
+        match (behalf, uid) {
+            (Some(user), _) => Some(Self(user)),
+            (None, Some(uid)) => spawn_blocking(move || Person::name_of(uid)).await.ok()?.map(Self),
+            (None, None) => None,
+        }
+    }
+}
+
+/// Marks an answer to a request that has changed something: the log index of the change.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Changed(pub(super) u64);
+
+/// Names the author of each change in the log. The answer does not wait for this.
+pub(super) async fn sign(
+    State(core): State<CoreHandle>,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    let author = request.extensions_mut().remove::<Author>();
+    let response = next.run(request).await;
+    let changed = response.extensions().get::<Changed>().copied();
+    if let (Some(Author(user)), Some(Changed(index))) = (author, changed) {
+        tokio::spawn(async move {
+            let Some(node) = core.ask(|view| view.config().node).await else {
+                return;
+            };
+            if let Err(error) = core.submit(Command::Sign { index, user, node }).await {
+                tracing::debug!(index, %error, "the author of a change is not recorded");
+            }
+        });
+    }
+    response
+}

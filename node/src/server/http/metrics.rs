@@ -1,0 +1,78 @@
+//! Metrics for monitoring, in Prometheus's text format.
+
+mod own;
+mod pacemaker;
+mod page;
+
+use axum::Router;
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use tokio::net::TcpListener;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+use super::members::describe;
+use super::problems::with_problems;
+use super::server::stopping;
+use crate::api::connections::{self, Admitted, MAX_CONNECTIONS};
+use crate::api::types::{MembersAnswer, Status};
+use crate::server::driver::metrics::Metrics;
+use crate::server::driver::{CoreHandle, Membership};
+use page::Page;
+
+/// The sources of the metrics.
+struct Seen {
+    status: Status,
+    members: MembersAnswer,
+    metrics: Metrics,
+    /// When this node's certificate expires, in seconds since the epoch.
+    certified_until: Option<i64>,
+}
+
+pub(super) fn routes() -> OpenApiRouter<(CoreHandle, Membership)> {
+    OpenApiRouter::new().routes(routes!(answer))
+}
+
+/// Serves metrics to other machines, without end.
+pub async fn serve_metrics(listener: TcpListener, core: CoreHandle, membership: Membership) {
+    let routes = Router::from(routes()).with_state((core, membership));
+    connections::serve(listener, MAX_CONNECTIONS, routes, |stream, _| async {
+        Some(Admitted::over_tcp(stream, ()))
+    })
+    .await;
+}
+
+/// Get metrics of the cluster and this controller
+#[utoipa::path(get, path = "/metrics", extensions(("x-open" = json!(true))), responses((status = 200, body = String, content_type = "text/plain")))]
+async fn answer(State((core, membership)): State<(CoreHandle, Membership)>) -> Response {
+    let asked = core.ask(|view| {
+        let cib = view.cluster().cib_with_pending();
+        (view.status_draft(), view.metrics(), cib, view.config(), view.time())
+    });
+    let Some((draft, metrics, cib, config, now)) = asked.await else {
+        return stopping();
+    };
+    let Some(status) = draft.complete_aside().await else {
+        return stopping();
+    };
+    let status = with_problems(&core, status, None).await;
+    let members = describe(&membership);
+    // On a thread of its own, because a large cluster takes some time.
+    let written = tokio::task::spawn_blocking(move || {
+        let files = crate::host::security::files::Files::of_config(&config);
+        let seen = Seen {
+            status,
+            members,
+            metrics,
+            certified_until: files.good_until().ok().filter(|until| *until > 0),
+        };
+        let mut page = Page::default();
+        pacemaker::write(&mut page, &seen, &cib, now);
+        own::write(&mut page, &seen);
+        page.into_text()
+    });
+    match written.await {
+        Ok(text) => ([("content-type", "text/plain; version=0.0.4")], text).into_response(),
+        Err(_) => stopping(),
+    }
+}

@@ -1,0 +1,356 @@
+//! The handlers of the API.
+
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::extract::{ConnectInfo, DefaultBodyLimit, Extension, Request, State};
+use axum::http::{HeaderValue, Method, StatusCode};
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::{IntoResponse, Response};
+use axum::{Json, Router};
+use lockstep_engine::encode::graph_xml;
+use serde::Deserialize;
+use tokio::net::TcpListener;
+use tower_service::Service;
+use utoipa::IntoParams;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+use super::caller::Caller;
+use super::problems::with_problems;
+use super::query::Parameters;
+use super::{
+    Login, author, behalf, caller, change, description, drill, history, login, members, metrics,
+    page, plan, stream, trial,
+};
+use crate::api::connections::{self, Admitted, MAX_CONNECTIONS};
+use crate::api::types::{
+    BEHIND, BEHIND_SINCE, EventText, Events, FailureText, Failures, Problem, StateDigest, Status,
+    natural,
+};
+use crate::host::fabric::{Answer, Asked};
+use crate::model::cluster::event::Event;
+use crate::server::driver::{Asker, Behind, CoreHandle, Membership};
+
+/// Maximum length of a CIB in a request, in bytes: it must fit into one log entry.
+pub(crate) const MAX_CIB: usize = 15 << 20;
+/// Maximum length of an answer that is forwarded to another node, in bytes: it must fit into one
+/// message.
+const MAX_PASSED_ON: usize = 32 << 20;
+/// Upper limit for the time that a request may wait for events.
+const MAX_WAIT: Duration = Duration::from_secs(25);
+/// Maximum number of events in an answer, unless a single index has more.
+const MAX_EVENTS: usize = 1000;
+
+/// Serves requests without end.
+pub async fn serve(listener: TcpListener, core: CoreHandle, membership: Membership) {
+    let routes = routes(core, membership, giving(None));
+    serve_near(listener, routes).await;
+}
+
+/// The same, including those of browsers on other machines.
+pub async fn serve_with_page(
+    listener: TcpListener,
+    (page, login): (TcpListener, Login),
+    core: CoreHandle,
+    membership: Membership,
+) {
+    let far = routes(core.clone(), membership.clone(), Router::new());
+    let near = routes(core, membership, giving(Some(login.clone())));
+    tokio::join!(serve_near(listener, near), login::serve(page, login, far));
+}
+
+fn giving(login: Option<Login>) -> Router {
+    Router::from(login::giving()).with_state(login)
+}
+
+/// Answers clients of this host forever.
+async fn serve_near(listener: TcpListener, routes: Router) {
+    connections::serve(listener, MAX_CONNECTIONS, routes, |stream, _| async move {
+        let caller = ConnectInfo(Caller::of(&stream));
+        Some(Admitted::over_tcp(stream, caller))
+    })
+    .await;
+}
+
+/// The whole API, with `more` routes.
+fn routes(core: CoreHandle, membership: Membership, more: Router) -> Router {
+    asked_here(&core, &membership)
+        .merge(Router::from(metrics::routes()).with_state((core.clone(), membership)))
+        .merge(description::routes())
+        .merge(page::routes())
+        .merge(more)
+        .layer(from_fn_with_state(core.clone(), author::sign))
+        .layer(from_fn_with_state(core.clone(), say_if_behind))
+        .fallback(async || problem(StatusCode::NOT_FOUND, "unknown path", None))
+        .method_not_allowed_fallback(async || {
+            let text = "this path does not support the method";
+            problem(StatusCode::METHOD_NOT_ALLOWED, text, None)
+        })
+        .layer(DefaultBodyLimit::max(MAX_CIB))
+        .layer(from_fn_with_state(Some(core), caller::admit))
+}
+
+/// Marks every answer of a controller that is behind. It is a header, because some answers are XML.
+async fn say_if_behind(
+    State(core): State<CoreHandle>,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    // Changes are answered when this controller has applied them.
+    if !matches!(*request.method(), Method::GET | Method::HEAD) {
+        return next.run(request).await;
+    }
+    let Some(behind) = core.behind(Asker::Operator).await else {
+        return next.run(request).await;
+    };
+    // For answers with a field for that.
+    request.extensions_mut().insert(behind.clone());
+    let mut response = next.run(request).await;
+    if let Ok(why) = HeaderValue::try_from(behind.why) {
+        response.headers_mut().insert(BEHIND, why);
+        response.headers_mut().insert(BEHIND_SINCE, behind.since.into());
+    }
+    response
+}
+
+/// The part of the API that agents can use, too, through their node's executor.
+pub(super) fn shared() -> OpenApiRouter<CoreHandle> {
+    OpenApiRouter::new()
+        .routes(routes!(status))
+        .routes(routes!(events))
+        .routes(routes!(cib))
+        .routes(routes!(change::config))
+        .routes(routes!(change::attribute))
+        .routes(routes!(change::cleanup))
+        .routes(routes!(change::disable))
+        .routes(routes!(change::ticket))
+        .routes(routes!(change::fail))
+        .routes(routes!(change::confirm_fenced))
+        .merge(super::links::routes())
+}
+
+/// The part of the API for people and programs on this machine. [`caller`] checks their
+/// permissions.
+pub(super) fn operators() -> OpenApiRouter<CoreHandle> {
+    OpenApiRouter::new()
+        .routes(routes!(stream::events))
+        .routes(routes!(digest))
+        .routes(routes!(failures))
+        .routes(routes!(graph))
+        .routes(routes!(plan::plan))
+        .routes(routes!(trial::explain))
+        .routes(routes!(trial::what_if))
+        .routes(routes!(drill::list))
+        .routes(routes!(drill::conditions))
+        .routes(routes!(drill::one))
+        .routes(routes!(history::list))
+        .routes(routes!(history::one))
+        .routes(routes!(history::cib))
+        .routes(routes!(history::changes))
+        .routes(routes!(history::graph))
+}
+
+fn asked_here(core: &CoreHandle, membership: &Membership) -> Router {
+    let of_core = shared().merge(operators()).with_state(core.clone());
+    let of_members = members::routes().with_state(membership.clone());
+    of_core.merge(of_members).into()
+}
+
+/// Answers an agent's request, forwarded by its node's executor.
+pub async fn answer(core: CoreHandle, asked: Asked) -> Answer {
+    if !asked.change && asked.path.split('?').next() == Some("/v1/members") {
+        return members::for_agent(&core.group());
+    }
+    // Generating the description takes longer than an answer.
+    static ROUTES: LazyLock<Router<CoreHandle>> =
+        LazyLock::new(|| Router::from(shared()).layer(DefaultBodyLimit::max(MAX_CIB)));
+    if !asked.change {
+        // Agents do not read the reason why it is behind.
+        let _ = core.behind(Asker::Agent).await;
+    }
+    let method = if asked.change { Method::POST } else { Method::GET };
+    let request = Request::builder().method(method).uri(&asked.path).body(Body::from(asked.body));
+    let Ok(request) = request else {
+        return Answer::problem(StatusCode::BAD_REQUEST.as_u16(), "malformed request");
+    };
+    // Its executor asks another controller then, or this one again.
+    let core = core.without_waiting();
+    let routes = ROUTES.clone().with_state(core.clone());
+    call(routes.layer(from_fn_with_state(core, behalf::layer)), request).await
+}
+
+/// The API's answer for a path, for a report.
+///
+/// # Errors
+/// If the request is refused or fails.
+pub(crate) async fn told(
+    core: &CoreHandle,
+    membership: &Membership,
+    path: &str,
+) -> Result<String, String> {
+    let request = Request::builder().uri(path).body(Body::empty());
+    let request = request.map_err(|error| error.to_string())?;
+    let answer = call(asked_here(core, membership), request).await;
+    match answer.code {
+        200 => String::from_utf8(answer.body).map_err(|error| error.to_string()),
+        _ => Err(answer.reason()),
+    }
+}
+
+async fn call(mut routes: Router, request: Request) -> Answer {
+    // The router is always ready, and never fails.
+    let response = match routes.call(request).await {
+        Ok(response) => response,
+        Err(never) => match never {},
+    };
+    let code = response.status().as_u16();
+    match axum::body::to_bytes(response.into_body(), MAX_PASSED_ON).await {
+        Ok(bytes) => Answer { code, body: bytes.to_vec() },
+        Err(_) => Answer::problem(
+            StatusCode::PAYLOAD_TOO_LARGE.as_u16(),
+            "the answer is too long to be forwarded",
+        ),
+    }
+}
+
+pub(super) fn problem(code: StatusCode, text: impl Into<String>, hint: Option<&str>) -> Response {
+    let problem = Problem { problem: text.into(), hint: hint.map(str::to_owned) };
+    (code, Json(problem)).into_response()
+}
+
+pub(super) fn stopping() -> Response {
+    problem(StatusCode::SERVICE_UNAVAILABLE, "this controller is stopping", None)
+}
+
+#[derive(Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[serde(default)]
+pub(super) struct Judged {
+    /// Whether to include all problems, with their remedies.
+    pub(super) amiss: bool,
+    /// Whether to leave out nodes, resources and actions. Such an answer is quick in a cluster of any size.
+    brief: bool,
+}
+
+/// Get the state of the cluster
+///
+/// Nodes, resources and the latest plan, as this controller knows them.
+#[utoipa::path(get, path = "/v1/status", extensions(("x-open" = json!(true))), params(Judged), responses((status = 200, body = Status)))]
+async fn status(
+    State(core): State<CoreHandle>,
+    Parameters(judged): Parameters<Judged>,
+    behind: Option<Extension<Behind>>,
+) -> Response {
+    let is_brief = judged.brief && !judged.amiss;
+    let status =
+        if is_brief { core.ask(|view| view.brief_status()).await } else { core.status().await };
+    let Some(mut status) = status else {
+        return stopping();
+    };
+    if judged.amiss {
+        status = with_problems(&core, status, None).await;
+    }
+    status.behind = behind.map(|Extension(behind)| behind.why);
+    Json(status).into_response()
+}
+
+/// Get the digest of the replicated state
+///
+/// Controllers that have applied the same index have the same digest.
+#[utoipa::path(get, path = "/v1/digest", extensions(("x-open" = json!(true))), responses((status = 200, body = StateDigest)))]
+async fn digest(State(core): State<CoreHandle>) -> Response {
+    match core.ask(|view| view.digest()).await {
+        Some(digest) => Json(digest).into_response(),
+        None => stopping(),
+    }
+}
+
+pub(super) fn xml(text: String) -> Response {
+    ([("content-type", "application/xml")], text).into_response()
+}
+
+#[derive(Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[serde(default)]
+struct Detail {
+    /// Whether to include an entry for each operation under way.
+    pending: bool,
+}
+
+/// Get the CIB with its status
+#[utoipa::path(get, path = "/v1/cib", params(Detail),
+    responses((status = 200, body = String, content_type = "application/xml")))]
+async fn cib(State(core): State<CoreHandle>, Parameters(detail): Parameters<Detail>) -> Response {
+    let copy = core.ask(move |view| {
+        if detail.pending {
+            view.cluster().cib_with_pending()
+        } else {
+            view.cluster().cib().clone()
+        }
+    });
+    let Some(copy) = copy.await else {
+        return stopping();
+    };
+    // Writing takes much longer than copying, and no order waits for it here.
+    tokio::task::spawn_blocking(move || copy.to_xml()).await.map_or_else(|_| stopping(), xml)
+}
+
+/// List failures since this controller started, with the output of the agents
+#[utoipa::path(get, path = "/v1/failures", responses((status = 200, body = Failures)))]
+async fn failures(State(core): State<CoreHandle>) -> Response {
+    let (events, _) = core.events_after(0);
+    let failures = events.iter().filter_map(FailureText::of).collect();
+    Json(Failures { failures }).into_response()
+}
+
+/// Get the latest transition graph in Pacemaker's format
+#[utoipa::path(get, path = "/v1/graph",
+    responses((status = 200, body = String, content_type = "application/xml")))]
+async fn graph(State(core): State<CoreHandle>) -> Response {
+    let graph = core.ask(|view| view.cluster().transition().map(|t| graph_xml(&t.graph)));
+    match graph.await {
+        Some(Some(text)) => xml(text),
+        Some(None) => problem(StatusCode::NOT_FOUND, "there is no plan yet", None),
+        None => stopping(),
+    }
+}
+
+#[derive(Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[serde(default)]
+struct Since {
+    /// Index of the log after which to begin: `next` of the last answer.
+    #[serde(deserialize_with = "natural")]
+    after: u64,
+    /// Time to wait for new events, at most 25 s.
+    #[serde(deserialize_with = "natural")]
+    wait_ms: u64,
+}
+
+/// List events after an index
+#[utoipa::path(get, path = "/v1/events", extensions(("x-open" = json!(true))), params(Since), responses((status = 200, body = Events)))]
+async fn events(State(core): State<CoreHandle>, Parameters(since): Parameters<Since>) -> Response {
+    let wait = Duration::from_millis(since.wait_ms).min(MAX_WAIT);
+    let mut news = core.news();
+    let there = news.wait_for(|index| *index > since.after);
+    // Without new events, the answer is empty.
+    let _ = tokio::time::timeout(wait, there).await;
+    let (events, upto) = core.events_after(since.after);
+    Json(page(&events, upto)).into_response()
+}
+
+/// The events for one answer. Events of one index stay together, because the next request continues
+/// after an index. So all events of the first index are included, whatever their number.
+pub(super) fn page(events: &[Event], upto: u64) -> Events {
+    let last = match events.get(MAX_EVENTS) {
+        Some(first_left) => (first_left.index - 1).max(events[0].index),
+        None => upto,
+    };
+    let shown = events.iter().take_while(|event| event.index <= last);
+    Events { events: shown.map(EventText::from).collect(), next: last }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,296 @@
+//! Explanations and what-if questions for the web page, answered by the engine.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use lockstep_engine::explain::{Explainer, NodeExplanation, ResourceExplanation, report};
+use lockstep_engine::parse::Document;
+use lockstep_engine::simulate::{self, Injections, Settings};
+use lockstep_engine::time::Timestamp;
+use lockstep_engine::{Cluster, Severity};
+use serde::Deserialize;
+use utoipa::IntoParams;
+
+use super::history;
+use super::query::Parameters;
+use super::server::{problem, stopping};
+use crate::analysis::drill::reserve::{DrillPolicy, Impact, PATIENCE, impact};
+use crate::analysis::problems::{Problem, problems};
+use crate::api::types::{
+    ConfigText, DrillConditions, Explained, PlannedGraph, Supposed, TroubleText,
+};
+use crate::base::clock::thread_time;
+use crate::model::cluster::history::SavedPlan;
+use crate::model::cluster::policy::guarded;
+use crate::model::cluster::{attributes, status, view};
+use crate::model::edit;
+use crate::model::edit::constrain::{self, is_score};
+use crate::server::driver::CoreHandle;
+
+mod operation;
+
+use operation::Operation;
+
+/// The subject of a question; without one, everything that happens.
+#[derive(Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[serde(default)]
+pub(super) struct About {
+    /// A resource; with a node, only what concerns that node.
+    resource: Option<String>,
+    /// A node.
+    node: Option<String>,
+    /// A saved plan instead of the present state.
+    plan: Option<u64>,
+}
+
+/// The input for the engine.
+enum Input {
+    Present(Document, Timestamp),
+    Past(SavedPlan),
+}
+
+/// The assumed change.
+#[derive(Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[serde(default)]
+pub(super) struct Supposition {
+    /// A node that fails.
+    off: Option<String>,
+    /// A node that is put into standby.
+    standby: Option<String>,
+    /// A node that is taken out of it.
+    online: Option<String>,
+    /// A cluster option that is reset to its default.
+    unset: Option<String>,
+    /// A resource that is operated, or gets another score on a `node`, or another stickiness.
+    resource: Option<String>,
+    /// What to do with the resource.
+    #[param(inline)]
+    operation: Option<Operation>,
+    /// The node to which the resource moves, or for which it gets the `score`.
+    node: Option<String>,
+    /// A number, `INFINITY` or `-INFINITY`.
+    #[param(pattern = r"^[+-]?(INFINITY|[0-9]+)$")]
+    score: Option<String>,
+    /// The same, for staying on its present node.
+    #[param(pattern = r"^[+-]?(INFINITY|[0-9]+)$")]
+    stickiness: Option<String>,
+}
+
+/// Explain why a resource or a node is in its state
+#[utoipa::path(get, path = "/v1/explain", params(About), responses((status = 200, body = Explained)))]
+pub(super) async fn explain(
+    State(core): State<CoreHandle>,
+    Parameters(about): Parameters<About>,
+) -> Response {
+    let number = about.plan;
+    let asked = core.ask(move |view| {
+        let cluster = view.cluster();
+        match number {
+            None => Some(Input::Present(cluster.cib().clone(), view.time())),
+            Some(number) => cluster.history().find(number).cloned().map(Input::Past),
+        }
+    });
+    let input = match asked.await {
+        Some(Some(input)) => input,
+        Some(None) => return history::missing(number.unwrap_or_default()),
+        None => return stopping(),
+    };
+    with_engine(move || {
+        let (cib, now) = match input {
+            Input::Present(cib, now) => (cib, now),
+            Input::Past(plan) => history::input(&plan)?,
+        };
+        explained(&cib, now, &about).map(|text| Json(Explained { text }).into_response())
+    })
+    .await
+}
+
+/// Predict the cluster after an assumed change
+///
+/// Nothing is changed.
+#[utoipa::path(get, path = "/v1/what-if", params(Supposition), responses((status = 200, body = Supposed)))]
+pub(super) async fn what_if(
+    State(core): State<CoreHandle>,
+    Parameters(supposition): Parameters<Supposition>,
+) -> Response {
+    let asked = core.ask(|view| (view.cluster().cib().clone(), view.time()));
+    let Some((cib, now)) = asked.await else {
+        return stopping();
+    };
+    let scores = [&supposition.score, &supposition.stickiness];
+    if let Some(wrong) = scores.into_iter().flatten().find(|score| !is_score(score)) {
+        let text = format!("'{wrong}' is not a score");
+        let hint = "use a number, INFINITY or -INFINITY";
+        return problem(StatusCode::BAD_REQUEST, text, Some(hint));
+    }
+    let conditions = core.drill_conditions().await;
+    with_engine(move || {
+        let warnings =
+            conditions.and_then(|known| reserve_warnings(&cib, now, &supposition, &known));
+        let mut supposed = supposed(cib, now, supposition)?;
+        let severe = supposed.amiss.partition_point(|problem| problem.severity != "notice");
+        supposed.amiss.splice(severe..severe, warnings.unwrap_or_default());
+        Ok(Json(supposed).into_response())
+    })
+    .await
+}
+
+/// Runs the engine on a thread of its own, because it needs some time for a large cluster.
+pub(super) async fn with_engine(
+    answer: impl FnOnce() -> Result<Response, String> + Send + 'static,
+) -> Response {
+    let answered = tokio::task::spawn_blocking(move || guarded(answer));
+    match answered.await.ok().flatten() {
+        Some(Ok(answer)) => answer,
+        Some(Err(why)) => problem(StatusCode::NOT_FOUND, why, None),
+        None => {
+            let text = "the engine failed on this CIB: please report it";
+            problem(StatusCode::INTERNAL_SERVER_ERROR, text, None)
+        }
+    }
+}
+
+fn explained(cib: &Document, now: Timestamp, about: &About) -> Result<String, String> {
+    let cluster = Cluster::read(cib, now).map_err(|error| error.to_string())?;
+    let decided = cluster.decide_with_ledger(cib, now);
+    let explainer = Explainer::new(&cluster, cib, &decided, now);
+    let node = about.node.as_deref().map(|name| explainer.find_node(name));
+    let node = node.transpose().map_err(|error| error.to_string())?;
+    match (&about.resource, node) {
+        (Some(name), only) => explainer
+            .find_resource(name)
+            .map(|id| explainer.resource(id, only).text())
+            .map_err(|error| error.to_string()),
+        (None, Some(node)) => Ok(explainer.node(node).text()),
+        (None, None) => {
+            let nodes = explainer.all_nodes().map(|node| explainer.node(node));
+            let resources = explainer.top().map(|id| explainer.resource(id, None));
+            Ok(happening(&Vec::from_iter(nodes), &Vec::from_iter(resources)))
+        }
+    }
+}
+
+/// The actions and their reasons, reduced to the subject.
+pub(crate) fn happening(nodes: &[NodeExplanation], resources: &[ResourceExplanation]) -> String {
+    let nodes = nodes.iter().filter(|node| !node.actions.is_empty());
+    let resources = resources
+        .iter()
+        .filter(|resource| !(resource.changes.is_empty() && resource.actions.is_empty()));
+    let texts = nodes.map(|node| node.text());
+    let resources = report(resources);
+    let texts = texts.chain((!resources.is_empty()).then_some(resources));
+    texts.collect::<Vec<_>>().join("\n")
+}
+
+/// Applies the assumed change. Returns the configuration, if the page has to replace it for that.
+fn assume(
+    cib: &mut Document,
+    now: Timestamp,
+    wanted: &Supposition,
+) -> Result<Option<ConfigText>, String> {
+    let Supposition { standby, online, node, .. } = wanted;
+    let scored = node.as_ref().filter(|_| wanted.operation.is_none());
+    for node in [standby.as_ref(), online.as_ref(), scored].into_iter().flatten() {
+        if status::node_id(cib, node).is_none() {
+            return Err(format!("there is no node '{node}'"));
+        }
+    }
+    for (node, value) in [(standby, Some("on")), (online, None)] {
+        if let Some(node) = node {
+            attributes::set_permanent(cib, node, "standby", value);
+        }
+    }
+    (wanted.resource.is_some() || wanted.unset.is_some())
+        .then(|| changed(cib, wanted, now))
+        .transpose()
+}
+
+/// The failures that are no longer survived after the assumed change, as far as drills find them in time.
+fn reserve_warnings(
+    cib: &Document,
+    now: Timestamp,
+    wanted: &Supposition,
+    conditions: &DrillConditions,
+) -> Option<Vec<TroubleText>> {
+    let mut after = cib.clone();
+    let is_change = assume(&mut after, now, wanted).ok()?.is_some() || wanted.standby.is_some();
+    if !is_change || DrillPolicy::of(cib) == DrillPolicy::Off {
+        return None;
+    }
+    let until = thread_time() + PATIENCE;
+    let found = impact([cib.clone(), after], now, conditions, |_| thread_time() < until);
+    let Ok(Impact::Known(warnings)) = found else {
+        return None;
+    };
+    let problem = |why: String| {
+        Problem::new(Severity::Warning, "This reduces the reserve").because(&why).into()
+    };
+    Some(warnings.into_iter().map(problem).collect())
+}
+
+fn supposed(mut cib: Document, now: Timestamp, wanted: Supposition) -> Result<Supposed, String> {
+    let config = assume(&mut cib, now, &wanted)?;
+    let settings = Settings {
+        schedule: true,
+        execute: true,
+        injections: Injections {
+            node_fail: wanted.off.into_iter().collect(),
+            ..Injections::default()
+        },
+        wall_clock: now.seconds,
+        ..Settings::default()
+    };
+    let simulated = simulate::run(&mut cib, now, &settings).map_err(|error| error.to_string())?;
+    let graph = simulated.decided.and_then(|(.., graph)| graph);
+    let graph = graph.map(|graph| PlannedGraph::of(0, &graph, &[]));
+    Ok(Supposed {
+        resources: view::resources_at(&cib, now).into_iter().map(Into::into).collect(),
+        amiss: problems(&cib, now, &[]).into_iter().map(Into::into).collect(),
+        actions: graph.map(|graph| graph.actions).unwrap_or_default(),
+        config,
+    })
+}
+
+/// Changes an option or a resource as wanted. Returns the changed configuration.
+fn changed(cib: &mut Document, wanted: &Supposition, now: Timestamp) -> Result<ConfigText, String> {
+    let expected = ["admin_epoch", "epoch"].map(|counter| status::number(cib, counter));
+    if let Some(option) = &wanted.unset {
+        edit::option::unset(cib, option);
+    }
+    match (&wanted.resource, wanted.operation) {
+        (Some(resource), Some(operation)) => {
+            operation::carry_out(cib, operation, resource, wanted.node.as_deref(), now)?;
+        }
+        (Some(resource), None) => rescore(cib, resource, wanted)?,
+        (None, _) => {}
+    }
+    let mut config = cib.clone();
+    if let Some(status) = config.child(config.root(), "status") {
+        config.remove(status);
+    }
+    Ok(ConfigText {
+        cib: config.to_xml(),
+        expected: expected.map(|number| number.to_string()).join("."),
+    })
+}
+
+/// Gives a resource other scores.
+fn rescore(cib: &mut Document, resource: &str, wanted: &Supposition) -> Result<(), String> {
+    let whole = constrain::outermost(cib, resource);
+    let Some(element) = edit::resource(cib, &whole) else {
+        return Err(format!("there is no resource '{resource}'"));
+    };
+    if let Some(stickiness) = &wanted.stickiness {
+        edit::meta::set(cib, element, "resource-stickiness", stickiness);
+    }
+    if let (Some(node), Some(score)) = (&wanted.node, &wanted.score) {
+        constrain::relocate(cib, &whole, node, score);
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;
