@@ -2,7 +2,7 @@
 //!
 //! To find, map, relocate and bind shared libraries takes a third of the time in which `lockstep`
 //! starts, and agents call it many times. What is linked in also runs whatever C library a host
-//! has, and keeps running while that is upgraded (`docs/decisions/0010`). Where an archive is
+//! has, and keeps running while that is upgraded (`docs/internals/decisions/0010`). Where an archive is
 //! missing, the shared library is linked as usual.
 //!
 //! Only the program itself: what else is made of this package (tests, the testbed) gets no more

@@ -10,7 +10,7 @@
 //! 4. [`settle`] determines which actions are needed and possible.
 //! 5. [`graph`] selects the actions to execute, and [`encode`] writes them.
 //!
-//! [`explain`] gives the reasons for a plan. `docs/engine.md` follows an example through all
+//! [`explain`] gives the reasons for a plan. `docs/internals/engine.md` follows an example through all
 //! passes. To plan after each event in a cluster, use a [`Planner`]: it makes the same plans in
 //! less time.
 //!

@@ -39,10 +39,17 @@ fn pages_show_what_the_program_prints() {
     assert!(typed > 0, "no page shows a command");
 }
 
-fn pages(docs: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(docs).unwrap();
-    let mut pages: Vec<PathBuf> = entries.map(|entry| entry.unwrap().path()).collect();
-    pages.retain(|path| path.extension().is_some_and(|extension| extension == "md"));
+fn pages(folder: &Path) -> Vec<PathBuf> {
+    let mut pages = Vec::new();
+    for entry in fs::read_dir(folder).unwrap() {
+        let path = entry.unwrap().path();
+        // The examples for C and Python are run by the tests of those bindings.
+        if path.is_dir() && !path.ends_with("engine") {
+            pages.extend(self::pages(&path));
+        } else if path.extension().is_some_and(|extension| extension == "md") {
+            pages.push(path);
+        }
+    }
     pages.sort();
     pages
 }

@@ -1,5 +1,5 @@
-//! The references name all that there is: each request of the API is in `docs/api.md`, each message
-//! between controllers and executors in `docs/protocol.md`.
+//! The references name all that there is: each request of the API is in `docs/reference/api.md`, each message
+//! between controllers and executors in `docs/internals/protocol.md`.
 
 use std::fs;
 use std::path::Path;
@@ -24,14 +24,14 @@ fn all_sources() -> String {
 
 #[test]
 fn every_request_is_in_the_reference_of_the_api() {
-    let page = include_str!("../../docs/api.md");
+    let page = include_str!("../../docs/reference/api.md");
     // Made from the code, which a test of the API sees to.
     let described = include_str!("../../docs/openapi.json");
     let described: serde_json::Value = serde_json::from_str(described).unwrap();
     for (path, methods) in described["paths"].as_object().unwrap() {
         for method in methods.as_object().unwrap().keys() {
             let request = format!("`{} {path}`", method.to_uppercase());
-            assert!(page.contains(&request), "docs/api.md has no {request}");
+            assert!(page.contains(&request), "docs/reference/api.md has no {request}");
         }
     }
 }
@@ -52,7 +52,7 @@ fn variants<'a>(code: &'a str, name: &str) -> Vec<&'a str> {
 
 #[test]
 fn every_message_is_in_the_reference_of_the_protocol() {
-    let page = include_str!("../../docs/protocol.md");
+    let page = include_str!("../../docs/internals/protocol.md");
     let code = all_sources();
     let enums = ["ToExecutor", "FromExecutor", "OrderRefusal", "ToController", "FromController"];
     for name in enums {
@@ -62,7 +62,10 @@ fn every_message_is_in_the_reference_of_the_protocol() {
                 continue;
             }
             let is_told = [" ", "`"].iter().any(|end| page.contains(&format!("`{message}{end}")));
-            assert!(is_told, "docs/protocol.md does not say what {name}::{message} is for");
+            assert!(
+                is_told,
+                "docs/internals/protocol.md does not say what {name}::{message} is for"
+            );
         }
     }
 }

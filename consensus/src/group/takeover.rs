@@ -41,7 +41,7 @@
 //! candidate's log must be the most complete one. No other member can decide anything: a majority
 //! would need one of the participants, and the other half, if it tried the same, has processes that
 //! ended in between and are not in step (`in_step`). The proof is in
-//! `docs/decisions/0012-take-over-by-half.md`.
+//! `docs/internals/decisions/0012-take-over-by-half.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

@@ -29,7 +29,7 @@ fn commands(page: &str) -> Vec<&str> {
 
 #[test]
 fn commands_of_the_guide_are_commands() {
-    let found = commands(include_str!("../../../docs/operate.md"));
+    let found = commands(include_str!("../../../docs/start/tutorial.md"));
     assert!(found.len() > 50, "{found:?}");
     for command in found {
         // If an option wants a value that only the reader knows, the guide names the option.

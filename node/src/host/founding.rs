@@ -4,7 +4,7 @@
 //! The machines with which a cluster is founded need no agreement beforehand: all derive the same certificate authority
 //! from the secret and the list of nodes, and become the first members of one Raft group. Each machine first asks the
 //! others. If they belong to a cluster already, it joins that one instead.
-//! [Decision 14](../../docs/decisions/0014-founding-from-corosync-conf.md) has the reasons.
+//! [Decision 14](../../docs/internals/decisions/0014-founding-from-corosync-conf.md) has the reasons.
 //!
 //! | file | contents |
 //! |---|---|

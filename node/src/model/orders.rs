@@ -1,7 +1,7 @@
 //! Orders from controllers to executors, and reports of their results.
 //!
 //! A controller gives an [`Order`] for an action of a plan. The executor carries it out and answers
-//! with a [`Report`]. `docs/protocol.md` describes the sequence, and which messages may be lost or
+//! with a [`Report`]. `docs/internals/protocol.md` describes the sequence, and which messages may be lost or
 //! repeated.
 
 mod capacity;

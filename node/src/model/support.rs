@@ -2,7 +2,7 @@
 //!
 //! [`LISTS`] has every option, element and kind of agent in Pacemaker's configuration with its
 //! [`Fate`]. [`missing`] finds unsupported ones in a configuration, so that none is ignored silently.
-//! `docs/options.md` shows the lists to users; a test compares both.
+//! `docs/reference/options.md` shows the lists to users; a test compares both.
 
 mod elements;
 mod options;

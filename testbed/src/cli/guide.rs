@@ -14,9 +14,9 @@ use lockstep_testbed::say;
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Args {
     /// The guide
-    #[arg(default_value = "docs/operate.md")]
+    #[arg(default_value = "docs/start/tutorial.md")]
     page: PathBuf,
-    /// Make the machines a cluster with fencing first, as docs/operate.md does
+    /// Make the machines a cluster with fencing first, as docs/start/tutorial.md does
     #[arg(long)]
     founded: bool,
     /// The `lockstep` that hosts run, if not this one's own
@@ -57,7 +57,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         return Ok(tell(&page, guide::type_all(&steps, &into, &say)));
     }
     if args.founded {
-        let path = args.page.with_file_name("operate.md");
+        let path = args.page.with_file_name("../start/tutorial.md");
         let operate = std::fs::read_to_string(&path).map_err(|error| {
             let text =
                 format!("{}, which --founded takes the first steps from: {error}", path.display());

@@ -1,7 +1,7 @@
 //! Declares every option that a configuration can contain.
 //!
 //! These tables are the only place for an option's name, default, possible values and meaning.
-//! Checks, suggestions, `lockstep option`, the answers of Pacemaker's tools and `docs/options.md` are
+//! Checks, suggestions, `lockstep option`, the answers of Pacemaker's tools and `docs/reference/options.md` are
 //! made from them.
 
 mod cluster;

@@ -1,7 +1,7 @@
 //! A fast parser for the usual command lines of `simulate`.
 //!
 //! Scripts start `simulate` for thousands of files, and building clap's description of 45 options
-//! takes a tenth of the time of planning for a small cluster (`docs/performance.md`). Anything that
+//! takes a tenth of the time of planning for a small cluster (`docs/reference/performance.md`). Anything that
 //! this parser does not understand is left to clap, errors included. A test compares both.
 
 use std::ffi::OsString;

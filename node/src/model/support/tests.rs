@@ -5,7 +5,7 @@ use lockstep_engine::parse::Limits;
 
 use super::*;
 
-const PAGE: &str = include_str!("../../../../docs/options.md");
+const PAGE: &str = include_str!("../../../../docs/reference/options.md");
 const GRAMMAR: &str = include_str!("../../../../engine/src/cib/schema/grammar/cib.grammar");
 
 /// The lists as the page shows them.
@@ -68,12 +68,12 @@ fn the_page_shows_the_lists() {
     let (introduction, shown) = PAGE.split_at(PAGE.find("\n## ").expect("a list"));
     let tables = tables();
     if std::env::var_os("LOCKSTEP_UPDATE").is_some() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/options.md");
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/options.md");
         std::fs::write(path, format!("{introduction}{tables}")).expect("the page");
         return;
     }
     let differs = tables.lines().zip(shown.lines()).find(|(is, was)| is != was);
-    assert_eq!(differs, None, "LOCKSTEP_UPDATE=1 writes docs/options.md again");
+    assert_eq!(differs, None, "LOCKSTEP_UPDATE=1 writes docs/reference/options.md again");
     assert_eq!(tables.lines().count(), shown.lines().count());
 }
 

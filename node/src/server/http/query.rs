@@ -18,7 +18,7 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequestParts<S> for Parameters<T> 
         match Query::try_from_uri(&parts.uri) {
             Ok(Query(read)) => Ok(Self(read)),
             Err(error) => {
-                let hint = Some("docs/api.md lists the parameters of each request");
+                let hint = Some("docs/reference/api.md lists the parameters of each request");
                 Err(problem(StatusCode::BAD_REQUEST, error.body_text(), hint))
             }
         }

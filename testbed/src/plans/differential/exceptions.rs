@@ -1,5 +1,5 @@
 //! Differences in which Pacemaker is wrong. Each has a name, a reason, and a section in
-//! `docs/differences.md`. Every other difference is a fault of the engine.
+//! `docs/pacemaker/differences.md`. Every other difference is a fault of the engine.
 
 use super::compare::{Difference, Kind};
 use super::planner::Answer;

@@ -173,7 +173,7 @@ fn elements_survive_being_written_and_read() {
 
 #[test]
 fn exceptions_are_told_of_in_the_documentation() {
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/differences.md");
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/pacemaker/differences.md");
     let page = std::fs::read_to_string(page).expect("the page of differences");
     let told: Vec<&str> = page
         .lines()
