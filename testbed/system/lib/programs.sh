@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Sourced by scripts that test the optimised programs.
 #   LOCKSTEP_PROGRAMS=DIR  a folder with lockstep and lockstep-testbed, to spare building them
 

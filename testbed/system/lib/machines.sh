@@ -1,7 +1,8 @@
+# shellcheck shell=bash
 # Sourced by scripts that need machines with systemd and nothing but Debian: containers, on a network that nothing else is
 # on. All of it ends with the script.
 #   LOCKSTEP_DEBIAN=DIR    a root folder that debootstrap has made, to spare making one
-. .ci/programs
+. testbed/system/lib/programs.sh
 
 # A command that fails without a word is named.
 set -o errtrace
@@ -34,6 +35,18 @@ make_debian() {
     export LOCKSTEP_DEBIAN=$work/debian
     read -r mirror release < <(apt-get indextargets --format '$(SITE) $(CODENAME)' 'Created-By: Packages' 'Origin: Debian')
     quietly debootstrap --variant=minbase --include=dbus,rpm,systemd-sysv "${1:-$release}" "$LOCKSTEP_DEBIAN" "$mirror"
+}
+
+# install_there PACKAGE...: installs packages in that root folder, and starts none of their services.
+install_there() {
+    cp /etc/resolv.conf "$LOCKSTEP_DEBIAN/etc/"
+    printf '#!/bin/sh\nexit 101\n' >"$LOCKSTEP_DEBIAN/usr/sbin/policy-rc.d"
+    chmod 755 "$LOCKSTEP_DEBIAN/usr/sbin/policy-rc.d"
+    DEBIAN_FRONTEND=noninteractive quietly unshare --mount chroot "$LOCKSTEP_DEBIAN" sh -ec "
+        mount -t proc proc /proc
+        apt-get update
+        apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io $*"
+    rm "$LOCKSTEP_DEBIAN/usr/sbin/policy-rc.d"
 }
 
 # own_groups: this script's control groups, in the hierarchies in which systemd tracks processes.
@@ -97,6 +110,8 @@ boot() {
     container[$1]=$!
     (await has_booted "$1") 2>/dev/null || { cat "$work/$1/console" >&2; exit 1; }
     has_booted "$1"
+    # For functions that run in the background.
+    echo "${first[$1]}" >"$work/$1/first"
     nsenter --target "${first[$1]}" --net ip address add "10.77.0.${1#n}/24" dev host0
     nsenter --target "${first[$1]}" --net ip link set host0 up
 }
