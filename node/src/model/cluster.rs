@@ -5,6 +5,7 @@
 //! leader knows (connections, orders under way) is in [`crate::model::controller`].
 
 pub mod action;
+mod additions;
 pub mod agreement;
 pub mod command;
 mod configuration;
@@ -53,6 +54,7 @@ pub use status::{attributes, failures, recurring};
 pub(crate) use upkeep::base_name;
 
 use action::{carry_out_here, guest_that_goes_down, is_own};
+use additions::Additions;
 use agreement::Agreement;
 use command::{Command, ControllerId, Entry, Epoch};
 use event::{Event, What};
@@ -171,6 +173,7 @@ pub struct Cluster {
     /// For each node, the last plan before its executor's present process started. Results of
     /// orders up to that plan say nothing about the node's present state.
     lives: BTreeMap<String, u64>,
+    additions: Additions,
     derived: Derived,
     policy: Arc<dyn Policy>,
 }
@@ -224,6 +227,7 @@ impl Cluster {
             versions: Versions::default(),
             earlier: Earlier::default(),
             lives: BTreeMap::new(),
+            additions: Additions::default(),
             derived: Derived::new(name),
             policy,
         }

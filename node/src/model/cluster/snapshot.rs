@@ -4,7 +4,7 @@
 //! digest of the controller that made the snapshot.
 //!
 //! The layout is the latest one that all members can read ([`Versions::layout`]). Layouts since
-//! [`OLDEST`] can be read. Layout 6 is a snapshot of an earlier layout, [compressed](compress).
+//! [`OLDEST`] can be read. Layout 6 is a snapshot of any other layout, [compressed](compress).
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -17,6 +17,7 @@ use flate2::bufread::{ZlibDecoder, ZlibEncoder};
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 
+use super::additions::Additions;
 use super::agreement::Agreement;
 use super::fencings::Fencings;
 use super::history::{Endings, History};
@@ -30,7 +31,7 @@ use crate::base::codec;
 mod tests;
 
 /// The latest layout that this program knows.
-pub(super) const NEWEST: u16 = COMPRESSED;
+pub(super) const NEWEST: u16 = 7;
 const COMPRESSED: u16 = 6;
 /// The oldest supported layout. Earlier ones were never released.
 const OLDEST: u16 = 4;
@@ -58,8 +59,9 @@ struct Snapshot {
     lives: BTreeMap<String, u64>,
 }
 
-/// Layout 5. Layout 4, which is still written for older members, lacks the second part.
-type Newest = (Snapshot, Earlier);
+/// Layout 7. Layouts that are still written for older members are shorter: layout 5 lacks the third
+/// part, and layout 4 also the second.
+type Newest = (Snapshot, Earlier, Additions);
 
 #[derive(Encode, Decode)]
 struct SavedTransition {
@@ -132,6 +134,7 @@ impl Cluster {
             versions,
             earlier,
             lives,
+            additions,
             derived: _,
             policy: _,
         } = self;
@@ -168,6 +171,11 @@ impl Cluster {
         if layout >= 5 {
             bytes.extend(codec::encode(earlier));
         }
+        if layout >= 7 {
+            bytes.extend(codec::encode(additions));
+        } else {
+            debug_assert_eq!(*additions, Additions::default(), "lost in layout {layout}");
+        }
         bytes
     }
 
@@ -193,7 +201,10 @@ impl Cluster {
         if layout < 5 {
             whole.extend(codec::encode(&Earlier::default()));
         }
-        let (snapshot, earlier): Newest =
+        if layout < 7 {
+            whole.extend(codec::encode(&Additions::default()));
+        }
+        let (snapshot, earlier, additions): Newest =
             codec::decode(&whole).map_err(|error| malformed(error.to_string()))?;
         if snapshot.name != name {
             return Err(SnapshotError::OfAnother(snapshot.name));
@@ -222,6 +233,7 @@ impl Cluster {
             versions: snapshot.versions,
             lives: snapshot.lives,
             earlier,
+            additions,
             derived: Derived::new(name),
             name: snapshot.name,
             policy,

@@ -73,7 +73,9 @@ impl Versions {
     pub fn layout(&self) -> u16 {
         match self.level {
             0 | 1 => 4,
-            _ => 5,
+            2..=4 => 5,
+            // Layout 6 stands for compression.
+            _ => 7,
         }
     }
 

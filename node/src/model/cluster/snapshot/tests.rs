@@ -17,7 +17,7 @@ fn a_snapshot_that_is_none_is_refused_whatever_it_is() {
     for (layout, expected) in [
         (
             9,
-            "the snapshot has layout 9, and this version only knows layouts up to 6: upgrade this controller and start it again",
+            "the snapshot has layout 9, and this version only knows layouts up to 7: upgrade this controller and start it again",
         ),
         (3, "the snapshot cannot be read: no release has written layout 3"),
     ] {
@@ -65,12 +65,9 @@ fn snapshots_in_all_layouts_of_releases_are_read() {
     let mut rig = Rig::ready(&policy);
     rig.plan();
     let good = rig.cluster().snapshot();
-    let (_, earlier): Newest = codec::decode(&good[2..]).unwrap();
-    for layout in OLDEST..COMPRESSED {
-        let later = match layout {
-            4 => codec::encode(&earlier).len(),
-            _ => 0,
-        };
+    let (_, earlier, additions): Newest = codec::decode(&good[2..]).unwrap();
+    let (earlier, additions) = (codec::encode(&earlier).len(), codec::encode(&additions).len());
+    for (layout, later) in [(OLDEST, earlier + additions), (5, additions), (NEWEST, 0)] {
         let mut older = good[..good.len() - later].to_vec();
         older[..2].copy_from_slice(&layout.to_le_bytes());
         let restored = Cluster::restore("test", &older, policy.clone()).unwrap();
@@ -100,5 +97,14 @@ fn a_compressed_snapshot_restores_the_same_state_unless_it_is_damaged() {
 
 #[test]
 fn the_newest_level_writes_the_newest_layout() {
-    assert_eq!(Versions::founded_at(command::VERSION).layout(), COMPRESSED - 1);
+    assert_eq!(Versions::founded_at(command::VERSION).layout(), NEWEST);
+}
+
+#[test]
+fn a_group_of_level_4_writes_nothing_that_its_release_cannot_read() {
+    let cluster = Cluster::new("test", 3, Scripted::new(Vec::new())).founded_at(4);
+    let saved = cluster.snapshot();
+    assert_eq!(saved[..2], 5_u16.to_le_bytes());
+    let (snapshot, earlier): (Snapshot, Earlier) = codec::decode(&saved[2..]).unwrap();
+    assert!(codec::encode(&(snapshot, earlier)) == saved[2..], "nothing follows");
 }

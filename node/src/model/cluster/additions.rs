@@ -1,0 +1,11 @@
+//! The part of the replicated state that level 5 adds.
+//!
+//! Snapshots contain it from layout 7 on. Below level 5 it must keep its default value, because a
+//! controller that restores a snapshot would lose it. Once level 5 is released, another field needs
+//! another layout.
+
+use bincode::{Decode, Encode};
+
+/// The state that snapshots of layout 7 have in addition to those of layout 5.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Additions {}
