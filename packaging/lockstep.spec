@@ -41,7 +41,7 @@ mv %{buildroot}/usr/lib/pacemaker %{buildroot}/usr/libexec/
 mkdir -p %{buildroot}/usr/lib/ocf/resource.d %{buildroot}/usr/share/pacemaker
 cp -r %{tree}/agents %{buildroot}/usr/lib/ocf/resource.d/pacemaker
 cp -r %{tree}/alerts %{buildroot}/usr/share/pacemaker/alerts
-cp -r %{tree}/doc/README.md %{tree}/doc/CHANGELOG.md %{tree}/doc/docs %{tree}/doc/packaging %{buildroot}%{_docdir}/lockstep/
+cp -r %{tree}/doc/README.md %{tree}/doc/CHANGELOG.md %{tree}/doc/SECURITY.md %{tree}/doc/docs %{tree}/doc/packaging %{buildroot}%{_docdir}/lockstep/
 cp %{tree}/doc/LICENSE %{buildroot}%{_datadir}/licenses/lockstep/
 
 %post

@@ -1,7 +1,7 @@
 //! Extreme inputs: absurd numbers, loops, unknown names. Each must lead to a plan, or to an error
 //! with a position, within a time limit. None may crash the process.
 //!
-//! `docs/reference/performance.md` has the limits. Plans are also executed, with all output enabled.
+//! `docs/reference/limits.md` has the limits. Plans are also executed, with all output enabled.
 
 use std::fmt::Write as _;
 use std::sync::mpsc;

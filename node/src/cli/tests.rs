@@ -29,7 +29,13 @@ fn commands(page: &str) -> Vec<&str> {
 
 #[test]
 fn commands_of_the_guide_are_commands() {
-    let found = commands(include_str!("../../../docs/start/tutorial.md"));
+    let pages = [
+        include_str!("../../../docs/start/tutorial.md"),
+        include_str!("../../../docs/operate/everyday.md"),
+        include_str!("../../../docs/operate/fencing.md"),
+        include_str!("../../../docs/operate/troubleshooting.md"),
+    ];
+    let found: Vec<&str> = pages.into_iter().flat_map(commands).collect();
     assert!(found.len() > 50, "{found:?}");
     for command in found {
         // If an option wants a value that only the reader knows, the guide names the option.
