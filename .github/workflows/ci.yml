@@ -6,13 +6,11 @@ permissions: { contents: read }
 jobs:
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
-      - run: rustup toolchain install nightly --profile minimal
-      - uses: Swatinem/rust-cache@v2
-        with: { cache-directories: ~/.cache/lockstep-ci }
-      - run: .ci/run
+      - uses: ./.github/actions/debian
+        with: { script: .ci/run }
   # Digests of plans are the same on every machine.
   other-machine:
     runs-on: ubuntu-24.04-arm

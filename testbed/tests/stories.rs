@@ -25,7 +25,7 @@ fn text(story: &Path, name: &str) -> String {
 /// next.
 fn titles(steps: &str) -> Vec<String> {
     let lines = steps.lines().map(|line| line.split('#').next().unwrap_or_default());
-    let before = ["hosts", "feeds", "remote", "guest", "quorum"];
+    let before = ["hosts", "feeds", "remote", "guest", "secret", "quorum"];
     let mut titles = vec!["start".to_owned()];
     let mut goes_on = false;
     for line in lines {

@@ -2,6 +2,7 @@
 # Sourced by scripts that need machines with systemd and nothing but Debian: containers, on a network that nothing else is
 # on. All of it ends with the script.
 #   LOCKSTEP_DEBIAN=DIR    a root folder that debootstrap has made, to spare making one
+. testbed/system/lib/debian.sh
 . testbed/system/lib/programs.sh
 
 # A command that fails without a word is named.
@@ -10,29 +11,23 @@ trap 'echo "FAILED at line $LINENO of ${BASH_SOURCE[0]}: $BASH_COMMAND" >&2' ERR
 
 # install_here PACKAGE...: what the script itself needs. Ends it where there is nothing to do that with.
 install_here() {
-    local missing
-    # It fails if it knows nothing of a package, and answers for the others.
-    missing=$({ dpkg-query --show --showformat '${db:Status-Status} ${Package}\n' "$@" 2>&1 || true; } |
-        sed -n 's/^not-installed //p; s/.*no packages found matching //p' | xargs)
     if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
-        echo "SKIPPED: needs root on Debian${missing:+, and the packages $missing}"
+        echo "SKIPPED: needs root on Debian"
         exit 0
     fi
-    if [ -n "$missing" ]; then
-        apt-get update -q
-        # shellcheck disable=SC2086
-        apt-get install -qy --no-install-recommends $missing
-    fi
+    install_packages "$@"
 }
 
 say() { printf -- '--> %s\n' "$*"; }
 quietly() { "$@" >"$work/log" 2>&1 || { tail -n 40 "$work/log" >&2; exit 1; }; }
 
 # make_debian [RELEASE]: a root folder, of this machine's release if none is given.
+# shellcheck disable=SC2120
 make_debian() {
     local mirror release
     [ -z "${LOCKSTEP_DEBIAN:-}" ] || return 0
     export LOCKSTEP_DEBIAN=$work/debian
+    # shellcheck disable=SC2016
     read -r mirror release < <(apt-get indextargets --format '$(SITE) $(CODENAME)' 'Created-By: Packages' 'Origin: Debian')
     quietly debootstrap --variant=minbase --include=dbus,rpm,systemd-sysv "${1:-$release}" "$LOCKSTEP_DEBIAN" "$mirror"
 }

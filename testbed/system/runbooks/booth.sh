@@ -6,7 +6,7 @@ for machine in "${machines[@]}"; do
     echo /usr/lib/booth-netlink.so >"$work/$machine/root/etc/ld.so.preload"
 done
 await_pcsd
-type_page docs/booth.md
+type_page docs/pacemaker/booth.md
 await runs_db n1
 ! runs_db n2 || fail "db runs without a ticket"
 say "the site with the ticket is cut off: the other one takes over"

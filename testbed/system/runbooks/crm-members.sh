@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Removes a machine with crmsh, and makes it the quorum device.
-type_page docs/crm.md
+type_page docs/pacemaker/crmsh.md
 say "n3 leaves, and becomes the quorum device"
 on n1 crm cluster remove -y n3
 await has_votes n1 2

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
 # Founds a cluster with pcs, as the manual says, and loses the machine with the web site.
 await_pcsd
-type_page docs/pcs.md
+type_page docs/pacemaker/pcs.md
 site_survives

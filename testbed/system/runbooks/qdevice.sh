@@ -3,7 +3,7 @@
 await_pcsd
 on n1 pcs host auth n1 n2 -u hacluster -p secret
 on n1 pcs cluster setup shop n1 n2 --start --wait=60
-type_page docs/qdevice.md
+type_page docs/pacemaker/qdevice.md
 await has_votes n1 3
 await says n1 'State:\s+Connected' pcs quorum device status
 await says n3 'Cluster "shop"' pcs qdevice status net shop

@@ -1,0 +1,29 @@
+name: Run a script of .ci on Debian
+description: The checks make namespaces and machines, so they run as root in a privileged container.
+inputs:
+  script: { description: The script and its arguments, required: true }
+runs:
+  using: composite
+  steps:
+    - uses: actions/cache@v4
+      with:
+        path: ~/cache
+        key: ${{ github.job }}-${{ strategy.job-index }}-${{ github.run_id }}
+        restore-keys: ${{ github.job }}-${{ strategy.job-index }}-
+    - shell: bash
+      env:
+        SCRIPT: ${{ inputs.script }}
+        # These cases were recorded from Pacemaker's suite, and cannot be downloaded in that form.
+        LOCKSTEP_LEAVE_OUT: calls of its tools
+      run: |
+        testbed/system/get-cases
+        mkdir -p ~/cache ~/tmp
+        # Overlay mounts need a /tmp that is not an overlay itself.
+        docker run --rm --privileged --init --cgroupns=host \
+          --env CI --env LOCKSTEP_LEAVE_OUT --env LOCKSTEP_FUZZ_SECONDS --env LOCKSTEP_FUZZ_KEEP --env LOCKSTEP_SANITIZER \
+          --volume "$PWD/..:/checkout" --volume ~/cache:/root/.cache --volume ~/tmp:/tmp \
+          --workdir "/checkout/${PWD##*/}" rust:1-bookworm \
+          sh -c "chmod 1777 /tmp && git config --global safe.directory '*' && rustup component add clippy rustfmt && $SCRIPT"
+    - shell: bash
+      if: always()
+      run: sudo chown -R "$USER" ~/cache .

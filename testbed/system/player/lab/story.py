@@ -1,0 +1,348 @@
+"""What happens in a story: the lines of `steps`, played on a cluster."""
+
+import hashlib
+import os
+import time
+from concurrent.futures import ThreadPoolExecutor
+from xml.etree import ElementTree
+
+from lab.pacemaker import until
+
+QUIET = 2.0  # seconds without news after which a cluster that says that it is idle is believed
+PATIENCE = 100  # seconds after which a cluster that does not come to rest has had its chance
+WATCHING = {"monitor", "status", "list", "metadata", "meta-data", "validate-all"}
+
+
+class Story:
+    """A folder with `cib.xml`, `steps` and `expected`."""
+
+    def __init__(self, folder):
+        self.folder, self.name = folder, os.path.basename(folder.rstrip("/"))
+        self.members, self.quorum, self.steps = ["n1", "n2", "n3"], [], []
+        self.others, self.feeds, self.guests, self.secrets = [], {}, {}, []
+        with open(f"{folder}/steps") as file:
+            for line in file:
+                words = line.split("#")[0].split()
+                match words:
+                    case []:
+                        pass
+                    case ["hosts", *hosts]:
+                        self.members = hosts
+                    case ["remote", *hosts]:
+                        self.others = hosts
+                    case ["guest", host, service]:
+                        self.guests[host] = service
+                    case ["feeds", host, *feeds]:
+                        self.feeds[host] = feeds
+                    case ["secret", resource, parameter, *hosts]:
+                        self.secrets.append((f"{resource}/{parameter}", hosts))
+                    case ["quorum", *option]:
+                        self.quorum.append(" ".join(option))
+                    case _:
+                        self.steps.append(words)
+
+    def cib(self):
+        with open(f"{self.folder}/cib.xml") as file:
+            return ElementTree.fromstring(file.read())
+
+
+class Restless(Exception):
+    """A cluster always has something to do, so that what came next would say nothing."""
+
+
+class Player:
+    """Plays a story on a cluster, and writes into the lab's trace which step it is at."""
+
+    def __init__(self, story, lab, cluster, say=lambda text: None):
+        self.story, self.lab, self.cluster, self.say = story, lab, cluster, say
+        self.titles, self.problems, self.seen, self.counted = [], {}, [], None
+
+    def play(self):
+        try:
+            self.play_all()
+        except Restless:
+            pass
+
+    def play_all(self):
+        story, lab = self.story, self.lab
+        for host in [*story.members, *story.others, *story.guests]:
+            lab.add(host, story.feeds.get(host, ["main"]))
+        lab.guests, lab.booted = story.guests, self.cluster.up
+        self.begin("start")
+        for host in story.members + story.others:
+            lab.boot(host)
+            self.share_secrets(host)
+            self.cluster.up(host)
+        self.await_online(story.members, True)
+        self.settle()
+        self.load()
+        self.settle()
+        wait = True
+        for words in story.steps:
+            self.begin(" ".join(words), wait)
+            wait = words[-1] != "&"
+            words = words if wait else words[:-1]
+            getattr(self, "step_" + words[0].replace("-", "_"), self.command)(*words)
+            if wait and words[0] not in ("fail", "mend", "count"):
+                self.settle()
+        self.begin("end")
+
+    def begin(self, title, new=True):
+        """A step begins; what does not wait for the step before belongs to it."""
+        self.say(title)
+        self.titles.append(title if new else f"{self.titles.pop()} {title}")
+        self.lab.write("step", f"{len(self.titles)}\n")
+
+    def problem(self, text, detail=""):
+        """What did not work is part of the trace; what the cluster said about it is not."""
+        self.problems[f"= `{self.titles[-1]}`: {text}"] = detail
+
+    def host(self, but=None):
+        """A host that answers for the cluster: the first one that runs, and has its cable if any has."""
+        awake = [host for host in self.lab.awake() if host in self.story.members]
+        return min(awake, key=lambda host: (host == but, host in self.lab.unplugged))
+
+    def share_secrets(self, host):
+        """Leaves what `cibsecret` would on a host that knows a secret."""
+        for name, hosts in self.story.secrets:
+            if host in hosts:
+                path = f"/var/lib/pacemaker/lrm/secrets/{name}"
+                self.lab.put(host, path, "sesame")
+                self.lab.put(host, f"{path}.sign", hashlib.md5(b"sesame").hexdigest())
+
+    def services(self):
+        """What really runs, and where."""
+        folder = f"{self.lab.shared}/services"
+        for host in sorted(os.listdir(folder)):
+            for name in sorted(os.listdir(f"{folder}/{host}")):
+                with open(f"{folder}/{host}/{name}") as role:
+                    yield f"{host} runs {name}: {role.read().strip()}"
+
+    # Waiting
+
+    def calls(self):
+        """The calls of agents so far: step, node, kind, name, action, environment…; and how they ended."""
+        return read_calls(self.lab.shared + "/trace")
+
+    def settle(self):
+        """Waits until the cluster has nothing left to do, and does nothing."""
+        end, news, since = time.monotonic() + PATIENCE, None, 0.0
+        while time.monotonic() < end:
+            calls = self.calls()
+            running = [call for call in calls if call.code is None and self.lab.lives(call.id)]
+            changes = [call for call in calls if call.action not in WATCHING]
+            state = (len(changes), bool(running), not self.lab.awake() or self.cluster.idle())
+            if state != news or running or not state[2]:
+                news, since = state, time.monotonic()
+            elif time.monotonic() - since > QUIET:
+                return
+            time.sleep(0.3)
+        self.problem("did not come to rest; the story ends here")
+        raise Restless
+
+    def await_online(self, hosts, online):
+        """Waits until the cluster knows that hosts are there, or are not."""
+
+        def seen():
+            if not self.lab.awake():
+                return not online
+            try:
+                asked = self.host()
+                nodes = ElementTree.fromstring(self.cluster.status(asked)).find("nodes")
+            except (ElementTree.ParseError, ValueError):
+                return False
+            if asked in self.lab.unplugged:
+                return True
+            states = {
+                node.get("name"): node.get("online") == "true" and node.get("pending") != "true"
+                for node in (nodes if nodes is not None else [])
+            }
+            return all(states.get(host, False) == online for host in hosts)
+
+        try:
+            until(seen, 60, f"{' '.join(hosts)} to be {'online' if online else 'offline'}")
+        except TimeoutError as error:
+            self.problem(str(error))
+
+    # Steps
+
+    def command(self, verb, *words):
+        """A step that is one command, on either cluster."""
+        command = self.cluster.COMMANDS[verb].format(*words)
+        code, said = self.lab.run(self.host(but=words[0] if verb == "fence" else None), *command.split(), timeout=130)
+        if code:
+            self.problem("failed", f"`{command}` ended with {code}: {said.strip()}")
+
+    def step_wait(self, _, seconds="0"):
+        time.sleep(float(seconds))
+
+    def step_fail(self, _, name, action, *how):
+        """fail NAME ACTION [on NODE] [with CODE] [after SECONDS] [apart] [twice|always]: what the next calls will do."""
+        words = [word for word in how if word not in ("always", "twice", "apart")]
+        given = dict(zip(words[::2], words[1::2]))
+        code = given.get("with", "0" if "after" in given else "1")
+        times = "all" if "always" in how else 2 if "twice" in how else 1
+        self.lab.write(
+            f"faults/{name}.{action}.{given.get('on', 'any')}",
+            f"{times} {code} {given.get('after', '0')} {'apart' if 'apart' in how else ''}\n",
+        )
+
+    def step_mend(self, _, name, action):
+        for node in [*self.lab.first, "any"]:
+            path = f"{self.lab.shared}/faults/{name}.{action}.{node}"
+            if os.path.exists(path):
+                os.unlink(path)
+
+    def step_die(self, _, name, *on):
+        """die NAME [on NODE]: a service ends by itself. Goes on when a monitor has seen it, or none has for 8 s."""
+        before = len(self.calls())
+        for node in on[1:] or os.listdir(f"{self.lab.shared}/services"):
+            path = f"{self.lab.shared}/services/{node}/{name}"
+            if os.path.exists(path):
+                os.unlink(path)
+        try:
+            until(lambda: any(call.name == name and call.code == "7" for call in self.calls()[before:]), 8, "")
+        except TimeoutError:
+            pass
+
+    def step_by_hand(self, _, name, node):
+        """by-hand NAME NODE: an operator starts a service without asking the cluster."""
+        self.lab.write(f"services/{node}/{name}", "Started\n")
+
+    def step_count(self, _):
+        """Notes how many actions ran at the same time in the step before."""
+        self.counted = len(self.titles) - 1
+
+    def step_look(self, _):
+        """Notes where services run."""
+        self.seen += [f"= by `{self.titles[-1]}`: {line}" for line in self.services()]
+
+    def step_power_off(self, _, *hosts):
+        for host in hosts:
+            self.lab.power_off(host)
+        self.await_online(hosts, False)
+
+    def step_freeze(self, _, host):
+        self.lab.freeze(host)
+        self.await_online([host], False)
+
+    def step_unplug(self, _, host):
+        self.lab.cable(host, False)
+        self.await_online([host], False)
+
+    def step_plug(self, _, host):
+        self.lab.cable(host, True)
+
+    def step_boot(self, _, *hosts):
+        """Hosts are switched on, or their cluster started again."""
+        for host in hosts:
+            if host not in self.lab.first:
+                self.lab.boot(host)
+            self.lab.left.discard(host)
+        for host in hosts:
+            self.cluster.up(host)
+        self.await_online(hosts, True)
+
+    def step_shutdown(self, _, host):
+        self.cluster.down(host)
+        self.lab.left.add(host)
+        self.await_online([host], False)
+
+    def step_halt(self, _, *hosts):
+        """Machines are shut down: their service managers end the cluster, then the power is off."""
+
+        def halt(host):
+            self.cluster.end_unit(host)
+            self.lab.power_off(host)
+
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(halt, hosts))
+        self.await_online(hosts, False)
+
+    def step_set(self, _, name, setting):
+        """set RESOURCE PARAMETER=VALUE"""
+        self.change(f".//*[@id='{name}']", "instance_attributes", setting)
+
+    def step_meta(self, _, name, setting):
+        """meta RESOURCE NAME=VALUE"""
+        self.change(f".//*[@id='{name}']", "meta_attributes", setting)
+
+    def step_option(self, _, setting):
+        """option NAME=VALUE, of the cluster"""
+        self.change("configuration/crm_config", "cluster_property_set", setting)
+
+    def step_delete(self, _, name):
+        """delete RESOURCE, and the constraints that name it"""
+
+        def edit(cib):
+            for owner in list(cib.find("configuration").iter()):
+                for element in list(owner):
+                    if name in [element.get(key) for key in ("id", "rsc", "with-rsc", "first", "then")]:
+                        owner.remove(element)
+
+        self.edit(edit)
+
+    # The configuration
+
+    def load(self):
+        """Has the cluster take the story's configuration."""
+        wanted = self.story.cib().find("configuration")
+
+        def edit(cib):
+            configuration = cib.find("configuration")
+            for section in wanted:
+                there = configuration.find(section.tag)
+                if there is None:
+                    configuration.append(section)
+                elif section.tag != "nodes":
+                    there.extend(section)
+
+        self.edit(edit)
+
+    def change(self, where, kind, setting):
+        name, value = setting.split("=", 1)
+
+        def edit(cib):
+            owner = cib.find(where)
+            pair = owner.find(f"{kind}/nvpair[@name='{name}']")
+            if pair is None:
+                pairs = owner.find(kind)
+                if pairs is None:
+                    pairs = ElementTree.Element(kind, id=f"{owner.get('id', 'options')}-{kind}")
+                    owner.insert(0, pairs)
+                pair = ElementTree.SubElement(pairs, "nvpair", id=f"{pairs.get('id')}-{name}", name=name)
+            pair.set("value", value)
+
+        self.edit(edit)
+
+    def edit(self, edit):
+        host = self.host()
+        before = self.cluster.configuration(host)
+        cib = ElementTree.fromstring(before)
+        edit(cib)
+        code, said = self.cluster.configure(host, before, ElementTree.tostring(cib, encoding="unicode"))
+        if code:
+            self.problem("the configuration was refused", said.strip())
+
+
+class Call:
+    """One call of an agent."""
+
+    def __init__(self, place, fields):
+        self.id, step, self.node, self.kind, self.name, self.action, *pairs = fields
+        self.step, self.code, self.begun, self.ended = int(step), None, place, None
+        self.environment = dict(pair.split("=", 1) for pair in pairs if "=" in pair)
+
+
+def read_calls(path):
+    calls, open_calls = [], {}
+    with open(path, errors="replace") as trace:
+        for place, line in enumerate(trace):
+            what, *fields = line.rstrip("\n").split("\t")
+            if what == "begin" and len(fields) > 5:
+                call = open_calls[fields[0]] = Call(place, fields)
+                calls.append(call)
+            elif what == "end" and fields[0] in open_calls:
+                call = open_calls.pop(fields[0])
+                call.code, call.ended = fields[1], place
+    return calls

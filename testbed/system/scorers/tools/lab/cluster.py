@@ -1,0 +1,284 @@
+"""Three hosts out of namespaces, with Lockstep or a real Pacemaker on them. All of it ends with this process."""
+
+import os
+import subprocess
+import time
+from xml.etree import ElementTree
+
+from lab import cases
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+HOSTS = ["n1", "n2", "n3"]
+ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LC_ALL": "C.UTF-8", "TERM": "dumb"}
+TOOLS = {
+    "fence_eco": "/usr/sbin/fence_eco",
+    "systemctl": "/usr/bin/systemctl",
+    "call": "/usr/lib/score-call",
+    "metrics": "/usr/lib/score-metrics",
+}
+LONGEST = 40  # seconds for one command
+
+
+class Cluster:
+    """Commands are typed on n1."""
+
+    def __init__(self, work, root, program, starts, schema):
+        self.work, self.program, self.starts, self.schema = work, program, starts, schema
+        self.first, self.at, self.known = {}, None, None
+        subprocess.run(
+            """ip link set lo up; ip link add name switch type bridge forward_delay 0 stp_state 0
+                          ip link set switch up""",
+            shell=True,
+            check=True,
+        )
+        for number, host in enumerate(HOSTS, 1):
+            self.boot(host, number, root)
+        self.up()
+
+    def boot(self, host, number, root):
+        with open(f"{self.work}/{host}.log", "w") as log:
+            boot = subprocess.Popen(
+                [
+                    "unshare",
+                    "--pid",
+                    "--fork",
+                    "--kill-child",
+                    "--mount",
+                    "--uts",
+                    "--ipc",
+                    "--net",
+                    "sh",
+                    f"{HERE}/host",
+                    f"{self.work}/{host}",
+                    root,
+                    host,
+                    self.program or "",
+                ],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                env=ENVIRONMENT,
+            )
+        first = None
+        while not (first and os.path.exists(f"/proc/{first}/root/run/up")):
+            if boot.poll() is not None:
+                raise RuntimeError(f"{host} does not boot: " + open(log.name).read())
+            time.sleep(0.01)
+            with open(f"/proc/{boot.pid}/task/{boot.pid}/children") as children:
+                first = (children.read().split() or [None])[0]
+        self.first[host] = first
+        subprocess.run(
+            f"""ip link add name {host} type veth peer name eth0 netns {first}
+                           ip link set {host} master switch up
+                           nsenter -t {first} -n sh -ec 'ip link set lo up; ip link set eth0 up
+                               ip addr add 10.77.0.{number}/24 brd + dev eth0'""",
+            shell=True,
+            check=True,
+        )
+        for file, path in TOOLS.items():
+            with open(f"{HERE}/{file}") as text:
+                self.put(host, path, text.read(), 0o755)
+
+    def put(self, host, path, text, mode=0o644):
+        path = f"/proc/{self.first[host]}/root{path}"
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        if os.path.lexists(path):
+            os.unlink(path)
+        with open(path, "w") as file:
+            file.write(text)
+        os.chmod(path, mode)
+
+    def inside(self, host, script):
+        return ["nsenter", "-t", self.first[host], "-m", "-u", "-i", "-n", "-p", "--", "bash", "-c", script]
+
+    def run(self, host, script, input=""):
+        """Runs a script on a host: its exit status, what it said, and what it complained about."""
+        try:
+            done = subprocess.run(
+                self.inside(host, script),
+                input=input,
+                capture_output=True,
+                text=True,
+                errors="replace",
+                env=ENVIRONMENT,
+                timeout=2 * LONGEST,
+                check=False,
+            )
+        except subprocess.TimeoutExpired:
+            return 124, "", "no answer"
+        return done.returncode, done.stdout, done.stderr
+
+    def do(self, host, script, input=""):
+        code, out, err = self.run(host, script, input)
+        if code:
+            raise RuntimeError(f"{script} on {host} ended with {code}: {(err or out).strip()}")
+        return out
+
+    def spawn(self, host, command):
+        """Starts a daemon on a host."""
+        log = open(f"{self.work}/{host}.log", "a")
+        subprocess.Popen(
+            self.inside(host, f"exec {command}"), stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=ENVIRONMENT
+        )
+
+    def until(self, host, script, seconds=60):
+        """Waits until a script ends well."""
+        end = time.monotonic() + seconds
+        while self.run(host, script)[0]:
+            if time.monotonic() > end:
+                raise RuntimeError(f"not within {seconds} s on {host}: {script}")
+            time.sleep(0.2)
+
+    def beginning(self, name):
+        """A configuration that cases start from, with the schema that the hosts know."""
+        with open(f"{self.starts}/{name}.xml") as file:
+            return file.read().replace("pacemaker-4.0", self.schema)
+
+    def start(self, name):
+        """Has the cluster begin with a configuration, unless it is as it was."""
+        now = cases.lines_of(self.configuration(), ids=True)
+        if name != self.at or now != self.known:
+            self.configure(self.beginning(name))
+            self.at, self.known = name, cases.lines_of(self.configuration(), ids=True)
+        return cases.lines_of(self.configuration())
+
+    def play(self, program, start, command):
+        """Runs one case: how it ended, and what it left."""
+        before = live = self.start(start)
+        folder = "/run/case"
+        self.do("n1", f"rm -rf {folder}; mkdir -m 777 {folder}; mkdir -p /run/score; : >/run/score/calls")
+        if program == "file":
+            text = self.beginning("file")  # differs from the cluster's, so that answers tell which was read
+            self.put("n1", f"{folder}/cib.xml", text, 0o666)
+            before = cases.lines_of(text)
+        if program == "exporter":
+            command = f"/usr/lib/score-metrics {command}"
+        # Into files: what the command leaves behind may keep a pipe open.
+        code, _, _ = self.run(
+            "n1",
+            f"""cat >/run/command; cd {folder}
+            timeout -k 5 {LONGEST} bash /run/command </dev/null >/run/score/out 2>/run/score/err""",
+            command,
+        )
+        out, err = (self.do("n1", f"cat /run/score/{name}") for name in ("out", "err"))
+        after = now = cases.lines_of(self.configuration())
+        result = {"code": code, "out": out, "err": err, "before": before}
+        if program == "file":
+            result["live"] = cases.difference(live, now)
+            try:
+                after = cases.lines_of(self.do("n1", f"cat {folder}/cib.xml"))
+            except ElementTree.ParseError as error:
+                after = [f"unreadable: {error}"]
+        calls = self.do("n1", "cat /run/score/calls").splitlines()
+        return result | {"after": after, "calls": [(line.split("\t") + ["", ""])[:3] for line in calls]}
+
+
+class Lockstep(Cluster):
+    def up(self):
+        """Founds a cluster as its guide says, on hosts that have no Pacemaker and no Corosync."""
+        for number, host in enumerate(HOSTS, 1):
+            self.do(
+                host,
+                """
+                cd /var/lib/dpkg/info; cat pacemaker.list pacemaker-cli-utils.list corosync.list >/run/files
+                while read -r file; do [ -d "$file" ] || rm -f "$file"; done </run/files
+                grep -E 'pacemaker|corosync' /run/files | sort -r | xargs rmdir --ignore-fail-on-non-empty 2>/dev/null
+                true""",
+            )
+            address = f"--address 10.77.0.{number}:4748"
+            if host == "n1":
+                self.do(host, f"lockstep cluster init --name eco {address}")
+            else:
+                token = self.do("n1", "lockstep cluster token").split()[-1]
+                self.do(host, f"lockstep cluster join {token} {address}")
+            self.spawn(host, "lockstep node")
+            self.until(host, "lockstep status")
+        self.install_tools()
+        self.do(
+            "n1",
+            """
+            mkdir -p /run/score/tools
+            grep -E '^/usr/(sbin|bin|lib/pacemaker)/' /run/files | while read -r tool; do
+                [ -f "$tool" ] && [ -x "$tool" ] || continue
+                if [ -L "$tool" ]; then ln -s "$(readlink -f "$tool")" "/run/score/tools/${tool##*/}"
+                else cp -p "$tool" /run/score/tools/; fi
+                ln -sf /usr/lib/score-call "$tool"
+            done""",
+        )
+
+    def install_tools(self):
+        """Puts what Lockstep has for Pacemaker's tools where programs look for them. Today that is a folder of links to the
+        one binary, which its executor makes for agents, and the units in the repository. Once Lockstep has its own way (a
+        command that installs its tools, a package), only this has to change: have n1 do that instead."""
+        self.until("n1", "ls /var/lib/lockstep/*/tools/crm_mon")
+        self.do("n1", "cp -P /var/lib/lockstep/*/tools/* /usr/sbin/")
+        folder = os.path.dirname(self.program)
+        while folder != "/" and not os.path.isdir(f"{folder}/node/systemd"):
+            folder = os.path.dirname(folder)
+        for unit in os.listdir(f"{folder}/node/systemd") if folder != "/" else []:
+            with open(f"{folder}/node/systemd/{unit}") as file:
+                self.put("n1", f"/usr/lib/systemd/system/{unit}", file.read())
+
+    def configure(self, xml):
+        self.do("n1", "lockstep config replace -", xml)
+        self.run("n1", "lockstep resource wait --timeout 30")
+
+    def configuration(self):
+        return self.do("n1", "lockstep config show")
+
+
+COROSYNC = """totem {{
+    version: 2
+    cluster_name: eco
+    transport: knet
+    crypto_cipher: none
+    crypto_hash: none
+}}
+quorum {{
+    provider: corosync_votequorum
+}}
+system {{
+    move_to_root_cgroup: no
+    sched_rr: no
+}}
+logging {{
+    to_logfile: yes
+    logfile: /var/log/corosync/corosync.log
+    to_syslog: no
+}}
+nodelist {{
+{nodes}}}
+"""
+NODE = "    node {{\n        ring0_addr: 10.77.0.{0}\n        name: n{0}\n        nodeid: {0}\n    }}\n"
+
+
+class Pacemaker(Cluster):
+    """The real one, to record cases."""
+
+    def up(self):
+        nodes = "".join(NODE.format(host[1:]) for host in HOSTS)
+        for host in HOSTS:
+            self.put(host, "/etc/corosync/corosync.conf", COROSYNC.format(nodes=nodes))
+            self.do(
+                host,
+                """install -d -m 770 -o hacluster -g haclient /run/crm /var/log/pacemaker
+                             mkdir -p /var/lib/corosync /var/log/corosync /run/dbus""",
+            )
+            self.spawn(host, "dbus-daemon --system --nofork")  # without it, listing classes of agents fails
+            self.spawn(host, "corosync -f")
+        for host in HOSTS:
+            self.until(host, "corosync-cfgtool -s")
+            self.spawn(host, "pacemakerd -f")
+        self.until("n1", "crm_mon -1 | grep -F 'Online: [ n1 n2 n3 ]'", 120)
+
+    def configure(self, xml):
+        root = ElementTree.fromstring(xml)
+        self.do(
+            "n1",
+            "cat >/run/new.xml; cibadmin --replace --scope configuration --xml-file /run/new.xml",
+            ElementTree.tostring(root.find("configuration"), "unicode"),
+        )
+        self.run("n1", "sleep 1; crm_resource --wait --timeout 30")
+
+    def configuration(self):
+        return self.do("n1", "cibadmin --query")
