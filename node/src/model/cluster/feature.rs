@@ -56,6 +56,10 @@ pub enum Feature {
     CompressesSnapshots,
     /// A resource is probed if its failure expires before anything was done about it.
     ProbesAfterExpiry,
+    /// A permanent node attribute gets a valid id, whatever its name is.
+    MakesValidIds,
+    /// A removed node is refused until it joins again.
+    RevokesAccess,
 }
 
 impl Feature {
@@ -87,6 +91,7 @@ impl Feature {
             | Self::CompressesSnapshots
             | Self::ProbesAfterExpiry
             | Self::KeepsWatchdogs => 4,
+            Self::MakesValidIds | Self::RevokesAccess => 5,
         }
     }
 
