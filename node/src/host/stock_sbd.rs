@@ -21,6 +21,8 @@ pub(crate) struct Settings {
     pub(crate) paths: Vec<String>,
     /// `SBD_WATCHDOG_DEV`
     pub(crate) watchdog: Option<PathBuf>,
+    /// `SBD_WATCHDOG_TIMEOUT`
+    pub(crate) watchdog_timeout_ms: Option<u64>,
 }
 
 impl Settings {
@@ -38,6 +40,10 @@ impl Settings {
         Self {
             paths: split_paths(value("SBD_DEVICE").unwrap_or_default()),
             watchdog: value("SBD_WATCHDOG_DEV").map(PathBuf::from),
+            watchdog_timeout_ms: value("SBD_WATCHDOG_TIMEOUT")
+                .and_then(|seconds| seconds.parse::<u32>().ok())
+                .filter(|seconds| *seconds > 0)
+                .map(|seconds| u64::from(seconds) * 1_000),
         }
     }
 }
@@ -60,6 +66,10 @@ mod tests {
     fn the_settings_of_sbd_are_read() {
         let text = "#SBD_DEVICE=/dev/x\nSBD_DEVICE=\"/dev/a; /dev/b;\"\nSBD_WATCHDOG_DEV=\n";
         let paths = vec!["/dev/a".into(), "/dev/b".into()];
-        assert_eq!(Settings::parse(text), Settings { paths, watchdog: None });
+        assert_eq!(Settings::parse(text), Settings { paths, ..Settings::default() });
+        for (seconds, ms) in [("60", Some(60_000)), ("0", None), ("long", None)] {
+            let settings = Settings::parse(&format!("SBD_WATCHDOG_TIMEOUT={seconds}"));
+            assert_eq!(settings.watchdog_timeout_ms, ms);
+        }
     }
 }

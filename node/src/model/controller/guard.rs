@@ -23,7 +23,9 @@
 //! gets a single term, which begins before it tells the others, so that they wait long enough.
 //!
 //! An election has to fit into a term several times, or each would reset all machines: so there is a shortest timeout.
+//! A term also outlasts a network outage for which no node would count as lost.
 
+use super::Controller;
 use crate::model::cluster::Cluster;
 use crate::model::cluster::command::{Command, Lifetime};
 use crate::model::cluster::self_fencing::OFF_WITHIN;
@@ -44,11 +46,22 @@ pub(super) fn shortest_timeout_ms(election_ms: u64) -> u64 {
     election_ms.saturating_mul(ELECTIONS).next_multiple_of(SECOND_MS)
 }
 
+impl Controller {
+    /// Time after which a silent node counts as lost, in milliseconds.
+    pub(crate) fn node_lost_ms(&self) -> u64 {
+        self.settings.node_lost_ms
+    }
+}
+
 /// The state machine for one machine's watchdog. It does not access the device.
 #[derive(Debug)]
 pub struct Guard {
     node: String,
     shortest_ms: u64,
+    /// The timeout that the machine's settings ask for.
+    configured_ms: Option<u64>,
+    /// Time after which a silent node counts as lost.
+    node_lost_ms: u64,
     armed: Option<Armed>,
     /// When to try again to arm it.
     pauses_until_ms: u64,
@@ -84,9 +97,30 @@ impl Guard {
         Self {
             node: node.to_owned(),
             shortest_ms: shortest_timeout_ms(election_ms),
+            configured_ms: None,
+            node_lost_ms: 0,
             armed: None,
             pauses_until_ms: 0,
         }
+    }
+
+    /// Uses this timeout, if there is one, instead of half of `fencing-watchdog-timeout`.
+    #[must_use]
+    pub fn with_timeout(mut self, timeout_ms: Option<u64>) -> Self {
+        self.configured_ms = timeout_ms;
+        self
+    }
+
+    /// Sets the time after which a silent node counts as lost. A term of trust lasts at least that long.
+    pub fn set_node_lost_ms(&mut self, node_lost_ms: u64) {
+        self.node_lost_ms = node_lost_ms;
+    }
+
+    /// The timeout for a cluster that waits at least `wait_ms` for a reset.
+    fn wanted_ms(&self, wait_ms: u64) -> u64 {
+        let asked_ms = self.configured_ms.unwrap_or(wait_ms / 2) / SECOND_MS * SECOND_MS;
+        let for_outage_ms = self.node_lost_ms.saturating_mul(5).div_ceil(4 * SECOND_MS) * SECOND_MS;
+        asked_ms.max(self.shortest_ms).max(for_outage_ms)
     }
 
     /// The node's controller has applied everything that was committed at `asked_ms`, when it asked
@@ -97,11 +131,7 @@ impl Guard {
         if !is_online {
             return None;
         }
-        let wait_ms = cluster.counts_on_watchdogs();
-        let wanted_ms = wait_ms.map(|wait_ms| {
-            let half_ms = (wait_ms / 2) / SECOND_MS * SECOND_MS;
-            half_ms.max(self.shortest_ms)
-        });
+        let wanted_ms = cluster.counts_on_watchdogs().map(|wait_ms| self.wanted_ms(wait_ms));
         let said_ms = cluster.off_within_ms(&self.node);
         let Some(armed) = &mut self.armed else {
             return match (said_ms, wanted_ms) {

@@ -133,3 +133,22 @@ fn nothing_is_armed_where_nobody_counts_on_it() {
         assert!(guard.lets_run(u64::MAX));
     }
 }
+
+#[test]
+fn the_timeout_follows_the_settings_of_sbd_and_outlasts_the_token() {
+    for (option, sbd_ms, node_lost_ms, timeout_ms) in [
+        ("-1", Some(60_000), 30_000, 60_000),
+        ("120s", Some(15_000), 1_000, 15_000),
+        ("10s", None, 30_000, 38_000),
+        ("-1", Some(5_000), 30_000, 38_000),
+        ("-1", Some(1_000), 1_000, 5_000),
+    ] {
+        let mut rig = rig(option);
+        let mut guard = Guard::new("n2", 1_000).with_timeout(sbd_ms);
+        guard.set_node_lost_ms(node_lost_ms);
+        assert_eq!(touch(&mut guard, &mut rig, 0), Some(GuardAct::Arm { timeout_ms }));
+        touch(&mut guard, &mut rig, 0);
+        assert!(guard.lets_run(node_lost_ms), "{option} {sbd_ms:?}");
+        assert_eq!(rig.cluster().off_within_ms("n2"), Some(3 * timeout_ms));
+    }
+}

@@ -56,8 +56,9 @@ impl SelfFencing {
             (None, None) if runs_services => (Path::new(DEFAULT_DEVICE), Source::Default),
             (None, None) => return Ok(None),
         };
+        let guard = Guard::new(&config.node, config.timers.election_ms);
         Ok(Some(Self {
-            watchdog: Watchdog::new(path, Guard::new(&config.node, config.timers.election_ms)),
+            watchdog: Watchdog::new(path, guard.with_timeout(sbd.watchdog_timeout_ms)),
             source,
             disks: runs_services.then(|| Disks::new(config, sbd.paths)).transpose()?,
             keep_in_touch: Some(Box::new(keep_in_touch)),
@@ -90,6 +91,7 @@ impl SelfFencing {
     ) -> io::Result<Vec<Command>> {
         let mut commands = Vec::new();
         if self.source != Source::Default && !self.is_for_disks() {
+            self.watchdog.guard.set_node_lost_ms(controller.node_lost_ms());
             commands.extend(self.watchdog.in_touch(controller.cluster(), asked_ms)?);
         }
         if let Some(disks) = self.usable_disks() {
