@@ -72,7 +72,7 @@ pub enum DiskAct {
     Release,
     /// Propose this command.
     Say(Box<Command>),
-    /// This node is being fenced: end Lockstep, and leave the watchdog armed.
+    /// This node is being fenced: reset the machine, and leave the watchdog armed.
     Obey(Mailbox),
 }
 

@@ -15,6 +15,7 @@
 mod device;
 mod disks;
 mod self_fencing;
+mod sysrq;
 #[cfg(test)]
 mod tests;
 

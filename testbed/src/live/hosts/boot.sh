@@ -23,6 +23,11 @@ root=$folder/root
 mount -t overlay overlay \
     -o "lowerdir=/,upperdir=$folder/disk/upper,workdir=$folder/disk/work" "$root"
 mount -t proc proc "$root/proc"
+# SysRq would reset the machine that all hosts share, so a plain file stands in for it.
+if [ -e "$root/proc/sysrq-trigger" ]; then
+    : > "$folder/sysrq"
+    mount --bind "$folder/sysrq" "$root/proc/sysrq-trigger"
+fi
 mount -t sysfs sysfs "$root/sys"
 mount -t tmpfs -o mode=755 dev "$root/dev"
 for device in null zero full random urandom tty; do

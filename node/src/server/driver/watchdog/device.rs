@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, Write};
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -57,6 +57,12 @@ impl Device {
         Ok(())
     }
 
+    /// Whether this is a watchdog of the kernel, and not a stand-in.
+    pub(super) fn is_real(&self) -> bool {
+        let kind = std::fs::metadata(&self.path).map(|metadata| metadata.file_type());
+        kind.is_ok_and(|kind| kind.is_char_device()) && self.timeout_ms().is_ok()
+    }
+
     pub(super) fn is_armed(&self) -> bool {
         self.open.is_some()
     }
@@ -82,7 +88,11 @@ impl Device {
             }
         }
         self.arm()?;
-        self.timeout_ms()
+        let actual_ms = self.timeout_ms()?;
+        if actual_ms < timeout_ms {
+            tracing::warn!(actual_ms, timeout_ms, "the watchdog keeps a shorter timeout than requested");
+        }
+        Ok(actual_ms)
     }
 
     /// Resets the timer.

@@ -7,6 +7,7 @@ use std::{fs, io, thread};
 use rustix::system::{RebootCommand, reboot};
 
 use super::device::Device;
+use super::sysrq;
 use crate::base::exit::Exit;
 use crate::host::block_device::BlockDevice;
 use crate::host::config::Config;
@@ -80,7 +81,7 @@ impl Disks {
                 },
                 DiskAct::Release => self.release(device)?,
                 DiskAct::Say(command) => commands.push(*command),
-                DiskAct::Obey(pill) => self.obey(&pill),
+                DiskAct::Obey(pill) => self.obey(&pill, device),
             }
         }
         Ok(commands)
@@ -130,14 +131,19 @@ impl Disks {
         }
     }
 
-    /// Ends Lockstep at once, so that this node does not fence the sender in return. The reset is left to the watchdog:
-    /// a reboot by the kernel stops most watchdogs first, and may then hang in a driver while services run on.
-    fn obey(&self, pill: &Mailbox) -> ! {
+    /// Resets the machine at once, or switches it off. If that fails, Lockstep ends, so that this node does not fence the
+    /// sender in return, and the watchdog resets the machine.
+    fn obey(&self, pill: &Mailbox, watchdog: &Device) -> ! {
+        let Mailbox { message, sender } = pill;
+        // Before any log line, because writing one may block.
+        let reset = (*message != Message::Off).then(|| sysrq::reset(watchdog));
         if let Some(executor) = crate::base::lock::holder(&self.executor_folder) {
             executor.kill();
         }
-        let Mailbox { message, sender } = pill;
         tracing::error!(sender, kind = ?message, "this node is FENCED through its shared disks");
+        if let Some(Err(error)) = reset {
+            tracing::error!(%error, "cannot reset this machine at once: its watchdog will reset it");
+        }
         if *message == Message::Off {
             let failed = reboot(RebootCommand::PowerOff);
             tracing::error!(?failed, "cannot switch this machine off: its watchdog will reset it");
