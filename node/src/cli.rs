@@ -1,6 +1,5 @@
 //! The command line: one module per command, and the table that dispatches to them.
 
-mod address;
 mod agent;
 mod cib_file;
 mod cluster;
@@ -49,8 +48,10 @@ use clap::{Parser, Subcommand};
 use crate::api::client::{Client, ClientError};
 use crate::base::exit::Exit;
 use crate::cli::local_cluster::LocalClusterError;
+use crate::host::address;
 use crate::model::cluster::policy::Policy;
 use crate::model::policy::Replanner;
+use crate::server::enrolment::EnrolError;
 use remoted::Called;
 
 /// Keeps services running when machines fail. Compatible with Pacemaker's configuration and agents.
@@ -147,6 +148,12 @@ impl From<ClientError> for Failure {
     }
 }
 
+impl From<EnrolError> for Failure {
+    fn from(error: EnrolError) -> Self {
+        Self::new(error.exit(), error)
+    }
+}
+
 impl From<LocalClusterError> for Failure {
     fn from(error: LocalClusterError) -> Self {
         Self::new(error.exit, error.message)
@@ -230,7 +237,7 @@ impl Default for ConfigFile {
 
 impl ConfigFile {
     /// The path of the configuration file, unless `--config` is given.
-    const DEFAULT: &str = "/etc/lockstep/lockstep.toml";
+    const DEFAULT: &str = crate::server::enrolment::DEFAULT_CONFIG;
 
     fn read(&self) -> Result<crate::host::config::Config, Failure> {
         crate::host::config::Config::read(&self.config)

@@ -59,6 +59,7 @@ mod analysis {
 /// The machine of a node: its files, keys, connections and agents.
 mod host {
     mod account;
+    pub(crate) mod address;
     pub mod agent;
     pub(crate) mod alerts;
     pub(crate) mod block_device;
@@ -66,6 +67,7 @@ mod host {
     pub mod executor;
     pub mod fabric;
     pub mod founding;
+    pub(crate) mod schemas;
     pub mod security;
     pub(crate) mod stock_sbd;
 }
@@ -74,7 +76,9 @@ mod host {
 mod server {
     pub mod daemon;
     pub(crate) mod driver;
+    pub(crate) mod enrolment;
     pub(crate) mod http;
+    pub(crate) mod qdevice;
     pub(crate) mod report;
 }
 

@@ -45,8 +45,8 @@ enum Command {
     Remove(members::Remove),
     TakeOver(members::TakeOver),
     Leave(members::Leave),
-    Qdevice(qdevice::client::Args),
-    Qnetd(qdevice::server::Args),
+    Qdevice(qdevice::Qdevice),
+    Qnetd(qdevice::Qnetd),
 }
 
 pub(super) fn run(arguments: Args) -> Outcome {
@@ -63,7 +63,7 @@ pub(super) fn run(arguments: Args) -> Outcome {
         Command::Remove(arguments) => members::remove(&arguments),
         Command::TakeOver(arguments) => members::take_over(&arguments),
         Command::Leave(arguments) => members::leave(&arguments),
-        Command::Qdevice(arguments) => qdevice::client::run(&arguments),
-        Command::Qnetd(arguments) => qdevice::server::run(&arguments),
+        Command::Qdevice(arguments) => qdevice::qdevice(&arguments),
+        Command::Qnetd(arguments) => qdevice::qnetd(&arguments),
     }
 }

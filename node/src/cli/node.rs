@@ -1,7 +1,6 @@
 //! `lockstep node`: shows and manages nodes; without a subcommand, runs this machine's controller.
 
 mod attribute;
-mod corosync;
 mod ready;
 pub(super) mod run;
 mod shutdown;

@@ -65,9 +65,6 @@ mod tests;
 mod ticket;
 mod updater;
 
-pub(super) use cibadmin::empty as empty_cib;
-pub(super) use installed::cib_schema;
-
 use std::ffi::{OsStr, OsString};
 use std::io::Write;
 use std::path::Path;

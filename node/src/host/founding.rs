@@ -5,21 +5,13 @@
 //! from the secret and the list of nodes, and become the first members of one Raft group. Each machine first asks the
 //! others. If they belong to a cluster already, it joins that one instead.
 //! [Decision 14](../../docs/internals/decisions/0014-founding-from-corosync-conf.md) has the reasons.
-//!
-//! | file | contents |
-//! |---|---|
-//! | `conf.rs` | parses `corosync.conf` |
-//! | `members.rs` | the first members of a cluster |
-//! | `secret.rs` | derives keys from the secret |
-//! | `origin.rs` | the record of what a machine was founded with |
-//! | `admission.rs` | decides how a machine becomes a member; no I/O |
-//! | `ask.rs` | carries the question and the answer |
 
 pub mod admission;
 pub mod ask;
 pub mod conf;
 pub mod members;
 pub mod origin;
+pub(crate) mod own;
 pub mod secret;
 
 /// The file that describes a cluster.

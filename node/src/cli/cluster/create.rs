@@ -8,7 +8,6 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use super::super::{ConfigFile, Failure, Outcome, Target, address, output, runtime};
-use super::machine::{self, Machine};
 use super::members;
 use super::platform::Platform;
 use super::ssh::{Found, Remote};
@@ -17,6 +16,7 @@ use crate::base::clock::Clock;
 use crate::base::exit::Exit;
 use crate::host::config::Config;
 use crate::host::security::token::Admits;
+use crate::server::enrolment::{Machine, new_token};
 
 /// Time for a controller to answer after its start, or to become a voter, in milliseconds.
 const PATIENCE_MS: u64 = 60_000;
@@ -87,8 +87,7 @@ pub(super) fn create(arguments: &Create) -> Outcome {
 
     if known.is_none() {
         let platform = platform.unwrap_or_else(Platform::detect);
-        let machine = Machine::new(own.node.clone(), machines.own);
-        machine::found(name, &machine, platform.timers())?;
+        Machine::new(own.node.clone(), machines.own).found(name, platform.timers())?;
         output::print(&format!("{}: founded cluster '{name}'\n", own.node))?;
     }
     start_here()?;
@@ -105,7 +104,7 @@ pub(super) fn create(arguments: &Create) -> Outcome {
             if found.cluster.is_some() {
                 return Err(Failure::new(Exit::Exists, of_another(remote.host(), name)));
             }
-            let token = machine::new_token(&config, Admits::Controller, None, TOKEN_MINUTES)?;
+            let token = new_token(&config, Admits::Controller, None, TOKEN_MINUTES)?;
             remote.join(&token.to_string(), *at)?;
             output::print(&format!("{node}: joined\n"))?;
         }

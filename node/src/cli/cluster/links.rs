@@ -8,7 +8,8 @@ use crate::api::client::Client;
 use crate::api::types::{ControllerLinks, LinkText, LinksAnswer};
 use crate::base::exit::Exit;
 use crate::host::config::network::{NetworkSettings, check_links};
-use crate::host::founding::origin::{Origin, is_own};
+use crate::host::founding::origin::Origin;
+use crate::server::enrolment::check_new_links;
 
 /// List the links between controllers, or change those of this machine
 ///
@@ -51,7 +52,7 @@ pub(super) fn run(Args { add, remove, file }: &Args) -> Outcome {
             "cannot remove {unknown}: it is not a further link of this machine"
         )));
     }
-    check_new(me.address, add)?;
+    check_new_links(me.address, add)?;
     settings.links.retain(|link| !remove.contains(link));
     settings.links.extend(add);
     check_links(&settings.links).map_err(usage)?;
@@ -60,21 +61,6 @@ pub(super) fn run(Args { add, remove, file }: &Args) -> Outcome {
     })?;
     let all = [me.address].into_iter().chain(settings.links).map(|link| link.to_string());
     output::print(&format!("links of {}: {}\n", me.node, Vec::from_iter(all).join(", ")))
-}
-
-/// Checks the addresses that an operator wants to add to the `first` one of this machine.
-pub(super) fn check_new(first: SocketAddr, links: &[SocketAddr]) -> Outcome {
-    let usage = |message: String| Failure::new(Exit::Usage, message);
-    check_links(links).map_err(usage)?;
-    if links.contains(&first) {
-        return Err(usage(format!("{first} is link 0 already: use an address on another network")));
-    }
-    match links.iter().map(SocketAddr::ip).find(|ip| !ip.is_loopback() && !is_own(*ip)) {
-        Some(ip) => {
-            Err(usage(format!("{ip} is not an address of this machine: `ip address` lists them")))
-        }
-        None => Ok(()),
-    }
 }
 
 /// What `lockstep status` says about the network.

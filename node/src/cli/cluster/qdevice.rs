@@ -1,53 +1,45 @@
-//! Makes a witness of the quorum device that pcs or crmsh has set up.
-//!
-//! These programs exchange certificates with the device's host, and start `corosync-qnetd` there and `corosync-qdevice` on
-//! the nodes. With `lockstep-tools`, the two units run [`server`] and [`client`]. They only pass a join token over a
-//! connection with those certificates. From then on the witness is an ordinary controller.
+//! The commands that the units `corosync-qdevice` and `corosync-qnetd` run.
 
-mod certificates;
-pub(super) mod client;
-pub(super) mod server;
-mod status_socket;
+use std::path::PathBuf;
 
-use std::io;
-use std::time::Duration;
+use super::super::{ConfigFile, Failure, Logging, Outcome, runtime};
+use crate::host::founding::conf::QNETD_PORT;
+use crate::server::qdevice::{client, server};
 
-use lockstep_consensus::tls::Protocol;
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
-use tokio::net::TcpStream;
-use tokio_rustls::TlsStream;
-
-use crate::host::fabric::{read_frame, write_frame};
-
-const PROTOCOL: Protocol = Protocol { name: "lockstep-qdevice", anonymous: false };
-/// Largest message in bytes.
-const MAX_MESSAGE: usize = 4 << 10;
-/// Time limit for a request, which may include joining.
-const REQUEST_TIME: Duration = Duration::from_secs(60);
-
-/// What a cluster asks of the device's host; one for each connection.
-#[derive(Serialize, Deserialize)]
-enum Request {
-    /// Look for the data of a witness that does not answer.
-    Find { cluster: String, id: u64, address: String },
-    /// Make a new witness.
-    Join { token: String },
+/// Keep a witness on the quorum device of corosync.conf; run by the unit corosync-qdevice
+#[derive(Debug, clap::Args)]
+#[command(hide = true, after_help = "Example: lockstep cluster qdevice")]
+pub(super) struct Qdevice {
+    #[command(flatten)]
+    file: ConfigFile,
+    #[command(flatten)]
+    logging: Logging,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
-enum Reply {
-    /// The host has the witness, and keeps it running.
-    Present,
-    /// The host has no data of this witness.
-    Missing,
-    Failed(String),
+pub(super) fn qdevice(Qdevice { file, logging }: &Qdevice) -> Outcome {
+    logging.start()?;
+    runtime(1)?
+        .block_on(client::run(&file.config))
+        .map_err(|error| Failure::new(error.exit(), error))
 }
 
-async fn send(stream: &mut TlsStream<TcpStream>, message: &impl Serialize) -> io::Result<()> {
-    Ok(write_frame(stream, &serde_json::to_vec(message)?).await?)
+/// Run witnesses for clusters that have this machine as their quorum device; run by the unit corosync-qnetd
+#[derive(Debug, clap::Args)]
+#[command(hide = true, after_help = "Example: lockstep cluster qnetd")]
+pub(super) struct Qnetd {
+    /// Listen for clusters on this port
+    #[arg(long, short, default_value_t = QNETD_PORT)]
+    port: u16,
+    /// Keep the data of all witnesses in this folder
+    #[arg(long, value_name = "FOLDER", default_value = "/var/lib/lockstep-qnetd")]
+    data_dir: PathBuf,
+    #[command(flatten)]
+    logging: Logging,
 }
 
-async fn receive<T: DeserializeOwned>(stream: &mut TlsStream<TcpStream>) -> io::Result<T> {
-    Ok(serde_json::from_slice(&read_frame(stream, MAX_MESSAGE).await?)?)
+pub(super) fn qnetd(Qnetd { port, data_dir, logging }: &Qnetd) -> Outcome {
+    logging.start()?;
+    runtime(1)?
+        .block_on(server::run(*port, data_dir))
+        .map_err(|error| Failure::new(error.exit(), error))
 }

@@ -1,6 +1,6 @@
 //! Changes a machine from Pacemaker to Lockstep.
 
-use super::super::cluster::machine::{self, Machine};
+use super::super::cluster::machine::{read_token, warn_of_pauses};
 use super::super::cluster::platform::Platform;
 use super::super::live::Live;
 use super::super::output;
@@ -11,6 +11,7 @@ use super::{Failure, Outcome, is_ours, review, step};
 use crate::base::exit::Exit;
 use crate::host::config::Timers;
 use crate::model::edit::option;
+use crate::server::enrolment::Machine;
 
 pub(super) fn check() -> Outcome {
     review::look_at(&Pacemaker::running()?.cib()?, false)?;
@@ -32,7 +33,7 @@ pub(super) fn begin(force: bool) -> Outcome {
             }
             None => Platform::detect().timers(),
         };
-        machine::found(&cluster, &Machine::new(node.clone(), address).with_links(links), timers)?;
+        Machine { links, ..Machine::new(node.clone(), address) }.found(&cluster, timers)?;
     }
     units::start(&[LOCKSTEP])?;
     let live = lockstep()?.insisting(force);
@@ -58,7 +59,9 @@ pub(super) fn join(token: &str) -> Outcome {
     let Here { node, address, links, .. } = pacemaker.here()?;
     if !is_ours() {
         step(&format!("node '{node}' joins, at {address}"))?;
-        machine::enter(token, false, &Machine::new(node.clone(), address).with_links(links))?;
+        let machine = Machine { links, ..Machine::new(node.clone(), address) };
+        let enrolled = machine.join(&read_token(token)?, false)?;
+        warn_of_pauses(Platform::detect(), &enrolled.timers);
     }
     units::start(&[LOCKSTEP])?;
     change_over(&pacemaker, &lockstep()?, &node)

@@ -7,12 +7,12 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
 use super::super::{ConfigFile, Failure, Logging, Outcome, runtime};
-use super::corosync;
 use crate::base::exit::Exit;
 use crate::host::founding::COROSYNC_CONF;
 use crate::host::founding::admission::Elsewhere;
 use crate::model::cluster::policy::Policy;
 use crate::server::daemon::{self, DaemonError, ExecutorProgram};
+use crate::server::enrolment::corosync;
 
 // A doc comment would replace the description of the command.
 #[derive(Debug, clap::Args)]
@@ -36,7 +36,7 @@ pub(in crate::cli) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
     if arguments.exit_with_stdin {
         exit_with_stdin();
     }
-    corosync::ensure_member(&arguments.file, &arguments.corosync_conf)?;
+    corosync::ensure_member(&arguments.file.config, &arguments.corosync_conf)?;
     let executor = executor_program(&arguments)?;
     loop {
         let config = arguments.file.read()?;
@@ -50,7 +50,7 @@ pub(in crate::cli) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
             Ok(()) => return Ok(()),
             Err(error) => error,
         };
-        let (file, conf) = (&arguments.file, &arguments.corosync_conf);
+        let (file, conf) = (&arguments.file.config, &arguments.corosync_conf);
         let is_member = match error {
             DaemonError::Elsewhere(Elsewhere::OtherGroup) => corosync::start_over(file, conf)?,
             // An operator who removes a running controller does not want it back at once.

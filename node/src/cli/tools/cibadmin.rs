@@ -19,6 +19,7 @@ use super::place::Place;
 use super::store::Store;
 use crate::base::exit::Exit;
 use crate::base::hex::hex;
+use crate::host::schemas::empty_cib;
 use crate::model::acl;
 use crate::model::cluster::status;
 use crate::model::edit::object::{self, NotDone};
@@ -141,7 +142,7 @@ fn perform(arguments: &Args, answer: &mut Answer) -> Outcome {
         return Err(Failure::new(Exit::NotSafe, message));
     }
     if let Some(schema) = &task.empty {
-        return answer.document("output", &empty(schema).to_xml());
+        return answer.document("output", &empty_cib(schema).to_xml());
     }
     if task.md5_sum || task.md5_sum_versioned {
         let digest = digest(arguments.input()?, task.md5_sum);
@@ -351,29 +352,6 @@ fn upgrade(arguments: &Args, answer: &mut Answer) -> Outcome {
     } else {
         answer.say("Upgrade unnecessary: Schema is already the latest available\n")
     }
-}
-
-/// A CIB without anything in it, of this schema, or of the latest if that is empty.
-pub(in crate::cli) fn empty(schema: &str) -> Document {
-    let mut cib = Document::new("cib");
-    let root = cib.root();
-    let latest = Version::LATEST.name();
-    let schema = if schema.is_empty() { &latest } else { schema };
-    for (name, value) in [
-        ("crm_feature_set", crate::host::agent::FEATURE_SET),
-        ("validate-with", schema),
-        ("admin_epoch", "0"),
-        ("epoch", "1"),
-        ("num_updates", "0"),
-    ] {
-        cib.set_attr(root, name, value);
-    }
-    let configuration = cib.append(root, "configuration");
-    for section in ["crm_config", "nodes", "resources", "constraints"] {
-        cib.append(configuration, section);
-    }
-    cib.append(root, "status");
-    cib
 }
 
 /// The MD5 sum of some XML, written without anything between elements: as Pacemaker has it beside

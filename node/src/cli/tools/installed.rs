@@ -1,13 +1,11 @@
 //! The schemas of Pacemaker that are installed here. crmsh reads the CIB's, and pcs refuses answers that do not follow
 //! the one for answers.
 
-use std::path::Path;
-
 use lockstep_engine::parse::Document;
 use lockstep_engine::schema::{self, Version};
 
-/// The folder of the package `pacemaker-common` or `pacemaker-schemas`.
-const FOLDER: &str = "/usr/share/pacemaker";
+use crate::host::schemas::{answer_schema, cib_schema};
+
 /// The second number of the newest schema for answers. The first one is 2.
 const NEWEST: u32 = 42;
 
@@ -36,31 +34,13 @@ const TICKETS_OPEN_SINCE: u32 = 35;
 /// The attributes of a ticket in older schemas.
 const TICKET_ATTRIBUTES: [&str; 4] = ["id", "status", "standby", "last-granted"];
 
-/// The highest version among files that are called `PREFIX-VERSION.rng`.
-fn newest(folder: &Path, prefix: &str) -> Option<(u32, u32)> {
-    let files = std::fs::read_dir(folder).ok()?;
-    let names = files.filter_map(|file| file.ok()?.file_name().into_string().ok());
-    let versions = names.filter_map(|name| {
-        let version = name.strip_prefix(prefix)?.strip_prefix('-')?.strip_suffix(".rng")?;
-        let (major, minor) = version.split_once('.')?;
-        Some((major.parse().ok()?, minor.parse().ok()?))
-    });
-    versions.max()
-}
-
-/// The newest schema for CIBs; none if none is installed.
-pub(in crate::cli) fn cib_schema() -> Option<Version> {
-    let (major, minor) = newest(Path::new(FOLDER), "pacemaker")?;
-    Version::from_number(&format!("{major}.{minor}"))
-}
-
 /// Whether the installed programs know only the older names of options and roles.
 pub(super) fn knows_older_names_only() -> bool {
     cib_schema().is_some_and(|newest| newest < Version::LATEST)
 }
 
 fn minor() -> u32 {
-    match newest(&Path::new(FOLDER).join("api"), "api-result") {
+    match answer_schema() {
         Some((2, minor)) => minor.min(NEWEST),
         _ => NEWEST,
     }
@@ -131,19 +111,6 @@ mod tests {
 
     fn parse(text: &str) -> Document {
         Document::parse(text.as_bytes(), &Limits::default()).expect("it is XML")
-    }
-
-    #[test]
-    fn the_newest_schema_has_the_highest_number() {
-        let folder = tempfile::tempdir().expect("a folder");
-        for name in
-            ["pacemaker-3.9.rng", "pacemaker-3.10.rng", "pacemaker-next.rng", "nodes-4.0.rng"]
-        {
-            std::fs::write(folder.path().join(name), "").expect("a file");
-        }
-        assert_eq!(newest(folder.path(), "pacemaker"), Some((3, 10)));
-        assert_eq!(newest(folder.path(), "api-result"), None);
-        assert_eq!(newest(&folder.path().join("missing"), "pacemaker"), None);
     }
 
     #[test]

@@ -12,10 +12,10 @@ use super::super::cib_file::{self, Source};
 use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
-use super::cibadmin;
 use super::place::Place;
 use super::store::Store;
 use crate::base::exit::Exit;
+use crate::host::schemas::empty_cib;
 use crate::model::edit::object;
 
 /// Perform Pacemaker configuration changes in a sandbox
@@ -76,7 +76,7 @@ pub(super) fn run(arguments: &Args, answer: &mut Answer) -> Outcome {
         Args { reset: Some(name), .. } => create(arguments, name, true, answer),
         Args { create_empty: Some(name), .. } => {
             let schema = arguments.validate_with.as_deref().unwrap_or_default();
-            let cib = cibadmin::empty(schema);
+            let cib = empty_cib(schema);
             let schema = cib.attr(cib.root(), "validate-with").unwrap_or_default();
             write(arguments, name, &cib, false)?;
             answer.say(&format!("Created new {schema} configuration\n"))?;

@@ -3,22 +3,23 @@
 use std::cell::RefCell;
 use std::error::Error;
 use std::net::SocketAddr;
+use std::path::Path;
 use std::time::Duration;
 
 use lockstep_consensus::tls::Credentials;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::super::machine::new_token;
 use super::certificates::{self, SERVER_NAME};
-use super::{PROTOCOL, REQUEST_TIME, Reply, Request, receive, send, status_socket};
+use super::{PROTOCOL, QdeviceError, REQUEST_TIME, Reply, Request, receive, send, status_socket};
 use crate::api::client::Client;
 use crate::api::types::MembersAnswer;
-use crate::cli::{ConfigFile, Logging, Outcome, address, runtime};
+use crate::host::address;
 use crate::host::config::Config;
 use crate::host::founding::conf::CorosyncConf;
 use crate::host::founding::{COROSYNC_CONF, QDEVICE};
 use crate::host::security::token::Admits;
+use crate::server::enrolment::new_token;
 
 /// Pause between two checks.
 const AGAIN: Duration = Duration::from_secs(1);
@@ -27,18 +28,8 @@ const CONNECT_TIME: Duration = Duration::from_secs(5);
 /// Validity of a join token, in minutes.
 const TOKEN_MINUTES: u16 = 2;
 
-/// Keep a witness on the quorum device of corosync.conf; run by the unit corosync-qdevice
-#[derive(Debug, clap::Args)]
-#[command(hide = true, after_help = "Example: lockstep cluster qdevice")]
-pub(in crate::cli) struct Args {
-    #[command(flatten)]
-    file: ConfigFile,
-    #[command(flatten)]
-    logging: Logging,
-}
-
-pub(in crate::cli) fn run(Args { file, logging }: &Args) -> Outcome {
-    logging.start()?;
+/// Keeps a witness for the cluster of the node with this configuration file.
+pub(crate) async fn run(file: &Path) -> Result<(), QdeviceError> {
     let credentials = certificates::of_cluster()?;
     let state = RefCell::new(String::from("Connecting"));
     let status = |words: &[&str]| {
@@ -56,20 +47,15 @@ pub(in crate::cli) fn run(Args { file, logging }: &Args) -> Outcome {
             tokio::time::sleep(AGAIN).await;
         }
     };
-    runtime(1)?.block_on(async {
-        tokio::select! {
-            ended = status_socket::serve("corosync-qdevice", status) => ended,
-            never = keep => never,
-        }
-    })
+    tokio::select! {
+        ended = status_socket::serve("corosync-qdevice", status) => ended,
+        never = keep => never,
+    }
 }
 
 /// Takes the next step towards a witness that votes. Returns its state, for operators.
-async fn ensure_witness(
-    file: &ConfigFile,
-    credentials: &Credentials,
-) -> Result<String, Box<dyn Error>> {
-    let config = Config::read(&file.config)?;
+async fn ensure_witness(file: &Path, credentials: &Credentials) -> Result<String, Box<dyn Error>> {
+    let config = Config::read(file)?;
     let group: MembersAnswer = Client::new(config.api).get("/v1/members").await?;
     let witness = group.members.iter().find(|member| member.node == QDEVICE);
     if let Some(witness) = witness.filter(|witness| witness.connected == Some(true)) {
@@ -91,7 +77,7 @@ async fn ensure_witness(
     let join = || {
         let token =
             new_token(&config, Admits::Controller, witness.map(|lost| lost.id), TOKEN_MINUTES);
-        Ok(Request::Join { token: token.map_err(|failure| failure.message)?.to_string() })
+        Ok(Request::Join { token: token.map_err(|error| error.to_string())?.to_string() })
     };
     ask(host, credentials, join).await?;
     Ok("Joining".into())

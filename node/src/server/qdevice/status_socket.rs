@@ -6,8 +6,7 @@ use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 
-use crate::base::exit::Exit;
-use crate::cli::{Failure, Outcome};
+use super::QdeviceError;
 
 /// Longest request in bytes.
 const MAX_REQUEST: u64 = 1024;
@@ -15,9 +14,12 @@ const MAX_REQUEST: u64 = 1024;
 const TIME: Duration = Duration::from_secs(5);
 
 /// Serves the socket of a unit, whose folder systemd makes at each start. `answer` gets the words of a request.
-pub(super) async fn serve(unit: &str, answer: impl Fn(&[&str]) -> Option<String>) -> Outcome {
+pub(super) async fn serve(
+    unit: &str,
+    answer: impl Fn(&[&str]) -> Option<String>,
+) -> Result<(), QdeviceError> {
     let path = format!("/run/{unit}/{unit}.sock");
-    let failed = |error| Failure::new(Exit::OsError, format!("cannot listen on {path}: {error}"));
+    let failed = |error| QdeviceError::Listen { place: path.clone(), error };
     let listener = UnixListener::bind(&path).map_err(failed)?;
     loop {
         let (stream, _) = listener.accept().await.map_err(failed)?;

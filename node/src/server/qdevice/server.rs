@@ -11,13 +11,11 @@ use lockstep_consensus::tls::port::{Accepted, Connections, Port};
 use tokio::net::TcpListener;
 use tokio::process::Command;
 
-use super::super::machine::{self, Machine};
-use super::{PROTOCOL, Reply, Request, certificates, receive, send, status_socket};
+use super::{PROTOCOL, QdeviceError, Reply, Request, certificates, receive, send, status_socket};
 use crate::base::exit::Exit;
-use crate::cli::{ConfigFile, Failure, Logging, Outcome, runtime};
 use crate::host::config::{Config, ControllerAddress};
 use crate::host::founding::QDEVICE;
-use crate::host::founding::conf::QNETD_PORT;
+use crate::server::enrolment::Machine;
 
 /// The ports of witnesses.
 const PORTS: Range<u16> = 4751..4851;
@@ -28,42 +26,26 @@ const RESTART: Duration = Duration::from_secs(1);
 /// Time limit for a client to send its request.
 const RECEIVE_TIME: Duration = Duration::from_secs(5);
 
-/// Run witnesses for clusters that have this machine as their quorum device; run by the unit corosync-qnetd
-#[derive(Debug, clap::Args)]
-#[command(hide = true, after_help = "Example: lockstep cluster qnetd")]
-pub(in crate::cli) struct Args {
-    /// Listen for clusters on this port
-    #[arg(long, short, default_value_t = QNETD_PORT)]
-    port: u16,
-    /// Keep the data of all witnesses in this folder
-    #[arg(long, value_name = "FOLDER", default_value = "/var/lib/lockstep-qnetd")]
-    data_dir: PathBuf,
-    #[command(flatten)]
-    logging: Logging,
-}
-
-pub(in crate::cli) fn run(Args { port, data_dir, logging }: &Args) -> Outcome {
-    logging.start()?;
+/// Serves clusters on a port, and keeps the data of their witnesses in a folder.
+pub(crate) async fn run(port: u16, data_dir: &Path) -> Result<(), QdeviceError> {
     let credentials = certificates::of_server()?;
     // Looked up now, because an upgrade replaces the file.
-    let program = std::env::current_exe().map_err(|error| Failure::new(Exit::OsError, error))?;
+    let program = std::env::current_exe().map_err(QdeviceError::Program)?;
     let place = |port: u16| Place { port, folder: data_dir.join(port.to_string()) };
     let places: Vec<Place> = PORTS.map(place).collect();
-    runtime(1)?.block_on(async {
-        let any: [SocketAddr; 2] =
-            [(Ipv6Addr::UNSPECIFIED, *port).into(), (Ipv4Addr::UNSPECIFIED, *port).into()];
-        let listener = TcpListener::bind(&any[..]).await.map_err(|error| {
-            Failure::new(Exit::OsError, format!("cannot listen on port {port}: {error}"))
-        })?;
-        let mut open = Port::open(listener, credentials.into(), &[PROTOCOL]);
-        for place in places.iter().filter(|place| place.is_taken()) {
-            tokio::spawn(place.clone().supervise(program.clone()));
-        }
-        tokio::select! {
-            ended = status_socket::serve("corosync-qnetd", |words| status(&places, words)) => ended,
-            () = serve(open.connections.remove(0), &places, &program) => Ok(()),
-        }
-    })
+    let any: [SocketAddr; 2] =
+        [(Ipv6Addr::UNSPECIFIED, port).into(), (Ipv4Addr::UNSPECIFIED, port).into()];
+    let listener = TcpListener::bind(&any[..])
+        .await
+        .map_err(|error| QdeviceError::Listen { place: format!("port {port}"), error })?;
+    let mut open = Port::open(listener, credentials.into(), &[PROTOCOL]);
+    for place in places.iter().filter(|place| place.is_taken()) {
+        tokio::spawn(place.clone().supervise(program.clone()));
+    }
+    tokio::select! {
+        ended = status_socket::serve("corosync-qnetd", |words| status(&places, words)) => ended,
+        () = serve(open.connections.remove(0), &places, &program) => Ok(()),
+    }
 }
 
 /// Answers one request after the other, so that no two witnesses get the same place.
@@ -107,10 +89,11 @@ async fn join(places: &[Place], own: IpAddr, token: String) -> Result<Place, Str
     let join = move || {
         // An attempt may have been interrupted.
         place.clear().map_err(|error| format!("{}: {error}", place.folder.display()))?;
-        let file = ConfigFile { config: place.config() };
-        let machine = Machine::of(&file, QDEVICE.into(), (own, place.port).into());
-        machine::enter(&token, true, &machine.with_api(place.api()))
-            .map_err(|failure| failure.message)?;
+        let machine =
+            Machine::with_config(&place.config(), QDEVICE.into(), (own, place.port).into());
+        Machine { api: place.api(), ..machine }
+            .join(&token, true)
+            .map_err(|error| error.to_string())?;
         Ok(place)
     };
     tokio::task::spawn_blocking(join).await.map_err(|error| error.to_string())?

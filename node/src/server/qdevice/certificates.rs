@@ -7,20 +7,19 @@ use std::process::Command;
 
 use lockstep_consensus::tls::Credentials;
 
-use crate::base::exit::Exit;
-use crate::cli::Failure;
+use super::QdeviceError;
 
 /// The common name in the certificate of the device's host.
 pub(super) const SERVER_NAME: &str = "Qnetd Server";
 
 /// The certificate that all nodes of a cluster share.
-pub(super) fn of_cluster() -> Result<Credentials, Failure> {
+pub(super) fn of_cluster() -> Result<Credentials, QdeviceError> {
     let remedy = "remove the quorum device, and add it again with TLS";
     read("/etc/corosync/qdevice/net/nssdb", "Cluster Cert", remedy)
 }
 
 /// The certificate of the device's host.
-pub(super) fn of_server() -> Result<Credentials, Failure> {
+pub(super) fn of_server() -> Result<Credentials, QdeviceError> {
     read(
         "/etc/corosync/qnetd/nssdb",
         "QNetd Cert",
@@ -28,10 +27,15 @@ pub(super) fn of_server() -> Result<Credentials, Failure> {
     )
 }
 
-fn read(database: &str, nickname: &str, remedy: &str) -> Result<Credentials, Failure> {
-    export(Path::new(database), nickname).map_err(|error| {
-        let message = format!("cannot read the certificates in {database}: {error}; {remedy}");
-        Failure::new(Exit::Config, message)
+fn read(
+    database: &'static str,
+    nickname: &str,
+    remedy: &'static str,
+) -> Result<Credentials, QdeviceError> {
+    export(Path::new(database), nickname).map_err(|error| QdeviceError::Certificates {
+        database,
+        error,
+        remedy,
     })
 }
 

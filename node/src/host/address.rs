@@ -6,10 +6,10 @@ use std::process::Command;
 use crate::host::config::default_api;
 
 /// The port of controllers for other machines.
-pub(super) const CLUSTER: u16 = 4748;
+pub(crate) const CLUSTER: u16 = 4748;
 
 /// Reads the address at which other machines reach a controller: HOST or HOST:PORT.
-pub(super) fn of_cluster(text: &str) -> Result<SocketAddr, String> {
+pub(crate) fn of_cluster(text: &str) -> Result<SocketAddr, String> {
     let (host, port) = split(text, CLUSTER)?;
     if let Ok(ip) = host.parse() {
         return Ok(SocketAddr::new(ip, port));
@@ -22,7 +22,7 @@ pub(super) fn of_cluster(text: &str) -> Result<SocketAddr, String> {
 }
 
 /// Reads the address of a controller's API: HOST or HOST:PORT.
-pub(super) fn of_api(text: &str) -> Result<SocketAddr, String> {
+pub(crate) fn of_api(text: &str) -> Result<SocketAddr, String> {
     let (host, port) = split(text, default_api().port())?;
     let ip = match host.parse() {
         Ok(ip) => Some(ip),
@@ -32,7 +32,7 @@ pub(super) fn of_api(text: &str) -> Result<SocketAddr, String> {
 }
 
 /// The host and the port of an address.
-pub(super) fn split(text: &str, default: u16) -> Result<(&str, u16), String> {
+pub(crate) fn split(text: &str, default: u16) -> Result<(&str, u16), String> {
     // An IPv6 address in brackets contains colons.
     let bracketed = text.strip_prefix('[').and_then(|rest| rest.split_once(']'));
     let (host, port) = match (text.parse::<IpAddr>(), bracketed) {

@@ -4,10 +4,16 @@
 
 use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use super::{AGAIN, address, describes, own};
+use super::corosync::describes;
+use crate::host::address;
 use crate::host::config::network::{NetworkSettings, check_links};
 use crate::host::founding::origin::{Description, Origin};
+use crate::host::founding::own::own;
+
+/// Pause between two reads of the file.
+const READ_PAUSE: Duration = Duration::from_secs(1);
 
 /// Copies the settings now, and after each change for as long as this process runs.
 pub(super) fn follow(config: &Path, conf: &Path) {
@@ -20,7 +26,7 @@ pub(super) fn follow(config: &Path, conf: &Path) {
     std::thread::spawn(move || {
         loop {
             #[expect(clippy::disallowed_methods, reason = "no event says that a name resolves")]
-            std::thread::sleep(AGAIN);
+            std::thread::sleep(READ_PAUSE);
             follower.update();
         }
     });

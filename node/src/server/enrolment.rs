@@ -1,0 +1,103 @@
+//! Makes this machine a node before its controller starts: founds a cluster, or joins one.
+//!
+//! [`Machine`] writes the certificate and the configuration file. Operators' commands call it directly. [`corosync`] calls
+//! it for a machine that a `corosync.conf` describes.
+
+pub(crate) mod corosync;
+mod first_cib;
+mod machine;
+mod settings;
+
+use std::io;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+pub(crate) use machine::{Enrolled, Machine, check_new_links, new_token};
+
+use crate::base::exit::Exit;
+use crate::host::config::ConfigError;
+use crate::host::security::SecurityError;
+use crate::host::security::join::JoinError;
+use crate::server::daemon::IdentityError;
+
+/// The configuration file, unless an option names another one.
+pub(crate) const DEFAULT_CONFIG: &str = "/etc/lockstep/lockstep.toml";
+/// The folder for all durable data, unless an option names another one.
+pub(crate) const DEFAULT_DATA: &str = "/var/lib/lockstep";
+
+/// Why a machine did not become a node.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum EnrolError {
+    #[error(
+        "'{0}' cannot be the name of a node: use --node with 1 to 128 characters and no spaces"
+    )]
+    NodeName(String),
+    #[error("--name {0}: 1 to 128 characters and no spaces")]
+    ClusterName(String),
+    #[error("--address {0}: others cannot connect to that")]
+    Address(SocketAddr),
+    #[error("--api {0}: it must be on loopback")]
+    Api(SocketAddr),
+    #[error("{0}")]
+    Link(String),
+    #[error("{0}")]
+    Token(String),
+    #[error(
+        "{} is there already: this machine is configured. Give --config another file, or move that one away",
+        .0.display()
+    )]
+    Configured(PathBuf),
+    #[error("node '{0}' has no controller: ask one")]
+    NoController(String),
+    #[error(
+        "Corosync is installed on this machine. `lockstep migrate` takes over its cluster while services run"
+    )]
+    CorosyncInstalled,
+    /// `corosync.conf`, or a file that belongs to it, cannot be used. The text names the file and the remedy.
+    #[error("{0}")]
+    Description(String),
+    #[error("{}: {error}", path.display())]
+    Write { path: PathBuf, error: io::Error },
+    #[error("cannot start threads: {0}")]
+    Threads(io::Error),
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    #[error(transparent)]
+    Security(#[from] SecurityError),
+    #[error(transparent)]
+    Identity(#[from] IdentityError),
+    #[error(transparent)]
+    Join(#[from] JoinError),
+}
+
+impl EnrolError {
+    /// The exit code for this error.
+    pub(crate) fn exit(&self) -> Exit {
+        match self {
+            Self::NodeName(_)
+            | Self::ClusterName(_)
+            | Self::Address(_)
+            | Self::Api(_)
+            | Self::Link(_)
+            | Self::Token(_) => Exit::Usage,
+            Self::Configured(_) => Exit::Exists,
+            Self::NoController(_) | Self::CorosyncInstalled | Self::Description(_) => Exit::Config,
+            Self::Write { .. } | Self::Identity(_) => Exit::CannotCreate,
+            Self::Threads(_) => Exit::OsError,
+            Self::Config(error) => error.exit(),
+            Self::Security(error) => error.exit(),
+            Self::Join(error) => error.exit(),
+        }
+    }
+
+    /// Adds the path to an error of writing.
+    fn writing(path: &Path) -> impl Fn(io::Error) -> Self + Copy {
+        move |error| Self::Write { path: path.to_owned(), error }
+    }
+}
+
+/// Waits for an exchange with other machines.
+fn block_on<T>(exchange: impl Future<Output = T>) -> Result<T, EnrolError> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    Ok(runtime.map_err(EnrolError::Threads)?.block_on(exchange))
+}
