@@ -7,6 +7,7 @@
 pub mod constrain;
 pub mod create;
 pub mod group;
+pub(crate) mod id;
 pub mod keep;
 pub mod meta;
 pub mod nvpairs;

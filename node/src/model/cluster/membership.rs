@@ -3,6 +3,7 @@
 use lockstep_engine::action::Task;
 use lockstep_engine::places;
 
+use super::attributes::Ids;
 use super::command::{Command, Lifetime};
 use super::event::What;
 use super::feature::Feature;
@@ -157,11 +158,17 @@ impl Cluster {
         if lifetime == Lifetime::Transient {
             held::forget_one(&mut self.cib, &node, &name);
         }
-        let set = match lifetime {
-            Lifetime::Transient => attributes::set_transient,
-            Lifetime::Permanent => attributes::set_permanent,
+        let ids = if Feature::MakesValidIds.is_in(self.versions.level()) {
+            Ids::Valid
+        } else {
+            Ids::Unchecked
         };
-        if set(&mut self.cib, &node, &name, value.as_deref()) {
+        let (cib, text) = (&mut self.cib, value.as_deref());
+        let has_changed = match lifetime {
+            Lifetime::Transient => attributes::set_transient(cib, &node, &name, text),
+            Lifetime::Permanent => attributes::set_permanent_with(cib, &node, &name, text, ids),
+        };
+        if has_changed {
             match lifetime {
                 Lifetime::Transient => status::bump(&mut self.cib, "num_updates"),
                 Lifetime::Permanent => self.configuration_changed(news),

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
 
+use super::id::as_id;
 use super::section_or_new;
 
 #[cfg(test)]
@@ -17,7 +18,7 @@ mod tests;
 pub fn locate(cib: &mut Document, resource: &str, node: &str, score: &str) -> String {
     let id = format!("location-{resource}-{node}-{score}");
     let attributes = [("rsc", resource), ("node", node), ("score", score)];
-    add(cib, "rsc_location", id, &attributes)
+    add(cib, "rsc_location", &id, &attributes)
 }
 
 /// The same, but replaces the score of an existing plain constraint for that node.
@@ -48,7 +49,7 @@ pub fn colocate(
     let role = promoted.then_some(("with-rsc-role", "Promoted"));
     let attributes = [("rsc", resource), ("with-rsc", with), ("score", score)];
     let attributes: Vec<_> = attributes.into_iter().chain(role).collect();
-    add(cib, "rsc_colocation", id, &attributes)
+    add(cib, "rsc_colocation", &id, &attributes)
 }
 
 /// Starts a resource before another one, and stops it after that.
@@ -61,7 +62,7 @@ pub fn order(cib: &mut Document, first: &str, then: &str, promoted: bool, kind: 
     let actions = actions.into_iter().filter(|_| promoted);
     let attributes = [("first", first), ("then", then), ("kind", kind)];
     let attributes: Vec<_> = attributes.into_iter().chain(actions).collect();
-    add(cib, "rsc_order", id, &attributes)
+    add(cib, "rsc_order", &id, &attributes)
 }
 
 /// What a constraint says about its resources and nodes, apart from its strength.
@@ -71,7 +72,8 @@ fn subject(cib: &Document, constraint: ElementId) -> BTreeSet<(&str, &str)> {
 }
 
 /// Adds a constraint. Replaces the one with that id, and those with the same subject.
-fn add(cib: &mut Document, kind: &str, id: String, attributes: &[(&str, &str)]) -> String {
+fn add(cib: &mut Document, kind: &str, id: &str, attributes: &[(&str, &str)]) -> String {
+    let id = as_id(id);
     let constraints = section_or_new(cib, "constraints");
     let constraint = places::child_with_or_new(cib, constraints, kind, ("id", &id));
     for (name, value) in attributes {

@@ -8,6 +8,7 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::spelling::nearest;
 use lockstep_engine::value::interval;
 
+use super::id::{as_id, new_id};
 use super::{add_pair, meta, resource, section_or_new};
 use crate::model::metadata::{Action, Metadata};
 use crate::model::orders::AgentName;
@@ -114,7 +115,8 @@ pub fn create(cib: &mut Document, new: &New<'_>) -> Result<String, CannotCreate>
         let set_id = format!("{}-instance_attributes", new.id);
         cib.set_attr(set, "id", &set_id);
         for (name, value) in new.parameters {
-            add_pair(cib, set, &format!("{set_id}-{name}"), name, value);
+            let id = new_id(cib, &format!("{set_id}-{name}"));
+            add_pair(cib, set, &id, name, value);
         }
     }
     add_operations(cib, primitive, new);
@@ -228,7 +230,7 @@ fn add_operations(cib: &mut Document, primitive: ElementId, new: &New<'_>) {
     let operations = cib.append(primitive, "operations");
     let mut add = |name: &str, interval: &str, action: Option<&Action>, role: Option<&str>| {
         let op = cib.append(operations, "op");
-        cib.set_attr(op, "id", &format!("{}-{name}-interval-{interval}", new.id));
+        cib.set_attr(op, "id", &as_id(&format!("{}-{name}-interval-{interval}", new.id)));
         cib.set_attr(op, "name", name);
         cib.set_attr(op, "interval", interval);
         if let Some(timeout) = action.and_then(|action| action.timeout.as_ref()) {

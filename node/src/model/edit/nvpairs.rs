@@ -10,6 +10,7 @@ mod tests;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
 
+use super::id::new_id;
 use super::is_resource;
 
 pub use search::Search;
@@ -87,13 +88,13 @@ impl Pairs<'_> {
             .find(|set| cib.child(*set, "rule").is_none() && cib.attr(*set, "id-ref").is_none());
         let set = plain.unwrap_or_else(|| {
             let id = format!("{}-{}", cib.id(self.of).unwrap_or_default(), self.sets);
-            let id = free_id(cib, &id);
+            let id = new_id(cib, &id);
             let set = new_set(cib, self.of, self.sets);
             cib.set_attr(set, "id", &id);
             set
         });
-        let id = format!("{}-{}", cib.id(set).unwrap_or_default(), as_id(name));
-        let id = free_id(cib, &id);
+        let id = format!("{}-{name}", cib.id(set).unwrap_or_default());
+        let id = new_id(cib, &id);
         add_pair(cib, set, &id, name, value);
     }
 
@@ -156,20 +157,4 @@ pub fn add_pair(
     cib.set_attr(pair, "name", name);
     cib.set_attr(pair, "value", value);
     pair
-}
-
-/// A name with all characters replaced that an id may not have.
-fn as_id(name: &str) -> String {
-    let allowed = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.');
-    name.chars().map(|c| if allowed(c) { c } else { '.' }).collect()
-}
-
-/// The id, or one with a number if it is taken.
-fn free_id(cib: &Document, id: &str) -> String {
-    let is_taken = |id: &str| cib.subtree(cib.root()).any(|e| cib.id(e) == Some(id));
-    if !is_taken(id) {
-        return id.to_owned();
-    }
-    let numbered = (1_u64..).map(|number| format!("{id}-{number}"));
-    numbered.into_iter().find(|id| !is_taken(id)).unwrap_or_default()
 }

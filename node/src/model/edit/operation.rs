@@ -7,6 +7,7 @@ use lockstep_engine::spelling::nearest;
 use lockstep_engine::value::interval;
 
 use super::create::{MONITOR_INTERVAL, role_name};
+use super::id::as_id;
 
 #[cfg(test)]
 mod tests;
@@ -154,5 +155,5 @@ fn default_interval(operation: &str) -> &'static str {
 fn id_of(cib: &Document, primitive: ElementId, op: ElementId) -> String {
     let resource = cib.id(primitive).unwrap_or_default();
     let part = |name| cib.attr(op, name).unwrap_or_default();
-    format!("{resource}-{}-interval-{}", part("name"), part("interval"))
+    as_id(&format!("{resource}-{}-interval-{}", part("name"), part("interval")))
 }

@@ -4,6 +4,7 @@ use lockstep_engine::config::option_spec;
 use lockstep_engine::parse::Document;
 use lockstep_engine::places;
 
+use super::id::new_id;
 use super::nvpairs::{self, Pairs, add_pair};
 use super::{section, section_or_new};
 
@@ -51,7 +52,8 @@ pub fn set(cib: &mut Document, name: &str, value: &str) {
     }
     let options = section_or_new(cib, "crm_config");
     let set = places::child_with_or_new(cib, options, "cluster_property_set", ("id", SET));
-    add_pair(cib, set, &format!("{SET}-{name}"), name, value);
+    let id = new_id(cib, &format!("{SET}-{name}"));
+    add_pair(cib, set, &id, name, value);
 }
 
 /// Removes an option from every set, with its legacy or current name.

@@ -8,6 +8,7 @@ use std::cmp::Ordering;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::time::{Date, Timestamp};
 
+use super::id::as_id;
 use super::{section, section_or_new};
 
 #[cfg(test)]
@@ -39,7 +40,7 @@ struct Ids {
 
 impl Ids {
     fn ban(resource: &str, node: &str) -> Self {
-        let location = format!("cli-ban-{resource}-on-{node}");
+        let location = as_id(&format!("cli-ban-{resource}-on-{node}"));
         Self {
             rule: format!("{location}-rule"),
             expression: format!("{location}-expr"),
@@ -133,6 +134,10 @@ fn node_of(cib: &Document, location: ElementId) -> Option<&str> {
     })
 }
 
+fn is_about(cib: &Document, location: ElementId, node: &str) -> bool {
+    node_of(cib, location).is_some_and(|named| named.eq_ignore_ascii_case(node))
+}
+
 /// The bans and preferences of a resource made by `move` and `ban`.
 fn made_by_commands(cib: &Document, resource: &str) -> Vec<ElementId> {
     let is_ours = |e: &ElementId| {
@@ -148,7 +153,7 @@ fn made_by_commands(cib: &Document, resource: &str) -> Vec<ElementId> {
 /// no node is given. A move always removes the preference. Returns the ids.
 pub fn clear(cib: &mut Document, resource: &str, node: Option<&str>) -> Vec<String> {
     let found = made_by_commands(cib, resource);
-    remove(cib, found, |cib, e| node.is_none_or(|node| node_of(cib, e) == Some(node)))
+    remove(cib, found, |cib, e| node.is_none_or(|node| is_about(cib, e, node)))
 }
 
 /// Removes expired constraints. Returns the ids.
@@ -165,7 +170,7 @@ pub fn clear_expired(
     };
     let found = locations(cib).filter(is_ours).collect();
     remove(cib, found, |cib, e| {
-        node.is_none_or(|node| node_of(cib, e) == Some(node)) && is_over(cib, e, now)
+        node.is_none_or(|node| is_about(cib, e, node)) && is_over(cib, e, now)
     })
 }
 

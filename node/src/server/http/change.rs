@@ -26,7 +26,7 @@ use crate::model::cluster::command::{
     Cleanup, CleanupOperation, Command, Epoch, Lifetime, TicketChange,
 };
 use crate::model::cluster::feature::Feature;
-use crate::model::cluster::{Refusal, as_patch};
+use crate::model::cluster::{Refusal, as_patch, attributes};
 use crate::model::policy::{self, NotAdmitted};
 use crate::model::support::{self, Missing};
 use crate::server::driver::{CoreHandle, SubmitError};
@@ -194,6 +194,9 @@ pub(super) async fn attribute(State(core): State<CoreHandle>, body: Bytes) -> Re
             return apply(&core, held).await;
         }
     }
+    if let Err(refused) = check_id(&core, &request).await {
+        return *refused;
+    }
     let command = Command::SetAttribute {
         node: request.node,
         name: request.name,
@@ -204,6 +207,28 @@ pub(super) async fn attribute(State(core): State<CoreHandle>, body: Bytes) -> Re
         },
     };
     apply(&core, command).await
+}
+
+/// Refuses an attribute for which older controllers would make an invalid id. That would block other changes.
+async fn check_id(core: &CoreHandle, request: &AttributeRequest) -> Result<(), Box<Response>> {
+    if request.lifetime == LifetimeText::Reboot || request.value.is_none() {
+        return Ok(());
+    }
+    let (node, name) = (request.node.clone(), request.name.clone());
+    let is_too_early = core.ask(move |view| {
+        let cluster = view.cluster();
+        !Feature::MakesValidIds.is_in(cluster.versions().level())
+            && attributes::needs_valid_ids(cluster.cib(), &node, &name)
+    });
+    if is_too_early.await != Some(true) {
+        return Ok(());
+    }
+    let text = format!(
+        "a permanent attribute cannot be called '{}' before every controller is upgraded",
+        request.name
+    );
+    let hint = "Nothing was changed. Choose another name, with letters, digits, '-' and '_' only.";
+    Err(Box::new(problem(StatusCode::UNPROCESSABLE_ENTITY, text, Some(hint))))
 }
 
 /// Clears failures

@@ -8,6 +8,7 @@ use lockstep_engine::places::{self, child_or_new, child_with_or_new};
 use lockstep_engine::value::boolean;
 
 use super::{ensure_remote_node, find_state, listed, node_id};
+use crate::model::edit::id::{as_id, new_id};
 use crate::model::edit::nvpairs::{self, Pairs};
 
 /// The transient attribute that asks a node to shut down. Its value is the time of the request, in
@@ -19,6 +20,32 @@ pub const TERMINATE: &str = "terminate";
 
 /// The element with the transient attributes that a node had when it was lost. They affect no decision.
 const BEFORE_LOSS: &str = "attributes_before_loss";
+
+/// How the ids of new attributes are made.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::model::cluster) enum Ids {
+    /// The schema accepts them, whatever the name is.
+    Valid,
+    /// Only `#` is replaced. That is enough for the status, which no schema checks.
+    Unchecked,
+}
+
+impl Ids {
+    fn of_permanent_set(self, node_id: &str) -> String {
+        let id = format!("nodes-{node_id}");
+        match self {
+            Self::Valid => as_id(&id),
+            Self::Unchecked => id,
+        }
+    }
+
+    fn of_pair(self, cib: &Document, set: &str, name: &str) -> String {
+        match self {
+            Self::Valid => new_id(cib, &format!("{set}-{name}")),
+            Self::Unchecked => format!("{set}-{}", name.replace('#', ".")),
+        }
+    }
+}
 
 /// The time at which a node was asked to shut down, in seconds since the epoch.
 pub fn shutdown_asked(cib: &Document, node: &str) -> Option<i64> {
@@ -121,12 +148,32 @@ pub fn set_transient(cib: &mut Document, node: &str, name: &str, value: Option<&
     let id = cib.id(state).unwrap_or_default().to_owned();
     let attributes = child_or_new(cib, state, "transient_attributes");
     cib.set_attr(attributes, "id", &id);
-    set_pair(cib, attributes, &format!("status-{id}"), name, value);
+    set_pair(cib, attributes, &format!("status-{id}"), name, value, Ids::Unchecked);
     true
 }
 
 /// Sets or removes a permanent attribute. Returns whether anything changed.
 pub fn set_permanent(cib: &mut Document, node: &str, name: &str, value: Option<&str>) -> bool {
+    set_permanent_with(cib, node, name, value, Ids::Valid)
+}
+
+/// Whether setting a permanent attribute would make the configuration invalid in a group without
+/// [`Feature::MakesValidIds`](crate::model::cluster::feature::Feature::MakesValidIds).
+pub(crate) fn needs_valid_ids(cib: &Document, node: &str, name: &str) -> bool {
+    let Some(node_id) = node_id(cib, node).filter(|_| permanent(cib, node, name).is_none()) else {
+        return false;
+    };
+    let id = |ids: Ids| ids.of_pair(cib, &ids.of_permanent_set(&node_id), name);
+    id(Ids::Unchecked) != id(Ids::Valid)
+}
+
+pub(in crate::model::cluster) fn set_permanent_with(
+    cib: &mut Document,
+    node: &str,
+    name: &str,
+    value: Option<&str>,
+    ids: Ids,
+) -> bool {
     let Some(id) = node_id(cib, node) else {
         return false;
     };
@@ -148,22 +195,28 @@ pub fn set_permanent(cib: &mut Document, node: &str, name: &str, value: Option<&
             true
         }
         (None, value) => {
-            set_pair(cib, element, &format!("nodes-{id}"), name, value);
+            set_pair(cib, element, &ids.of_permanent_set(&id), name, value, ids);
             true
         }
     }
 }
 
-fn set_pair(cib: &mut Document, parent: ElementId, set: &str, name: &str, value: Option<&str>) {
+fn set_pair(
+    cib: &mut Document,
+    parent: ElementId,
+    set: &str,
+    name: &str,
+    value: Option<&str>,
+    ids: Ids,
+) {
     let attributes = child_with_or_new(cib, parent, "instance_attributes", ("id", set));
     match (nvpairs::find(cib, attributes, name), value) {
         (Some(pair), Some(value)) => cib.set_attr(pair, "value", value),
         (Some(pair), None) => cib.remove(pair),
         (None, None) => {}
         (None, Some(value)) => {
-            // Names may contain characters that ids may not.
-            let id: String = name.chars().map(|c| if c == '#' { '.' } else { c }).collect();
-            nvpairs::add_pair(cib, attributes, &format!("{set}-{id}"), name, value);
+            let id = ids.of_pair(cib, set, name);
+            nvpairs::add_pair(cib, attributes, &id, name, value);
         }
     }
 }

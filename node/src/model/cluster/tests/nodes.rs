@@ -135,3 +135,20 @@ fn a_start_on_a_lost_node_is_not_hidden_by_the_removal_of_its_resource() {
     let last = cib.children_named(history, "lrm_rsc_op").last().unwrap();
     assert_eq!(cib.attr(last, "rc-code"), Some("1"));
 }
+
+#[test]
+fn a_permanent_attribute_gets_a_valid_id_once_all_controllers_make_the_same() {
+    for (level, id) in [(4, "nodes-1-master-pg:0"), (5, "nodes-1-master-pg.0")] {
+        let mut rig = Rig::ready(&Scripted::new(Vec::new()));
+        rig.replicas = rig.replicas.into_iter().map(|replica| replica.founded_at(level)).collect();
+        let needs = |rig: &Rig, name| attributes::needs_valid_ids(rig.cluster().cib(), "n1", name);
+        assert!(needs(&rig, "master-pg:0") && !needs(&rig, "#site"));
+        for name in ["master-pg:0", "#site"] {
+            let (node, name, value) = ("n1".into(), name.into(), Some("1".into()));
+            rig.apply(Command::SetAttribute { node, name, value, lifetime: Lifetime::Permanent })
+                .unwrap();
+        }
+        assert!(rig.cluster().cib().to_xml().contains(&format!("id=\"{id}\"")), "level {level}");
+        assert!(needs(&rig, ".site"), "its id is taken");
+    }
+}

@@ -2,7 +2,8 @@
 
 use lockstep_engine::parse::{Document, ElementId};
 
-use super::{PAIR, add_pair, as_id};
+use super::{PAIR, add_pair};
+use crate::model::edit::id::{as_id, new_id};
 
 /// Selects pairs below an element. What is not given may be anything.
 #[derive(Clone, Copy, Debug, Default)]
@@ -46,7 +47,8 @@ impl Search<'_> {
             cib.set_attr(pair, "value", value);
             return pair;
         }
-        let (sets, set_id) = (self.sets.unwrap_or_default(), self.set.unwrap_or(new_set));
+        let new_set = as_id(new_set);
+        let (sets, set_id) = (self.sets.unwrap_or_default(), self.set.unwrap_or(&new_set));
         let present = cib.children_named(of, sets).find(|set| cib.id(*set) == Some(set_id));
         let set = present.unwrap_or_else(|| {
             let set = super::new_set(cib, of, sets);
@@ -54,7 +56,7 @@ impl Search<'_> {
             set
         });
         let name = self.name.or(self.id).unwrap_or_default();
-        let id = self.id.map_or_else(|| as_id(&format!("{set_id}-{name}")), str::to_owned);
+        let id = self.id.map_or_else(|| new_id(cib, &format!("{set_id}-{name}")), str::to_owned);
         add_pair(cib, set, &id, name, value)
     }
 }
