@@ -62,6 +62,7 @@ pub use guard::{Guard, GuardAct};
 pub use own_fencing::Reaction;
 use quorum_lost::QuorumLost;
 pub use quorum_lost::{Changed, Patience, WithoutQuorum};
+pub(crate) use take_over::Outlook;
 pub use take_over::{ByHand, TakeOverAnswer};
 
 // Released paths of these types.

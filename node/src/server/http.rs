@@ -33,6 +33,7 @@ mod page;
 mod plan;
 pub(crate) mod problems;
 mod query;
+mod quorum;
 mod restricted;
 mod server;
 mod stream;

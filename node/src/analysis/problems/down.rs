@@ -11,6 +11,8 @@ use lockstep_engine::explain::{
 use lockstep_engine::id::{ActionId, ResourceId};
 
 use super::Seen;
+use crate::model::edit::{self, nvpairs::Pairs};
+use crate::model::orders::{Device, Reach};
 
 /// Constraints that `lockstep resource ban` makes begin with this.
 const BAN: &str = "cli-ban-";
@@ -78,7 +80,28 @@ pub(super) fn all(seen: &Seen<'_>) -> Vec<Down> {
     }
     let state = &seen.cluster.state;
     let top = seen.explainer.top().filter(|id| !state.resources[*id].removed);
-    top.flat_map(|id| within(seen, id)).collect()
+    let down = top.flat_map(|id| within(seen, id));
+    down.filter(|down| !is_device_of_last_node(seen, down)).collect()
+}
+
+/// Whether this is a fence device that a constraint keeps off the last available node, and that fences only that node.
+/// That is the normal state of a pair while one machine is away: the device has no work.
+fn is_device_of_last_node(seen: &Seen<'_>, down: &Down) -> bool {
+    let Cause::Own(reasons) = &down.cause else {
+        return false;
+    };
+    let [Reason { kind: CauseKind::Other, nodes, .. }] = reasons.as_slice() else {
+        return false;
+    };
+    let ([last], Some(resource)) = (nodes.as_slice(), edit::resource(seen.cib, &down.name)) else {
+        return false;
+    };
+    let parameters = Pairs::parameters(resource).values(seen.cib).into_iter();
+    let parameters: Vec<_> = parameters.map(|(name, value)| (name.into(), value.into())).collect();
+    let device = Device::new(&parameters);
+    let mut all = seen.cluster.state.nodes.iter();
+    seen.cib.attr(resource, "class") == Some("stonith")
+        && all.all(|node| (device.reach(&node.name) == Reach::No) != (node.name == *last))
 }
 
 /// Primitives that do not run yet, and are about to start.

@@ -321,3 +321,24 @@ fn a_service_that_needs_a_disabled_one_is_an_error() {
         assert_eq!(lines, [expected], "with the cause, and nothing else");
     }
 }
+
+#[test]
+fn a_device_that_only_fences_the_last_node_may_be_stopped() {
+    let standby =
+        format!(r#"<instance_attributes id="n2">{}</instance_attributes>"#, pair("standby", "on"));
+    let shut_down = r#"in_ccm="0" crmd="0" join="down" expected="down""#;
+    let is_down = |n2, fences: &str| {
+        let resources = &format!(
+            r#"<primitive id="board" class="stonith" type="fence_ipmilan"><instance_attributes id="b">{}
+            </instance_attributes></primitive>"#,
+            pair("pcmk_host_list", fences)
+        );
+        let constraints = r#"<rsc_location id="l" rsc="board" node="n1" score="-INFINITY"/>"#;
+        let lines = Told { resources, constraints, n2, ..Told::default() }.lines(&[]);
+        lines.iter().any(|line| line.starts_with("Error: board is down"))
+    };
+    for n2 in [("", shut_down), (standby.as_str(), HERE)] {
+        assert!(!is_down(n2, "n1"), "{n2:?}");
+        assert!(is_down(n2, "n2") && is_down(n2, "n1 n2"), "n1 cannot fence n2: {n2:?}");
+    }
+}

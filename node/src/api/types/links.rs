@@ -1,4 +1,4 @@
-//! The links between controllers.
+//! The links between controllers, and their quorum.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -34,4 +34,12 @@ pub struct LinkText {
     /// Whether the answering controller reaches it; absent for its own addresses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub connected: Option<bool>,
+}
+
+/// `GET /v1/quorum`: the quorum, in the sense of Corosync.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct QuorumAnswer {
+    /// Whether there is a leader, or one of two controllers is about to continue alone.
+    pub quorate: bool,
 }

@@ -182,10 +182,10 @@ impl Breakage {
         let silent: BTreeMap<String, i64> =
             self.silent.iter().map(|node| ((*node).to_owned(), NOW - 30)).collect();
         let known = Known {
-            reserve: None,
             overview: problems::overview(&cib, now, &Past::told(fencings, NOW)),
             voters: Voters { count: 3, silent },
             facts: self.full.map(full_disk).into_iter().collect(),
+            ..Known::default()
         };
         known.judge(&mut status);
         status

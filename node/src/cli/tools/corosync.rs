@@ -3,27 +3,28 @@
 
 pub(super) mod keygen;
 mod link_status;
+pub(super) mod map;
+pub(super) mod quorum;
 mod reload;
 
-use std::fmt::Write;
 use std::path::Path;
 
 use clap::Parser;
+
+pub(super) use map::run as map;
+pub(super) use quorum::run as quorum;
 
 use super::super::live::Live;
 use super::super::{ConfigFile, Failure, Outcome, output};
 use super::call::About;
 use super::place::Place;
-use crate::api::types::{LinksAnswer, MembersAnswer};
-use crate::base::clock::{self, Clock};
+use crate::api::types::{LinksAnswer, MemberText, MembersAnswer, QuorumAnswer};
 use crate::base::exit::Exit;
 use crate::host::founding::QDEVICE;
 use crate::host::founding::origin::Origin;
 use crate::model::cluster::status;
 use crate::server::daemon::copies::{self, Voter};
 
-/// Where Corosync 3 and 2 keep their members. crmsh 4 reads the latter.
-const MEMBERS_KEYS: [&str; 2] = ["runtime.members", "runtime.totem.pg.mrp.srp.members"];
 /// The version of Corosync that programs are told.
 const VERSION: &str = "3.1.10";
 
@@ -33,6 +34,8 @@ pub(super) struct Membership {
     members: Vec<Member>,
     /// The witness on a quorum device, which votes but is not a node.
     device: Option<Member>,
+    /// Whether there are two nodes and no device, as with `two_node: 1`.
+    is_pair: bool,
     network: LinksAnswer,
     own: String,
     leader: Option<String>,
@@ -49,13 +52,16 @@ impl Membership {
         let answer: MembersAnswer = live.get("/v1/members")?;
         let present = live.status()?;
         let cib = live.cib()?;
-        let controllers = answer.members.into_iter().filter(|member| member.role != "learner");
+        let is_pair =
+            answer.members.len() == 2 && answer.members.iter().all(|member| member.node != QDEVICE);
+        let votes = |member: &MemberText| member.role != "learner";
+        // One of two controllers has no vote while it is away, but is still expected.
+        let controllers = answer.members.into_iter().filter(|member| is_pair || votes(member));
         let members = controllers.map(|member| {
             let id = status::node_id(&cib, &member.node).unwrap_or_else(|| member.id.to_string());
-            Member {
-                voter: Voter::new(id, member.node, &member.address),
-                is_here: member.connected.unwrap_or(true),
-            }
+            let is_here =
+                member.connected.is_none_or(|is_connected| is_connected && votes(&member));
+            Member { voter: Voter::new(id, member.node, &member.address), is_here }
         });
         let (mut devices, members): (Vec<_>, _) =
             members.partition(|member| member.voter.name == QDEVICE);
@@ -63,6 +69,7 @@ impl Membership {
             cluster: present.cluster,
             members,
             device: devices.pop(),
+            is_pair,
             // An older controller does not know this request.
             network: live.get("/v1/links").unwrap_or_default(),
             own: present.controller.node,
@@ -77,6 +84,16 @@ impl Membership {
         copies::corosync_conf(&self.cluster, &voters)
     }
 
+    /// The votes of all nodes and of the device.
+    fn expected_votes(&self) -> usize {
+        self.members.len() + usize::from(self.device.is_some())
+    }
+
+    /// Whether this is one machine of a pair that cannot continue without the other, as under `wait_for_all`.
+    fn waits_for_all(&self) -> bool {
+        self.is_pair && self.leader.is_none() && self.members.iter().any(|member| !member.is_here)
+    }
+
     fn present(&self) -> impl Iterator<Item = &Voter> {
         let present = self.members.iter().filter(|member| member.is_here);
         present.map(|member| &member.voter)
@@ -88,125 +105,13 @@ impl Membership {
     }
 }
 
-/// Display the current state of quorum and set vote quorum options
-#[derive(Debug, Parser)]
-#[command(name = "corosync-quorumtool", version, disable_version_flag = true)]
-pub(super) struct Quorum {
-    #[command(flatten)]
-    place: Place,
-    #[command(flatten)]
-    about: About,
-    /// Show quorum status (the default)
-    #[arg(short)]
-    status: bool,
-    /// List nodes
-    #[arg(short)]
-    list: bool,
-    /// In a form for programs: with a column for a quorum device
-    #[arg(short)]
-    parseable: bool,
-    /// Show addresses instead of names
-    #[arg(short = 'i')]
-    addresses: bool,
-    /// Node IDs in hexadecimal (ignored)
-    #[arg(short = 'H')]
-    hexadecimal: bool,
-    /// Show names (always done)
-    #[arg(short = 'a')]
-    all: bool,
-    /// By address, name or node ID: `a`, `n`, `i`
-    #[arg(short = 'o', value_name = "ORDER", default_value = "i")]
-    order: String,
-    /// Ignored: every node has one vote
-    #[arg(short = 'n', value_name = "NODEID")]
-    node: Option<String>,
-    /// Print the version
-    #[arg(short = 'V')]
-    print_version: bool,
-    /// Change the number of expected votes
-    #[arg(short, value_name = "VOTES")]
-    expected: Option<String>,
-}
-
-pub(super) fn quorum(arguments: &Quorum) -> Outcome {
-    if arguments.print_version {
-        return output::print(&format!("corosync-quorumtool version: {VERSION}\n"));
+/// Whether Corosync would say that this machine has a quorum.
+pub(super) fn is_quorate(live: &Live) -> Result<bool, Failure> {
+    match live.get("/v1/quorum") {
+        Ok(QuorumAnswer { quorate }) => Ok(quorate),
+        // An older controller does not know this request, and ACLs may forbid it.
+        Err(_) => Ok(live.brief_status()?.controller.leader.is_some()),
     }
-    let membership = Membership::ask(&arguments.place.cluster()?)?;
-    let device_votes = membership.device.as_ref().map(|device| usize::from(device.is_here));
-    let votes = membership.members.len() + usize::from(device_votes.is_some());
-    if let Some(expected) = &arguments.expected {
-        return if expected.parse() == Ok(votes) {
-            Ok(())
-        } else {
-            refuse(
-                "every controller has a vote (`lockstep cluster take-over` goes on without those that are gone for good)",
-            )
-        };
-    }
-    let is_quorate = membership.leader.is_some();
-    let mut text = String::new();
-    if !arguments.list {
-        let id = membership.named(&membership.own).map_or("", |own| &own.id);
-        let leader = membership.leader.as_deref();
-        let leader = leader.and_then(|leader| membership.named(leader));
-        let ring = leader.and_then(|leader| leader.id.parse::<u64>().ok()).unwrap_or(0);
-        let present = membership.present().count();
-        let (quorate, flags) = if is_quorate { ("Yes", "Quorate ") } else { ("No", "") };
-        let total = present + device_votes.unwrap_or(0);
-        let device = if device_votes.is_some() { "Qdevice " } else { "" };
-        let blocked = if is_quorate { "" } else { "Activity blocked" };
-        let now = clock::zone().ctime(Clock::start().unix_s());
-        // Writing to a String does not fail.
-        let _ = write!(
-            text,
-            "Quorum information\n------------------\nDate:             {now}\n\
-             Quorum provider:  corosync_votequorum\nNodes:            {present}\nNode ID:          {id}\n\
-             Ring ID:          {ring:x}.{:x}\nQuorate:          {quorate}\n\n\
-             Votequorum information\n----------------------\nExpected votes:   {votes}\nHighest expected: {votes}\n\
-             Total votes:      {total}\nQuorum:           {} {blocked} \nFlags:            {flags}{device}\n",
-            membership.term,
-            votes / 2 + 1,
-        );
-    }
-    output::print(&(text + &member_table(&membership, arguments)))?;
-    if is_quorate || arguments.list {
-        Ok(())
-    } else {
-        Err(Failure::new(Exit::INVALID_PARAMETER, ""))
-    }
-}
-
-/// The members that are present, with their votes.
-fn member_table(membership: &Membership, arguments: &Quorum) -> String {
-    // Alive, voting or not, and without `master_wins`; or not registered.
-    let device = match &membership.device {
-        Some(Member { is_here: true, .. }) => "    A,V,NMW",
-        Some(_) => "   A,NV,NMW",
-        None if arguments.parseable => "         NR",
-        None => "",
-    };
-    let column = if device.is_empty() { "" } else { "    Qdevice" };
-    let mut text = String::new();
-    let _ = write!(
-        text,
-        "\nMembership information\n----------------------\n    Nodeid      Votes{column} Name\n"
-    );
-    let mut present: Vec<&Voter> = membership.present().collect();
-    match arguments.order.as_str() {
-        "a" => present.sort_by(|a, b| a.address.cmp(&b.address)),
-        "n" => present.sort_by(|a, b| a.name.cmp(&b.name)),
-        _ => present.sort_by_key(|member| member.id.parse::<u64>().ok()),
-    }
-    for member in present {
-        let name = if arguments.addresses { &member.address } else { &member.name };
-        let own = if member.name == membership.own { " (local)" } else { "" };
-        let _ = writeln!(text, "{:>10} {:>10}{device} {}{own}", member.id, 1, name);
-    }
-    if let Some(device) = &membership.device {
-        let _ = writeln!(text, "{:>10} {:>10}            {QDEVICE}", 0, u8::from(device.is_here));
-    }
-    text
 }
 
 /// Displays the status of the links between members
@@ -278,82 +183,6 @@ fn compare(written: &str, in_force: &str) -> Outcome {
     )
 }
 
-/// Access the object database
-#[derive(Debug, Parser)]
-#[command(name = "corosync-cmapctl", version, disable_version_flag = true)]
-pub(super) struct Map {
-    #[command(flatten)]
-    place: Place,
-    #[command(flatten)]
-    about: About,
-    /// Print a key
-    #[arg(short, value_name = "KEY")]
-    get: Vec<String>,
-    /// Ignored: nothing is binary
-    #[arg(short)]
-    binary: bool,
-    /// Set a key
-    #[arg(short, value_name = "KEY")]
-    set: Option<String>,
-    /// Delete a key
-    #[arg(short = 'D', value_name = "KEY")]
-    delete: Option<String>,
-    /// Only keys that begin so
-    #[arg(value_name = "PREFIX")]
-    prefixes: Vec<String>,
-}
-
-pub(super) fn map(arguments: &Map) -> Outcome {
-    if arguments.set.is_some() || arguments.delete.is_some() {
-        return refuse("`lockstep cluster` changes the members");
-    }
-    let membership = Membership::ask(&arguments.place.cluster()?)?;
-    let mut keys = vec![
-        ("totem.cluster_name".to_owned(), "str", membership.cluster.clone()),
-        ("totem.transport".to_owned(), "str", "knet".to_owned()),
-        ("quorum.provider".to_owned(), "str", "corosync_votequorum".to_owned()),
-    ];
-    for (at, member) in membership.members.iter().enumerate() {
-        let Voter { id, name, address } = &member.voter;
-        let node = format!("nodelist.node.{at}");
-        keys.push((format!("{node}.name"), "str", name.clone()));
-        keys.push((format!("{node}.nodeid"), "u32", id.clone()));
-        for (number, link) in link_status::links(&membership, member).into_iter().enumerate() {
-            keys.push((format!("{node}.ring{number}_addr"), "str", link.host));
-        }
-        let state = if member.is_here { "joined" } else { "left" };
-        for members in MEMBERS_KEYS {
-            let runtime = format!("{members}.{id}");
-            keys.push((format!("{runtime}.ip"), "str", format!("r(0) ip({address}) ")));
-            keys.push((format!("{runtime}.status"), "str", state.to_owned()));
-            keys.push((format!("{runtime}.config_version"), "u64", "0".to_owned()));
-            keys.push((format!("{runtime}.join_count"), "u32", "1".to_owned()));
-        }
-        if member.voter.name == membership.own {
-            let own = "nodelist.local_node_pos".to_owned();
-            keys.push((own, "u32", at.to_string()));
-        }
-    }
-    if let token @ 1.. = membership.network.node_lost_ms {
-        keys.push(("runtime.config.totem.token".to_owned(), "u32", token.to_string()));
-    }
-    keys.sort();
-    let wanted = |key: &str| match (&arguments.get, &arguments.prefixes) {
-        (get, prefixes) if get.is_empty() && prefixes.is_empty() => true,
-        (get, prefixes) => {
-            get.iter().any(|one| one == key) || prefixes.iter().any(|one| key.starts_with(one))
-        }
-    };
-    let lines = keys.iter().filter(|(key, ..)| wanted(key));
-    let text: String =
-        lines.map(|(key, kind, value)| format!("{key} ({kind}) = {value}\n")).collect();
-    if !text.is_empty() {
-        output::print(&text)
-    } else {
-        Err(Failure::new(Exit::Error, "Can't get key: CS_ERR_NOT_EXIST"))
-    }
-}
-
 /// Corosync itself, of which only questions are answered
 #[derive(Debug, Parser)]
 #[command(name = "corosync", disable_version_flag = true)]
@@ -378,6 +207,18 @@ pub(super) fn daemon(arguments: &Daemon) -> Outcome {
     } else {
         refuse("`systemctl start lockstep` starts it")
     }
+}
+
+/// Whether the caller is `pcs quorum unblock`.
+///
+/// That command first confirms that the missing nodes are down, and gives up if this fails. Only its next step says that
+/// the cluster shall continue without what they decided last ([`map`]). pcs makes the same call for `stonith confirm`, which
+/// must not take that risk, so only its command line tells the two apart.
+pub(super) fn is_called_to_unblock() -> bool {
+    let parent = std::os::unix::process::parent_id();
+    let line = std::fs::read(format!("/proc/{parent}/cmdline")).unwrap_or_default();
+    let mut words = line.split(|byte| *byte == 0);
+    words.any(|word| word == b"quorum") && words.any(|word| word == b"unblock")
 }
 
 fn refuse(instead: &str) -> Outcome {

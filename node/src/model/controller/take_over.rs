@@ -25,11 +25,13 @@ use crate::model::cluster::{digest_of, status};
 use crate::model::orders::{FromExecutor, Order, OrderKey, Report, ToExecutor, Work};
 
 mod by_hand;
+mod outlook;
 #[cfg(test)]
 mod tests;
 
 pub use by_hand::ByHand;
 use by_hand::{CONFIRMED, Said};
+pub(crate) use outlook::Outlook;
 
 /// Pause before an unanswered order or query is sent again, in
 /// milliseconds.

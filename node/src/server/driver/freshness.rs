@@ -42,7 +42,7 @@ pub(super) struct Leadership {
     /// Since when, in seconds since the epoch.
     pub(super) since: i64,
     /// Whether there has been a leader since this process started.
-    was_known: bool,
+    pub(super) was_known: bool,
 }
 
 impl Leadership {

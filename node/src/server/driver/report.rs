@@ -17,7 +17,7 @@ use crate::host::config::Config;
 use crate::model::cluster::event::short;
 use crate::model::cluster::transition::{Progress, Transition};
 use crate::model::cluster::{Cluster, digest_of};
-use crate::model::controller::halves;
+use crate::model::controller::{Outlook, halves};
 use crate::model::orders::OrderKey;
 
 /// A cached answer of the engine, with the index that it applies to. Entries applied since then
@@ -206,6 +206,11 @@ impl<'c> View<'c> {
         said.extend(self.core.controller.on_lost_quorum());
         said.extend(self.core.controller.policy_without_quorum(self.now()));
         Some(said.join("; "))
+    }
+
+    /// How this controller can get a quorum, if its voters have halves.
+    pub(super) fn outlook(&self) -> Outlook {
+        self.core.controller.outlook()
     }
 
     fn controller(&self) -> ControllerStatus {

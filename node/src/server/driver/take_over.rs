@@ -11,7 +11,7 @@ use lockstep_consensus::types::NodeId;
 use super::core::Core;
 use super::handle::{CoreHandle, Message};
 use super::membership::Membership;
-use crate::model::controller::{ByHand, Input, TakeOverAnswer};
+use crate::model::controller::{ByHand, Input, Outlook, TakeOverAnswer};
 
 /// Time limit for a controller to take over. After that, it cannot.
 const BY_HAND_TIME: Duration = Duration::from_secs(5);
@@ -49,6 +49,16 @@ impl Core {
 }
 
 impl CoreHandle {
+    /// How this controller can get a quorum, while it has none.
+    pub(crate) async fn outlook(&self) -> Outlook {
+        // A process that has never had a leader does not know what the others did last.
+        let is_in_step = self.leadership().borrow().was_known;
+        if !is_in_step || self.group().members.voters.len() % 2 == 1 {
+            return Outlook::NeedsOthers;
+        }
+        self.ask(|view| view.outlook()).await.unwrap_or_default()
+    }
+
     /// Accepts an operator's confirmation that a node is down. If there is no leader, this may make
     /// this controller the leader. Returns whether it did, or an error with the reason if there
     /// still is no leader.

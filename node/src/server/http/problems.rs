@@ -5,6 +5,7 @@ use lockstep_engine::parse::Document;
 
 use crate::analysis::problems::{self, Overview, Past, Problem};
 use crate::api::types::{Headline, Reserve, ResourceStatus, Status, TroubleText, severity_text};
+use crate::model::controller::Outlook;
 use crate::server::driver::{CoreHandle, OwnFacts, Voters};
 
 /// A certificate is renewed when a third of its lifetime is left. With as little as this left,
@@ -35,8 +36,8 @@ pub(super) async fn with_problems(
     // On a thread of its own, because the engine needs some time for a large cluster.
     let found = tokio::task::spawn_blocking(move || problems::overview(&cib, now, &past));
     let (overview, facts) = tokio::join!(found, core.facts());
-    let known =
-        Known { overview: overview.unwrap_or_default(), voters: core.voters(), facts, reserve };
+    let (overview, outlook) = (overview.unwrap_or_default(), core.outlook().await);
+    let known = Known { overview, voters: core.voters(), outlook, facts, reserve };
     known.judge(&mut status);
     status
 }
@@ -46,6 +47,8 @@ pub(super) async fn with_problems(
 pub(crate) struct Known {
     pub(crate) overview: Overview,
     pub(crate) voters: Voters,
+    /// Counts only without a quorum.
+    pub(crate) outlook: Outlook,
     /// What each controller knows about itself.
     pub(crate) facts: Vec<OwnFacts>,
     /// The result of the latest drills, with its problems.
@@ -55,14 +58,15 @@ pub(crate) struct Known {
 impl Known {
     /// Adds the problems, the headline, what is down, and why actions have to wait.
     pub(crate) fn judge(self, status: &mut Status) {
-        let Self { overview, voters, facts, reserve } = self;
+        let Self { overview, voters, outlook, facts, reserve } = self;
         let Overview { problems, down, starting } = overview;
         let mut all = of_controller(status);
         let is_full = facts.iter().any(|facts| facts.disk_full);
         all.extend(status.no_quorum.as_ref().map(|why| {
             let since = voters.silent.values().min().copied();
             let nodes = voters.silent.keys().cloned().collect();
-            Problem { since, nodes, ..no_quorum(why, is_full) }
+            let problem = Problem::new(Severity::Error, "NO QUORUM").because(why);
+            with_way_to_quorum(Problem { since, nodes, ..problem }, outlook, is_full)
         }));
         for facts in &facts {
             // Its own disk is part of the status.
@@ -122,13 +126,21 @@ fn headline(problems: &[Problem], starting: &[String], status: &Status) -> Headl
     Headline { severity: severity.to_owned(), text }
 }
 
-/// Controllers whose disks are full confirm nothing, so they count as missing.
-fn no_quorum(why: &str, is_disk_full: bool) -> Problem {
-    let problem = Problem::new(Severity::Error, "NO QUORUM").because(why);
-    if is_disk_full {
-        problem.advised("free some space: the cluster then continues by itself")
-    } else {
-        problem.helped_by("systemctl start lockstep").advised("on the missing machines:")
+/// Adds the remedy to the problem of a lost quorum. Controllers whose disks are full confirm nothing, so they count as
+/// missing.
+fn with_way_to_quorum(problem: Problem, outlook: Outlook, is_disk_full: bool) -> Problem {
+    match (outlook, problem.nodes.first().cloned()) {
+        _ if is_disk_full => problem.advised("free some space: the cluster then continues by itself"),
+        (Outlook::TakesOver, _) => {
+            problem.advised("wait: the cluster continues by itself once the missing machines are fenced")
+        }
+        (Outlook::NeedsConfirmation, Some(node)) => problem
+            .helped_by(format!("lockstep node confirm-down {node}"))
+            .advised(format!("start Lockstep on {node}, or repair its fencing; or, if {node} is certainly off:")),
+        _ => problem.helped_by("systemctl start lockstep").advised(
+            "if the missing machines are lost for good, `lockstep cluster take-over --force` continues without them. \
+             What they decided last is lost, and if one still runs, services run twice. Otherwise, on the missing machines:",
+        ),
     }
 }
 
@@ -288,6 +300,23 @@ mod tests {
         let actions = status.plan.map(|plan| plan.actions).unwrap_or_default();
         let told: Vec<_> = actions.iter().map(|one| (one.held.as_deref(), one.since)).collect();
         assert_eq!(told, [(None, Some(7)), (Some(why), None)]);
+    }
+
+    #[test]
+    fn without_a_quorum_the_command_that_helps_is_named() {
+        for (outlook, remedy) in [
+            (Outlook::TakesOver, "continues by itself"),
+            (Outlook::NeedsConfirmation, "certainly off: lockstep node confirm-down n2"),
+            (Outlook::NeedsOthers, "`lockstep cluster take-over --force`"),
+            (Outlook::NeedsOthers, "services run twice"),
+        ] {
+            let mut status =
+                Status { no_quorum: Some("n2 is missing".into()), ..status(json!({})) };
+            let voters = Voters { count: 2, silent: [("n2".to_owned(), 0)].into() };
+            Known { voters, outlook, ..Known::default() }.judge(&mut status);
+            let help = status.amiss.and_then(|all| all.first()?.help.clone()).unwrap_or_default();
+            assert!(help.contains(remedy), "{outlook:?}: {help}");
+        }
     }
 
     #[test]

@@ -129,6 +129,7 @@ pub(super) fn shared() -> OpenApiRouter<CoreHandle> {
         .routes(routes!(change::fail))
         .routes(routes!(change::confirm_fenced))
         .merge(super::links::routes())
+        .merge(super::quorum::routes())
 }
 
 /// The part of the API for people and programs on this machine. [`caller`] checks their
@@ -166,15 +167,16 @@ pub async fn answer(core: CoreHandle, asked: Asked) -> Answer {
     // Generating the description takes longer than an answer.
     static ROUTES: LazyLock<Router<CoreHandle>> =
         LazyLock::new(|| Router::from(shared()).layer(DefaultBodyLimit::max(MAX_CIB)));
-    if !asked.change {
-        // Agents do not read the reason why it is behind.
-        let _ = core.behind(Asker::Agent).await;
-    }
+    let behind = if asked.change { None } else { core.behind(Asker::Agent).await };
     let method = if asked.change { Method::POST } else { Method::GET };
     let request = Request::builder().method(method).uri(&asked.path).body(Body::from(asked.body));
-    let Ok(request) = request else {
+    let Ok(mut request) = request else {
         return Answer::problem(StatusCode::BAD_REQUEST.as_u16(), "malformed request");
     };
+    // Headers are not forwarded, so only the status tells an agent's tools.
+    if let Some(behind) = behind {
+        request.extensions_mut().insert(behind);
+    }
     // Its executor asks another controller then, or this one again.
     let core = core.without_waiting();
     let routes = ROUTES.clone().with_state(core.clone());
