@@ -14,6 +14,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, UnixStream};
+use tokio::time::Instant;
 
 use super::types::{BEHIND, BEHIND_SINCE, Problem, behalf};
 use crate::base::clock;
@@ -23,6 +24,10 @@ use crate::base::exit::Exit;
 const MAX_ANSWER: usize = 256 << 20;
 /// Time limit for an answer, unless a request needs more.
 const ANSWER_TIME: Duration = Duration::from_secs(30);
+/// Time for a controller that is starting to open its port.
+const START_TIME: Duration = Duration::from_secs(10);
+/// Pause between two attempts to connect to such a controller.
+const CONNECT_AGAIN: Duration = Duration::from_millis(200);
 
 /// The address of an API.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -124,6 +129,8 @@ pub struct Client {
     tells: Option<Tells>,
     /// The user whose rights requests have, if that is not the caller.
     user: Option<String>,
+    /// Says whether this machine's controller is running, although it refuses connections.
+    is_starting: Option<fn() -> bool>,
 }
 
 /// Prints a warning if answers are out of date. Remembers the last text, so that it is not repeated
@@ -158,13 +165,18 @@ impl Client {
     /// The API at an address.
     pub fn new(address: impl Into<Address>) -> Self {
         let address = address.into();
-        Self { address, tells: None, user: None }
+        Self { address, tells: None, user: None, is_starting: None }
     }
 
     /// Calls `tell` when a controller reports that it is behind, before returning its answer.
     pub fn telling(self, tell: fn(&str)) -> Self {
         let last = Arc::default();
         Self { tells: Some(Tells { tell, last }), ..self }
+    }
+
+    /// Waits a moment for a controller on this machine that refuses connections, as long as `is_starting` says so.
+    pub(crate) fn waiting_while(self, is_starting: fn() -> bool) -> Self {
+        Self { is_starting: Some(is_starting), ..self }
     }
 
     /// Asks with the rights of another user. Controllers heed that from root and `hacluster` only.
@@ -218,6 +230,25 @@ impl Client {
     }
 
     async fn send(&self, method: &str, path: &str, body: Bytes) -> Result<Bytes, ClientError> {
+        let deadline = Instant::now() + START_TIME;
+        loop {
+            match self.send_once(method, path, body.clone()).await {
+                Err(ClientError::Unreachable { .. })
+                    if Instant::now() < deadline && self.is_starting() =>
+                {
+                    tokio::time::sleep(CONNECT_AGAIN).await;
+                }
+                answer => return answer,
+            }
+        }
+    }
+
+    fn is_starting(&self) -> bool {
+        let is_local = matches!(self.address, Address::Tcp(address) if address.ip().is_loopback());
+        is_local && self.is_starting.is_some_and(|is_starting| is_starting())
+    }
+
+    async fn send_once(&self, method: &str, path: &str, body: Bytes) -> Result<Bytes, ClientError> {
         let silent = |reason: String| ClientError::Silent { address: self.address.clone(), reason };
         match tokio::time::timeout(ANSWER_TIME, self.exchange(method, path, body)).await {
             Ok(answer) => answer,
@@ -271,5 +302,38 @@ impl Client {
             hint: None,
         });
         Err(ClientError::Refused { code: code.as_u16(), problem })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use tokio::net::TcpSocket;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_refused_connection_is_tried_again_while_the_controller_is_starting() {
+        static ASKED: AtomicUsize = AtomicUsize::new(0);
+        // A port that is bound refuses connections until it listens.
+        let socket = TcpSocket::new_v4().expect("a socket");
+        socket.bind(([127, 0, 0, 1], 0).into()).expect("a free port");
+        let client = Client::new(socket.local_addr().expect("it is bound"));
+        let stopped = client.clone().waiting_while(|| false).get_text("/").await;
+        assert!(matches!(stopped, Err(ClientError::Unreachable { .. })), "{stopped:?}");
+
+        let client = client.waiting_while(|| {
+            ASKED.fetch_add(1, Ordering::Relaxed);
+            true
+        });
+        tokio::spawn(async move {
+            while ASKED.load(Ordering::Relaxed) == 0 {
+                tokio::task::yield_now().await;
+            }
+            let routes = axum::Router::new().fallback(async || "ready");
+            axum::serve(socket.listen(1).expect("it listens"), routes).await
+        });
+        assert_eq!(client.get_text("/").await.expect("an answer"), "ready");
     }
 }

@@ -104,7 +104,7 @@ pub(super) fn run(arguments: Args) -> Outcome {
         Command::Location { resource, node, score, force, then } => {
             let score = checked(&score)?;
             make(&then, force, &[&resource], |live, cib| {
-                resource::check_node_or_member(live, cib, &node)?;
+                let node = resource::find_node_or_member(live, cib, &node)?;
                 Ok(constrain::locate(cib, &outermost(cib, &resource), &node, &score))
             })
         }

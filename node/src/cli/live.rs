@@ -2,6 +2,9 @@
 //!
 //! A change is made on a copy of the configuration. If the configuration has changed in the
 //! meantime, the controller refuses it, and the change is made again on the new one.
+//!
+//! A controller without a quorum answers with its last state. A command must not conclude from that state that it has
+//! nothing to do: it either sends its request, or calls [`Live::catch_up`] before it reads the state.
 
 use std::io::Write;
 use std::time::Duration;
@@ -15,7 +18,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
 use super::status::waits;
-use super::{Failure, Target, runtime};
+use super::{Failure, Outcome, Target, runtime};
 use crate::api::client::{Client, ClientError};
 use crate::api::types::{
     AppliedAnswer, ConfigAnswer, DisableRequest, EventText, Events, NoteText, Status,
@@ -29,6 +32,10 @@ use crate::server::http::MAX_CIB;
 const ATTEMPTS: usize = 20;
 /// Time that a controller waits for events before it answers, in milliseconds.
 const WAIT_MS: u64 = 5_000;
+/// Time for a controller to catch up with a leader, in milliseconds. An election takes less.
+const CATCH_UP_MS: u64 = 10_000;
+/// Pause between two queries for a state that no event announces.
+pub(super) const POLL: Duration = Duration::from_millis(200);
 
 // How to wait for the cluster.
 #[derive(Clone, Debug, clap::Args)]
@@ -149,6 +156,32 @@ impl Live {
         self.get("/v1/status?brief=true")
     }
 
+    /// Waits until the controller has applied everything that was committed before this call. Fails without a quorum.
+    pub(super) fn catch_up(&self) -> Outcome {
+        let clock = Clock::start();
+        loop {
+            let status = self.brief_status()?;
+            if is_current(&status) {
+                return Ok(());
+            }
+            if clock.until_ms(CATCH_UP_MS).is_zero() {
+                return Err(not_current(&status));
+            }
+            self.pause(POLL);
+        }
+    }
+
+    /// The status, with everything that was committed before this call. Fails without a quorum.
+    pub(super) fn current_status(&self) -> Result<Status, Failure> {
+        self.catch_up()?;
+        self.status()
+    }
+
+    /// The name of a node as the cluster spells it. An unknown name is returned as it is.
+    pub(super) fn node_name(&self, given: &str) -> Result<String, Failure> {
+        Ok(node_name(&self.status()?, given))
+    }
+
     /// The controller's configuration and status.
     pub(super) fn cib(&self) -> Result<Document, Failure> {
         self.document("/v1/cib")
@@ -212,21 +245,25 @@ impl Live {
     }
 
     /// Changes the configuration. Calls `edit` again if the configuration has changed in the
-    /// meantime. Proposes nothing if `edit` changes nothing.
+    /// meantime. Proposes nothing if `edit` changes nothing, but needs a quorum even then.
     pub(super) fn change<T>(
         &self,
         mut edit: impl FnMut(&mut Document) -> Result<T, Failure>,
     ) -> Result<Changed<T>, Failure> {
         let mut last = None;
         for _ in 0..ATTEMPTS {
-            let applied = self.brief_status()?.controller.applied;
+            let status = self.brief_status()?;
             let mut cib = self.cib()?;
             let before = without_status(&cib);
             let expected = epoch(&cib);
             let result = edit(&mut cib)?;
             let after = without_status(&cib);
             if before == after {
-                return Ok(Changed { result, index: None, notes: Vec::new() });
+                if is_current(&status) {
+                    return Ok(Changed { result, index: None, notes: Vec::new() });
+                }
+                self.catch_up()?;
+                continue;
             }
             match self.replace(Some(&expected), after.into_bytes()) {
                 Ok(ConfigAnswer { index, notes, .. }) => {
@@ -235,6 +272,7 @@ impl Live {
                 Err(ClientError::Refused { code: 409, problem }) => {
                     last = Some(ClientError::Refused { code: 409, problem });
                     // This controller may not have applied the latest configuration yet.
+                    let applied = status.controller.applied;
                     let path = format!("/v1/events?after={applied}&wait_ms=1000");
                     let _: Events = self.get(&path)?;
                 }
@@ -350,12 +388,32 @@ pub(super) fn epoch(cib: &Document) -> String {
     status::epoch(cib).to_string()
 }
 
-fn is_settled(status: &Status, since: u64) -> bool {
+/// Whether a status contains everything that was committed when it was requested.
+pub(super) fn is_current(status: &Status) -> bool {
+    status.behind.is_none() && status.controller.leader.is_some()
+}
+
+/// The error of a command that has not changed anything, because the status is not current.
+pub(super) fn not_current(status: &Status) -> Failure {
+    let why = match (&status.no_quorum, &status.behind) {
+        (Some(why), _) => format!("there is no quorum: {why}"),
+        (None, Some(why)) => why.clone(),
+        (None, None) => "there is no leader".to_owned(),
+    };
+    let message = format!("{why}\nNothing was changed. `lockstep status` shows what to do.");
+    Failure::new(Exit::TryLater, message)
+}
+
+/// The name of a node as a status spells it. An unknown name is returned as it is.
+pub(super) fn node_name(status: &Status, given: &str) -> String {
+    let nodes = status.nodes.iter().chain(&status.remote_nodes);
+    status::spelled_among(nodes.map(|node| node.name.as_str()), given)
+}
+
+/// Whether the cluster has finished what follows from everything up to an index.
+pub(super) fn is_settled(status: &Status, since: u64) -> bool {
     let over = status.plan.as_ref().is_none_or(|plan| plan.state != "running");
-    status.controller.applied >= since
-        && status.controller.leader.is_some()
-        && status.wanted.is_none()
-        && over
+    status.controller.applied >= since && is_current(status) && status.wanted.is_none() && over
 }
 
 /// Describes the work that the cluster has left to do.

@@ -1,6 +1,7 @@
 //! `lockstep resource`: one module per group of subcommands.
 
 mod create;
+mod delete;
 mod disks;
 mod group;
 mod log;
@@ -25,7 +26,7 @@ use crate::api::types::{MembersAnswer, Status};
 use crate::base::exit::Exit;
 use crate::model::cluster::status;
 use crate::model::cluster::view::{self, Role};
-use crate::model::edit;
+use crate::model::edit::{self, meta};
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \
@@ -67,8 +68,10 @@ enum Command {
     /// Put resources into a group, which runs them on one node, one after the other
     Group(group::Args),
     /// Delete a resource, and its constraints
+    ///
+    /// A running resource is stopped first, with everything that depends on it. If it does not stop, it is not deleted.
     #[command(after_help = "Example: lockstep resource delete db")]
-    Delete(create::DeleteArgs),
+    Delete(delete::Args),
     /// Show failures, with the output of their agents
     #[command(after_help = "Example: lockstep resource log db")]
     Log(log::Args),
@@ -139,7 +142,7 @@ pub(super) fn run(arguments: Args) -> Outcome {
         Command::Create(arguments) => create::run(&arguments),
         Command::Update(arguments) => update::run(&arguments),
         Command::Group(arguments) => group::run(&arguments),
-        Command::Delete(arguments) => create::delete(&arguments),
+        Command::Delete(arguments) => delete::run(&arguments),
         Command::Log(arguments) => log::run(&arguments),
         Command::Move(arguments) => place::move_to(&arguments),
         Command::Ban(arguments) => place::ban(&arguments),
@@ -182,22 +185,34 @@ pub(super) fn no_such<'k>(
     Failure::new(Exit::NoSuch, format!("there is no {what} '{name}'{instead}"))
 }
 
-/// Checks that a node is configured.
-pub(super) fn check_node(cib: &Document, node: &str) -> Outcome {
+/// Finds a configured node, and returns its name as the cluster spells it.
+pub(super) fn find_node(cib: &Document, given: &str) -> Result<String, Failure> {
+    let node = status::spelled(cib, given);
     // A remote node may appear only in the status.
-    if status::node_id(cib, node).is_some() || status::find_state(cib, node).is_some() {
-        return Ok(());
+    if status::node_id(cib, &node).is_some() || status::find_state(cib, &node).is_some() {
+        return Ok(node);
     }
     let known = status::node_names(cib);
-    Err(no_such("node", node, known.iter().map(String::as_str), "lockstep node list"))
+    Err(no_such("node", given, known.iter().map(String::as_str), "lockstep node list"))
 }
 
 /// The same for a node that may have just joined: it is a member before it is on the list of nodes.
-pub(super) fn check_node_or_member(live: &Live, cib: &Document, node: &str) -> Outcome {
-    check_node(cib, node).or_else(|unknown| {
+pub(super) fn find_node_or_member(
+    live: &Live,
+    cib: &Document,
+    given: &str,
+) -> Result<String, Failure> {
+    find_node(cib, given).or_else(|unknown| {
         let MembersAnswer { members, .. } = live.get("/v1/members")?;
-        if members.iter().any(|member| member.node == node) { Ok(()) } else { Err(unknown) }
+        let mut names = members.into_iter().map(|member| member.node);
+        names.find(|name| name.eq_ignore_ascii_case(given)).ok_or(unknown)
     })
+}
+
+/// Whether neither a resource nor its group, clone or bundle has `is-managed=false`.
+fn is_managed(cib: &Document, resource: ElementId) -> bool {
+    let mut above = std::iter::successors(Some(resource), |e| edit::parent(cib, *e));
+    !above.any(|e| meta::get(cib, e, "is-managed").is_some_and(|text| !edit::is_true(text)))
 }
 
 /// Nodes on which something of a resource runs, and those where it is promoted.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Baseline, DrillError, duration_text, listed, saved};
 use crate::api::types::DrillKind;
-use crate::model::cluster::attributes;
+use crate::model::cluster::{attributes, status};
 use crate::model::orders::{Outcome, ResultCode, Status};
 
 /// Pairs are played for at most this many machines, because their number grows with the square.
@@ -187,9 +187,10 @@ impl Baseline {
     /// If nothing with that name can fail.
     pub fn scenario(&self, what: &str) -> Result<Scenario, DrillError> {
         let mut machines = self.machines();
-        let named: Vec<&str> = what.split(',').map(str::trim).collect();
-        let Some(unknown) = named.iter().find(|name| !machines.contains(name)) else {
-            machines.retain(|machine| named.contains(machine));
+        let spelled = |given: &str| status::spelled_among(machines.iter().copied(), given.trim());
+        let named: Vec<String> = what.split(',').map(spelled).collect();
+        let Some(unknown) = named.iter().find(|name| !machines.contains(&name.as_str())) else {
+            machines.retain(|machine| named.iter().any(|name| name == machine));
             return Ok(Scenario::loss(&machines));
         };
         if let Some(group) = self.groups().get(what) {
@@ -200,7 +201,7 @@ impl Baseline {
             .find(|one| {
                 one.what == what || one.what.split_once(':').is_some_and(|(_, name)| name == what)
             })
-            .ok_or_else(|| DrillError::Unknown((*unknown).to_owned()))
+            .ok_or_else(|| DrillError::Unknown(unknown.clone()))
     }
 
     /// The machines that have each permanent attribute, by `NAME=VALUE`.

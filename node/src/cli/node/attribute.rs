@@ -104,31 +104,27 @@ pub(in crate::cli) fn run(arguments: Args) -> Outcome {
             }
         }
         Command::Set { node, name, value, lifetime, force, target } => {
-            set(&target, node, name, Some(value), lifetime, force)
+            set(&target, &node, name, Some(value), lifetime, force)
         }
         Command::Delete { node, name, lifetime, force, target } => {
-            set(&target, node, name, None, lifetime, force)
+            set(&target, &node, name, None, lifetime, force)
         }
     }
 }
 
 fn set(
     target: &Target,
-    node: String,
+    node: &str,
     name: String,
     value: Option<String>,
     lifetime: Lifetime,
     force: Force,
 ) -> Outcome {
-    guard::attribute(
-        &Live::new(target)?,
-        &node,
-        (&name, value.as_deref()),
-        lifetime.into(),
-        force,
-    )?;
+    let live = Live::new(target)?;
+    let node = live.node_name(node)?;
+    guard::attribute(&live, &node, (&name, value.as_deref()), lifetime.into(), force)?;
     let request = AttributeRequest { node, name, value, lifetime: lifetime.into() };
-    Live::new(target)?.apply("/v1/attribute", &request).map(drop)
+    live.apply("/v1/attribute", &request).map(drop)
 }
 
 /// Transient attributes before permanent ones, because they take precedence.
@@ -136,6 +132,8 @@ fn rows(target: &Target, node: Option<&str>) -> Result<Vec<Row>, Failure> {
     let cib = Live::new(target)?.cib()?;
     let mut rows = Vec::new();
     let nodes = status::node_names(&cib);
+    let node = node.map(|node| status::spelled(&cib, node));
+    let node = node.as_deref();
     if let Some(node) = node
         && !nodes.iter().any(|name| name == node)
     {

@@ -1,20 +1,16 @@
 //! `lockstep node ready`: ends a node's maintenance.
 
-use std::time::Duration;
-
 use super::Then;
 use super::shutdown::{is_online, running_on};
 use crate::api::types::LifetimeText;
 use crate::base::clock::Clock;
 use crate::base::exit::Exit;
-use crate::cli::live::Live;
+use crate::cli::live::{Live, POLL, node_name};
 use crate::cli::{Failure, Outcome};
 use crate::model::cluster::status;
 
 /// Time for a node to return after Lockstep was restarted there, in milliseconds.
 const BACK_MS: u64 = 60_000;
-/// Pause between two queries.
-const LOOK: Duration = Duration::from_millis(300);
 
 pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
     if !force {
@@ -30,12 +26,20 @@ pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
 fn until_back(live: &Live, node: &str) -> Outcome {
     let clock = Clock::start();
     loop {
-        let present = live.status()?;
+        let is_late = clock.until_ms(BACK_MS).is_zero();
+        let present = match live.status() {
+            // This controller may be the one that is being restarted.
+            Err(failure) if failure.exit == Exit::Unavailable && !is_late => {
+                live.pause(POLL);
+                continue;
+            }
+            present => present?,
+        };
+        let node = &node_name(&present, node);
         let count = running_on(&present, node);
         let is_back =
             count == 0 || is_online(&present, node) || status::is_expected(&live.cib()?, node);
         // A controller that has just started may only know the node's earlier state.
-        let is_late = clock.until_ms(BACK_MS).is_zero();
         match present.behind {
             None if is_back => return Ok(()),
             Some(why) if is_late => return Err(Failure::new(Exit::TryLater, why)),
@@ -48,6 +52,6 @@ fn until_back(live: &Live, node: &str) -> Outcome {
             );
             return Err(Failure::new(Exit::NotSafe, message));
         }
-        live.pause(LOOK);
+        live.pause(POLL);
     }
 }

@@ -8,7 +8,7 @@ use crate::base::clock::Clock;
 use crate::base::exit::Exit;
 use crate::base::process::Process;
 use crate::cli::confirm::{Unattended, confirm};
-use crate::cli::live::Live;
+use crate::cli::live::{Live, node_name};
 use crate::cli::{Failure, Outcome, output};
 use crate::model::cluster::attributes::SHUTDOWN;
 
@@ -20,7 +20,8 @@ const AGAIN: Duration = Duration::from_millis(50);
 pub(super) fn run(node: String, force: bool, then: &Then) -> Outcome {
     let live = Live::new(&then.target)?;
     let members: MembersAnswer = live.get("/v1/members")?;
-    let before = live.status()?;
+    let before = live.current_status()?;
+    let node = node_name(&before, &node);
     // The controller of a node that has just left is about to end.
     let has_left = |name: &str| {
         let mut nodes = before.nodes.iter();

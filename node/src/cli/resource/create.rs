@@ -1,11 +1,10 @@
-//! `resource create` and `delete`, and `fence create`.
+//! `resource create` and `fence create`.
 
 use std::collections::BTreeMap;
 
 use lockstep_engine::parse::Document;
 use lockstep_engine::spelling::nearest;
 
-use super::super::confirm::{Unattended, confirm};
 use super::super::goal::Goal;
 use super::super::live::Live;
 use super::super::revise::{Force, revise};
@@ -15,9 +14,9 @@ use super::{Then, find, finish};
 use crate::base::exit::Exit;
 use crate::host::agent::Metadata;
 use crate::model::cluster::status;
+use crate::model::edit::constrain;
 use crate::model::edit::create::{CannotCreate, New, Place, create};
 use crate::model::edit::operation::{self, OperationSetting};
-use crate::model::edit::{self, constrain};
 use crate::model::orders::{AgentName, Device};
 use crate::model::policy;
 use crate::model::sbd;
@@ -54,16 +53,6 @@ pub(in crate::cli) struct CreateArgs {
     unchecked: bool,
     #[command(flatten)]
     force: Force,
-    #[command(flatten)]
-    then: Then,
-}
-
-#[derive(Debug, clap::Args)]
-pub(super) struct DeleteArgs {
-    id: String,
-    /// Delete it even if it is running; it is stopped first
-    #[arg(long)]
-    force: bool,
     #[command(flatten)]
     then: Then,
 }
@@ -168,37 +157,6 @@ fn set_operations(cib: &mut Document, id: &str, settings: &[OperationSetting]) -
     Ok(())
 }
 
-pub(super) fn delete(arguments: &DeleteArgs) -> Outcome {
-    let DeleteArgs { id, force, then } = arguments;
-    let live = Live::new(&then.target)?;
-    let runs = |cib: &Document| {
-        Ok::<_, Failure>(!super::whereabouts(cib, find(cib, id)?).active.is_empty())
-    };
-    let may_run = runs(&live.cib()?)?;
-    if may_run {
-        let danger = format!(
-            "{id} is running, and would be stopped first (`lockstep resource disable {id} --wait` only stops it)"
-        );
-        confirm(&danger, *force, Unattended::NeedsForce)?;
-    }
-    let mut gone = Vec::new();
-    let changed = revise(&live, Force { force: *force }.into(), |cib| {
-        if runs(cib)? && !may_run {
-            let message = format!("{id} has just been started: try again");
-            return Err(Failure::new(Exit::NotSafe, message));
-        }
-        let resource = find(cib, id)?;
-        gone = edit::delete(cib, resource);
-        Ok(())
-    })?;
-    let done = if gone.is_empty() {
-        format!("{id} is deleted")
-    } else {
-        format!("{id} is deleted, with {}", gone.join(", "))
-    };
-    finish(&live, then, &done, &changed, None)
-}
-
 /// Add a fence device for one or more nodes.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct FenceArgs {
@@ -266,9 +224,11 @@ pub(in crate::cli) fn fence(arguments: &FenceArgs) -> Outcome {
     let FenceArgs { id, shared, then, .. } = arguments;
     let agent = &arguments.agent()?;
     let live = Live::new(&then.target)?;
-    let nodes: Vec<String> = match &arguments.nodes {
-        Some(nodes) => nodes.split(',').map(str::to_owned).collect(),
-        None => status::node_names(&live.cib()?),
+    let cib = live.cib()?;
+    let find = |node| super::find_node_or_member(&live, &cib, node);
+    let nodes = match &arguments.nodes {
+        Some(nodes) => nodes.split(',').map(find).collect::<Result<_, _>>()?,
+        None => status::node_names(&cib),
     };
     let parameters = arguments.parameters(&nodes)?;
     let metadata = (!arguments.unchecked).then(|| agent::checked(agent)).transpose()?;
@@ -281,9 +241,6 @@ pub(in crate::cli) fn fence(arguments: &FenceArgs) -> Outcome {
         place: Place::Alone,
     };
     let changed = revise(&live, arguments.force.into(), |cib| {
-        for node in &nodes {
-            super::check_node_or_member(&live, cib, node)?;
-        }
         // A device for all nodes is also for those that join later.
         make_device(cib, &new, if arguments.nodes.is_some() { &nodes } else { &[] })?;
         shared.prepare(&plugs(&parameters, &nodes))

@@ -8,7 +8,7 @@ use super::super::goal::{Goal, Promoted};
 use super::super::live::{Live, until};
 use super::super::revise::{self, Force, NewErrors, revise, revise_with};
 use super::super::{Failure, Outcome, output};
-use super::{Then, check_node, find, finish, whereabouts};
+use super::{Then, find, find_node, finish, whereabouts};
 use crate::base::exit::Exit;
 use crate::model::edit::{self, place};
 
@@ -132,16 +132,15 @@ fn constrain(
                 return Err(Failure::new(Exit::Usage, message));
             }
             let node = match node {
-                Some(node) => node.to_owned(),
+                Some(node) => find_node(cib, node)?,
                 None => only_node(cib, resource)?,
             };
-            check_node(cib, &node)?;
             let placement = place::Placement { resource, node: &node, promoted, until };
             Ok((make(cib, &placement), node))
         })?;
     let (id, node) = &changed.result;
     let done = match id {
-        None => format!("{resource} already runs on {node}"),
+        None => format!("{resource} runs on {node}"),
         Some(id) => {
             let what = if id.starts_with("cli-ban-") {
                 format!("{resource} is banned from {node}")

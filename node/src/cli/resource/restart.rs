@@ -10,9 +10,10 @@ use std::time::Duration;
 use lockstep_engine::config::Role;
 use lockstep_engine::parse::{Document, ElementId};
 
+use super::super::goal::{Goal, Promoted};
 use super::super::live::{Changed, Live, Patience};
 use super::super::{Failure, Outcome, Target, output};
-use super::{check_node, find, whereabouts};
+use super::{find, find_node, is_managed, whereabouts};
 use crate::base::clock::Clock;
 use crate::base::exit::Exit;
 use crate::model::edit::{self, meta, place};
@@ -68,6 +69,8 @@ pub(in crate::cli) fn restart(
     patience: &Patience,
     quiet: bool,
 ) -> Outcome {
+    // Without a quorum, it would stay unknown whether the resource is left disabled.
+    live.catch_up()?;
     let interrupted = live.catch_signals()?;
     let settle =
         |live: &Live, changed: Option<u64>| live.settle(changed.unwrap_or(0), patience, quiet);
@@ -78,7 +81,14 @@ pub(in crate::cli) fn restart(
         Ok(active)
     });
     let stopped = stopping.and_then(|Changed { result, index, .. }| {
-        live.interruptible(&interrupted, |live| settle(live, index))?;
+        live.interruptible(&interrupted, |live| {
+            settle(live, index)?;
+            // A failed stop or maintenance mode also leaves the cluster with nothing to do.
+            match &how {
+                Some(Stop::Ban { node, .. }) => Goal::NotOn(id, node, Promoted(false)).check(live),
+                _ => Goal::Stopped(id).check(live),
+            }
+        })?;
         Ok(result)
     });
     // Even if it is unknown whether the change took effect.
@@ -108,10 +118,9 @@ pub(in crate::cli) fn restart(
 fn stop(cib: &mut Document, id: &str, node: Option<&str>) -> Result<(Stop, usize), Failure> {
     let resource = find(cib, id)?;
     let active = whereabouts(cib, resource).active;
+    let node = node.map(|node| find_node(cib, node)).transpose()?;
+    let node = node.as_deref();
     let runs = node.map_or(!active.is_empty(), |node| active.contains(node));
-    if let Some(node) = node {
-        check_node(cib, node)?;
-    }
     if !runs {
         let place = node.map_or("anywhere".to_owned(), |node| format!("on {node}"));
         let message = format!("cannot restart {id}: it is not running {place}");
@@ -176,11 +185,6 @@ fn restore(cib: &mut Document, id: &str, stop: &Stop) -> Result<(), Failure> {
         Stop::Ban { resource, node } => drop(place::clear(cib, resource, Some(node))),
     }
     Ok(())
-}
-
-fn is_managed(cib: &Document, resource: ElementId) -> bool {
-    let mut above = std::iter::successors(Some(resource), |e| edit::parent(cib, *e));
-    !above.any(|e| meta::get(cib, e, "is-managed").is_some_and(|text| !edit::is_true(text)))
 }
 
 /// The clone or bundle that the resource is, or is part of.

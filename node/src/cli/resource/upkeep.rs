@@ -44,7 +44,7 @@ pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
     let live = Live::new(&then.target)?;
     let request = CleanupRequest {
         resource: arguments.resource,
-        node: arguments.node,
+        node: arguments.node.map(|node| live.node_name(&node)).transpose()?,
         task: arguments.operation,
         interval_ms: arguments.interval,
         everything,
@@ -53,11 +53,12 @@ pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
     let cleaned = answer.events.iter().filter(|event| event.kind == "cleaned");
     let cleaned: Vec<_> = cleaned.collect();
     if !then.json {
-        if cleaned.is_empty() {
-            output::print("there was nothing to clean up\n")?;
-        }
-        let lines = cleaned.iter().map(|event| format!("{}\n", event.text));
-        output::print(&lines.collect::<String>())?;
+        let done = answer
+            .events
+            .iter()
+            .filter(|event| ["cleaned", "admitted"].contains(&event.kind.as_str()));
+        let lines: String = done.map(|event| format!("{}\n", event.text)).collect();
+        output::print(if lines.is_empty() { "there was nothing to clean up\n" } else { &lines })?;
     }
     if then.waiting.wait {
         live.settle(answer.index, &then.waiting.patience, then.json)?;

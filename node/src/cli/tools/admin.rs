@@ -5,12 +5,12 @@ use lockstep_engine::Cluster;
 use lockstep_engine::config::NodeKind;
 use lockstep_engine::parse::{Document, ElementId};
 
-use super::super::live::Live;
+use super::super::live::{Live, is_current, node_name};
 use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
-use crate::api::types::Status;
+use crate::api::types::{NodeStatus, Status};
 use crate::base::clock;
 use crate::base::exit::Exit;
 
@@ -58,6 +58,7 @@ pub(super) fn run(arguments: &Args, answer: &mut Answer) -> Outcome {
     };
     match &arguments.status {
         Some(node) => {
+            let node = &node_name(&status, node);
             let state = state(&status, node)?;
             let long = format!("Controller on {node} in state {state}: ok");
             answer.tell(&said(long, state), |answer| {
@@ -141,9 +142,12 @@ fn nodes(cib: &Document) -> Result<Vec<(&'static str, String, String)>, Failure>
 
 /// The state of a node's controller, in the words of Pacemaker's state machine.
 fn state<'s>(status: &Status, node: &str) -> Result<&'s str, Failure> {
-    let mut nodes = status.nodes.iter();
-    if !nodes.any(|known| known.name == node && known.online) {
-        let message = "No reply received from controller before timeout: the node is not online";
+    // Without a quorum, a dead node stays online in the replicated state. DRBD's fence handler must not take it for alive.
+    let answers = |known: &NodeStatus| {
+        known.online && (node == status.controller.node || (known.connected && is_current(status)))
+    };
+    if !status.nodes.iter().any(|known| known.name == node && answers(known)) {
+        let message = "No reply received from controller before timeout: the node does not answer";
         return Err(Failure::new(Exit::Timeout, message));
     }
     let plan = status.plan.as_ref();

@@ -290,6 +290,14 @@ impl Asked<'_> {
 
     /// Sets attributes, or removes them.
     fn change(&self, store: &Store, value: Option<&str>, answer: &mut Answer) -> Outcome {
+        // A pattern that matches nothing leads to no request.
+        match (&self.named, &self.section) {
+            (Named::Matching(_), Section::Status(_)) => {
+                self.arguments.place.catch_up_on_transient(store)?
+            }
+            (Named::Matching(_), _) => store.catch_up()?,
+            _ => {}
+        }
         let cib = store.cib()?;
         let found = self.find(&cib)?;
         let names: Vec<String> = match &self.named {

@@ -1,16 +1,15 @@
 //! `crm_node`: lists the nodes, and prints the name of this one. And `pacemakerd`, by which agents find
 //! out whether they may ask that.
 
-use clap::Parser;
+use clap::{Arg, Parser};
 use lockstep_engine::parse::{Document, ElementId};
 
 use super::super::{Failure, Outcome, output};
 use super::answer::Answer;
 use super::call::{Common, PACEMAKER};
-use super::no_such;
-use super::options;
 use super::place::Place;
 use super::store::Store;
+use super::{corosync, no_such, options};
 use crate::base::exit::Exit;
 use crate::model::cluster::status;
 use crate::model::edit::{is_true, section};
@@ -19,6 +18,7 @@ use crate::model::edit::{is_true, section};
 #[derive(Debug, Parser)]
 #[command(name = "crm_node", version, disable_version_flag = true)]
 #[group(multiple = true)]
+#[command(mut_args = last_command_counts)]
 pub(super) struct Args {
     #[command(flatten)]
     place: Place,
@@ -51,6 +51,17 @@ pub(super) struct Args {
     /// Name of the node with that id
     #[arg(short = 'N', long, value_name = "ID")]
     name_for_id: Option<String>,
+}
+
+/// Lets the last of several commands count, as in Pacemaker: an agent calls `crm_node -l -p`.
+fn last_command_counts(argument: Arg) -> Arg {
+    const COMMANDS: [&str; 7] =
+        ["cluster_id", "list", "name", "name_for_id", "partition", "quorum", "remove"];
+    if COMMANDS.contains(&argument.get_id().as_str()) {
+        argument.overrides_with_all(COMMANDS)
+    } else {
+        argument
+    }
 }
 
 /// Say which Pacemaker this is like: `ocf_local_nodename` of the agents' library asks that first
@@ -103,7 +114,6 @@ pub(super) fn daemon(arguments: &Daemon, daemon: options::Daemon, answer: &mut A
 
 pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
     let store = arguments.place.store()?;
-    // The last one of several would count there; agents give one.
     if arguments.name {
         let name = arguments.place.own_node(&store)?;
         return answer.tell(&format!("{name}\n"), |answer| {
@@ -139,7 +149,7 @@ pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
     }
     if arguments.quorum {
         let has_quorum = match &store {
-            Store::Cluster(live) => live.brief_status()?.controller.leader.is_some(),
+            Store::Cluster(live) => corosync::is_quorate(live)?,
             Store::File(_) => cib.attr(cib.root(), "have-quorum").is_some_and(is_true),
         };
         return answer.tell(&format!("{}\n", u8::from(has_quorum)), |answer| {

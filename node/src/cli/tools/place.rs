@@ -7,11 +7,12 @@ use rustix::fs::access;
 use rustix::io::Errno;
 
 use super::super::live::Live;
-use super::super::{Failure, Outcome, address, output};
+use super::super::{Failure, Outcome, Target, address};
 use super::store::{CibFile, Store};
 use crate::api::client::Client;
 use crate::base::exit::Exit;
 use crate::model::acl;
+use crate::model::cluster::status;
 use crate::server::daemon::copies::CIBS;
 
 /// The address of the cluster, and what the executor tells an agent about its place.
@@ -84,7 +85,7 @@ impl Access {
             |socket: &PathBuf| access(socket, rustix::fs::Access::WRITE_OK) == Err(Errno::ACCESS);
         let client = match self.socket.as_ref().filter(|socket| !is_denied(socket)) {
             Some(socket) => Client::new(socket.clone()),
-            None => Client::new(api).telling(output::remark),
+            None => Target { api }.client(),
         };
         Live::of(client.on_behalf_of(self.user().map(str::to_owned)))
     }
@@ -216,7 +217,9 @@ impl Place {
         named: Option<&str>,
     ) -> Result<String, Failure> {
         match named {
-            Some(name) if name != "auto" && name != "localhost" => return Ok(name.to_owned()),
+            Some(name) if name != "auto" && name != "localhost" => {
+                return self.node_name(store, name);
+            }
             _ => {}
         }
         let of_host = self.attribute_target.as_deref() == Some("host");
@@ -224,6 +227,21 @@ impl Place {
             Some(host) if of_host => Ok(host.clone()),
             _ => self.own_node(store),
         }
+    }
+
+    /// The name of a node as the cluster spells it. An unknown name is returned as it is.
+    pub(super) fn node_name(&self, store: &Store, given: &str) -> Result<String, Failure> {
+        match &self.executor_node {
+            // Agents mostly name their own node, which needs no request.
+            Some(own) if own.eq_ignore_ascii_case(given) && !self.is_on_file() => Ok(own.clone()),
+            _ => Ok(status::spelled(&store.cib()?, given)),
+        }
+    }
+
+    /// Waits until the transient attributes are current. Agents do not wait: their executor keeps their changes until
+    /// there is a quorum.
+    pub(super) fn catch_up_on_transient(&self, store: &Store) -> Outcome {
+        if self.access.socket.is_some() { Ok(()) } else { store.catch_up() }
     }
 
     /// The node that this runs on, as the cluster calls it.

@@ -73,11 +73,18 @@ pub(super) struct Args {
     force: bool,
 }
 
-pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
+pub(super) fn run(mut arguments: Args, answer: &mut Answer) -> Outcome {
     if let Some(list) = arguments.list_options {
         return options::list(list, arguments.all, answer);
     }
     arguments.agents.check(arguments.resource.is_some())?;
+    // A task that needs the CIB reports why it cannot be read.
+    if let Some(given) = &arguments.node
+        && let Ok(store) = arguments.place.store()
+        && let Ok(node) = arguments.place.node_name(&store, given)
+    {
+        arguments.node = Some(node);
+    }
     for task in [digests::run, agents::run, upkeep::run, place::run, parameters::run, lists::run] {
         if let Some(outcome) = task(&arguments, answer) {
             return outcome;

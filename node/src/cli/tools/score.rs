@@ -188,7 +188,7 @@ pub(super) struct FailCount {
 pub(super) fn fail_count(arguments: FailCount, answer: &mut Answer) -> Outcome {
     let store = arguments.place.store()?;
     let node = match &arguments.node {
-        Some(node) => node.clone(),
+        Some(node) => arguments.place.node_name(&store, node)?,
         None => arguments.place.own_node(&store)?,
     };
     let interval_ms = interval_ms(Some(&arguments.interval)).into();

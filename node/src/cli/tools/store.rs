@@ -102,6 +102,14 @@ impl Store {
         }
     }
 
+    /// Waits until the CIB is current, for a tool that may conclude from it that there is nothing to change.
+    pub(super) fn catch_up(&self) -> Outcome {
+        match self {
+            Self::Cluster(live) => live.catch_up(),
+            Self::File(_) => Ok(()),
+        }
+    }
+
     /// Changes the configuration, in a file the status as well. `edit` may be called again.
     pub(super) fn change<T>(
         &self,
@@ -179,7 +187,7 @@ impl Store {
         };
         let answer = live.apply("/v1/cleanup", request)?;
         let events = answer.events.iter();
-        Ok(events.filter(|event| event.kind == "cleaned").count())
+        Ok(events.filter(|event| ["cleaned", "admitted"].contains(&event.kind.as_str())).count())
     }
 }
 

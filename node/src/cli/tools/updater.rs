@@ -94,6 +94,11 @@ pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
     let value = arguments.update.as_deref().or(arguments.update_both.as_deref());
     let store = arguments.place.store()?;
     let node = arguments.place.attribute_node(&store, arguments.node.as_deref())?;
+    let changes = value.is_some() || arguments.delete;
+    // A pattern that matches nothing leads to no request.
+    if changes && arguments.pattern.is_some() {
+        arguments.place.catch_up_on_transient(&store)?;
+    }
     let cib = store.cib()?;
     let names = match (&arguments.name, &arguments.pattern) {
         (Some(name), _) => vec![name.clone()],
@@ -110,7 +115,7 @@ pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
             return Err(Failure::new(Exit::Usage, message));
         }
     };
-    if value.is_none() && !arguments.delete {
+    if !changes {
         let nodes = if arguments.all { status::node_names(&cib) } else { vec![node] };
         let mut found = Vec::new();
         for name in &names {

@@ -19,6 +19,7 @@ pub use lockstep_engine::places::child_or_new;
 
 pub use configured::{ensure_node, interval_ms, node_id, node_names, option, recheck_interval_ms};
 pub(super) use configured::{ensure_remote_node, listed};
+pub(crate) use configured::{spelled, spelled_among};
 pub(super) use history::{
     Entry, entries, histories, is_role_known, is_trace, last_change_failed, leave_trace, role_in,
     suspect,

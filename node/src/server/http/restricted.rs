@@ -17,7 +17,7 @@ use super::server::{Judged, MAX_CIB, problem, stopping, xml};
 use crate::api::types::{AttributeRequest, LifetimeText, Status};
 use crate::model::acl::{Denied, Person, Rights};
 use crate::model::cluster::{attributes, status};
-use crate::server::driver::CoreHandle;
+use crate::server::driver::{Asker, CoreHandle};
 
 /// Answers a user whom ACLs restrict.
 pub(super) async fn answer(
@@ -40,7 +40,7 @@ pub(super) async fn answer(
             Some(view) => xml(view.to_xml()),
             None => refused(&rights.denied("read the configuration")),
         },
-        (true, "/v1/status") => match core.status().await {
+        (true, "/v1/status") => match marked_status(core).await {
             Some(status) => match rights.view(&cib) {
                 Some(view) => {
                     let status = shown(status, &view, rights.see_all(&cib));
@@ -66,6 +66,12 @@ pub(super) async fn answer(
         }
         _ => refused(&rights.denied(&format!("request {method} {path}"))),
     }
+}
+
+/// The status, with the reason why it may be out of date.
+async fn marked_status(core: &CoreHandle) -> Option<Status> {
+    let behind = core.behind(Asker::Operator).await.map(|behind| behind.why);
+    Some(Status { behind, ..core.status().await? })
 }
 
 /// Checks a change, and returns the request to carry out.

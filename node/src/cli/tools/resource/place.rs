@@ -6,7 +6,7 @@ use super::super::answer::Answer;
 use super::{Failure, NOTHING, Outcome, find};
 use crate::base::exit::Exit;
 use crate::cli::live::{self, Live};
-use crate::cli::resource::{check_node, place as decide};
+use crate::cli::resource::{find_node, place as decide};
 use crate::model::edit::{self, place};
 
 #[derive(Debug, clap::Args)]
@@ -61,7 +61,7 @@ fn constrain(all: &super::Args, answer: &mut Answer) -> Outcome {
             // Away from where it is.
             None => (decide::only_node(cib, resource)?, false),
         };
-        check_node(cib, &node).map_err(|unknown| {
+        find_node(cib, &node).map_err(|unknown| {
             Failure::new(unknown.exit, format!("Node '{node}' not found\n{NOTHING}"))
         })?;
         let placement =

@@ -35,7 +35,7 @@ impl Others {
         let Some(Store::Cluster(live)) = store else {
             return Ok(others);
         };
-        let (cib, status) = (live.cib()?, live.status()?);
+        let (status, cib) = (live.current_status()?, live.cib()?);
         let own = status.controller.node;
         for name in node_names(&cib) {
             let is_online = |node: &NodeStatus| node.name == name && node.online;

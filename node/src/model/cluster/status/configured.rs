@@ -43,6 +43,19 @@ pub fn node_names(cib: &Document) -> Vec<String> {
     members.filter_map(|e| cib.attr(e, "uname").map(str::to_owned)).collect()
 }
 
+/// The name of a node as the CIB spells it. Users and agents may give it in another case. An unknown name is returned
+/// as it is.
+pub(crate) fn spelled(cib: &Document, given: &str) -> String {
+    let nodes = places::nodes(cib).chain(places::node_states(cib));
+    spelled_among(nodes.filter_map(|node| cib.attr(node, "uname")), given)
+}
+
+/// The same among these names. An exact match counts first.
+pub(crate) fn spelled_among<'n>(names: impl Iterator<Item = &'n str>, given: &str) -> String {
+    let similar = names.filter(|name| name.eq_ignore_ascii_case(given));
+    similar.min_by_key(|name| *name != given).unwrap_or(given).to_owned()
+}
+
 /// Adds a node to the configuration if it is missing. Returns its id, and whether it is new.
 pub fn ensure_node(cib: &mut Document, name: &str) -> (String, bool) {
     if let Some(id) = node_id(cib, name) {

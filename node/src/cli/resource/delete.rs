@@ -1,0 +1,95 @@
+//! `resource delete`: stops a resource, waits for that, and then deletes it.
+//!
+//! A resource that is deleted while it runs would be stopped without its options, timeouts and constraints. Agents may
+//! refuse that, and nothing would stop in the configured order.
+
+use lockstep_engine::parse::{Document, ElementId};
+
+use super::super::confirm::{Unattended, confirm};
+use super::super::goal::Goal;
+use super::super::live::Live;
+use super::super::revise::{Force, revise};
+use super::super::{Failure, Outcome};
+use super::{Then, find, finish, is_managed, whereabouts};
+use crate::base::exit::Exit;
+use crate::model::edit::{self, meta};
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Args {
+    id: String,
+    /// Delete it even if it is running; it is stopped first
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    then: Then,
+}
+
+pub(super) fn run(Args { id, force, then }: &Args) -> Outcome {
+    let live = Live::new(&then.target)?;
+    let force = Force { force: *force };
+    if runs(&live.cib()?, id)? {
+        let danger = format!(
+            "{id} is running, and would be stopped first (`lockstep resource disable {id} --wait` only stops it)"
+        );
+        confirm(&danger, force.force, Unattended::NeedsForce)?;
+    }
+    // This includes a resource that is being started.
+    if runs(&live.cib_with_pending()?, id)? {
+        stop(&live, id, force, then)?;
+    }
+    let mut gone = Vec::new();
+    let changed = revise(&live, force.into(), |cib| {
+        if runs(cib, id)? {
+            let message = format!("{id} has just been started: try again");
+            return Err(Failure::new(Exit::NotSafe, message));
+        }
+        let resource = find(cib, id)?;
+        gone = edit::delete(cib, resource);
+        Ok(())
+    })?;
+    let done = if gone.is_empty() {
+        format!("{id} is deleted")
+    } else {
+        format!("{id} is deleted, with {}", gone.join(", "))
+    };
+    finish(&live, then, &done, &changed, None)
+}
+
+fn runs(cib: &Document, id: &str) -> Result<bool, Failure> {
+    Ok(!whereabouts(cib, find(cib, id)?).active.is_empty())
+}
+
+/// Disables a resource, and waits until it has stopped everywhere.
+fn stop(live: &Live, id: &str, force: Force, then: &Then) -> Outcome {
+    let disabled = revise(live, force.into(), |cib| {
+        let resource = find(cib, id)?;
+        disable(cib, resource)
+    })?;
+    let settled = live.settle(disabled.index.unwrap_or(0), &then.waiting.patience, then.json);
+    settled.and_then(|_| Goal::Stopped(id).check(live)).map_err(|Failure { exit, message }| {
+        let message = format!(
+            "{id} was not deleted, because it did not stop: {message}\n\
+             It stays disabled: `lockstep resource enable {id}` undoes that."
+        );
+        Failure::new(exit, message)
+    })
+}
+
+/// Disables a resource, and those of its members whose own `target-role` would keep them running.
+fn disable(cib: &mut Document, resource: ElementId) -> Outcome {
+    let all: Vec<_> = cib.subtree(resource).filter(|e| edit::is_resource(cib, *e)).collect();
+    if let Some(unmanaged) = all.iter().find(|e| !is_managed(cib, **e)) {
+        let id = cib.id(*unmanaged).unwrap_or_default();
+        let message = format!(
+            "{id} is running and not managed, so the cluster cannot stop it\n\
+             Nothing was changed. `lockstep resource manage` lets the cluster manage it again."
+        );
+        return Err(Failure::new(Exit::NotSafe, message));
+    }
+    for e in all {
+        if e == resource || meta::get(cib, e, "target-role").is_some() {
+            meta::disable(cib, e);
+        }
+    }
+    Ok(())
+}
