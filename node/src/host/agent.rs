@@ -23,6 +23,7 @@
 pub mod bundled;
 mod environment;
 pub mod fence;
+pub(crate) mod gate;
 mod log;
 mod lsb;
 pub mod metadata;

@@ -3,8 +3,7 @@
 //! Runs the whole story unattended. Every claim is checked against what the processes themselves
 //! recorded; the first one that does not hold ends the story.
 
-use std::cell::Cell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use lockstep_engine::parse::{Document, Limits};
@@ -17,6 +16,8 @@ use crate::cli::local_cluster::LocalCluster;
 use crate::cli::local_cluster::evidence::Evidence;
 use crate::cli::output::print;
 use crate::cli::{Failure, node};
+use crate::host::agent::bundled::Phase;
+use crate::host::agent::gate::Gate;
 use crate::model::cluster::{attributes, status};
 
 /// Time limit of every wait. It only runs out if something is wrong.
@@ -33,6 +34,7 @@ pub(super) async fn run(local: LocalCluster) -> Result<(), Failure> {
         local,
         follower: Follower::default(),
         printer: Printer::default(),
+        unread: VecDeque::new(),
         facts: Vec::new(),
     };
     let mut stop = node::signals()?;
@@ -59,6 +61,8 @@ struct Story {
     local: LocalCluster,
     follower: Follower,
     printer: Printer,
+    /// Events that arrived together with an awaited one, behind it.
+    unread: VecDeque<EventText>,
     facts: Vec<(&'static str, u64)>,
 }
 
@@ -76,10 +80,13 @@ impl Story {
             "everything runs; now {node} goes to standby, and {} leads",
             self.local.controllers[leader].node
         ))?;
-        self.standby(leader, &node).await?;
-        let (leader, plan) = self.half_done().await?;
+        let gate = Gate::beside(&self.local.witness());
+        gate.close().map_err(gate_failed)?;
+        let changed = self.standby(leader, &node).await?;
+        let (leader, plan) = self.half_done(&gate, changed).await?;
         let killed_us = self.local.clock.unix_us();
         self.local.kill(leader)?;
+        gate.open().map_err(gate_failed)?;
         let killed = self.local.controllers[leader].node.clone();
         let done = count(&plan, "done");
         self.say(&format!(
@@ -89,7 +96,10 @@ impl Story {
             &plan.digest[..8]
         ))?;
 
-        self.until_complete("the next leader finishes the plan").await?;
+        self.until("the next leader finishes the plan", |event| {
+            event.kind == "completed" && event.transition >= Some(plan.transition)
+        })
+        .await?;
         let complete_us = self.local.clock.unix_us();
         let (next, after) = self.leader().await?;
         let finished = self.same_plan(&plan, &after)?;
@@ -153,15 +163,17 @@ impl Story {
     ) -> Result<(), Failure> {
         let waiting = async {
             loop {
+                while let Some(event) = self.unread.pop_front() {
+                    if wanted(&event) {
+                        return Ok(());
+                    }
+                }
                 self.check_controllers()?;
                 let events = self.follower.next(&self.local).await;
                 for line in self.printer.lines(&self.local, &events) {
                     say(&self.local, &line)?;
                 }
-                // Each is looked at: it may be noted for later.
-                if events.iter().filter(|event| wanted(event)).count() > 0 {
-                    return Ok(());
-                }
+                self.unread.extend(events);
             }
         };
         match tokio::time::timeout(BOUND, waiting).await {
@@ -209,8 +221,8 @@ impl Story {
         }
     }
 
-    /// Puts a node into standby.
-    async fn standby(&mut self, leader: usize, node: &str) -> Result<(), Failure> {
+    /// Puts a node into standby. Returns the index of that change.
+    async fn standby(&mut self, leader: usize, node: &str) -> Result<u64, Failure> {
         let client = self.local.client(leader);
         let text = client.get_text("/v1/cib").await?;
         let mut cib = Document::parse(text.as_bytes(), &Limits::default())
@@ -218,48 +230,52 @@ impl Story {
         attributes::set_permanent(&mut cib, node, "standby", Some("on"));
         let number = |name| status::number(&cib, name);
         let path = format!("/v1/config?expected={}.{}", number("admin_epoch"), number("epoch"));
-        client.post::<ConfigAnswer>(&path, cib.to_xml().into_bytes()).await?;
-        Ok(())
+        Ok(client.post::<ConfigAnswer>(&path, cib.to_xml().into_bytes()).await?.index)
     }
 
-    /// Waits until a good part of the plan is done, an agent runs, and more actions are left.
-    async fn half_done(&mut self) -> Result<(usize, PlanStatus), Failure> {
-        let planned = Cell::new(None);
-        self.until("the cluster plans", |event| {
-            let is_plan = event.kind == "planned";
-            planned.set(event.transition.filter(|_| is_plan).or(planned.get()));
-            is_plan
-        })
-        .await?;
+    /// Lets actions through the gate until a good part of the plan for a change is done, an agent is held, and more
+    /// actions are left.
+    async fn half_done(
+        &mut self,
+        gate: &Gate,
+        change: u64,
+    ) -> Result<(usize, PlanStatus), Failure> {
         loop {
+            // Before the status, so that the status has the results that led to these actions.
+            let held = self.held_orders(gate)?;
             let (leader, status) = self.leader().await?;
-            let Some(plan) = status.plan else {
-                return broken("there is no plan");
-            };
-            if Some(plan.transition) < planned.get() {
-                // Other controllers applied it earlier.
-                tokio::time::sleep(ASK_AGAIN).await;
-                continue;
-            }
-            let total = plan.actions.len();
-            let done = count(&plan, "done");
-            if plan.state != "running" {
-                return broken(&format!(
-                    "plan {} is {} with {done} of {total} actions done: there was nothing to \
-                     interrupt",
-                    plan.transition, plan.state
-                ));
-            }
-            let far_enough = 3 * done >= total || total < SHORT_PLAN;
-            if far_enough && count(&plan, "waiting") > 0 {
-                let now_us = self.local.clock.unix_us();
-                let evidence = Evidence::read(&self.local)?;
-                if evidence.under_way_at(plan.transition, now_us) > 0 {
+            let is_planned = status.controller.applied >= change && status.wanted.is_none();
+            if let Some(plan) = status.plan.filter(|_| is_planned) {
+                let (done, total) = (count(&plan, "done"), plan.actions.len());
+                if plan.state != "running" {
+                    return broken(&format!(
+                        "plan {} is {} with {done} of {total} actions done: there was nothing to \
+                         interrupt",
+                        plan.transition, plan.state
+                    ));
+                }
+                let far_enough = 3 * done >= total || total < SHORT_PLAN;
+                let is_held = plan.actions.iter().any(|action| held.contains(&action.order));
+                if far_enough && is_held && count(&plan, "waiting") > 0 {
                     return Ok((leader, plan));
                 }
             }
+            held.iter().try_for_each(|order| gate.release(order)).map_err(gate_failed)?;
             tokio::time::sleep(ASK_AGAIN).await;
         }
+    }
+
+    /// The orders whose agents have begun, and cannot end before the gate releases them.
+    fn held_orders(&self, gate: &Gate) -> Result<BTreeSet<String>, Failure> {
+        let mut begun = BTreeSet::new();
+        for line in Evidence::read(&self.local)?.testimonies {
+            match line.phase {
+                Phase::Begin if Gate::concerns(&line.task) => begun.insert(line.order),
+                _ => begun.remove(&line.order),
+            };
+        }
+        begun.retain(|order| gate.holds(order));
+        Ok(begun)
     }
 
     /// Checks that the completed plan is the interrupted one.
@@ -432,6 +448,10 @@ fn busiest(status: &Status) -> Result<String, Failure> {
         Some(node) if active(&node.name) > 0 => Ok(node.name.clone()),
         _ => broken("nothing runs anywhere"),
     }
+}
+
+fn gate_failed(error: std::io::Error) -> Failure {
+    Failure::new(Exit::Io, format!("cannot write the agents' gate: {error}"))
 }
 
 fn broken<T>(text: &str) -> Result<T, Failure> {

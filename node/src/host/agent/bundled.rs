@@ -25,6 +25,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::gate::{self, Gate};
 use crate::model::orders::{Operation, ResultCode};
 
 /// The type that plays any other agent's resource.
@@ -139,6 +140,15 @@ impl Context {
         }
     }
 
+    /// Whether a check holds this task at its [`Gate`].
+    pub(super) fn is_held(&self, task: &str) -> bool {
+        Gate::concerns(task)
+            && self
+                .witness
+                .as_deref()
+                .is_some_and(|witness| Gate::beside(witness).holds(&self.order))
+    }
+
     fn is_to_fail(&self, task: &str) -> bool {
         self.fail.split_whitespace().any(|entry| match entry.split_once('@') {
             Some((failing, node)) => failing == task && node == self.node,
@@ -198,7 +208,11 @@ pub fn act(kind: &str, task: &str, context: &Context) -> ResultCode {
     }
     context.testify(task, Phase::Begin, None);
     #[expect(clippy::disallowed_methods, reason = "taking its time is what is asked of it")]
-    std::thread::sleep(context.duration(task));
+    let sleep = std::thread::sleep;
+    sleep(context.duration(task));
+    while context.is_held(task) {
+        sleep(gate::POLL_INTERVAL);
+    }
     let code = perform(promotable, task, context).unwrap_or_else(|Failed { code, reason }| {
         eprintln!("ocf-exit-reason:{reason}");
         code
