@@ -14,6 +14,38 @@ use std::path::{Path, PathBuf};
 use tables::CRATES;
 use uses::Use;
 
+/// The folders of `node/src` that do no I/O and read no clock.
+const WITHOUT_IO: [&str; 2] = ["model", "analysis"];
+/// The crates through which a module could do I/O.
+const IO_CRATES: [&str; 5] = ["std", "tokio", "rustix", "hyper", "lockstep_consensus"];
+/// The beginnings of paths that lead to I/O, or to a clock.
+const IO: [&str; 24] = [
+    "api::client",
+    "api::connections",
+    "base::clock",
+    "base::lock",
+    "base::machine",
+    "hyper",
+    "lockstep_consensus::durable",
+    "lockstep_consensus::runtime",
+    "lockstep_consensus::sockets",
+    "lockstep_consensus::transport",
+    "rustix",
+    "std::env",
+    "std::fs",
+    "std::io::stderr",
+    "std::io::stdin",
+    "std::io::stdout",
+    "std::net::Tcp",
+    "std::net::Udp",
+    "std::os",
+    "std::process",
+    "std::thread",
+    "std::time::Instant",
+    "std::time::SystemTime",
+    "tokio",
+];
+
 /// The layers of one crate.
 struct Crate {
     /// Its sources, from the workspace's root.
@@ -27,6 +59,39 @@ struct Crate {
 fn each_module_uses_only_what_stands_before_it() {
     let faults: Vec<String> = CRATES.iter().flat_map(Crate::faults).collect();
     assert!(faults.is_empty(), "\n{}\n", faults.join("\n"));
+}
+
+#[test]
+fn the_model_and_the_analysis_do_no_io() {
+    let sources = root().join("node/src");
+    let mut faults = Vec::new();
+    for file in WITHOUT_IO.iter().flat_map(|folder| files(&sources.join(folder), "rs")) {
+        let module = module_of(file.strip_prefix(&sources).expect("a source"));
+        if !module.iter().any(|name| is_of_tests(name)) {
+            let text = fs::read_to_string(&file).expect("a source can be read");
+            faults.extend(io_in(&text, &module).map(|fault| format!("{}:{fault}", file.display())));
+        }
+    }
+    assert!(faults.is_empty(), "have the caller pass in the result:\n{}\n", faults.join("\n"));
+}
+
+#[test]
+fn io_is_found_however_it_is_imported() {
+    let count = |text| io_in(text, &["model".into(), "acl".into()]).count();
+    assert_eq!(count("use std::{fmt, fs::File};"), 1);
+    assert_eq!(count("fn f() { tokio::spawn(g()); std::time::Instant::now(); }"), 2);
+    assert_eq!(count("use super::super::base::clock;"), 1);
+    assert_eq!(count("use std::time::Duration; use std::net::SocketAddr; // std::fs"), 0);
+}
+
+/// The paths in a source that lead to I/O, each behind its line.
+fn io_in(text: &str, module: &[String]) -> impl Iterator<Item = String> {
+    let own = uses::of(text, module).into_iter().map(|used| (used.line, used.path));
+    let foreign = uses::of_crates(text, &IO_CRATES).into_iter().map(|used| (used.line, used.path));
+    own.chain(foreign).filter_map(|(line, path)| {
+        let path = path.join("::");
+        IO.iter().any(|io| path.starts_with(io)).then(|| format!("{line}: {path}"))
+    })
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Finds the modules that a source file uses from its own crate.
 
-/// A path that begins with `crate`, `self` or `super`.
+/// A path in a source.
 pub(super) struct Use {
     pub(super) line: usize,
     /// The path from the root of the crate, as far as it is written.
@@ -25,6 +25,19 @@ pub(super) fn of(text: &str, module: &[String]) -> Vec<Use> {
             _ => {}
         }
         before = token;
+    }
+    reader.found
+}
+
+/// All paths in a text that begin with one of these crates, except in modules within it.
+pub(super) fn of_crates(text: &str, crates: &[&str]) -> Vec<Use> {
+    let mut reader = Reader { tokens: tokens(text), at: 0, found: Vec::new() };
+    while let Some(token) = reader.next() {
+        if token == "mod" {
+            reader.skip_body();
+        } else if crates.contains(&token) {
+            reader.path_after(vec![token.to_owned()]);
+        }
     }
     reader.found
 }
