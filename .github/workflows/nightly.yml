@@ -14,7 +14,9 @@ jobs:
       matrix:
         part: [pacemaker, runbooks, scenarios, seeds, coverage]
     steps:
+      # With the history, for the last release.
       - uses: actions/checkout@v4
+        with: { fetch-depth: 0 }
       - uses: ./.github/actions/debian
         with: { script: ".ci/nightly ${{ matrix.part }}" }
       - uses: actions/upload-artifact@v4

@@ -1,6 +1,6 @@
 """Implements the options of `crm_simulate` that regression cases need with the Python package.
 
-`.ci/python all` runs Pacemaker's cases with it, as `.ci/conformance` does with `lockstep simulate`.
+`testbed/system/python-package all` runs Pacemaker's cases with it.
 """
 
 import argparse

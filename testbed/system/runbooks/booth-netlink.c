@@ -1,5 +1,5 @@
 // Lets Debian 12's booth start on newer kernels. They append NLMSG_DONE to the list of addresses, but booth waits for it
-// in a datagram of its own. Preloaded by .ci/founding, this repeats that message.
+// in a datagram of its own. Preloaded by booth.sh, this repeats that message.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <linux/netlink.h>
