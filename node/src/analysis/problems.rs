@@ -8,6 +8,7 @@ mod causes;
 pub(crate) mod disks;
 mod down;
 mod failures;
+mod loops;
 mod nodes;
 mod past;
 mod settings;

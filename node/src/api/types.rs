@@ -13,12 +13,14 @@ pub(crate) mod behalf;
 mod change;
 mod drill;
 mod event;
+mod fence;
 mod links;
 mod problem;
 
 pub use change::*;
 pub use drill::*;
 pub use event::*;
+pub use fence::*;
 pub use links::*;
 pub use problem::*;
 

@@ -13,6 +13,8 @@ pub mod event;
 mod expiry;
 pub mod feature;
 pub mod fencing_cause;
+pub(crate) mod fencing_loops;
+pub mod fencing_requests;
 pub mod fencings;
 pub mod held;
 pub mod history;
@@ -433,6 +435,7 @@ impl Cluster {
             }
             Command::ReleaseAttribute { name } => self.release_attribute(&name, news),
             Command::Fail { node, resource } => self.fail(&node, &resource, news),
+            Command::Fence { node, action } => self.request_fencing(node, action, news),
             Command::Sign { index, user, node } => {
                 news.push(What::Signed { index, user, node });
                 Ok(())
@@ -511,6 +514,7 @@ impl Cluster {
                 let actions = synapses.iter().filter(|s| real(s.action.kind)).count();
                 news.push(What::Planned { transition: number, digest, actions, reason });
                 self.transition = Some(transition);
+                self.note_planned_fencings();
                 self.advance(news);
             }
             Err(error) => news.push(What::NotPlanned { transition: number, error }),
@@ -535,6 +539,7 @@ impl Cluster {
         }
         if transition.aborted.is_none() && transition.is_over() {
             news.push(What::Completed { transition: transition.number });
+            self.forgive_losses();
         }
         for guest in went_down {
             self.remote_is_down(&guest);

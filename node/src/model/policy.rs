@@ -108,6 +108,9 @@ fn planned(
         if Feature::FencesOnRequest.is_in(level) {
             requested::add_fencing(&mut graph, cib);
         }
+        if Feature::FencesInAnyState.is_in(level) {
+            requested::add_pending_requests(&mut graph, cib);
+        }
         let digest = encode::digest(&graph).0;
         Ok(Planned { graph, digest })
     });

@@ -23,6 +23,7 @@ mod caller;
 mod change;
 mod description;
 mod drill;
+mod fence;
 mod history;
 mod links;
 mod login;

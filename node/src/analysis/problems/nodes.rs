@@ -3,13 +3,9 @@
 use lockstep_engine::Severity;
 use lockstep_engine::explain::{NodeExplanation, NodeFact, Why};
 
-use super::{Overview, Past, Problem, Seen, failed};
+use super::{Overview, Past, Problem, Seen, failed, loops};
 use crate::model::cluster::fencing_cause::FencingCause;
-use crate::model::cluster::fencings::FencingRecord;
 use crate::model::cluster::status;
-
-/// Two fencings of a node within this time, in seconds, may be part of a loop.
-const LOOP_S: i64 = 60 * 60;
 
 pub(super) fn add(seen: &Seen<'_>, past: &Past, overview: &mut Overview) {
     for id in seen.explainer.all_nodes() {
@@ -34,7 +30,7 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
     if let Some(reason) = unclean {
         return Some(unfenced(node, &why_unclean(seen, node, reason), past));
     }
-    if let Some(problem) = fenced_repeatedly(seen, node, past) {
+    if let Some(problem) = loops::fenced_repeatedly(seen, &node.node, past) {
         return Some(problem);
     }
     let name = &node.node;
@@ -95,64 +91,13 @@ fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
         }
         None => format!("{name} was fenced{by}, and has not come back"),
     };
-    let problem = start(Problem::new(Severity::Warning, text));
+    let mut problem = start(Problem::new(Severity::Warning, text));
+    if let Some(resource) = past.promoted_before(fencing) {
+        problem = problem.advised(format!(
+            "{resource} was promoted there, so its data may need a repair first. To bring the node back, on {name}:"
+        ));
+    }
     Problem { since: Some(fencing.at), ..problem }
-}
-
-/// A node that is fenced whenever it returns.
-fn fenced_repeatedly(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem> {
-    let name = &node.node;
-    let mut latest: Option<&FencingRecord> = None;
-    let (mut count, mut since, mut longest_s) = (0, 0, 0);
-    for fencing in past.fencings_of(name).rev().filter(|one| one.is_off()) {
-        let gap_s = latest.map_or(0, |_| since - fencing.at);
-        if gap_s > LOOP_S {
-            break;
-        }
-        longest_s = longest_s.max(gap_s);
-        since = fencing.at;
-        count += 1;
-        latest = latest.or(Some(fencing));
-    }
-    let latest = latest.filter(|_| count > 1)?;
-    // It has been back for longer than it lasted before.
-    let joined = status::member_since(seen.cib, name);
-    if joined.is_some_and(|joined| past.now - joined > longest_s) {
-        return None;
-    }
-    let cause = past.cause_of(latest);
-    let is_loop = match &cause {
-        Some(FencingCause::Failed { .. }) => true,
-        Some(FencingCause::Requested) => false,
-        Some(FencingCause::Lost) | None => count > 2,
-    };
-    if !is_loop {
-        return None;
-    }
-    let text = format!("{name} was fenced {count} times in {}", duration(latest.at - since));
-    let problem = Problem::new(Severity::Error, text);
-    let problem = match cause {
-        Some(FencingCause::Failed { resource, task, said }) => {
-            let said = said.map_or_else(String::new, |said| format!(": {said}"));
-            problem.continued(&format!(", because {resource} {} there{said}", failed(&task)))
-        }
-        _ => problem.continued(", because it was lost each time"),
-    };
-    let problem = problem
-        .helped_by("systemctl disable --now lockstep")
-        .advised(format!("on {name}, do this, fix the cause, and enable it again:"));
-    Some(Problem { since: Some(since), latest: Some(latest.at), ..problem })
-}
-
-/// A length of time in its largest unit.
-fn duration(seconds: i64) -> String {
-    let (count, unit) = match seconds {
-        ..120 => (seconds.max(1), "second"),
-        120..7200 => (seconds / 60, "minute"),
-        _ => (seconds / 3600, "hour"),
-    };
-    let plural = if count == 1 { "" } else { "s" };
-    format!("{count} {unit}{plural}")
 }
 
 /// Why a node has to be fenced; `reason` is what the engine says.

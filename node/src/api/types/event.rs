@@ -168,6 +168,18 @@ impl From<&Event> for EventText {
                 text.node = Some(node.clone());
                 "confirmed_fenced"
             }
+            What::FencingRequested { node } => {
+                text.node = Some(node.clone());
+                "fencing_requested"
+            }
+            What::Held { node, .. } => {
+                text.node = Some(node.clone());
+                "held"
+            }
+            What::Admitted { node } => {
+                text.node = Some(node.clone());
+                "admitted"
+            }
             What::SwitchedOff { node, .. } => {
                 text.node = Some(node.clone());
                 "switched_off"

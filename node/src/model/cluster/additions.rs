@@ -6,6 +6,12 @@
 
 use bincode::{Decode, Encode};
 
+use super::fencing_loops::FencingLoops;
+use super::fencing_requests::RequestResults;
+
 /// The state that snapshots of layout 7 have in addition to those of layout 5.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub(super) struct Additions {}
+pub(super) struct Additions {
+    pub(super) fencing_loops: FencingLoops,
+    pub(super) request_results: RequestResults,
+}

@@ -192,6 +192,12 @@ pub enum Command {
     },
     /// Set the target role of a resource to `Stopped`.
     Disable { resource: String },
+    /// Fence a node, whatever its state is.
+    Fence {
+        node: String,
+        /// `None` leaves it to the option `fencing-action`.
+        action: Option<PowerAction>,
+    },
 }
 
 impl Command {
@@ -219,6 +225,24 @@ impl Command {
             Self::Fail { .. } => Feature::PlaysFailures.since(),
             Self::Sign { .. } => Feature::NamesUsers.since(),
             Self::PatchConfig { .. } | Self::Disable { .. } => Feature::ReplicatesChanges.since(),
+            Self::Fence { .. } => Feature::FencesInAnyState.since(),
+        }
+    }
+}
+
+/// What a fence device does to a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum PowerAction {
+    Off,
+    Reboot,
+}
+
+impl PowerAction {
+    /// The name of the action in the fence agent API.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Off => "off",
+            Self::Reboot => "reboot",
         }
     }
 }

@@ -59,6 +59,16 @@ pub enum What {
     },
     /// An operator confirmed that a node is down.
     ConfirmedFenced { node: String },
+    /// An operator or a program asked for the fencing of a node.
+    FencingRequested { node: String },
+    /// A node is kept out of the cluster, because it was fenced repeatedly for one cause.
+    Held {
+        node: String,
+        /// Number of those fencings.
+        fencings: u32,
+    },
+    /// An operator let a held node in again.
+    Admitted { node: String },
     /// There is a new plan.
     Planned {
         /// The number of the plan.
@@ -159,6 +169,12 @@ impl std::fmt::Display for What {
             Self::ConfirmedFenced { node } => {
                 write!(f, "node {node} is confirmed to be down")
             }
+            Self::FencingRequested { node } => write!(f, "node {node} is to be fenced on request"),
+            Self::Held { node, fencings } => write!(
+                f,
+                "node {node} is held out of the cluster after {fencings} fencings for the same cause"
+            ),
+            Self::Admitted { node } => write!(f, "node {node} may join the cluster again"),
             Self::Planned { transition, digest, actions, reason } => write!(
                 f,
                 "plan {transition} [{}]: {actions} actions, because {reason}",

@@ -60,6 +60,10 @@ pub enum Feature {
     MakesValidIds,
     /// A removed node is refused until it joins again.
     RevokesAccess,
+    /// A node that is fenced repeatedly for one cause is held out of the cluster.
+    EndsFencingLoops,
+    /// A request to fence a node calls a device whatever the node's state is, and has a result.
+    FencesInAnyState,
 }
 
 impl Feature {
@@ -91,7 +95,10 @@ impl Feature {
             | Self::CompressesSnapshots
             | Self::ProbesAfterExpiry
             | Self::KeepsWatchdogs => 4,
-            Self::MakesValidIds | Self::RevokesAccess => 5,
+            Self::MakesValidIds
+            | Self::RevokesAccess
+            | Self::EndsFencingLoops
+            | Self::FencesInAnyState => 5,
         }
     }
 

@@ -4,17 +4,19 @@
 
 use std::sync::Arc;
 
+use bincode::{Decode, Encode};
 use lockstep_engine::parse::{Document, Limits};
 
 use super::Cluster;
 use super::fencings::FencingRecord;
-use super::status::{self, attributes};
+use super::status::{self, attributes, fencing_request};
+use super::view::{self, Role};
 
 /// Number of saved inputs to look at. The next plan may begin in the same second as the fencing ended.
 const INPUTS: usize = 2;
 
 /// Why a node was fenced.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum FencingCause {
     /// The others lost it.
     Lost,
@@ -29,6 +31,16 @@ pub enum FencingCause {
     },
     /// An operator or a program asked for it.
     Requested,
+}
+
+impl FencingCause {
+    /// The resource whose failure it is.
+    pub(super) fn resource(&self) -> Option<&str> {
+        match self {
+            Self::Failed { resource, .. } => Some(resource),
+            Self::Lost | Self::Requested => None,
+        }
+    }
 }
 
 /// The inputs of the plan that may have fenced a node, the latest first.
@@ -52,14 +64,28 @@ impl BeforeFencing {
 
     /// Why the node was fenced; `None` if that is no longer known.
     pub fn cause(&self, node: &str) -> Option<FencingCause> {
-        let inputs = self.0.iter();
-        let parsed =
-            inputs.filter_map(|cib| Document::parse(cib.as_bytes(), &Limits::default()).ok());
-        parsed.filter(|cib| status::is_expected(cib, node)).find_map(|cib| cause(&cib, node))
+        self.inputs().find_map(|cib| cause(&cib, node))
+    }
+
+    /// A resource that was promoted on the node.
+    pub(crate) fn promoted_on(&self, node: &str) -> Option<String> {
+        let cib = self.inputs().find(|cib| status::is_expected(cib, node))?;
+        let promoted = view::resources(&cib).into_iter().find(|resource| {
+            resource.active.iter().any(|on| on.node == node && on.role == Role::Promoted)
+        });
+        promoted.map(|resource| resource.id)
+    }
+
+    fn inputs(&self) -> impl Iterator<Item = Document> {
+        self.0.iter().filter_map(|cib| Document::parse(cib.as_bytes(), &Limits::default()).ok())
     }
 }
 
-fn cause(cib: &Document, node: &str) -> Option<FencingCause> {
+/// Why a plan that is made from this CIB fences a node.
+pub(super) fn cause(cib: &Document, node: &str) -> Option<FencingCause> {
+    if !status::is_expected(cib, node) {
+        return fencing_request::find(cib, node).map(|_| FencingCause::Requested);
+    }
     let state = status::find_state(cib, node)?;
     if !status::is_member(cib, state) {
         return Some(FencingCause::Lost);

@@ -84,6 +84,7 @@ impl Cluster {
         if record.online {
             self.node_lost(&node, incarnation, false, news)?;
         }
+        self.note_take_over(&node);
         news.push(What::SwitchedOff {
             node: node.clone(),
             action: fencing.action.clone(),
@@ -91,6 +92,8 @@ impl Cluster {
         });
         self.fencing_failures.remove(&node);
         self.is_fenced(&node, &fencing.action, news);
+        self.count_fencing(&node, news);
+        self.fulfil_request(&node, &fencing.action, &fencing.detail);
         self.fencings.add(fencing);
         status::bump(&mut self.cib, "num_updates");
         self.interrupt(&format!("{node} was switched off"), news);
@@ -142,14 +145,17 @@ impl Cluster {
         });
         let attempts = attempts.filter(|attempts| *attempts > 0);
         // Pacemaker counts one attempt per capable node; here each attempt has a plan of its own.
-        let others = self.nodes.iter();
-        let others = others.filter(|(name, record)| {
-            record.online && **name != target.name && !self.is_remote(name)
-        });
-        let others = u32::try_from(others.count()).unwrap_or(u32::MAX).max(1);
-        let most = attempts.unwrap_or(MAX_ATTEMPTS).saturating_mul(others);
+        let operators = self.possible_operators(&target.name);
+        let most = attempts.unwrap_or(MAX_ATTEMPTS).saturating_mul(operators);
         let failures = self.fencing_failures.get(&target.name);
         Feature::GivesUpFencing.is_in(self.versions.level())
             && failures.is_some_and(|failures| *failures >= most)
+    }
+
+    /// Number of nodes that may take turns to fence a target; at least 1.
+    pub(super) fn possible_operators(&self, target: &str) -> u32 {
+        let is_other = |name: &str| name != target && !self.is_remote(name);
+        let others = self.nodes.iter().filter(|(name, record)| record.online && is_other(name));
+        u32::try_from(others.count()).unwrap_or(u32::MAX).max(1)
     }
 }

@@ -38,7 +38,9 @@ impl Cluster {
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
         let known = self.nodes.get(&node);
-        if known.is_some_and(|known| known.online && known.incarnation == incarnation) {
+        let has_joined =
+            known.is_some_and(|known| known.online && known.incarnation == incarnation);
+        if has_joined || self.is_held(&node) {
             return Err(Refusal::Superseded);
         }
         let fresh = known.is_none_or(|known| known.incarnation != incarnation);
@@ -54,6 +56,7 @@ impl Cluster {
             self.configuration_changed(news);
         }
         if fresh {
+            self.count_restart(&node);
             self.before_forgetting(&node, news);
             self.lives.insert(node.clone(), self.planned);
         }
@@ -67,6 +70,7 @@ impl Cluster {
         }
         attributes::take_back(&mut self.cib, &node, !fresh);
         held::forget(&mut self.cib, &node);
+        self.show_request_to_engine(&node);
         let record = NodeRecord { id, journal, incarnation, applied, online: true };
         self.nodes.insert(node.clone(), record);
         self.fencing_failures.remove(&node);
@@ -154,6 +158,14 @@ impl Cluster {
     ) -> Result<(), Refusal> {
         if status::node_id(&self.cib, &node).is_none() {
             return Err(Refusal::UnknownNode(node));
+        }
+        // The engine would take a node that is not a member for fenced, and call no device.
+        if Feature::FencesInAnyState.is_in(self.versions.level())
+            && (name.as_str(), lifetime) == (attributes::TERMINATE, Lifetime::Transient)
+            && value.as_deref().is_some_and(attributes::asks_for_fencing)
+            && status::member_since(&self.cib, &node).is_none()
+        {
+            return self.request_fencing(node, None, news);
         }
         if lifetime == Lifetime::Transient {
             held::forget_one(&mut self.cib, &node, &name);

@@ -10,8 +10,10 @@ use super::action::{expected_code, interval_ms, meta, parameter};
 use super::event::What;
 use super::failures::{self, Failure};
 use super::feature::Feature;
+use super::fencing_requests::UNFORESEEN;
 use super::fencings::FencingRecord;
 use super::policy::ActionResult;
+use super::self_fencing::is_switching_off;
 use super::transition::Transition;
 use super::{Cluster, Refusal, attributes, event, migrations, recurring, status};
 use crate::model::orders::{FENCE, OrderKey, Outcome, Report, ResultCode};
@@ -24,6 +26,10 @@ impl Cluster {
         mut report: Report,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
+        if self.is_held(node) {
+            // Its executor sends the report again when it joins.
+            return Err(Refusal::Superseded);
+        }
         let Some(record) = self.nodes.get_mut(node) else {
             return Err(Refusal::UnknownNode(node.to_owned()));
         };
@@ -220,6 +226,9 @@ impl Cluster {
         }
         if !success {
             *self.fencing_failures.entry(target.name.clone()).or_default() += 1;
+            if is_switching_off(action) {
+                self.count_failed_request(&target.name, action, detail);
+            }
             return;
         }
         self.fencing_failures.remove(&target.name);
@@ -229,6 +238,13 @@ impl Cluster {
         self.is_fenced(&target.name, operation, news);
         if let Some(record) = self.nodes.get_mut(&target.name) {
             record.online = false;
+        }
+        if is_switching_off(action) {
+            self.count_fencing(&target.name, news);
+            self.fulfil_request(&target.name, operation, detail);
+        }
+        if meta(action, UNFORESEEN).is_some() {
+            self.interrupt(&format!("{} was fenced on request", target.name), news);
         }
     }
 

@@ -6,6 +6,7 @@
 pub mod attributes;
 mod configured;
 pub mod failures;
+pub(crate) mod fencing_request;
 mod history;
 mod node;
 pub mod recurring;

@@ -25,6 +25,9 @@ use crate::model::orders::{AgentName, OrderKey, Outcome, Remains, ResultCode};
 #[cfg(test)]
 mod tests;
 
+/// The detail of a fencing that no device carried out.
+const CONFIRMED: &str = "confirmed by an operator";
+
 impl Cluster {
     pub(super) fn cleanup(&mut self, what: &Cleanup, news: &mut Vec<What>) -> Result<(), Refusal> {
         if let Some(node) = &what.node
@@ -39,6 +42,7 @@ impl Cluster {
             ),
             None => None,
         };
+        self.admit(what, wanted.as_ref(), news);
         let operation = what
             .operation
             .as_ref()
@@ -183,8 +187,10 @@ impl Cluster {
             action: "off".to_owned(),
             by: None,
             succeeded: true,
-            detail: "confirmed by an operator".to_owned(),
+            detail: CONFIRMED.to_owned(),
         });
+        self.forget_planned_fencing(&node);
+        self.fulfil_request(&node, "off", CONFIRMED);
         self.is_fenced(&node, "off", news);
         status::bump(&mut self.cib, "num_updates");
         news.push(What::ConfirmedFenced { node: node.clone() });

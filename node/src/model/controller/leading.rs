@@ -3,10 +3,13 @@
 //! This state is lost with the leadership, and the next leader does not need it: it queries the
 //! executors, and the log contains the rest.
 
+mod arrivals;
+
 use std::collections::BTreeMap;
 
 use lockstep_engine::config::FEATURE_SET;
 
+use self::arrivals::Arrivals;
 use super::connections::Pending;
 use super::delays::Delays;
 use super::fencing::resets::Reset;
@@ -97,6 +100,7 @@ pub(super) struct Leading {
     changed_at_ms: u64,
     /// Failed fencings that will be repeated.
     pub(super) retries: Retries,
+    arrivals: Arrivals,
     pub(super) delays: Delays,
     /// Set while a plan is being carried out.
     pub(super) round: Option<Round>,
@@ -158,6 +162,7 @@ impl Leading {
             planned_at_ms: now_ms,
             changed_at_ms: now_ms,
             retries: Retries::default(),
+            arrivals: Arrivals::default(),
             delays: Delays::default(),
             round: None,
             announced: BTreeMap::new(),
@@ -201,6 +206,7 @@ impl Leading {
     /// Discards the state of an executor whose connection began or ended.
     pub(super) fn executor_changed(&mut self, node: &str) {
         self.nodes.remove(node);
+        self.arrivals.forget(node);
         self.open_orders.retain(|_, order| order.node != node);
     }
 
@@ -306,6 +312,9 @@ impl Controller {
             return;
         };
         let node = peer.executor.node.clone();
+        if leading.arrivals.intercepts(&node, &message) {
+            return;
+        }
         let following = leading.nodes.entry(node.clone()).or_default();
         match message {
             // It follows a later leader. Raft will report that.
@@ -396,6 +405,7 @@ impl Controller {
 
     fn full_round(&mut self, now: Moment, out: &mut Vec<Effect>) {
         self.inspections += self.cluster.nodes().len() as u64;
+        self.watch_arrivals(out);
         self.watch_present_nodes(now, out);
         self.watch_absent_nodes(now, out);
         self.watch_open_orders(now, out);
@@ -412,6 +422,9 @@ impl Controller {
             return;
         };
         for (node, peer) in &self.peers {
+            if leading.arrivals.is_waiting(node) {
+                continue;
+            }
             // Without a copy of the name, because every tick gets here for every node.
             let following = match leading.nodes.get_mut(node) {
                 Some(following) => following,

@@ -395,6 +395,27 @@ impl Sim {
         while self.play_one() {}
     }
 
+    /// The same, but the selected operations fail. Returns how many did.
+    pub(super) fn play_failing(
+        &mut self,
+        fails: impl Fn(&str, &crate::model::orders::Operation) -> bool,
+    ) -> usize {
+        let mut failed = 0;
+        loop {
+            let failing = self.nodes.iter().find_map(|(name, node)| {
+                let run = node.running.iter().find(|run| fails(name, &run.operation))?;
+                Some((name.clone(), run.order.clone()))
+            });
+            if let Some((node, order)) = failing {
+                self.end(&node, &order, 1);
+                failed += 1;
+                assert!(failed < 100, "it fails without a pause");
+            } else if !self.play_one() {
+                return failed;
+            }
+        }
+    }
+
     /// Delivers messages until there are none left.
     fn settle(&mut self) {
         for _ in 0..MOST_PARCELS {

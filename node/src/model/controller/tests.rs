@@ -4,8 +4,10 @@
 mod delays;
 mod duplicates;
 mod fencing;
+mod fencing_requests;
 mod growth;
 mod leaders;
+mod loops;
 mod nodes;
 mod orders;
 mod proposals;

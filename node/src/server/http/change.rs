@@ -310,7 +310,7 @@ pub(super) async fn confirm_fenced(State(core): State<CoreHandle>, body: Bytes) 
     }
 }
 
-fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Box<Response>> {
+pub(super) fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Box<Response>> {
     // A list would be read as the fields in their order, and an empty list as a request without
     // limits.
     if !body.trim_ascii_start().starts_with(b"{") {
@@ -324,7 +324,7 @@ fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Box<Response>> {
 }
 
 /// Checks that names and a value can be stored in the CIB.
-fn check(names: &[&str], value: Option<&str>) -> Result<(), Box<Response>> {
+pub(super) fn check(names: &[&str], value: Option<&str>) -> Result<(), Box<Response>> {
     let refused = |text: String| Box::new(problem(StatusCode::BAD_REQUEST, text, None));
     for name in names {
         if name.is_empty() || name.chars().count() > MAX_NAME || !name.chars().all(is_plain) {
@@ -346,7 +346,7 @@ fn is_plain(c: char) -> bool {
     !c.is_control() && !matches!(c, '\u{FFFE}' | '\u{FFFF}')
 }
 
-async fn apply(core: &CoreHandle, command: Command) -> Response {
+pub(super) async fn apply(core: &CoreHandle, command: Command) -> Response {
     match core.submit(command).await {
         Ok(index) => {
             let events: Vec<_> = core.events_at(index).iter().map(EventText::from).collect();

@@ -128,6 +128,7 @@ pub(super) fn shared() -> OpenApiRouter<CoreHandle> {
         .routes(routes!(change::ticket))
         .routes(routes!(change::fail))
         .routes(routes!(change::confirm_fenced))
+        .routes(routes!(super::fence::request_fencing, super::fence::fencing_result))
         .merge(super::links::routes())
         .merge(super::quorum::routes())
 }

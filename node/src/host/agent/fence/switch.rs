@@ -18,13 +18,22 @@ const HARMLESS: [&str; 7] =
     ["on", "status", "monitor", "list", "list-status", "metadata", "validate-all"];
 
 impl Fence {
-    /// Fences with one device, after the delay that the cluster wants besides the device's own.
+    /// Fences with one device, after the delay that the cluster wants besides the device's own. The reason of a failure
+    /// begins with the name of the device.
     pub(super) async fn fence(&self, operation: &Operation, delay_ms: u64, run: &Run) -> Outcome {
+        let mut outcome = self.attempt(operation, delay_ms, run).await;
+        if outcome.code != ResultCode::OK {
+            outcome.reason = format!("{}: {}", operation.resource, outcome.reason);
+        }
+        outcome
+    }
+
+    async fn attempt(&self, operation: &Operation, delay_ms: u64, run: &Run) -> Outcome {
         let device = Device::new(&operation.parameters);
         let mut action = device.last("action").unwrap_or("reboot");
         let target = device.last(TARGET).unwrap_or_default();
         if !target.is_empty() && !self.can_reach(operation, target, run).await {
-            let reason = format!("{} cannot fence {target}", operation.resource);
+            let reason = format!("the device cannot fence {target}");
             return Outcome::new(ResultCode::UNKNOWN_ERROR, Status::NoFenceDevice, reason);
         }
         let metadata = self.metadata(&operation.agent).await;
@@ -35,8 +44,7 @@ impl Fence {
         }
         if !target.eq_ignore_ascii_case(&self.site.node) && is_for_target_only(action, metadata) {
             // Leaders have the target itself do it when they see this status.
-            let reason =
-                format!("only {target} itself can do '{action}' with {}", operation.resource);
+            let reason = format!("only {target} itself can do '{action}'");
             return Outcome::not_supported(reason);
         }
         let takes_power = matches!(action, "off" | "reboot");
@@ -53,6 +61,10 @@ impl Fence {
         let mut outcome = self.switch(operation, action, target, run).await;
         if outcome.code == ResultCode::OK {
             outcome.reason = fencing_report(action, target, &operation.resource);
+        } else if outcome.reason.is_empty() {
+            // Not the agent's last line: agents print the commands that they ran, with passwords.
+            outcome.reason =
+                format!("{} exited with code {}", operation.agent.kind, outcome.code.0);
         }
         outcome
     }
@@ -138,7 +150,7 @@ impl Fence {
                 if !succeeded {
                     let device = &operation.resource;
                     tracing::warn!(device, order = run.order, reason = outcome.reason, "failed");
-                    failures.push(format!("{device}: {}", outcome.reason));
+                    failures.push(outcome.reason.clone());
                     // Only if none of them can is there no device.
                     if outcome.status != Status::NoFenceDevice
                         || last.status == Status::NoFenceDevice

@@ -368,12 +368,22 @@ async fn plugins_get_arguments_and_variables_as_from_pacemaker() {
 }
 
 #[tokio::test]
+async fn a_failed_fencing_names_the_device_and_the_exit_code() {
+    let shed = Shed::new("off", "plug");
+    std::fs::write(shed.path("stuck"), "n2\n").unwrap();
+    let parameters = [("pcmk_host_list", "n2"), ("pcmk_off_retries", "1")];
+    let outcome = shed.fence("fence_a", "off", &parameters).await;
+    assert_eq!(outcome.reason, "device-a: fence_a exited with code 1");
+}
+
+#[tokio::test]
 async fn a_node_that_does_not_watch_is_not_fenced_through_disks() {
     let shed = Shed::new("reboot", "plug");
     std::fs::rename(shed.path("fence_b"), shed.path("fence_sbd")).unwrap();
     for kind in ["fence_sbd", "external/sbd", sbd::BUILT_IN] {
         let outcome = shed.fence(kind, "reboot", &[]).await;
-        assert_eq!(outcome.reason, "n2 has not announced that it watches the shared disks");
+        let reason = ": n2 has not announced that it watches the shared disks";
+        assert!(outcome.reason.ends_with(reason), "{outcome:?}");
         assert_ne!(outcome.code, ResultCode::OK);
     }
     assert!(shed.calls().is_empty(), "the installed agent would report success");

@@ -56,9 +56,12 @@ pub fn shutdown_asked(cib: &Document, node: &str) -> Option<i64> {
 /// Whether the fencing of a node was requested: by a boolean, or by the time of the request.
 pub fn is_fencing_asked(cib: &Document, node: &str) -> bool {
     let asked = transient(cib, node, TERMINATE).or_else(|| permanent(cib, node, TERMINATE));
-    asked.is_some_and(|text| {
-        boolean(text).unwrap_or_else(|| text.parse::<i64>().is_ok_and(|time| time > 0))
-    })
+    asked.is_some_and(asks_for_fencing)
+}
+
+/// Whether this value of [`TERMINATE`] is a request.
+pub(in crate::model::cluster) fn asks_for_fencing(value: &str) -> bool {
+    boolean(value).unwrap_or_else(|| value.parse::<i64>().is_ok_and(|time| time > 0))
 }
 
 /// The value of a transient attribute.

@@ -85,6 +85,7 @@ impl Retries {
                 | Command::NodeUp { .. }
                 | Command::SetAttribute { .. }
                 | Command::Cleanup { .. }
+                | Command::Fence { .. }
                 | Command::Ticket { .. }
         );
         if may_mend {

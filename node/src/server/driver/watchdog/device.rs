@@ -90,7 +90,11 @@ impl Device {
         self.arm()?;
         let actual_ms = self.timeout_ms()?;
         if actual_ms < timeout_ms {
-            tracing::warn!(actual_ms, timeout_ms, "the watchdog keeps a shorter timeout than requested");
+            tracing::warn!(
+                actual_ms,
+                timeout_ms,
+                "the watchdog keeps a shorter timeout than requested"
+            );
         }
         Ok(actual_ms)
     }

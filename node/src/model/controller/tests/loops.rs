@@ -1,0 +1,170 @@
+//! Loops end: actions that keep failing, and nodes that are fenced whenever they return.
+
+use super::*;
+use crate::analysis::problems::{self, Past};
+use crate::model::cluster::command::Cleanup;
+use crate::model::policy::Engine;
+use lockstep_engine::time::Timestamp;
+
+/// A start that fails is tried again on the same node.
+pub(super) const CIB: &str = r#"<cib><configuration><crm_config><cluster_property_set id="o">
+    <nvpair id="f" name="start-failure-is-fatal" value="false"/></cluster_property_set></crm_config>
+    <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/><node id="3" uname="n3"/></nodes>
+    <resources><primitive id="power" class="stonith" type="fence_x">
+    <instance_attributes id="i"><nvpair id="l" name="pcmk_host_list" value="n1 n2 n3"/></instance_attributes></primitive>
+    <primitive id="db" class="ocf" provider="lockstep" type="Dummy"/>
+    <primitive id="web" class="ocf" provider="lockstep" type="Dummy"/></resources>
+    <constraints><rsc_location id="p" rsc="power" node="n1" score="100"/>
+    <rsc_location id="d" rsc="db" node="n1" score="100"/>
+    <rsc_location id="w" rsc="web" node="n3" score="100"/></constraints></configuration><status/></cib>"#;
+
+/// Three nodes are up, and the first plan has begun.
+pub(super) fn started(cib: &str) -> Sim {
+    let mut sim = Sim::with(vec![Arc::new(Engine) as Arc<dyn Policy>; 3]);
+    sim.elect(0);
+    sim.configure_as(cib);
+    for node in ["n1", "n2", "n3"] {
+        sim.boot(node, 1);
+    }
+    sim
+}
+
+pub(super) fn settled() -> Sim {
+    let mut sim = started(CIB);
+    sim.play();
+    sim
+}
+
+pub(super) fn runs_on(sim: &Sim, resource: &str) -> Vec<String> {
+    let running = sim.services.iter().filter(|(_, name)| name == resource);
+    running.map(|(node, _)| node.clone()).collect()
+}
+
+pub(super) fn is_online(sim: &Sim, node: &str) -> bool {
+    sim.leading().cluster().nodes()[node].online
+}
+
+pub(super) fn fencings(sim: &Sim) -> usize {
+    sim.leading().cluster().fencings().iter().count()
+}
+
+/// The problems that `status` shows, each with its command.
+fn problems(sim: &Sim) -> Vec<String> {
+    let cluster = sim.leading().cluster();
+    let past = Past::of(cluster, std::iter::empty(), 1_000);
+    let all = problems::overview(cluster.cib(), Timestamp::utc(1_000), &past).problems;
+    all.iter()
+        .map(|one| format!("{} -> {}", one.text, one.command.as_deref().unwrap_or("")))
+        .collect()
+}
+
+fn cleanup(resource: Option<&str>, node: Option<&str>) -> Command {
+    let (resource, node) = (resource.map(str::to_owned), node.map(str::to_owned));
+    Command::Cleanup { what: Cleanup { resource, node, ..Cleanup::default() } }
+}
+
+/// Boots n2, on which `db` can be neither checked nor stopped, like a former primary database.
+fn boot_broken(sim: &mut Sim, incarnation: u64) {
+    sim.boot("n2", incarnation);
+    sim.play_failing(|node, operation| (node, &*operation.resource) == ("n2", "db"));
+}
+
+/// n2 has lost its power once, and was then fenced three times because of `db`.
+fn held() -> Sim {
+    let mut sim = settled();
+    sim.power_off("n2");
+    sim.pass_time(1_100);
+    sim.play();
+    for incarnation in 2..5 {
+        assert!(!sim.leading().cluster().is_held("n2"));
+        boot_broken(&mut sim, incarnation);
+        sim.power_off("n2");
+    }
+    assert_eq!(fencings(&sim), 4);
+    sim
+}
+
+#[test]
+fn after_the_third_fencing_for_one_cause_a_node_stays_up_and_idle() {
+    let mut sim = held();
+    let before = (sim.ran(), sim.planned());
+    for incarnation in 5..7 {
+        boot_broken(&mut sim, incarnation);
+        sim.pass_time(5_000);
+        // The next leader has only the log.
+        sim.elect(1);
+        sim.pass_time(5_000);
+    }
+    assert_eq!((sim.ran(), sim.planned()), before);
+    assert!(!is_online(&sim, "n2"));
+    assert_eq!(runs_on(&sim, "db"), ["n1"]);
+    let said = "n2 is held out of the cluster: it was fenced 3 times in 1 second, because db could not be \
+        stopped there -> lockstep resource cleanup --node n2";
+    assert_eq!(problems(&sim), [said]);
+    let saved = sim.leading().cluster().snapshot();
+    assert!(Cluster::restore("test", &saved, Arc::new(Engine)).unwrap().is_held("n2"));
+    sim.assert_equal_states();
+}
+
+#[test]
+fn only_a_cleanup_of_a_held_node_lets_it_in_and_ends_the_alarm() {
+    for (resource, node, admits) in [
+        (None, None, false),
+        (Some("db"), None, false),
+        (None, Some("n1"), false),
+        (Some("web"), Some("n2"), false),
+        (Some("db"), Some("n2"), true),
+        (None, Some("n2"), true),
+    ] {
+        let mut sim = held();
+        sim.boot("n2", 5);
+        sim.propose(cleanup(resource, node));
+        sim.play();
+        assert_eq!(is_online(&sim, "n2"), admits, "{resource:?} on {node:?}");
+        assert_eq!(problems(&sim).is_empty(), admits, "{:?}", problems(&sim));
+    }
+}
+
+#[test]
+fn losses_hold_a_node_only_if_it_never_got_back_to_work() {
+    for recovers in [true, false] {
+        let mut sim = settled();
+        for incarnation in 2..5 {
+            sim.power_off("n2");
+            sim.pass_time(1_100);
+            sim.play();
+            sim.boot("n2", incarnation);
+            if recovers {
+                sim.play();
+            }
+        }
+        assert_eq!(fencings(&sim), 3);
+        assert_eq!(is_online(&sim, "n2"), recovers);
+    }
+}
+
+#[test]
+fn a_node_that_comes_up_while_it_is_being_fenced_is_fenced_once() {
+    let mut sim = settled();
+    sim.power_off("n3");
+    sim.pass_time(1_100);
+    sim.boot("n3", 2);
+    // The device cuts the power, and reports that.
+    sim.power_off("n3");
+    sim.play();
+    assert_eq!(runs_on(&sim, "web").len(), 1, "its services do not wait");
+    sim.pass_time(5_000);
+    sim.play();
+    assert_eq!(fencings(&sim), 1);
+}
+
+#[test]
+fn a_node_that_is_back_before_the_result_of_its_fencing_joins_after_it() {
+    let mut sim = settled();
+    sim.power_off("n3");
+    sim.pass_time(1_100);
+    sim.boot("n3", 2);
+    assert!(!is_online(&sim, "n3"));
+    sim.play();
+    assert_eq!((runs_on(&sim, "web"), fencings(&sim)), (vec!["n3".to_owned()], 1));
+}
