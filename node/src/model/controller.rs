@@ -17,6 +17,7 @@ mod boot_grace;
 mod changed_agent_tests;
 mod connections;
 mod delays;
+mod departure;
 mod disk_guard;
 mod dispatch;
 mod duplicates;
@@ -51,10 +52,12 @@ use crate::model::cluster::snapshot::SnapshotError;
 use crate::model::cluster::{self, Cluster, status};
 use crate::model::orders::{Capacity, FromExecutor, OrderKey, ToExecutor};
 use boot_grace::FollowedTerms;
+use departure::Leaving;
 use duplicates::Duplicate;
 use leading::Leading;
 use round::Cause;
 
+pub use departure::{Awaited, Departure};
 pub use disk_guard::{DiskAct, DiskGuard, Promise};
 pub use dispatch::Wait;
 pub(crate) use fencing::halves;
@@ -275,6 +278,8 @@ pub struct Controller {
     patience: Patience,
     /// Its state while there is no quorum.
     quorum_lost: Option<QuorumLost>,
+    /// Its state while its node leaves.
+    leaving: Option<Leaving>,
     /// Commands about nodes that were switched off without a quorum. They are proposed once this
     /// controller leads.
     switched_off: Vec<Command>,
@@ -306,6 +311,7 @@ impl Controller {
             own_node: None,
             patience: Patience::default(),
             quorum_lost: None,
+            leaving: None,
             switched_off: Vec::new(),
             inspections: 0,
         }
@@ -402,8 +408,10 @@ impl Controller {
             Input::Closed(connection) => self.closed(now, connection),
             Input::Capacity { node, capacity } => drop(self.capacities.insert(node, capacity)),
             Input::Heard { connection, message } => {
-                if matches!(message, FromExecutor::Report(_)) {
-                    cause = Cause::Report;
+                match message {
+                    FromExecutor::Report(_) => cause = Cause::Report,
+                    FromExecutor::Leaving => self.executor_leaves(connection),
+                    _ => {}
                 }
                 self.heard(now, connection, message, &mut out);
             }
@@ -416,7 +424,10 @@ impl Controller {
             }
             Input::TakeOver(answer) => self.hear_of_take_over(now, answer, &mut out),
             Input::ByHand(said) => self.hear_operator(now, said, &mut out),
-            Input::Tick => {}
+            Input::Tick => {
+                self.depart(now, &mut out);
+                self.dismiss_without_plan(&mut out);
+            }
         }
         self.understands(self.cluster.versions().level())?;
         self.fill_places(now, &mut out);

@@ -9,13 +9,11 @@
 //! | `network.rs` | further links, and timers that change |
 //! | `supervisor.rs` | how is the node's executor kept running |
 //! | `leave.rs` | how does a node leave the cluster in order |
-//! | `deadline.rs` | the time limit for that |
 //! | `copies.rs` | which files do people's programs read |
 //! | `admissions.rs` | how do machines with the same `corosync.conf` become members |
 
 mod admissions;
 pub mod copies;
-mod deadline;
 mod identity;
 mod leave;
 mod listener;
@@ -37,7 +35,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 
 use self::admissions::Admissions;
-use self::leave::Why;
+use self::leave::{End, Why};
 use crate::base::exit::Exit;
 use crate::base::lock::{FolderLock, LockError};
 use crate::host::config::{Config, ControllerAddress};
@@ -128,6 +126,9 @@ pub enum DaemonError {
         /// Whether it was a member until then. Otherwise it was removed while it was stopped.
         while_running: bool,
     },
+    /// The controller was told to stop, and did not leave its machine in a safe state.
+    #[error("{0}")]
+    NotStopped(String),
     /// It cannot go on; the group goes on without it.
     #[error("{0}")]
     Fatal(String),
@@ -152,6 +153,7 @@ impl DaemonError {
             Self::Group(StartError::Store(_)) => Exit::Io,
             Self::Group(_) | Self::Thread(_) => Exit::OsError,
             Self::Fenced(_) => Exit::Fenced,
+            Self::NotStopped(_) => Exit::Error,
             // The unit does not start it again.
             Self::Removed { .. } => Exit::NoInput,
             Self::Fatal(_) | Self::Elsewhere(_) => Exit::Software,
@@ -197,7 +199,7 @@ pub async fn run(
         is_machine: !executor.inherit_stdin,
     };
     let controller = controller(&config, me.id, incarnation, policy);
-    let (core, core_ended) =
+    let (core, mut core_ended) =
         core::start(about, controller, group.clone(), group_events).map_err(DaemonError::Thread)?;
     let forwarder = proposer::Forwarder::new(proposer::Dialling {
         cluster: config.cluster.clone(),
@@ -234,19 +236,17 @@ pub async fn run(
     tracing::info!(cluster = config.cluster, node = config.node, controller = me.id,
         address = %me.address, api = %config.api, "controller started");
 
-    let left = match running.wait_for_end(began, core_ended, &mut stop).await {
+    let left = match running.wait_for_end(began, &mut core_ended, &mut stop).await {
         Ok(why) => {
             staying.send_replace(false);
-            running.depart(why, stop).await
+            running.depart(why, &mut core_ended, stop).await
         }
-        Err(error) => {
-            if let DaemonError::Fenced(reaction) = &error {
-                staying.send_replace(false);
-                give_way(&running.config, *reaction, is_machine);
-            }
-            Err(error)
-        }
+        Err(error) => Err(error),
     };
+    if let Err(DaemonError::Fenced(reaction)) = &left {
+        staying.send_replace(false);
+        give_way(&running.config, *reaction, is_machine);
+    }
     tasks.shutdown().await;
     running.group.shutdown().await;
     port.close().await;
@@ -324,6 +324,9 @@ struct Sockets {
     page: Option<TcpListener>,
     rejected: Arc<RejectedConnections>,
 }
+
+/// Receives the reason why the core has ended.
+type CoreEnded = oneshot::Receiver<Option<core::Ended>>;
 
 /// The parts of a controller that runs.
 struct Running {
@@ -405,25 +408,28 @@ impl Running {
         tasks
     }
 
+    /// Waits until the core ends by itself.
+    async fn core_failure(&self, core_ended: &mut CoreEnded) -> DaemonError {
+        match core_ended.await.ok().flatten() {
+            Some(core::Ended::Fenced(reaction)) => DaemonError::Fenced(reaction),
+            Some(core::Ended::Unfit(why)) => DaemonError::Fatal(why),
+            Some(core::Ended::Removed) => {
+                DaemonError::Removed { while_running: self.group.status().in_step }
+            }
+            None => DaemonError::Fatal("the core ended".into()),
+        }
+    }
+
     /// Waits for a reason to leave; an error if the core ended by itself. The controller `began` then, in
     /// seconds since the epoch.
     async fn wait_for_end(
         &self,
         began: i64,
-        core_ended: oneshot::Receiver<Option<core::Ended>>,
+        core_ended: &mut CoreEnded,
         stop: &mut watch::Receiver<u32>,
     ) -> Result<Why, DaemonError> {
         tokio::select! {
-            ended = core_ended => {
-                Err(match ended.ok().flatten() {
-                    Some(core::Ended::Fenced(reaction)) => DaemonError::Fenced(reaction),
-                    Some(core::Ended::Unfit(why)) => DaemonError::Fatal(why),
-                    Some(core::Ended::Removed) => {
-                        DaemonError::Removed { while_running: self.group.status().in_step }
-                    }
-                    None => DaemonError::Fatal("the core ended".into()),
-                })
-            }
+            error = self.core_failure(core_ended) => Err(error),
             _ = stop.wait_for(|signals| *signals > 0) => Ok(Why::Stopped),
             () = leave::asked(&self.config.node, began, &self.core, &self.group) => Ok(Why::Asked),
             () = self.membership.wait_for_leave() => Ok(Why::ForGood),
@@ -433,30 +439,27 @@ impl Running {
 
     /// Leaves the cluster: in order, unless that takes too long or `stop` says a second time that it is
     /// to be at once.
-    async fn depart(&self, why: Why, mut stop: watch::Receiver<u32>) -> Result<(), DaemonError> {
+    async fn depart(
+        &self,
+        why: Why,
+        core_ended: &mut CoreEnded,
+        mut stop: watch::Receiver<u32>,
+    ) -> Result<(), DaemonError> {
         let Self { config, group, core, membership, .. } = self;
-        let in_order = tokio::select! {
-            () = leave::leave(config, why, core, group) => true,
-            () = leave::too_long(config, core) => {
-                tracing::error!(
-                    node = config.node,
-                    "leaving took too long: this controller ends, and services that have not stopped keep running"
-                );
-                false
-            }
-            _ = stop.wait_for(|signals| *signals > 1) => false,
+        let end = tokio::select! {
+            end = leave::leave(config, why, core) => end,
+            error = self.core_failure(core_ended) => return Err(error),
+            _ = stop.wait_for(|signals| *signals > 1) => End::Interrupted,
         };
+        let outcome = leave::outcome(&end, core.is_watchdog_armed().await);
         leave::hand_over(group).await;
         leave::outlast_request(&config.node, core).await;
-        match why {
-            Why::ForGood => leave::leave_for_good(config, membership, in_order).await,
-            Why::Stopped | Why::Asked => {
-                if in_order {
-                    membership.give_vote_back().await;
-                }
-                Ok(())
-            }
+        if why == Why::ForGood {
+            leave::leave_for_good(config, membership, end == End::InOrder).await?;
+        } else if end == End::InOrder {
+            membership.give_vote_back().await;
         }
+        outcome
     }
 }
 

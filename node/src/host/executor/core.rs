@@ -162,6 +162,8 @@ pub struct Executor {
     ledger: BTreeMap<OrderKey, KnownOrder>,
     /// Orders without a quorum since a leader was last followed.
     alone: BTreeSet<OrderKey>,
+    /// Whether the own controller has asked what runs since a leader was last followed.
+    is_inventory_current: bool,
     lanes: BTreeMap<String, Lane>,
     running: BTreeMap<RunId, Running>,
     repeats: BTreeMap<RepeatKey, Repeat>,
@@ -249,7 +251,15 @@ impl Executor {
                 if order.work.task() == REMAINS
                     && self.leader.is_none_or(|leader| leader == from) =>
             {
+                self.is_inventory_current = true;
                 out.messages.push((from, FromExecutor::Report(self.inventory(order.key))));
+            }
+            // The controller has stopped everything in the inventory, and no leader has started anything since.
+            ToExecutor::Alone { order: Order { work: Work::Leave, .. } }
+                if self.is_inventory_current && self.leader.is_none_or(|leader| leader == from) =>
+            {
+                out.messages.push((from, FromExecutor::Leaving));
+                out.leave = true;
             }
             ToExecutor::Alone { order } => {
                 let may = may_alone(&order.work);
@@ -283,6 +293,7 @@ impl Executor {
         if term == self.term {
             self.leader = Some(from);
             self.alone.clear();
+            self.is_inventory_current = false;
             self.plan_looks(now_ms);
             reports.extend(self.outbox.values().cloned());
         }
@@ -351,8 +362,8 @@ impl Executor {
     }
 }
 
-/// Whether a controller without a quorum may order this: to do less here, or to switch off those with whom
-/// it would have one.
+/// Whether a controller without a quorum may order this: to do less here, to check what runs, or to switch off those
+/// with whom it would have one.
 fn may_alone(work: &Work) -> bool {
-    matches!(work.task(), "stop" | "demote" | FENCE)
+    matches!(work.task(), "stop" | "demote" | "monitor" | FENCE)
 }

@@ -12,6 +12,7 @@ use lockstep_engine::value::boolean;
 use super::Cluster;
 use super::action::{expected_code, is_on, meta};
 use super::policy::ActionResult;
+use super::transition::Transition;
 use crate::model::orders::OrderKey;
 
 /// The `op-status` of an operation under way.
@@ -27,7 +28,20 @@ pub struct PendingAction {
     pub timeout_ms: Option<u64>,
 }
 
+impl PendingAction {
+    pub(crate) fn of(key: OrderKey, action: &GraphAction) -> Self {
+        let timeout_ms = meta(action, "timeout").and_then(|text| text.parse().ok());
+        Self { key, timeout_ms: timeout_ms.filter(|ms| *ms > 0) }
+    }
+}
+
 impl Cluster {
+    /// All actions that are under way.
+    pub(crate) fn actions_under_way(&self) -> Vec<PendingAction> {
+        let transition = self.transition.iter();
+        transition.flat_map(|plan| plan.under_way().map(|at| pending(plan, at))).collect()
+    }
+
     /// The actions under way that delay the shutdown of a node: those on the node itself, and those elsewhere that
     /// its own have to wait for.
     pub fn delaying_shutdown_of(&self, node: &str) -> Vec<PendingAction> {
@@ -40,15 +54,7 @@ impl Cluster {
             .filter(|(at, synapse)| is_here(*at) && synapse.action.to_task() == Task::Shutdown);
         let before = shutdowns.next().map(|(at, _)| transition.all_before(at)).unwrap_or_default();
         let delaying = transition.under_way().filter(|at| is_here(*at) || before.contains(at));
-        let described = delaying.map(|at| {
-            let action = transition.action(at);
-            let timeout_ms = meta(action, "timeout").and_then(|text| text.parse().ok());
-            PendingAction {
-                key: OrderKey { transition: transition.number, action: action.id },
-                timeout_ms: timeout_ms.filter(|ms| *ms > 0),
-            }
-        });
-        described.collect()
+        delaying.map(|at| pending(transition, at)).collect()
     }
 
     /// Configuration and status, in which each operation that is under way has an entry.
@@ -80,6 +86,11 @@ impl Cluster {
         }
         cib
     }
+}
+
+fn pending(transition: &Transition, synapse: u32) -> PendingAction {
+    let action = transition.action(synapse);
+    PendingAction::of(OrderKey { transition: transition.number, action: action.id }, action)
 }
 
 fn leaves_entry(action: &GraphAction) -> bool {

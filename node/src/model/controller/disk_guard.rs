@@ -135,13 +135,8 @@ impl DiskGuard {
         if let Some(pill) = &self.pill {
             return vec![DiskAct::Obey(pill.clone())];
         }
-        // When all nodes shut down together, no majority may be left to record that this one has gone.
-        if self.owns_watchdog()
-            && !controller.is_connected(&self.node)
-            && controller.cluster().is_ready_to_leave(&self.node)
-            && let Some(release) = self.left(controller.cluster())
-        {
-            return vec![release];
+        if controller.has_stopped() {
+            return Vec::from_iter(self.release());
         }
         let Some(disks) = self.watched.as_ref().filter(|_| self.obstacle().is_none()) else {
             return Vec::new();
@@ -208,7 +203,7 @@ impl DiskGuard {
         let takes_part = status::is_expected(cluster.cib(), &self.node)
             && (self.promise.is_some() || controller.has_joined(&self.node));
         // The cluster may still rely on this watchdog for fencing without disks.
-        if !takes_part || cluster.off_within_ms(&self.node).is_some() {
+        if !takes_part || controller.has_stopped() || cluster.off_within_ms(&self.node).is_some() {
             return Vec::new();
         }
         let announced = cluster.disk_announcement(&self.node);

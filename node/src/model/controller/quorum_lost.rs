@@ -1,12 +1,11 @@
-//! Applies `no-quorum-policy` to this controller's node.
+//! Stops or demotes resources on this controller's node without a quorum: as `no-quorum-policy` says,
+//! or all of them if the node leaves ([`super::departure`]).
 //!
 //! Without a quorum, a controller does not know what the others decide. So it only acts on its own
-//! node, and only stops or demotes resources there. It plans on its last state with quorum lost,
-//! and its own executor carries out the stops and demotions of that plan, in order. It waits a
-//! while first, because an election is not a loss of quorum. If the policy lets services run, it
-//! does nothing. What a plan would only move stays in place, because no other node could be told to
-//! start it. Half of the controllers first try to continue without the others
-//! ([`super::take_over`]).
+//! node. It plans on its last state, and its own executor carries out the stops and demotions of
+//! that plan, in order. It waits a while first, because an election is not a loss of quorum. What a
+//! plan would only move stays in place, because no other node could be told to start it. Half of
+//! the controllers first try to continue without the others ([`super::take_over`]).
 //!
 //! The executor accepts such an order only while it follows no other leader. It answers a repeated
 //! order with its result, unless it followed a leader since, which may have started the resource
@@ -17,33 +16,31 @@
 //! If a stop fails, or not everything is done in time, resources may still be running here, and the
 //! node has to fence itself.
 
+mod plan;
+mod steps;
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeSet;
 
-use lockstep_engine::action::Task;
-use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
-use lockstep_engine::parse::Document;
-use lockstep_engine::places;
-use lockstep_engine::time::Timestamp;
-
-use super::assignment::{self, Assignment};
+use self::plan::Situation;
+use self::steps::{Attempt, Steps};
 use super::take_over::TakeOver;
 use super::{Controller, Effect, tell};
 use crate::base::moment::Moment;
-use crate::model::cluster::action::{is_on, resource};
-use crate::model::cluster::{Cluster, digest_of, status};
-use crate::model::edit::nvpairs;
+use crate::model::cluster::PendingAction;
 use crate::model::orders::{
-    ConnectionId, FromExecutor, Inventory, Order, OrderKey, OrderRefusal, REMAINS, Report,
-    ToExecutor, Work,
+    ConnectionId, FromExecutor, Inventory, Order, OrderKey, OrderRefusal, REMAINS, ToExecutor, Work,
 };
-
-#[cfg(test)]
-mod tests;
 
 /// Pause before an unanswered order is sent again, in milliseconds.
 const AGAIN_MS: u64 = 500;
 /// Number of times that the executor is asked what runs there.
 const QUESTIONS: u32 = 4;
+/// Number of plans after which a leaving node gives up. An executor of an older version completes none of them.
+const PLANS: u32 = 10;
+/// Time that a leaving node waits for an election, in milliseconds. Its watchdog may already be running out.
+const ELECTION_MS: u64 = 3_000;
 
 /// Time limits of a controller without a quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,62 +57,54 @@ impl Default for Patience {
     }
 }
 
+/// The reason for which resources are stopped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Goal {
+    /// `no-quorum-policy` asks for it.
+    Policy,
+    /// The node leaves.
+    Leave,
+}
+
 /// The state of a controller without a quorum.
 #[derive(Debug)]
 pub(super) struct QuorumLost {
     pub(super) since_ms: u64,
-    /// Number of times that a leader appeared in the meantime and invalidated earlier steps.
+    /// Number of times that earlier steps became invalid, for example because a leader appeared.
     attempt: u64,
     inventory: Asked,
-    /// The steps of `no-quorum-policy`, once they are planned.
-    work: Option<Vec<Step>>,
+    /// The steps, once they are planned.
+    work: Option<Steps>,
+    /// Number of times that steps were planned.
+    plans: u32,
     sent_ms: Option<u64>,
-    /// Whether the policy was completed, or has failed.
+    /// Whether the steps were completed, or have failed.
     has_ended: bool,
-    /// Why this node has to fence itself.
+    /// Why resources may still be running here.
     failure: Option<String>,
     pub(super) take_over: TakeOver,
     /// Until when the policy waited for the take-over.
     held_until_ms: u64,
 }
 
-/// The state of the question to the own executor about what runs there.
-#[derive(Debug, Default)]
+/// The state of the question to the own executor about what runs there. This controller may have missed the latest
+/// plans, and must not take its node for quiet while something runs there that it never heard of.
+#[derive(Debug)]
 enum Asked {
-    #[default]
     NotYet,
-    /// The key of the latest question, when it was sent, and how many were.
-    Awaited { key: OrderKey, sent_ms: u64, times: u32 },
-    /// It has answered, or cannot.
-    Over(Inventory),
-}
-
-/// One stop or demotion on this node.
-#[derive(Clone, Debug)]
-struct Step {
-    action: GraphAction,
-    key: OrderKey,
-    /// Indexes of the steps that come first.
-    after: BTreeSet<usize>,
-    /// Its result code, if known.
-    result: Option<i32>,
-}
-
-/// The orders for all steps that do not have to wait for another one.
-fn orders(steps: &[Step], cluster: &Cluster) -> Vec<Order> {
-    let has_ended = |at: &usize| steps[*at].result.is_some();
-    let ready = steps.iter().filter(|step| step.after.iter().all(has_ended));
-    let orders = ready.filter_map(|step| match assignment::of(&step.action, cluster, |_| true) {
-        Assignment::Executor { work, .. } => Some(Order { key: step.key, work }),
-        _ => None,
-    });
-    orders.collect()
+    /// The key of the latest question, and how many were sent.
+    Awaited {
+        key: OrderKey,
+        times: u32,
+    },
+    /// The executor has answered, or cannot.
+    Over(Option<Inventory>),
 }
 
 /// The state of a node without quorum.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WithoutQuorum {
-    /// The policy is being applied, with this many stops and demotions.
+    /// The policy is being applied, with this many steps.
     Acts(usize),
     /// All stops and demotions are done.
     Done,
@@ -140,84 +129,123 @@ impl Controller {
     pub(super) fn quorum(&mut self, now: Moment, has: bool, out: &mut Vec<Effect>) {
         match (has, &self.quorum_lost) {
             (true, Some(lost)) => {
-                if lost.work.is_some() {
+                if lost.plans > 0 {
                     out.push(Effect::WithoutQuorum(WithoutQuorum::Regained));
                 }
                 self.quorum_lost = None;
                 // The leader has taken care of it, or will.
                 self.switched_off.clear();
             }
-            (false, None) => {
-                self.quorum_lost = Some(QuorumLost {
-                    since_ms: now.monotonic_ms,
-                    attempt: 0,
-                    inventory: Asked::NotYet,
-                    work: None,
-                    sent_ms: None,
-                    has_ended: false,
-                    failure: None,
-                    take_over: TakeOver::default(),
-                    held_until_ms: 0,
-                });
-            }
+            (false, None) => self.quorum_lost = Some(QuorumLost::since(now)),
             _ => {}
         }
     }
 
-    /// Applies the policy once its time has come.
+    /// Whether there has been no leader for so long that a leaving node no longer waits for one.
+    pub(super) fn is_alone(&self, now: Moment) -> bool {
+        let wait_ms = ELECTION_MS.min(self.patience.lost_ms);
+        let since_ms = self.quorum_lost.as_ref().map(|lost| lost.since_ms);
+        since_ms.is_some_and(|since_ms| now.monotonic_ms.saturating_sub(since_ms) >= wait_ms)
+    }
+
+    fn goal(&self) -> Goal {
+        if self.leaving.is_some() { Goal::Leave } else { Goal::Policy }
+    }
+
+    /// Does what is due without a quorum.
     pub(super) fn act_without_quorum(&mut self, now: Moment, out: &mut Vec<Effect>) {
-        let is_held = self.act_for_all(now, out);
+        if self.quorum_lost.is_none() {
+            return;
+        }
+        let is_held = self.may_take_over() && self.act_for_all(now, out);
+        let (goal, is_alone) = (self.goal(), self.is_alone(now));
         let (Some(node), Some(lost)) = (&self.own_node, &mut self.quorum_lost) else {
             return;
         };
-        if is_held && lost.work.is_none() {
-            lost.held_until_ms = now.monotonic_ms;
-            return;
-        }
-        let lost_for_ms = lost.for_ms(now, self.patience);
-        // Nothing has been started here before the first plan.
-        if lost_for_ms < self.patience.lost_ms || self.cluster.planned() == 0 || lost.has_ended {
+        let executor = self.peers.get(node).map(|peer| peer.connection);
+        let is_due = match goal {
+            Goal::Leave => is_alone && executor.is_some(),
+            Goal::Policy if is_held && lost.work.is_none() => {
+                lost.held_until_ms = now.monotonic_ms;
+                false
+            }
+            // Nothing has been started here before the first plan.
+            Goal::Policy => {
+                lost.for_ms(now, self.patience) >= self.patience.lost_ms
+                    && self.cluster.planned() > 0
+            }
+        };
+        if !is_due {
             return;
         }
         if lost.work.is_none() {
-            let loss = lost.loss(self.settings.incarnation);
-            let connection = self.peers.get(node).map(|peer| peer.connection);
-            let Some(inventory) = lost.inventory(&self.cluster, loss, now, connection, out) else {
-                return;
-            };
-            let loss = Loss { newest_transition: inventory.newest_transition, ..loss };
-            match plan(&self.cluster, &*self.policy, node, loss, now, inventory) {
-                Ok(steps) => {
-                    out.push(Effect::WithoutQuorum(WithoutQuorum::Acts(steps.len())));
-                    lost.work = Some(steps);
-                }
-                Err(reason) => {
-                    lost.work = Some(Vec::new());
-                    lost.has_ended = true;
-                    lost.failure = Some(reason.clone());
-                    let end = WithoutQuorum::FenceSelf(reason);
-                    out.push(Effect::WithoutQuorum(end));
-                    return;
-                }
-            }
+            self.plan_without_quorum(now, executor, out);
         }
-        let steps = lost.work.as_deref().unwrap_or_default();
-        if let Some(end) = ended(steps, lost_for_ms, self.patience) {
-            lost.has_ended = true;
-            if let WithoutQuorum::FenceSelf(reason) = &end {
-                lost.failure = Some(reason.clone());
-            }
-            out.push(Effect::WithoutQuorum(end));
-            return;
-        }
-        let due = |sent: u64| now.monotonic_ms.saturating_sub(sent) >= AGAIN_MS;
-        let Some(peer) = self.peers.get(node).filter(|_| lost.sent_ms.is_none_or(due)) else {
+        let orders = self.next_orders(now, out).into_iter();
+        out.extend(orders.filter_map(|order| Some(tell(executor?, ToExecutor::Alone { order }))));
+    }
+
+    /// Asks the executor what runs there, and then plans the steps.
+    fn plan_without_quorum(
+        &mut self,
+        now: Moment,
+        executor: Option<ConnectionId>,
+        out: &mut Vec<Effect>,
+    ) {
+        let goal = self.goal();
+        let has_joined = self.own_node.as_ref().is_some_and(|node| self.has_joined(node));
+        let (Some(node), Some(lost)) = (&self.own_node, &mut self.quorum_lost) else {
             return;
         };
-        lost.sent_ms = Some(now.monotonic_ms);
-        for order in orders(steps, &self.cluster) {
-            out.push(tell(peer.connection, ToExecutor::Alone { order }));
+        let mut attempt = lost.attempt(self.settings.incarnation, self.cluster.planned());
+        lost.ask(goal, attempt, now, executor, out);
+        let Asked::Over(inventory) = &lost.inventory else {
+            return;
+        };
+        let inventory = inventory.as_ref();
+        let newest = inventory.map_or(0, |inventory| inventory.newest_transition);
+        attempt.transition = attempt.transition.max(newest);
+        let is_log_outdated = !has_joined || lost.plans > 0;
+        let situation = Situation { cluster: &self.cluster, node, inventory, is_log_outdated };
+        let fate = match situation.plan(&*self.policy, goal, attempt, now) {
+            Ok(steps) => WithoutQuorum::Acts(lost.work.insert(steps).all.len()),
+            Err(reason) => {
+                lost.work = Some(Steps::none(attempt));
+                lost.end(WithoutQuorum::FenceSelf(reason))
+            }
+        };
+        lost.plans += 1;
+        lost.sent_ms = None;
+        out.push(Effect::WithoutQuorum(fate));
+    }
+
+    /// The orders to send now. Reports the end of the steps.
+    fn next_orders(&mut self, now: Moment, out: &mut Vec<Effect>) -> Vec<Order> {
+        let (goal, patience) = (self.goal(), self.patience);
+        let Some(lost) = &mut self.quorum_lost else {
+            return Vec::new();
+        };
+        let Some(steps) = &lost.work else {
+            return Vec::new();
+        };
+        if !lost.has_ended {
+            let limit_ms = patience.lost_ms.saturating_add(patience.stop_ms);
+            if let Some(end) = ended(steps, goal, lost.for_ms(now, patience) >= limit_ms) {
+                let monitors = steps.monitor_orders(&self.cluster);
+                out.push(Effect::WithoutQuorum(lost.end(end)));
+                return monitors;
+            }
         }
+        let orders = match goal {
+            _ if !lost.may_send(now) => return Vec::new(),
+            _ if !lost.has_ended => steps.orders(&self.cluster),
+            Goal::Leave if lost.obstacle_to_leaving().is_none() => {
+                vec![Order { key: steps.leave_key(), work: Work::Leave }]
+            }
+            Goal::Leave | Goal::Policy => return Vec::new(),
+        };
+        lost.sent_ms = Some(now.monotonic_ms);
+        orders
     }
 
     /// Describes the progress of `no-quorum-policy` on this node; `None` while a take-over may make
@@ -231,14 +259,14 @@ impl Controller {
         let node = self.own_node.as_deref().unwrap_or("this node");
         let steps = match &lost.work {
             Some(steps) => steps,
+            None if self.goal() == Goal::Leave => return Some(format!("{node} is shutting down")),
             None => {
                 let seconds = left_ms.div_ceil(1_000);
                 return Some(format!("no-quorum-policy will be applied to {node} in {seconds} s"));
             }
         };
-        let demotes = steps.iter().all(|step| step.action.to_task() == Task::Demote);
-        let done = if demotes { "demoted" } else { "stopped" };
-        Some(match (&lost.failure, steps.is_empty()) {
+        let done = if steps.stops() { "stopped" } else { "demoted" };
+        Some(match (&lost.failure, steps.all.is_empty()) {
             (Some(why), _) => format!("{node} has to fence itself: {why}"),
             (None, true) => format!("nothing on {node} has to be stopped"),
             (None, false) if lost.has_ended => format!("the services on {node} have been {done}"),
@@ -248,108 +276,139 @@ impl Controller {
 
     /// What runs on this node without a quorum, as far as it differs from the replicated state.
     pub fn changed_without_quorum(&self) -> Changed {
-        let Some(lost) = &self.quorum_lost else {
-            return Changed::default();
-        };
         let mut changed = Changed::default();
-        if let Asked::Over(inventory) = &lost.inventory {
+        let Some(lost) = &self.quorum_lost else {
+            return changed;
+        };
+        if let Asked::Over(Some(inventory)) = &lost.inventory {
             changed.running.extend(inventory.running.keys().cloned());
         }
-        for step in lost.work.iter().flatten().filter(|step| step.result == Some(0)) {
-            let resource = resource(&step.action).unwrap_or_default().to_owned();
-            match step.action.to_task() {
-                Task::Stop => {
-                    changed.running.remove(&resource);
-                    changed.stopped.insert(resource);
-                }
-                _ => drop(changed.demoted.insert(resource)),
-            }
+        if let Some(steps) = &lost.work {
+            steps.note(&mut changed);
         }
         changed
     }
 
-    /// Handles an answer of this node's executor. Returns whether it concerned this policy.
+    /// Handles an answer of this node's executor. Returns whether it concerned these steps.
     pub(super) fn heard_without_quorum(&mut self, message: &FromExecutor) -> bool {
+        let goal = self.goal();
         let Some(lost) = &mut self.quorum_lost else {
             return false;
         };
-        match message {
-            FromExecutor::Report(report) if lost.has_asked(report.key) => {
-                lost.inventory = Asked::Over(Inventory::of(report).unwrap_or_default());
-                true
+        let has_asked =
+            |key| matches!(lost.inventory, Asked::Awaited { key: asked, .. } if asked == key);
+        match (message, &mut lost.work) {
+            (FromExecutor::Report(report), _) if has_asked(report.key) => {
+                lost.inventory = Asked::Over(Inventory::of(report));
             }
-            // An older version, or it follows a leader, which knows.
-            FromExecutor::Refused { key, .. } if lost.has_asked(*key) => {
-                lost.inventory = Asked::Over(Inventory::default());
-                true
-            }
-            FromExecutor::Report(report) => lost.reported(report),
-            FromExecutor::Refused { key, refusal: OrderRefusal::NotAlone } => {
-                let refused = lost.step(*key).is_some();
-                if refused {
-                    lost.attempt += 1;
-                    let loss = lost.loss(self.settings.incarnation);
-                    begin_anew(lost.work.as_deref_mut().unwrap_or_default(), &self.cluster, loss);
+            // An older version, or it follows a leader, which knows. A leaving node needs the answer, and asks again.
+            (FromExecutor::Refused { key, .. }, _) if has_asked(*key) => {
+                if goal == Goal::Policy {
+                    lost.inventory = Asked::Over(None);
                 }
-                refused
             }
-            _ => false,
+            (FromExecutor::Report(report), Some(steps)) if steps.has(report.key) => {
+                if steps.end(report.key, report.outcome.code) {
+                    // The next steps are sent at once.
+                    lost.sent_ms = None;
+                }
+            }
+            (FromExecutor::Refused { key, refusal: OrderRefusal::NotAlone }, Some(steps))
+                if steps.has(*key) || steps.leave_key() == *key =>
+            {
+                match goal {
+                    Goal::Leave => lost.plan_again(),
+                    Goal::Policy => {
+                        lost.attempt += 1;
+                        steps.begin_again(lost.attempt);
+                    }
+                }
+            }
+            _ => return false,
         }
+        true
     }
 }
 
 impl QuorumLost {
-    fn loss(&self, incarnation: u64) -> Loss {
-        let newest_transition = match &self.inventory {
-            Asked::Over(inventory) => inventory.newest_transition,
-            _ => 0,
-        };
-        Loss { incarnation, since_ms: self.since_ms, attempt: self.attempt, newest_transition }
+    fn since(now: Moment) -> Self {
+        Self {
+            since_ms: now.monotonic_ms,
+            attempt: 0,
+            inventory: Asked::NotYet,
+            work: None,
+            plans: 0,
+            sent_ms: None,
+            has_ended: false,
+            failure: None,
+            take_over: TakeOver::default(),
+            held_until_ms: 0,
+        }
     }
 
-    fn has_asked(&self, question: OrderKey) -> bool {
-        matches!(self.inventory, Asked::Awaited { key, .. } if key == question)
+    /// Discards the steps, so that the next attempt begins with the question what runs.
+    pub(super) fn plan_again(&mut self) {
+        self.attempt += 1;
+        self.inventory = Asked::NotYet;
+        (self.work, self.has_ended, self.failure) = (None, false, None);
     }
 
-    /// What the own executor knows to run; `None` while its answer is awaited. This controller may have missed the
-    /// latest plans, and must not take its node for quiet while something runs there that it never heard of.
-    fn inventory(
+    /// The steps that the executor is carrying out.
+    pub(super) fn pending(&self) -> Vec<PendingAction> {
+        self.work.as_ref().map(Steps::pending).unwrap_or_default()
+    }
+
+    /// The reason why a leaving node cannot stop all of its resources.
+    pub(super) fn obstacle_to_leaving(&self) -> Option<&str> {
+        if self.plans > PLANS {
+            Some("its executor refuses orders without a quorum")
+        } else if self.has_ended && self.work.as_ref().is_some_and(|steps| steps.is_blocked) {
+            Some("a resource is blocked by a failure or by an unmanaged resource")
+        } else {
+            self.failure.as_deref()
+        }
+    }
+
+    fn attempt(&self, incarnation: u64, transition: u64) -> Attempt {
+        Attempt { incarnation, since_ms: self.since_ms, number: self.attempt, transition }
+    }
+
+    fn end(&mut self, end: WithoutQuorum) -> WithoutQuorum {
+        self.has_ended = true;
+        if let WithoutQuorum::FenceSelf(reason) = &end {
+            self.failure = Some(reason.clone());
+        }
+        end
+    }
+
+    fn may_send(&self, now: Moment) -> bool {
+        self.sent_ms.is_none_or(|sent| now.monotonic_ms.saturating_sub(sent) >= AGAIN_MS)
+    }
+
+    /// Asks the executor what runs there, if that is due. The policy does not wait long for the answer.
+    fn ask(
         &mut self,
-        cluster: &Cluster,
-        loss: Loss,
+        goal: Goal,
+        attempt: Attempt,
         now: Moment,
         executor: Option<ConnectionId>,
         out: &mut Vec<Effect>,
-    ) -> Option<&Inventory> {
+    ) {
         let times = match self.inventory {
+            Asked::Over(_) => return,
+            _ if !self.may_send(now) => return,
             Asked::NotYet => 0,
-            Asked::Awaited { sent_ms, times, .. } => {
-                if now.monotonic_ms.saturating_sub(sent_ms) < AGAIN_MS {
-                    return None;
-                }
-                times
-            }
-            Asked::Over(_) => QUESTIONS,
+            Asked::Awaited { times, .. } => times,
         };
-        match executor.filter(|_| times < QUESTIONS) {
-            Some(connection) => {
-                let key = key_of(cluster, loss, &format!("{REMAINS} {times}"));
-                let order = Order { key, work: Work::Operate(Inventory::question()) };
-                out.push(tell(connection, ToExecutor::Alone { order }));
-                self.inventory =
-                    Asked::Awaited { key, sent_ms: now.monotonic_ms, times: times + 1 };
-                None
-            }
-            None => {
-                if !matches!(self.inventory, Asked::Over(_)) {
-                    self.inventory = Asked::Over(Inventory::default());
-                }
-                match &self.inventory {
-                    Asked::Over(inventory) => Some(inventory),
-                    _ => None,
-                }
-            }
-        }
+        let Some(executor) = executor.filter(|_| goal == Goal::Leave || times < QUESTIONS) else {
+            self.inventory = Asked::Over(None);
+            return;
+        };
+        let key = attempt.key(&format!("{REMAINS} {times}"));
+        let order = Order { key, work: Work::Operate(Inventory::question()) };
+        out.push(tell(executor, ToExecutor::Alone { order }));
+        self.inventory = Asked::Awaited { key, times: times + 1 };
+        self.sent_ms = Some(now.monotonic_ms);
     }
 
     /// How long the policy has waited. If it waited for a take-over, its full time begins after
@@ -358,218 +417,18 @@ impl QuorumLost {
         let since_ms = self.held_until_ms.saturating_sub(patience.lost_ms);
         now.monotonic_ms.saturating_sub(since_ms.max(self.since_ms))
     }
+}
 
-    fn step(&mut self, key: OrderKey) -> Option<&mut Step> {
-        let mut steps = self.work.iter_mut().flatten();
-        steps.find(|step| step.key == key)
-    }
-
-    fn reported(&mut self, report: &Report) -> bool {
-        let Some(step) = self.step(report.key) else {
-            return false;
-        };
-        if step.result.is_none() {
-            step.result = Some(report.outcome.code.0);
-            // The next steps are sent at once.
-            self.sent_ms = None;
+/// Whether the steps have ended, and how. A leaving node stops as much as it can, and has its own time limit.
+fn ended(steps: &Steps, goal: Goal, is_late: bool) -> Option<WithoutQuorum> {
+    let fence = |reason| Some(WithoutQuorum::FenceSelf(reason));
+    match (steps.failed_stop(), steps.under_way().next()) {
+        (_, Some(_)) if goal == Goal::Leave => None,
+        (Some(stop), _) => fence(format!("{} failed without quorum", stop.action.key)),
+        (None, Some(open)) if is_late => {
+            fence(format!("{} is not done in time without quorum", open.action.key))
         }
-        true
+        (None, Some(_)) => None,
+        (None, None) => Some(WithoutQuorum::Done),
     }
-}
-
-/// Marks all steps as not done, with new orders.
-fn begin_anew(steps: &mut [Step], cluster: &Cluster, loss: Loss) {
-    for step in steps {
-        step.key = key(cluster, loss, &step.action);
-        step.result = None;
-    }
-}
-
-/// One attempt to apply the policy during one loss of quorum.
-#[derive(Clone, Copy, Debug)]
-struct Loss {
-    /// The id of the controller's process that lost quorum.
-    incarnation: u64,
-    /// The time of the loss, by that process's clock.
-    since_ms: u64,
-    attempt: u64,
-    /// The latest plan that the executor knows: it refuses orders of earlier ones.
-    newest_transition: u64,
-}
-
-/// The order for a step. Plans without a quorum have no unique numbers, and executors answer a
-/// known order with its earlier result. So the id is derived from the operation, its node, and the
-/// loss of quorum. The number of an action would mean something else after the next loss. A digest
-/// of the state would not do either: a controller that is behind may have the same state as at an
-/// earlier loss, although services have been started since.
-fn key(cluster: &Cluster, loss: Loss, action: &GraphAction) -> OrderKey {
-    let node = action.node.as_ref().map_or("", |node| &node.name);
-    key_of(cluster, loss, &format!("{node} {}", action.key))
-}
-
-fn key_of(cluster: &Cluster, loss: Loss, what: &str) -> OrderKey {
-    let Loss { incarnation, since_ms, attempt, newest_transition } = loss;
-    let name = format!("{incarnation} {since_ms} {attempt} {what}");
-    let [a, b, c, d, ..] = digest_of(name.as_bytes());
-    OrderKey::unplanned(cluster.planned().max(newest_transition), [a, b, c, d])
-}
-
-/// Whether the policy has ended, and how.
-fn ended(steps: &[Step], lost_for_ms: u64, patience: Patience) -> Option<WithoutQuorum> {
-    let failed = steps.iter().find(|step| step.result.is_some_and(|code| code != 0));
-    if let Some(step) = failed {
-        let reason = format!("{} failed without quorum", step.action.key);
-        return Some(WithoutQuorum::FenceSelf(reason));
-    }
-    let Some(open) = steps.iter().find(|step| step.result.is_none()) else {
-        return Some(WithoutQuorum::Done);
-    };
-    let late = lost_for_ms >= patience.lost_ms.saturating_add(patience.stop_ms);
-    late.then(|| {
-        let reason = format!("{} is not done in time without quorum", open.action.key);
-        WithoutQuorum::FenceSelf(reason)
-    })
-}
-
-/// The steps that the engine wants on this node without a quorum. An error is the reason why the
-/// node has to be fenced.
-fn plan(
-    cluster: &Cluster,
-    policy: &dyn crate::model::cluster::policy::Policy,
-    node: &str,
-    loss: Loss,
-    now: Moment,
-    inventory: &Inventory,
-) -> Result<Vec<Step>, String> {
-    // The policy lets services run. Other parts of the plan can wait.
-    if lets_services_run_on(cluster.cib()) {
-        return Ok(Vec::new());
-    }
-    let mut cib = seen_from(cluster, node, now);
-    for (resource, remains) in &inventory.running {
-        cluster.assume_running(&mut cib, node, resource, remains);
-    }
-    let time = Timestamp { seconds: now.at, offset: now.utc_offset };
-    let planned = policy.plan(&cib, cluster.planned(), time, cluster.versions().level())?;
-    let is_here = |action: &GraphAction| is_on(action, node);
-    let fenced = |action: &GraphAction| {
-        action.kind == GraphActionKind::Cluster
-            && action.to_task() == Task::Fence
-            && is_here(action)
-    };
-    let mut synapses = planned.graph.synapses.iter();
-    if synapses.any(|synapse| fenced(&synapse.action)) {
-        return Err("the policy for lost quorum is to fence".into());
-    }
-    let again = Again::of(&planned.graph);
-    let wanted = |action: &GraphAction| {
-        action.kind == GraphActionKind::Resource && is_here(action) && again.is_less(action)
-    };
-    Ok(steps(cluster, loss, &planned.graph, wanted))
-}
-
-/// Configuration and status without a quorum, with this node online. The others may have declared
-/// it lost, but it is running, and so are its resources.
-fn seen_from(cluster: &Cluster, node: &str, now: Moment) -> Document {
-    let mut cib = cluster.cib().clone();
-    let root = cib.root();
-    cib.set_attr(root, "have-quorum", "0");
-    let record = cluster.nodes().get(node);
-    if let Some(record) = record.filter(|record| !record.online) {
-        status::node_joined(&mut cib, &record.id, node, now.at, false);
-    }
-    cluster.assume_arrived(&mut cib, node);
-    cib
-}
-
-/// Whether `no-quorum-policy` certainly lets services run. If rules or several values are involved,
-/// the engine decides.
-fn lets_services_run_on(cib: &Document) -> bool {
-    let mut said = false;
-    for set in places::option_sets(cib) {
-        let policies = nvpairs::in_set(cib, set)
-            .filter(|pair| cib.attr(*pair, "name") == Some("no-quorum-policy"));
-        for pair in policies {
-            let runs_on = matches!(cib.attr(pair, "value"), Some("freeze" | "ignore"));
-            if !runs_on || cib.child(set, "rule").is_some() {
-                return false;
-            }
-            said = true;
-        }
-    }
-    said
-}
-
-/// Resources that a graph starts or promotes anywhere. Stopping or demoting them first would be the
-/// first half of a move or restart, and without a quorum the second half never happens.
-struct Again<'a> {
-    started: BTreeSet<&'a str>,
-    promoted: BTreeSet<&'a str>,
-}
-
-impl<'a> Again<'a> {
-    fn of(graph: &'a Graph) -> Self {
-        let with = |tasks: &[Task]| {
-            let actions = graph.synapses.iter().map(|synapse| &synapse.action);
-            let up = actions.filter(|action| tasks.contains(&action.to_task()));
-            up.filter_map(resource).collect()
-        };
-        Self {
-            started: with(&[Task::Start, Task::MigrateTo, Task::MigrateFrom]),
-            promoted: with(&[Task::Promote]),
-        }
-    }
-
-    /// Whether an action stops or demotes something permanently.
-    fn is_less(&self, action: &GraphAction) -> bool {
-        let again = match action.to_task() {
-            Task::Stop => &self.started,
-            Task::Demote => &self.promoted,
-            _ => return false,
-        };
-        resource(action).is_some_and(|resource| !again.contains(resource))
-    }
-}
-
-/// The selected actions of a graph, each with those that come before it, directly or indirectly.
-fn steps(
-    cluster: &Cluster,
-    loss: Loss,
-    graph: &Graph,
-    wanted: impl Fn(&GraphAction) -> bool,
-) -> Vec<Step> {
-    let count = graph.synapses.len();
-    let mut place: Vec<Option<usize>> = vec![None; count];
-    let mut found = Vec::new();
-    for (at, synapse) in graph.synapses.iter().enumerate() {
-        if wanted(&synapse.action) {
-            place[at] = Some(found.len());
-            found.push(at);
-        }
-    }
-    let nearest = |from: usize| {
-        let mut seen = vec![false; count];
-        let mut after = BTreeSet::new();
-        let mut open = vec![from];
-        while let Some(at) = open.pop() {
-            for &input in &graph.synapses[at].inputs {
-                let input = input as usize;
-                if input >= count || std::mem::replace(&mut seen[input], true) {
-                    continue;
-                }
-                match place[input] {
-                    Some(step) => drop(after.insert(step)),
-                    None => open.push(input),
-                }
-            }
-        }
-        after
-    };
-    let steps = found.iter().map(|at| Step {
-        action: graph.synapses[*at].action.clone(),
-        key: key(cluster, loss, &graph.synapses[*at].action),
-        after: nearest(*at),
-        result: None,
-    });
-    steps.collect()
 }

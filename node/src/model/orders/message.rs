@@ -27,9 +27,9 @@ pub enum ToExecutor {
         /// The last committed report.
         upto: u64,
     },
-    /// From this node's own controller, which has no quorum: demote or stop this resource, or fence
-    /// a node to take over from it. Ignored while another leader is followed. Repeated until it is
-    /// answered.
+    /// From this node's own controller, which has no quorum: monitor, demote or stop this resource,
+    /// leave, or fence a node to take over from it. Ignored while another leader is followed.
+    /// Repeated until it is answered.
     Alone { order: Order },
 }
 
@@ -73,7 +73,7 @@ pub enum OrderRefusal {
     },
     /// The queue is full.
     Full,
-    /// Without a quorum, only demotions and stops are carried out, and nothing while there is a
+    /// Without a quorum, nothing is started or promoted, and nothing is done while there is a
     /// leader. Anything done before that leader is obsolete.
     NotAlone,
 }

@@ -1,31 +1,25 @@
 //! Has a node leave the cluster in order.
 //!
-//! Its attribute `shutdown` requests that: the controller sets it when it receives SIGTERM, or an operator does. The
-//! cluster then moves all services off the node and orders its executor to leave. The controller ends once the log
-//! says that the executor has left.
+//! The controller decides each step ([`Departure`]). This module notices requests, waits for the result, and does what
+//! has to follow it.
 
 use std::time::Duration;
 
 use lockstep_consensus::runtime;
 
 use super::DaemonError;
-use super::deadline::Deadline;
-use crate::base::clock::Clock;
 use crate::base::lock;
 use crate::host::config::Config;
 use crate::host::security::files::Files;
-use crate::model::cluster::attributes::{self, SHUTDOWN};
-use crate::model::cluster::command::{Command, Lifetime};
-use crate::model::cluster::status;
+use crate::model::cluster::attributes;
+use crate::model::controller::Departure;
 use crate::server::driver::membership::successor;
 use crate::server::driver::{CoreHandle, Membership};
 
 /// Pause between two checks whether the node has left.
 const POLL: Duration = Duration::from_millis(50);
-/// Pause between two queries for the actions that the node still has to wait for.
-const POLL_PLAN: Duration = Duration::from_millis(200);
-/// Number of checks in a row without a leader after which the controller ends without one.
-const POLLS_WITHOUT_LEADER: u32 = 60;
+/// Time for the executor's process to end after it has left.
+const EXECUTOR_ENDS: Duration = Duration::from_secs(5);
 const SECOND: Duration = Duration::from_secs(1);
 /// Time for which a controller still answers after its node has left. Clients that wait for the shutdown read the
 /// result from it.
@@ -113,74 +107,65 @@ pub(super) async fn outlast_request(node: &str, core: &CoreHandle) {
     let _ = tokio::time::timeout(SECOND, wait).await;
 }
 
-/// Returns when leaving in order has taken too long: after `shutdown-escalation` if that option is set, else when
-/// all actions that the shutdown waits for have had their own time, and the cluster `timers.stop_ms` besides.
-pub(super) async fn too_long(config: &Config, core: &CoreHandle) {
-    let limit = core.ask(|view| status::interval_ms(view.cluster().cib(), "shutdown-escalation"));
-    if let Some(limit_ms) = limit.await.flatten().filter(|ms| *ms > 0) {
-        return tokio::time::sleep(Duration::from_millis(limit_ms)).await;
-    }
-    let clock = Clock::start();
-    let mut deadline = Deadline::new(0, config.timers.stop_ms);
-    let mut polls = tokio::time::interval(POLL_PLAN);
-    while !deadline.has_passed(clock.monotonic_ms()) {
-        polls.tick().await;
-        let node = config.node.clone();
-        let pending = core.ask(move |view| view.cluster().delaying_shutdown_of(&node)).await;
-        deadline.extend(clock.monotonic_ms(), &pending.unwrap_or_default());
-    }
+/// How a departure ended.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum End {
+    /// The managed services and the executor have stopped.
+    InOrder,
+    /// A second signal asked for the end at once.
+    Interrupted,
+    /// Services may still be running, for this reason.
+    GaveUp(String),
 }
 
-/// Has the cluster move all services off this node, and waits until its executor has left.
-pub(super) async fn leave(config: &Config, why: Why, core: &CoreHandle, group: &runtime::Handle) {
-    let node = config.node.clone();
-    if core.ask(|view| view.cluster().is_configured()).await == Some(false) {
-        tracing::info!(node, "leaving: nothing is configured, so nothing runs");
-        return;
-    }
-    tracing::info!(
-        node,
-        "leaving: the cluster moves what runs here (a second signal stops at once)"
-    );
-    if why != Why::Asked {
-        let value = core.ask(|view| view.now().at.to_string()).await;
-        let command = Command::SetAttribute {
-            node: node.clone(),
-            name: SHUTDOWN.into(),
-            value,
-            lifetime: Lifetime::Transient,
-        };
-        if let Err(error) = core.submit(command).await {
-            tracing::warn!(%error, "cannot ask the cluster to move what runs here");
-            return;
+/// Has the node leave, and waits until its controller may end.
+pub(super) async fn leave(config: &Config, why: Why, core: &CoreHandle) -> End {
+    let node = &config.node;
+    tracing::info!(node, "leaving the cluster (a second signal stops at once)");
+    let mut polls = tokio::time::interval(POLL);
+    let mut last = None;
+    loop {
+        polls.tick().await;
+        match core.leave().await {
+            Some(Departure::Waits(awaited)) if last.replace(awaited) != Some(awaited) => {
+                tracing::info!(node, "leaving: {awaited}");
+            }
+            Some(Departure::Waits(_)) => {}
+            Some(Departure::Done) => break,
+            Some(Departure::GivesUp(reason)) => return End::GaveUp(reason),
+            // The core ended; others notice that.
+            None => std::future::pending().await,
         }
     }
-    known_gone(config, core, group).await;
+    let ended = async {
+        while lock::holder(&config.executor_dir()).is_some() {
+            polls.tick().await;
+        }
+    };
+    if tokio::time::timeout(EXECUTOR_ENDS, ended).await.is_err() {
+        return End::GaveUp("its executor has not ended".to_owned());
+    }
     if why == Why::Asked {
         tokio::time::sleep(FAREWELL).await;
     }
+    End::InOrder
 }
 
-/// Waits until the log says that this node's executor has left.
-async fn known_gone(config: &Config, core: &CoreHandle, group: &runtime::Handle) {
-    let folder = config.executor_dir();
-    let mut leaderless = 0;
-    let mut polls = tokio::time::interval(POLL);
-    loop {
-        polls.tick().await;
-        let known_gone = core.ask({
-            let node = config.node.clone();
-            move |view| view.cluster().nodes().get(&node).is_none_or(|record| !record.online)
-        });
-        if known_gone.await.unwrap_or(true) {
-            return;
+/// The result of a controller that was told to stop.
+pub(super) fn outcome(end: &End, is_watchdog_armed: bool) -> Result<(), DaemonError> {
+    const RESET: &str = "its watchdog is still armed, and will RESET this machine";
+    const REMEDY: &str = "Start Lockstep again, and see `lockstep status`";
+    let problem = match (end, is_watchdog_armed) {
+        (End::InOrder | End::Interrupted, false) => return Ok(()),
+        (End::InOrder | End::Interrupted, true) => format!("Lockstep has ended, but {RESET}"),
+        (End::GaveUp(why), false) => {
+            format!(
+                "this node did not leave in order: {why}. Services may still run here. {REMEDY}"
+            )
         }
-        // Other controllers may leave at the same time. Without a majority, no entry can say that the executor left.
-        leaderless = if group.status().leader.is_none() { leaderless + 1 } else { 0 };
-        if leaderless >= POLLS_WITHOUT_LEADER && lock::holder(&folder).is_none() {
-            return;
-        }
-    }
+        (End::GaveUp(why), true) => format!("this node did not leave in order: {why}; {RESET}"),
+    };
+    Err(DaemonError::NotStopped(problem))
 }
 
 /// Transfers leadership before this controller ends, which is faster than an election.
@@ -212,10 +197,6 @@ pub(super) async fn leave_for_good(
     membership.unlist(&config.node).await;
     let removed = membership.remove(membership.me()).await;
     removed.map_err(|why| still(&why))?;
-    // Without a configuration there is no plan, so the executor was not ordered to leave.
-    if let Some(executor) = lock::holder(&config.executor_dir()) {
-        executor.kill();
-    }
     Files::of_config(config).forget()?;
     tracing::info!("this machine left the cluster, and forgot its keys");
     Ok(())
@@ -223,7 +204,25 @@ pub(super) async fn leave_for_good(
 
 #[cfg(test)]
 mod tests {
-    use super::{is_of_earlier_life, is_present};
+    use super::*;
+    use crate::base::exit::Exit;
+
+    #[test]
+    fn a_controller_fails_and_says_so_if_services_run_on_or_a_reset_follows() {
+        for end in [End::InOrder, End::Interrupted, End::GaveUp("db is busy".into())] {
+            for is_armed in [false, true] {
+                let error = outcome(&end, is_armed).err();
+                let text = error.as_ref().map(ToString::to_string).unwrap_or_default();
+                let has_given_up = matches!(end, End::GaveUp(_));
+                assert_eq!(
+                    error.map(|error| error.exit()),
+                    (has_given_up || is_armed).then_some(Exit::Error)
+                );
+                assert_eq!(text.contains("RESET"), is_armed, "{text}");
+                assert_eq!(text.contains("db is busy"), has_given_up, "{text}");
+            }
+        }
+    }
 
     #[test]
     fn when_a_life_is_over_the_next_one_knows_its_request_for_an_old_one() {

@@ -62,6 +62,7 @@ pub(super) async fn run(config: Config, executor: ExecutorProgram, stays: watch:
                 let begun_ms = clock.monotonic_ms();
                 tracing::info!(pid = child.id(), "executor started");
                 match child.wait().await {
+                    Ok(status) if status.success() => tracing::info!("executor ended"),
                     Ok(status) => tracing::warn!("executor ended ({status})"),
                     Err(error) => tracing::warn!("cannot wait for the executor: {error}"),
                 }

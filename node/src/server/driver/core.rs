@@ -184,11 +184,7 @@ impl Core {
             match message {
                 Message::Input(input) => {
                     if let Input::Tick = &input {
-                        let now_ms = self.about.clock.monotonic_ms();
-                        let watchdog = self.watchdog.as_mut();
-                        warn_of_watchdog(
-                            watchdog.map(|watchdog| watchdog.tick(&self.controller, now_ms)),
-                        );
+                        self.tend_watchdog();
                     }
                     if let Input::Closed(connection) = &input {
                         self.connections.remove(connection);
@@ -204,6 +200,14 @@ impl Core {
                 Message::Ask(question) => question(&View::new(&self)),
                 Message::NotProposed(entry, reason) => self.not_proposed(entry, reason)?,
                 Message::InTouch(asked_ms) => self.in_touch(asked_ms),
+                Message::Leave(reply) => {
+                    self.controller.leave(&self.about.me.node, self.about.clock.moment());
+                    drop(reply.send(self.controller.departure().cloned()));
+                }
+                Message::IsWatchdogArmed(reply) => {
+                    self.tend_watchdog();
+                    let _ = reply.send(self.watchdog.as_ref().is_some_and(SelfFencing::is_armed));
+                }
                 Message::Timers(timers) => {
                     self.controller.set_timeouts(timers.node_lost_ms, timers.quorum_lost_ms);
                     self.about.config.timers = timers;
@@ -230,6 +234,13 @@ impl Core {
             self.give_first_cib();
         }
         Ok(())
+    }
+
+    /// Feeds or disarms the watchdog, if that is due.
+    fn tend_watchdog(&mut self) {
+        let now_ms = self.about.clock.monotonic_ms();
+        let watchdog = self.watchdog.as_mut();
+        warn_of_watchdog(watchdog.map(|watchdog| watchdog.tick(&self.controller, now_ms)));
     }
 
     /// Resets the watchdog's timer, if the cluster trusts this node.
@@ -343,7 +354,8 @@ impl Core {
                  remove its data folder, and have it join under a name of its own"
             ),
             Effect::WithoutQuorum(fate) => {
-                without_quorum(&fate, self.watchdog.as_ref().is_some_and(SelfFencing::is_in_use));
+                let has_watchdog = self.watchdog.as_ref().is_some_and(SelfFencing::is_in_use);
+                without_quorum(&fate, has_watchdog, self.controller.departure().is_some());
                 let counted_on = self.controller.cluster().counts_on_watchdogs().is_some();
                 let watchdog = self.watchdog.as_mut();
                 let taken = watchdog.map(|watchdog| watchdog.take(&fate, counted_on));

@@ -18,7 +18,7 @@ use crate::model::cluster::Refusal;
 use crate::model::cluster::command::{Command, Entry};
 use crate::model::cluster::event::Event;
 use crate::model::cluster::versions::TooEarly;
-use crate::model::controller::{Input, Joined};
+use crate::model::controller::{Departure, Input, Joined};
 use crate::model::orders::ConnectionId;
 
 /// Time limit for a submitted command.
@@ -63,6 +63,10 @@ pub(crate) enum Message {
     InTouch(u64),
     /// The timers have changed.
     Timers(Timers),
+    /// This node is to leave. The answer says how far it is.
+    Leave(oneshot::Sender<Option<Departure>>),
+    /// Asks whether the machine is reset if this process ends now.
+    IsWatchdogArmed(oneshot::Sender<bool>),
 }
 
 /// Access to the core's thread.
@@ -131,6 +135,20 @@ impl CoreHandle {
         let ask = move |view: &View<'_>| drop(reply.send(question(view)));
         self.inbox.send(Message::Ask(Box::new(ask))).await.ok()?;
         answer.await.ok()
+    }
+
+    /// Begins or continues the departure of this node. Returns its next step; `None` if the core has ended.
+    pub(crate) async fn leave(&self) -> Option<Departure> {
+        let (reply, answer) = oneshot::channel();
+        self.send(Message::Leave(reply)).await;
+        answer.await.ok()?
+    }
+
+    /// Whether the watchdog resets this machine if the process ends now.
+    pub(crate) async fn is_watchdog_armed(&self) -> bool {
+        let (reply, answer) = oneshot::channel();
+        self.send(Message::IsWatchdogArmed(reply)).await;
+        answer.await == Ok(true)
     }
 
     /// Has a command applied, through the leader if necessary. Returns the index at which it was

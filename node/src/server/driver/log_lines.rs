@@ -11,12 +11,17 @@ pub(super) fn warn_of_watchdog(outcome: Option<std::io::Result<()>>) {
     }
 }
 
-pub(super) fn without_quorum(fate: &WithoutQuorum, watchdog: bool) {
+pub(super) fn without_quorum(fate: &WithoutQuorum, watchdog: bool, is_leaving: bool) {
     match fate {
+        WithoutQuorum::Acts(count) if is_leaving => {
+            tracing::warn!(count, "no quorum: stopping all managed services on this node");
+        }
         WithoutQuorum::Acts(count) => {
             tracing::error!(count, "quorum LOST: applying no-quorum-policy to this node");
         }
-        WithoutQuorum::Done => tracing::warn!("no quorum: nothing is left to stop on this node"),
+        WithoutQuorum::Done => {
+            tracing::warn!("no quorum: this node has no more stops or demotions to carry out")
+        }
         WithoutQuorum::FenceSelf(reason) => {
             let how = if watchdog {
                 "its watchdog will reset it"

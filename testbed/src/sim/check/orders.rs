@@ -30,8 +30,9 @@ impl OrderChecks {
         order: &Order,
     ) -> Result<(), (&'static str, String)> {
         // Or what a quorum is given up for: to switch off those who would be part of it.
-        // And it may ask what runs.
-        let less = matches!(order.work.task(), "stop" | "demote" | FENCE | REMAINS);
+        // And it may ask what runs, and leave.
+        let less =
+            matches!(order.work.task(), "stop" | "demote" | "monitor" | "leave" | FENCE | REMAINS);
         let key = order.key.to_string();
         if !less || controller != Some(machine) {
             let what = format!("n{} is to do {key} without quorum: {order:?}", machine + 1);

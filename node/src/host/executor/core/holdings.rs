@@ -209,9 +209,10 @@ impl Holdings {
         Some((holding.order.key, started_by(holding.operation()?)))
     }
 
-    /// All resources that run here, as told to the cluster.
+    /// All resources that are known to run here, as told to the cluster. A boot has ended the earlier ones.
     pub(super) fn running(&self) -> impl Iterator<Item = (String, Remains)> {
-        let held = self.held.iter();
+        let held =
+            self.held.iter().filter(|(name, _)| !(self.booted && self.unseen.contains(*name)));
         held.filter_map(|(resource, holding)| {
             Some((resource.clone(), started_by(holding.operation()?)))
         })

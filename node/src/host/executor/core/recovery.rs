@@ -27,6 +27,7 @@ impl Executor {
             newest_transition: 0,
             ledger: BTreeMap::new(),
             alone: BTreeSet::new(),
+            is_inventory_current: false,
             lanes: BTreeMap::new(),
             running: BTreeMap::new(),
             repeats: BTreeMap::new(),

@@ -516,3 +516,17 @@ fn a_controller_without_quorum_is_told_what_runs_or_is_about_to_unless_another_o
     assert_eq!(inventory.newest_transition, 2);
     assert!(effects.records.is_empty() && effects.runs.is_empty());
 }
+
+#[test]
+fn without_quorum_it_leaves_only_if_no_leader_came_after_its_inventory() {
+    let own = ConnectionId(9);
+    let alone = |work| ToExecutor::Alone { order: order(0, 1 << 31, work) };
+    let mut rig = Rig::new();
+    rig.tell(own, alone(Work::Operate(Inventory::question())));
+    rig.tell(LEADER, ToExecutor::Lead { term: 1 });
+    rig.input(Input::Closed(LEADER));
+    assert_eq!(refusals(&rig.tell(own, alone(Work::Leave))), [OrderRefusal::NotAlone]);
+    rig.tell(own, alone(Work::Operate(Inventory::question())));
+    let effects = rig.tell(own, alone(Work::Leave));
+    assert_eq!((effects.leave, effects.messages), (true, vec![(own, FromExecutor::Leaving)]));
+}

@@ -2,16 +2,17 @@
 
 use std::sync::Arc;
 
+use super::plan::seen_from;
 use super::*;
-use crate::model::cluster::NodeRecord;
 use crate::model::cluster::action::expected_code;
 use crate::model::cluster::command::{Command, Entry, Lifetime};
 use crate::model::cluster::policy::Policy;
 use crate::model::cluster::testing::{
     Scripted, Step as Written, cluster_step, graph, pseudo, step,
 };
+use crate::model::cluster::{NodeRecord, status};
 use crate::model::controller::{Input, Joined, Settings};
-use crate::model::orders::{AgentName, Outcome, Remains, ResultCode, Status};
+use crate::model::orders::{AgentName, Outcome, Remains, Report, ResultCode, Status};
 use crate::model::policy::Engine;
 
 const PATIENCE: Patience = Patience { lost_ms: 5_000, stop_ms: 20_000 };
@@ -120,7 +121,7 @@ impl Rig {
     /// The key of the order for an action of the plan without quorum.
     fn key(&self, action: u32) -> OrderKey {
         let lost = self.controller.quorum_lost.as_ref().unwrap();
-        let mut steps = lost.work.iter().flatten();
+        let mut steps = lost.work.iter().flat_map(|steps| &steps.all);
         steps.find(|step| step.action.id == action).unwrap().key
     }
 
@@ -398,6 +399,6 @@ fn what_only_the_executor_knows_to_run_is_stopped() {
     let (orders, fates) = rig.lose_quorum();
     assert_eq!((orders, fates), (vec!["stop vm".to_owned()], vec![WithoutQuorum::Acts(1)]));
     let lost = rig.controller.quorum_lost.as_ref().unwrap();
-    let key = lost.work.as_ref().unwrap()[0].key;
+    let key = lost.work.as_ref().unwrap().all[0].key;
     assert_eq!(key.transition, 9, "the executor refuses orders of earlier plans");
 }

@@ -71,6 +71,11 @@ impl SelfFencing {
         self.source == Source::Own || self.watchdog.guard.is_armed() || self.is_for_disks()
     }
 
+    /// Whether the machine will be reset if this process ends now.
+    pub(in crate::server::driver) fn is_armed(&self) -> bool {
+        self.watchdog.device.is_armed() || self.is_for_disks()
+    }
+
     /// Polls the disks, and feeds the watchdog if that is permitted.
     pub(in crate::server::driver) fn tick(
         &mut self,
@@ -78,6 +83,9 @@ impl SelfFencing {
         now_ms: u64,
     ) -> io::Result<()> {
         self.get_in_touch(controller.cluster());
+        if controller.has_stopped() {
+            self.watchdog.left()?;
+        }
         let acts = self.usable_disks().map(|disks| disks.tick(controller, now_ms));
         self.carry_out(acts.unwrap_or_default(), now_ms)?;
         if self.is_for_disks() { Ok(()) } else { self.watchdog.put_off(now_ms) }
@@ -90,7 +98,7 @@ impl SelfFencing {
         asked_ms: u64,
     ) -> io::Result<Vec<Command>> {
         let mut commands = Vec::new();
-        if self.source != Source::Default && !self.is_for_disks() {
+        if self.source != Source::Default && !self.is_for_disks() && !controller.has_stopped() {
             self.watchdog.guard.set_node_lost_ms(controller.node_lost_ms());
             commands.extend(self.watchdog.in_touch(controller.cluster(), asked_ms)?);
         }
