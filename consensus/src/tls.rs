@@ -91,6 +91,15 @@ pub fn is_called(stream: &TlsStream<TcpStream>, name: &str) -> bool {
     }
 }
 
+/// The public key in the other side's certificate. `None` unless it is of the kind that an [`Authority`] certifies.
+pub fn peer_key(stream: &TlsStream<TcpStream>) -> Option<PublicKey> {
+    /// What precedes the 32 bytes of an Ed25519 key in a certificate (RFC 8410).
+    const ED25519: [u8; 12] = [0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0x21, 0];
+    let certificate = stream.get_ref().1.peer_certificates()?.first()?;
+    let info = ParsedCertificate::try_from(certificate).ok()?.subject_public_key_info();
+    info.strip_prefix(&ED25519)?.try_into().ok().map(PublicKey)
+}
+
 /// Why a connection failed, in words. Certificates that are out of date mostly mean that a clock is
 /// wrong, which TLS does not say.
 pub fn describe(error: &std::io::Error) -> String {

@@ -142,6 +142,16 @@ pub struct Peering {
     rejected: Arc<RejectedConnections>,
     port: Option<Port>,
     routes: Routes,
+    whereabouts: Whereabouts,
+}
+
+/// The addresses of peers apart from those in the log, which may be out of date.
+#[derive(Debug, Default)]
+struct Whereabouts {
+    /// Where the application expects them.
+    expected: BTreeMap<NodeId, String>,
+    /// Where each of them listens, as it said when it last called.
+    announced: watch::Sender<BTreeMap<NodeId, String>>,
 }
 
 impl Peering {
@@ -150,23 +160,32 @@ impl Peering {
         let mut port = Port::open(listener, credentials, &[PEERS]);
         // There is one protocol, so there is one receiver.
         let connections = port.connections.remove(0);
-        Peering {
-            connections,
-            rejected: port.rejected.clone(),
-            port: Some(port),
-            routes: Routes::default(),
-        }
+        let rejected = port.rejected.clone();
+        Peering { port: Some(port), ..Self::shared(connections, rejected) }
     }
 
     /// Takes connections of [`PEERS`] from a port that others use as well.
     pub fn shared(connections: Connections, rejected: Arc<RejectedConnections>) -> Self {
-        Peering { connections, rejected, port: None, routes: Routes::default() }
+        let (routes, whereabouts) = Default::default();
+        Peering { connections, rejected, port: None, routes, whereabouts }
     }
 
     /// Calls peers on these routes, and moves connections away from those that are down.
     #[must_use]
     pub fn with_routes(self, routes: Routes) -> Self {
         Peering { routes, ..self }
+    }
+
+    /// Also calls members at these addresses. They find each other even if no address in the log is right any more.
+    #[must_use]
+    pub fn with_expected(mut self, addresses: BTreeMap<NodeId, String>) -> Self {
+        self.whereabouts.expected = addresses;
+        self
+    }
+
+    /// The address on which each peer listens, as it said when it last called.
+    pub fn announced(&self) -> watch::Receiver<BTreeMap<NodeId, String>> {
+        self.whereabouts.announced.subscribe()
     }
 }
 
@@ -179,6 +198,7 @@ struct Shared {
     folders: Folders,
     roster: watch::Sender<Roster>,
     routes: Routes,
+    whereabouts: Whereabouts,
     peers: Mutex<BTreeMap<NodeId, Peer>>,
 }
 
@@ -211,6 +231,7 @@ impl Transport {
             folders,
             roster: watch::Sender::default(),
             routes: peering.routes,
+            whereabouts: peering.whereabouts,
             peers: Mutex::default(),
         });
         let accepting =
@@ -227,8 +248,11 @@ impl Transport {
             let stays = !peer.is_member && !roster.has_removed(*id);
             stays || roster.members.contains_key(id)
         });
-        for (id, addresses) in roster.members {
+        let Whereabouts { expected, announced } = &self.shared.whereabouts;
+        announced.send_modify(|announced| announced.retain(|id, _| peers.contains_key(id)));
+        for (id, mut addresses) in roster.members {
             if id != self.shared.config.node_id {
+                addresses.extend(expected.get(&id).cloned());
                 let peer = self.shared.peer(&mut peers, id);
                 peer.is_member = true;
                 peer.queue.set_listed(addresses);

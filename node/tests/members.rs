@@ -1,4 +1,4 @@
-//! Adds and removes machines with the real program, over real sockets.
+//! Adds, moves and removes machines with the real program, over real sockets.
 #![expect(clippy::disallowed_types, reason = "a test bounds how long it waits")]
 
 use std::io::Write;
@@ -7,7 +7,7 @@ use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::time::{Duration, Instant};
 
 use lockstep_node::clock::Clock;
-use lockstep_node::http::types::{MemberText, MembersAnswer};
+use lockstep_node::http::types::{MemberText, MembersAnswer, NodeStatus, Status};
 use lockstep_node::local_cluster::ports::free;
 use lockstep_node::security::files::Files;
 
@@ -105,7 +105,12 @@ impl Machine {
     }
 
     fn start(&mut self) {
-        let child = command(&["node", "--exit-with-stdin", "--config", &self.config()])
+        self.run("node");
+    }
+
+    /// Starts `lockstep node` or `lockstep executor`.
+    fn run(&mut self, daemon: &str) {
+        let child = command(&[daemon, "--exit-with-stdin", "--config", &self.config()])
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(std::fs::File::create(self.path("log")).expect("a file"))
@@ -137,6 +142,41 @@ impl Machine {
             let log = std::fs::read_to_string(self.path("log")).unwrap_or_default();
             assert!(begun.elapsed() < PATIENCE, "{what}: {members:?}\n{log}");
         }
+    }
+
+    /// Runs a command against its controller.
+    fn ask(&self, arguments: &[&str]) -> Output {
+        lockstep(&[arguments, &["--api", &self.api()]].concat(), "")
+    }
+
+    /// Asks until the cluster has exactly these nodes, and all of them are online.
+    #[track_caller]
+    fn until_online(&self, names: &[&str]) {
+        let begun = Instant::now();
+        loop {
+            let status = serde_json::from_slice::<Status>(&self.ask(&["status", "--json"]).stdout);
+            let status = status.ok().filter(|status| status.behind.is_none());
+            let nodes = status.map(|status| status.nodes).unwrap_or_default();
+            let is_there = |node: &NodeStatus| {
+                node.online && node.connected && names.contains(&node.name.as_str())
+            };
+            if nodes.len() == names.len() && nodes.iter().all(is_there) {
+                return;
+            }
+            assert!(begun.elapsed() < PATIENCE, "{names:?}: {nodes:?}\n{}", self.log());
+        }
+    }
+
+    fn log(&self) -> String {
+        std::fs::read_to_string(self.path("log")).unwrap_or_default()
+    }
+
+    /// Starts its executor, and checks that the cluster turns it away.
+    #[track_caller]
+    fn is_refused(&mut self) {
+        self.run("executor");
+        assert_eq!(self.until_it_ends().code(), Some(66), "{}", self.log());
+        assert!(self.log().contains("was removed from the cluster"), "{}", self.log());
     }
 
     /// Waits until its node ends by itself: `Child::wait` would close its standard input, which
@@ -221,6 +261,8 @@ fn three_machines_become_a_cluster_and_one_is_replaced_and_one_leaves() {
         machine.until("its successor votes", |members| vote(members, &[1, 2, 4]));
     }
 
+    three.is_refused();
+
     // Even the leader can leave. With a configuration its node does so in order, and is listed no longer.
     let option = "fencing-enabled=false";
     good(&["option", "set", option, "--api", &one.api()], "");
@@ -300,4 +342,124 @@ fn a_worker_runs_an_executor_with_a_certificate_and_has_no_say() {
     one.until("one member", |members| vote(members, &[1]));
     executor.kill().expect("it runs");
     executor.wait().expect("it ends");
+}
+
+/// A running cluster without fencing: controllers of these names, and the worker w1.
+fn cluster_with_worker<const N: usize>(home: &Path, names: [&str; N]) -> ([Machine; N], Machine) {
+    let mut all = names.map(|name| Machine::new(home, name));
+    assert!(all[0].cluster(&["init", "--name", "c"], "").status.success());
+    let mut ids = Vec::new();
+    for (at, id) in (0..N).zip(1..) {
+        assert!(at == 0 || all[at].join(&all[0].token()).status.success());
+        all[at].start();
+        ids.push(id);
+        all[0].until("it votes", |members| vote(members, &ids));
+    }
+    assert!(all[0].ask(&["option", "set", "fencing-enabled=false"]).status.success());
+    let worker = worker_of(&all[0], home);
+    all[0].until_online(&[&names[..], &["w1"]].concat());
+    (all, worker)
+}
+
+/// A new machine that runs as the worker w1.
+fn worker_of(controller: &Machine, home: &Path) -> Machine {
+    let mut worker = Machine::new(home, "w1");
+    let token = good(&["cluster", "token", "--worker", "--config", &controller.config()], "");
+    assert!(worker.join(&token).status.success());
+    worker.run("executor");
+    worker
+}
+
+#[test]
+fn a_removed_machine_stays_out_even_after_another_one_has_joined_under_its_name() {
+    let home = tempfile::tempdir().expect("a folder");
+    let ([one, mut two], mut worker) = cluster_with_worker(home.path(), ["n1", "n2"]);
+    assert_eq!(one.ask(&["cluster", "remove", "w1"]).status.code(), Some(107), "it is online");
+    assert_eq!(one.ask(&["cluster", "remove", "w2"]).status.code(), Some(105));
+    assert!(one.ask(&["cluster", "remove", "w1", "--force"]).status.success());
+    worker.until_it_ends();
+    one.until_online(&["n1", "n2"]);
+    // Its renewal is due.
+    let files = Files::of(Path::new(&worker.path("data")));
+    let certificate = std::fs::read_to_string(worker.path("data/tls/node.pem")).expect("a file");
+    let due = Clock::start().unix_s() + 20 * DAY;
+    files.write_certificate(&certificate, due).expect("it is there");
+    worker.is_refused();
+    assert_eq!(files.good_until().ok(), Some(due));
+
+    assert!(one.ask(&["node", "shutdown", "n2", "--wait"]).status.success());
+    two.until_it_ends();
+    assert!(one.ask(&["cluster", "remove", "n2"]).status.success());
+    two.is_refused();
+
+    let _successor = worker_of(&one, home.path());
+    one.until_online(&["n1", "w1"]);
+    worker.is_refused();
+}
+
+#[test]
+fn a_former_remote_node_can_be_removed() {
+    let home = tempfile::tempdir().expect("a folder");
+    let ([one], mut worker) = cluster_with_worker(home.path(), ["n1"]);
+    let succeeds = |arguments: &[&str]| {
+        let output = one.ask(arguments);
+        assert!(output.status.success(), "{arguments:?}: {output:?}");
+    };
+    succeeds(&["resource", "create", "w1", "ocf:pacemaker:remote", "--wait"]);
+    assert!(!one.ask(&["cluster", "remove", "w1", "--force"]).status.success(), "it is in use");
+    succeeds(&["resource", "delete", "w1", "--wait"]);
+    succeeds(&["node", "shutdown", "w1", "--wait"]);
+    succeeds(&["cluster", "remove", "w1"]);
+    assert_eq!(worker.until_it_ends().code(), Some(66));
+    one.until_online(&["n1"]);
+}
+
+/// Gives controllers other ports. Returns the arguments for `lockstep cluster address`.
+fn relocate(machines: &mut [Machine]) -> Vec<String> {
+    let relocate = |machine: &mut Machine| {
+        machine.kill();
+        machine.ports[0] = free(1).expect("a port is free")[0];
+        format!("{}=127.0.0.1:{}", machine.name, machine.ports[0])
+    };
+    machines.iter_mut().map(relocate).collect()
+}
+
+fn set_addresses(machine: &Machine, addresses: &[String]) {
+    let config = machine.config();
+    let mut arguments = vec!["cluster", "address", "--config", &config];
+    arguments.extend(addresses.iter().map(String::as_str));
+    good(&arguments, "");
+}
+
+/// Waits until each controller reaches all others at their present addresses, and has all executors.
+fn all_agree(machines: &[Machine; 3]) {
+    let addresses = machines.each_ref().map(|machine| format!("127.0.0.1:{}", machine.ports[0]));
+    for machine in machines {
+        machine.until("all are reached", |answer| {
+            let mut members = answer.members.iter().zip(&addresses);
+            vote(answer, &[1, 2, 3])
+                && members
+                    .all(|(member, at)| member.address == *at && member.connected != Some(false))
+        });
+        machine.until_online(&["n1", "n2", "n3", "w1"]);
+    }
+}
+
+#[test]
+fn one_controller_gets_a_new_address_and_then_all_of_them() {
+    let home = tempfile::tempdir().expect("a folder");
+    let (mut all, worker) = cluster_with_worker(home.path(), ["n1", "n2", "n3"]);
+    let addresses = relocate(&mut all[..1]);
+    set_addresses(&all[0], &addresses);
+    all[0].start();
+    all_agree(&all);
+
+    let addresses = relocate(&mut all);
+    // The worker keeps running.
+    set_addresses(&worker, &addresses);
+    for machine in &mut all {
+        set_addresses(machine, &addresses);
+        machine.start();
+    }
+    all_agree(&all);
 }

@@ -68,8 +68,11 @@ async fn attend(
     arrival: Arrival,
 ) {
     let queue = shared.way_back(peer);
-    if queue.as_ref().is_some_and(|queue| !queue.arrives(arrival, address)) {
-        return;
+    if let Some(queue) = &queue {
+        if !queue.arrives(arrival, address.clone()) {
+            return;
+        }
+        shared.whereabouts.announced.send_modify(|all| drop(all.insert(peer, address)));
     }
     let newer = async {
         match &queue {

@@ -16,6 +16,7 @@ mod event;
 mod fence;
 mod links;
 mod problem;
+mod removal;
 
 pub use change::*;
 pub use drill::*;
@@ -23,6 +24,7 @@ pub use event::*;
 pub use fence::*;
 pub use links::*;
 pub use problem::*;
+pub use removal::*;
 
 /// The header of an answer that may be out of date.
 pub(crate) const BEHIND: &str = "lockstep-behind";

@@ -7,14 +7,18 @@
 //! | `links.rs` | lists and changes the links between controllers |
 //! | `qdevice.rs` | makes a witness of a quorum device |
 //! | `platform.rs` | detects where this machine runs, and chooses timers |
-//! | `members.rs` | lists and changes the controllers: members, transfer, remove, take-over, leave |
+//! | `members.rs` | lists and changes the controllers: members, transfer, take-over, leave |
+//! | `remove.rs` | removes a machine |
+//! | `addresses.rs` | gives controllers new addresses |
 
+mod addresses;
 mod create;
 pub(super) mod links;
 pub(super) mod machine;
 pub(super) mod members;
 pub(super) mod platform;
 mod qdevice;
+pub(super) mod remove;
 mod ssh;
 
 use clap::Subcommand;
@@ -41,8 +45,9 @@ enum Command {
     Renew(machine::Renew),
     Members(members::List),
     Links(links::Args),
+    Address(addresses::Args),
     Transfer(members::Transfer),
-    Remove(members::Remove),
+    Remove(remove::Args),
     TakeOver(members::TakeOver),
     Leave(members::Leave),
     Qdevice(qdevice::Qdevice),
@@ -59,8 +64,9 @@ pub(super) fn run(arguments: Args) -> Outcome {
         Command::Renew(arguments) => machine::renew(&arguments),
         Command::Members(arguments) => members::list(&arguments),
         Command::Links(arguments) => links::run(&arguments),
+        Command::Address(arguments) => addresses::run(&arguments),
         Command::Transfer(arguments) => members::transfer(&arguments),
-        Command::Remove(arguments) => members::remove(&arguments),
+        Command::Remove(arguments) => remove::run(&arguments),
         Command::TakeOver(arguments) => members::take_over(&arguments),
         Command::Leave(arguments) => members::leave(&arguments),
         Command::Qdevice(arguments) => qdevice::qdevice(&arguments),

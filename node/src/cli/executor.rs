@@ -90,5 +90,7 @@ fn exit_of(error: &StartError) -> Exit {
         StartError::Journal(_) => Exit::Config,
         StartError::Security(error) => error.exit(),
         StartError::Thread(_) => Exit::OsError,
+        // The unit does not start it again.
+        StartError::Removed => Exit::NoInput,
     }
 }

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::exit::Exit;
 pub use crate::base::timers::Timers;
 
+pub(crate) mod addresses;
 pub(crate) mod network;
 #[cfg(test)]
 mod tests;
@@ -60,8 +61,9 @@ pub struct Config {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub listen: Option<SocketAddr>,
     /// Controllers for the first contact: those with which the cluster was founded, or that existed
-    /// when this node joined. After that, the node follows the cluster's own list. A node that is
-    /// not listed here only runs an executor.
+    /// when this node joined. After that, the node follows the cluster's own list, and the cluster
+    /// follows the address that a controller has here for itself. A node that is not listed here
+    /// only runs an executor.
     pub controllers: Vec<ControllerAddress>,
     /// Settings for running agents.
     #[serde(default)]

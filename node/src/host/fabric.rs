@@ -70,6 +70,8 @@ pub enum Welcome {
     },
     /// The connection is refused, for this reason.
     No(String),
+    /// The executor's node was removed from the cluster.
+    Removed,
 }
 
 /// Messages to a controller.
@@ -194,6 +196,9 @@ pub enum GreetingError {
     /// The peer refused the connection.
     #[error("refused: {0}")]
     Refused(String),
+    /// The cluster has removed this node.
+    #[error("this node was removed from the cluster")]
+    Removed,
     /// The greeting timed out.
     #[error("the peer did not send its greeting in time")]
     Slow,
@@ -212,6 +217,7 @@ pub async fn greet<S: AsyncRead + AsyncWrite + Unpin>(
         match codec::decode(&bytes).map_err(|_| GreetingError::Stranger)? {
             Welcome::Yes { controller } => Ok(controller),
             Welcome::No(why) => Err(GreetingError::Refused(why)),
+            Welcome::Removed => Err(GreetingError::Removed),
         }
     })
     .await

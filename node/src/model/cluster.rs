@@ -25,6 +25,7 @@ mod pending;
 pub mod policy;
 mod remains;
 pub mod remote;
+pub mod removal;
 mod results;
 pub(crate) mod sandbox;
 pub mod self_fencing;
@@ -367,6 +368,7 @@ impl Cluster {
         self.clock = self.clock.max(entry.at);
         let mut happened = Vec::new();
         let outcome = self.carry_out(entry.command, &mut happened);
+        self.complete_removals(&mut happened);
         self.note_watchdogs();
         let event = |what| Event { index, at: self.clock, what };
         Applied { outcome, events: happened.into_iter().map(event).collect() }
@@ -385,6 +387,7 @@ impl Cluster {
             Command::ReplaceConfig { expected, cib } => self.replace_config(expected, &cib, news),
             Command::PatchConfig { expected, patch } => self.patch_config(expected, &patch, news),
             Command::Disable { resource } => self.disable(&resource, news),
+            Command::NodeUp { node, .. } if self.is_removed(&node) => Err(Refusal::Superseded),
             Command::NodeUp { node, journal, incarnation, acknowledged } => {
                 self.node_up(node, journal, incarnation, acknowledged, news)
             }
@@ -436,6 +439,11 @@ impl Cluster {
             Command::ReleaseAttribute { name } => self.release_attribute(&name, news),
             Command::Fail { node, resource } => self.fail(&node, &resource, news),
             Command::Fence { node, action } => self.request_fencing(node, action, news),
+            Command::RemoveNode { node } => self.remove_node(node, news),
+            Command::AdmitNode { node, key } => {
+                self.admit_node(node, key);
+                Ok(())
+            }
             Command::Sign { index, user, node } => {
                 news.push(What::Signed { index, user, node });
                 Ok(())

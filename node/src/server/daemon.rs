@@ -49,6 +49,7 @@ use crate::host::security::{JOINS, NODES, SecurityError, renew};
 use crate::model::cluster::policy::Policy;
 use crate::model::controller::{Controller, Patience, Reaction, Settings};
 use crate::server::driver::links::Links;
+use crate::server::driver::membership::addresses;
 use crate::server::driver::withdrawal::Forwarded;
 use crate::server::driver::{core, proposer};
 use crate::server::http::{self, Login};
@@ -91,10 +92,15 @@ pub enum DaemonError {
     /// A port cannot be had.
     #[error(
         "cannot listen for {purpose} on {address}: {error}{hint}",
-        hint = if error.kind() == std::io::ErrorKind::AddrInUse {
-            " (is another controller running here? `ss -ltnp` shows who has the port)"
-        } else {
-            ""
+        hint = match error.kind() {
+            std::io::ErrorKind::AddrInUse => {
+                " (is another controller running here? `ss -ltnp` shows who has the port)"
+            }
+            std::io::ErrorKind::AddrNotAvailable => {
+                " (if this machine has a new address, put it into corosync.conf; without that file, use `lockstep \
+                 cluster address`)"
+            }
+            _ => "",
         }
     )]
     Listen {
@@ -180,8 +186,11 @@ pub async fn run(
     let joined = identity::check(&config, me.id)?;
     let links = Links::new(me.address, &network::links(&path), AddressBook::open(&config.data_dir));
     let (port, peers, sockets) = open_ports(&config, &me, &links, credentials.clone()).await?;
-    let peering =
-        Peering::shared(peers, port.rejected.clone()).with_routes(links.others.routes.clone());
+    let expected = config.controllers.iter().map(|peer| (peer.id, peer.address.to_string()));
+    let peering = Peering::shared(peers, port.rejected.clone())
+        .with_routes(links.others.routes.clone())
+        .with_expected(expected.collect());
+    let announced = peering.announced();
     let group_config = group_config(&config, &me, joined, credentials.clone());
     let (group, group_events) = runtime::start_through(group_config, peering).await?;
     if config.witness {
@@ -232,7 +241,8 @@ pub async fn run(
     // Else it is a process among others, for a trial.
     let is_machine = !executor.inherit_stdin;
     let mut tasks = running.spawn_tasks(sockets, executor, stays);
-    let config = &running.config;
+    let Running { config, group, forwarder, .. } = &running;
+    tasks.spawn(addresses::keep_current(me.address, announced, group.clone(), forwarder.clone()));
     tracing::info!(cluster = config.cluster, node = config.node, controller = me.id,
         address = %me.address, api = %config.api, "controller started");
 

@@ -3,6 +3,7 @@
 //! [`Machine`] writes the certificate and the configuration file. Operators' commands call it directly. [`corosync`] calls
 //! it for a machine that a `corosync.conf` describes.
 
+mod addresses;
 pub(crate) mod corosync;
 mod first_cib;
 mod machine;

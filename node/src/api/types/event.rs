@@ -154,6 +154,10 @@ impl From<&Event> for EventText {
                 text.node = Some(node.clone());
                 "node_lost"
             }
+            What::NodeRemoved { node } => {
+                text.node = Some(node.clone());
+                "node_removed"
+            }
             What::Attribute { node, .. } => {
                 text.node = Some(node.clone());
                 "attribute"

@@ -1,14 +1,9 @@
-//! Lists the controllers, and adds or removes them.
+//! Lists the controllers, and changes their roles.
 
 use std::fmt::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use lockstep_engine::parse::Document;
-use lockstep_engine::places;
-
-use super::super::confirm::{Unattended, confirm};
-use super::super::live::Live;
 use super::super::{ConfigFile, Failure, Outcome, Target, output, runtime};
 use super::machine::is_node;
 use crate::api::client::{Client, ClientError};
@@ -16,7 +11,6 @@ use crate::api::types::behalf::encoded;
 use crate::api::types::{MemberAnswer, MemberText, MembersAnswer};
 use crate::base::exit::Exit;
 use crate::host::config::Config;
-use crate::model::cluster::status;
 
 /// Pause between two checks whether the controller has ended.
 const POLL: Duration = Duration::from_millis(300);
@@ -112,74 +106,6 @@ pub(super) fn transfer(arguments: &Transfer) -> Outcome {
     let client = arguments.target.client();
     let answer: MemberAnswer = runtime(1)?.block_on(client.post(&path, Vec::new()))?;
     output::print(&format!("controller {} leads\n", answer.controller))
-}
-
-/// Remove a machine that is gone for good
-///
-/// Services of its node are not moved: fence the node first if it may still run. A machine that is still there
-/// leaves the cluster with `lockstep cluster leave`.
-#[derive(Debug, clap::Args)]
-#[command(after_help = "Example: lockstep cluster remove n3")]
-pub(super) struct Remove {
-    /// The name of its node, or the number of its controller
-    who: String,
-    /// Remove a controller that is running, without asking. It ends at once, and its services are not moved
-    #[arg(long)]
-    force: bool,
-    #[command(flatten)]
-    target: Target,
-}
-
-pub(super) fn remove(arguments: &Remove) -> Outcome {
-    let Remove { who, force, target } = arguments;
-    let live = Live::new(target)?;
-    let members: MembersAnswer = live.get("/v1/members")?;
-    // The last one is refused in any case, and for another reason.
-    let has_others = members.members.len() > 1;
-    let mut members = members.members.into_iter();
-    let member = members.find(|member| member.node == *who || member.id.to_string() == *who);
-    let running = member.as_ref().filter(|member| has_others && is_running(member));
-    if let Some(running) = running {
-        let danger = format!(
-            "the controller of '{0}' is running, and ends without moving its services. To move them first, run \
-             `lockstep cluster leave` on {0} instead.",
-            running.node
-        );
-        confirm(&danger, *force, Unattended::NeedsForce)?;
-    }
-    let node = member.as_ref().map_or(who, |member| &member.node);
-    let is_member = member.is_some();
-    if is_member || places::node(&live.cib()?, node).is_none() {
-        let path = format!("/v1/members/remove?who={}", encoded(who));
-        let answer: MemberAnswer = runtime(1)?.block_on(target.client().post(&path, Vec::new()))?;
-        let id = answer.controller;
-        output::print(&format!("controller {id} is not a member any more\n"))?;
-    }
-    let present = live.status()?.nodes;
-    let is_here = present.iter().any(|known| known.name == *node && known.online);
-    if is_here || status::is_expected(&live.cib()?, node) {
-        let message = format!(
-            "'{node}' stays on the list of nodes: it is here, or has to be fenced first. Type this again when it is off"
-        );
-        return if is_member {
-            output::remark(&message);
-            Ok(())
-        } else {
-            Err(Failure::new(Exit::NotSafe, message))
-        };
-    }
-    let unlist = |cib: &mut Document| {
-        if let Some(listed) = places::node(cib, node) {
-            cib.remove(listed);
-        }
-        Ok(())
-    };
-    live.change(unlist).map(drop)
-}
-
-/// Whether a controller is connected to the one that answers, or is that one.
-fn is_running(member: &MemberText) -> bool {
-    member.connected.unwrap_or(true)
 }
 
 /// Go on without controllers that are gone for good, when those that are left have no quorum

@@ -3,7 +3,9 @@
 
 use clap::{Arg, Parser};
 use lockstep_engine::parse::{Document, ElementId};
+use lockstep_engine::places;
 
+use super::super::cluster::remove::remove_stopped;
 use super::super::{Failure, Outcome, output};
 use super::answer::Answer;
 use super::call::{Common, PACEMAKER};
@@ -174,8 +176,35 @@ pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
     })
 }
 
-/// Removes a node from the configuration. As with Pacemaker, removing it twice is not an error.
-fn remove(store: &Store, name: &str) -> Outcome {
+/// Removes a node, given by name or id. As with Pacemaker, removing it twice is not an error.
+fn remove(store: &Store, given: &str) -> Outcome {
+    let Store::Cluster(live) = store else { return unlist(store, given) };
+    let cib = store.cib()?;
+    let by_id = places::nodes(&cib).find(|node| cib.id(*node) == Some(given));
+    let name = status::spelled(&cib, by_id.and_then(|id| cib.attr(id, "uname")).unwrap_or(given));
+    let is_listed = status::node_id(&cib, &name).is_some();
+    let no_node = || output::remark(&format!("there was no node '{given}'"));
+    // The cluster would take a number for that of a controller, which may be another machine.
+    if !is_listed && name.parse::<u64>().is_ok() {
+        no_node();
+        return live.current_status().map(drop);
+    }
+    match remove_stopped(live, &name) {
+        // An executor does not pass this request on.
+        Err(Failure { exit: Exit::NoSuch, .. }) if is_listed => Err(Failure::new(
+            Exit::Error,
+            format!("cannot remove '{name}' here: run this on a controller"),
+        )),
+        Err(Failure { exit: Exit::NoSuch, .. }) => {
+            no_node();
+            Ok(())
+        }
+        outcome => outcome,
+    }
+}
+
+/// Removes a node from the configuration in a file.
+fn unlist(store: &Store, name: &str) -> Outcome {
     let removed = store.change(|cib| {
         let nodes = section(cib, "nodes");
         let named = |e: &ElementId| [cib.id(*e), cib.attr(*e, "uname")].contains(&Some(name));

@@ -6,14 +6,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lockstep_consensus::tls::{ANY_MEMBER, Credentials};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{broadcast, mpsc, watch};
 
 use super::core::Input;
 use super::directory::Directory;
 use super::relay::Relay;
 use super::shell::Event;
 use crate::host::fabric::address_book::{ANNOUNCEMENT, AddressBook};
-use crate::host::fabric::{self, FromController, Heartbeat, Hello, Link, ToController};
+use crate::host::fabric::{
+    self, FromController, GreetingError, Heartbeat, Hello, Link, ToController,
+};
 use crate::host::security::NODES;
 use crate::host::security::files::Files;
 use crate::model::orders::ConnectionId;
@@ -24,6 +26,8 @@ const CONNECT_TIME: Duration = Duration::from_secs(2);
 const RECONNECT_FIRST: Duration = Duration::from_millis(50);
 /// The longest such pause.
 const RECONNECT_LAST: Duration = Duration::from_millis(500);
+/// Number of ended connections of which a dialer may not have heard yet.
+const MAX_ENDED: usize = 64;
 
 /// State that all connections share.
 #[derive(Clone)]
@@ -45,6 +49,8 @@ pub(super) struct Dialers {
     list: PathBuf,
     directory: Directory,
     links: AddressBook,
+    /// Announces the id of each controller whose connection has ended.
+    ended: broadcast::Sender<u64>,
     /// Number of dialers so far.
     count: u64,
     /// One sender for each address that is dialled. A dialer whose sender is gone ends by itself,
@@ -55,18 +61,24 @@ pub(super) struct Dialers {
 impl Dialers {
     /// Dials those in the configuration, and where they were last.
     pub(super) fn begin(dialling: Dialling, list: PathBuf, configured: Vec<String>) -> Self {
-        let noted = std::fs::read_to_string(&list).unwrap_or_default();
-        let noted = noted.lines().map(str::to_owned);
         let mut dialers = Self {
             dialling,
             links: AddressBook::open(list.parent().unwrap_or(&list)),
             list,
-            directory: Directory::new(configured.into_iter().chain(noted)),
+            directory: Directory::new(configured),
+            ended: broadcast::Sender::new(MAX_ENDED),
             count: 0,
             wanted: BTreeMap::new(),
         };
-        dialers.dial_all();
+        dialers.read_list();
         dialers
+    }
+
+    /// Also dials the addresses in the file. If all controllers have moved, only an operator can say where they are.
+    pub(super) fn read_list(&mut self) {
+        let listed = std::fs::read_to_string(&self.list).unwrap_or_default();
+        self.directory.add(listed.lines().map(str::to_owned));
+        self.dial_all();
     }
 
     /// A controller says where all of them are.
@@ -111,6 +123,7 @@ impl Dialers {
             dialling: self.dialling.clone(),
             address: address.clone(),
             links: self.links.clone(),
+            ended: self.ended.clone(),
             is_wanted,
             number: self.count,
         };
@@ -125,6 +138,7 @@ struct Dialer {
     dialling: Dialling,
     address: String,
     links: AddressBook,
+    ended: broadcast::Sender<u64>,
     /// Its other end is dropped when the connection is not wanted any more.
     is_wanted: watch::Receiver<()>,
     number: u64,
@@ -138,6 +152,7 @@ impl Dialer {
         for attempt in 0u64.. {
             // Numbers of different dialers must not meet.
             let connection = ConnectionId(attempt << 32 | self.number);
+            let ended = self.ended.subscribe();
             let connected = tokio::select! {
                 biased;
                 _ = is_wanted.changed() => return,
@@ -147,10 +162,15 @@ impl Dialer {
                 Ok((controller, link)) => {
                     tracing::info!(controller, address = %self.address, "connected");
                     (pause, complained) = (RECONNECT_FIRST, false);
-                    if !self.attend(connection, link).await {
+                    if !self.attend(connection, link, controller, ended).await {
                         return;
                     }
                     tracing::info!(controller, address = %self.address, "connection ended");
+                }
+                Err(GreetingError::Removed) => {
+                    // When there is no receiver any more, the executor ends anyway.
+                    let _ = self.dialling.events.send(Event::Removed).await;
+                    return;
                 }
                 Err(error) => {
                     if !std::mem::replace(&mut complained, true) {
@@ -163,9 +183,7 @@ impl Dialer {
         }
     }
 
-    async fn connect(
-        &self,
-    ) -> Result<(u64, Link<ToController, FromController>), fabric::GreetingError> {
+    async fn connect(&self) -> Result<(u64, Link<ToController, FromController>), GreetingError> {
         let connect = async {
             let stream = self.links.routes.connect(&self.address).await?;
             // Each message matters now.
@@ -173,19 +191,23 @@ impl Dialer {
             self.dialling.credentials.connect(stream, ANY_MEMBER, NODES).await
         };
         let connected = tokio::time::timeout(CONNECT_TIME, connect).await;
-        let mut stream = connected
-            .map_err(|_| fabric::GreetingError::Slow)?
-            .map_err(fabric::FrameError::from)?;
+        let mut stream =
+            connected.map_err(|_| GreetingError::Slow)?.map_err(fabric::FrameError::from)?;
         let hello = self.dialling.hello.borrow().clone();
         let controller = fabric::greet(&mut stream, &hello).await?;
         Ok((controller, Link::new(stream, self.dialling.heartbeat)))
     }
 
     /// Passes on what comes; `false` when there is no receiver any more.
+    ///
+    /// While a controller moves, its old and its new address may both lead to it. It uses only the later connection, so
+    /// when either has `ended`, the other one is made again.
     async fn attend(
         &self,
         connection: ConnectionId,
         link: Link<ToController, FromController>,
+        controller: u64,
+        mut ended: broadcast::Receiver<u64>,
     ) -> bool {
         let Link { send, mut receive } = link;
         let _way = self.dialling.relay.opened(connection, &send);
@@ -197,8 +219,13 @@ impl Dialer {
             let message = tokio::select! {
                 _ = is_wanted.changed() => None,
                 message = receive.recv() => message,
+                other = ended.recv() => if other == Ok(controller) { break } else { continue },
             };
-            let Some(message) = message else { break };
+            let Some(message) = message else {
+                // There is at least this dialer's own receiver.
+                let _ = self.ended.send(controller);
+                break;
+            };
             let event = match message {
                 FromController::Executor(message) => {
                     Event::Input(Input::Message { from: connection, message })
@@ -255,6 +282,7 @@ mod tests {
             dialling,
             address: String::new(),
             links: AddressBook::default(),
+            ended: broadcast::Sender::new(1),
             is_wanted,
             number: 0,
         };
@@ -272,8 +300,11 @@ mod tests {
             assert!(is_closed);
         };
         let link = Link::new(near, heartbeat);
-        let both = async { tokio::join!(dialer.attend(connection, link), gives_up) };
+        let mut ended = dialer.ended.subscribe();
+        let attends = dialer.attend(connection, link, 1, dialer.ended.subscribe());
+        let both = async { tokio::join!(attends, gives_up) };
         let heard = tokio::time::timeout(Duration::from_secs(60), both).await;
         heard.expect("the core heard of it");
+        assert_eq!(ended.try_recv(), Ok(1), "other connections to that controller are made again");
     }
 }

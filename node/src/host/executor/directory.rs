@@ -28,6 +28,11 @@ impl Directory {
         &self.addresses
     }
 
+    /// Adds addresses that no controller has confirmed.
+    pub(super) fn add(&mut self, addresses: impl IntoIterator<Item = String>) {
+        self.addresses.extend(addresses);
+    }
+
     /// A controller says where all of them are.
     pub(super) fn hear(&mut self, by: ConnectionId, addresses: Vec<String>) {
         if addresses.is_empty() {

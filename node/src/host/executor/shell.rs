@@ -28,6 +28,7 @@ use crate::base::clock::Clock;
 use crate::base::lock::{FolderLock, LockError};
 use crate::base::process::Process;
 use crate::host::agent::{Agents, Operation, Outcome, Pending, Run, Site};
+use crate::host::config::addresses::EXECUTOR_LIST;
 use crate::host::fabric::{Asked, Greeter, Heartbeat, Hello, ToController};
 use crate::host::security::files::Files;
 use crate::host::security::{SecurityError, renew};
@@ -44,6 +45,8 @@ const DISK_RETRIES: u32 = 15;
 /// Pause between two reports of this machine's load to the leader. The first comes after one such
 /// pause: a machine that has just started is busy with that.
 const LOOK_AT_LOAD: Duration = Duration::from_secs(30);
+/// Pause between two looks at the list of controllers, while there is no leader.
+const LOOK_AT_LIST: Duration = Duration::from_secs(1);
 /// The number of a question without a waiting client.
 const NO_ANSWER: u64 = u64::MAX;
 
@@ -82,6 +85,12 @@ pub enum StartError {
     /// The system gives no thread.
     #[error("cannot start a thread: {0}")]
     Thread(std::io::Error),
+    /// The cluster has removed this node.
+    #[error(
+        "this node was removed from the cluster: `lockstep cluster join` makes this machine a node again, once its \
+         data folder and configuration file are moved away"
+    )]
+    Removed,
 }
 
 /// The folder of the journal within the executor's folder.
@@ -97,6 +106,8 @@ pub(super) enum Event {
     Controllers(ConnectionId, Vec<String>),
     /// The certificate of this node, a worker, is to be renewed.
     Renew,
+    /// A controller says that this node was removed from the cluster.
+    Removed,
 }
 
 /// Runs until `stop` says so, or a leader has it leave the cluster.
@@ -131,6 +142,8 @@ pub async fn run_worker(
     tokio::pin!(departed);
     let mut shell = Shell::new(settings, core, journal, clock, relay, credentials, events);
     let mut looks = tokio::time::interval(LOOK_AT_LOAD);
+    let mut searches = tokio::time::interval(LOOK_AT_LIST);
+    searches.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let rounds = Rounds::watched().map_err(StartError::Thread)?;
     loop {
         let wake = shell.next_wake();
@@ -142,6 +155,10 @@ pub async fn run_worker(
             () = wake => Event::Input(Input::Tick),
             _ = looks.tick() => {
                 shell.send_capacity();
+                continue;
+            }
+            _ = searches.tick(), if shell.is_leaderless() => {
+                shell.dialers.read_list();
                 continue;
             }
             () = &mut departed => return Ok(()),
@@ -261,7 +278,7 @@ impl Shell {
             events,
             running: BTreeMap::new(),
             connections: BTreeMap::new(),
-            dialers: Dialers::begin(dialling, folder.join("controllers"), controllers),
+            dialers: Dialers::begin(dialling, folder.join(EXECUTOR_LIST), controllers),
             hello,
             files,
             told: None,
@@ -271,7 +288,7 @@ impl Shell {
         }
     }
 
-    async fn handle(&mut self, event: Event) -> Result<(), JournalError> {
+    async fn handle(&mut self, event: Event) -> Result<(), StartError> {
         match event {
             Event::Input(input) => self.take(input).await?,
             Event::Opened(connection, send) => {
@@ -279,8 +296,13 @@ impl Shell {
             }
             Event::Controllers(by, addresses) => self.dialers.hear(by, addresses),
             Event::Renew => self.ask_for_certificate(),
+            Event::Removed => return Err(StartError::Removed),
         }
         Ok(())
+    }
+
+    fn is_leaderless(&self) -> bool {
+        self.core.leader().is_none_or(|leader| !self.connections.contains_key(&leader))
     }
 
     fn next_wake(&self) -> impl Future<Output = ()> + use<> {

@@ -33,7 +33,7 @@ pub struct Request {
     /// The resource that is the container.
     pub container: String,
     /// The public half of the key that it gets.
-    key: [u8; 32],
+    pub(crate) key: [u8; 32],
 }
 
 impl Request {

@@ -284,6 +284,16 @@ pub trait Members: Send + Sync {
     /// Adds a learner, and returns its new number.
     fn add(&self, newcomer: &Newcomer) -> impl Future<Output = Result<NodeId, String>> + Send;
 
+    /// Makes `key` the only one for a name whose earlier node was removed, or which the new machine `replaces`.
+    fn admit(
+        &self,
+        _node: &str,
+        _key: &PublicKey,
+        _replaces: bool,
+    ) -> impl Future<Output = Result<(), String>> + Send {
+        std::future::ready(Ok(()))
+    }
+
     /// Whether a machine with this name takes part in the cluster, and is not about to leave it.
     fn is_online(&self, node: &str) -> impl Future<Output = bool> + Send;
 
@@ -429,15 +439,17 @@ impl Doorkeeper {
         if !token::use_up(&self.files, &request.token).map_err(|error| failed(&error))? {
             return Err("the token was used already".into());
         }
+        let used_up = |why: String| format!("{why} (the token is used up: make another)");
         let id = match record.admits {
             Admits::Worker => None,
             Admits::Controller => {
                 let replaces = record.replaces;
                 let newcomer = Newcomer { node: node.clone(), address, replaces };
-                let added = members.add(&newcomer).await;
-                Some(added.map_err(|why| format!("{why} (the token is used up: make another)"))?)
+                Some(members.add(&newcomer).await.map_err(used_up)?)
             }
         };
+        let key = PublicKey(request.key);
+        members.admit(&node, &key, record.replaces.is_some()).await.map_err(used_up)?;
         let mut all = members.all();
         if let Some(id) = id {
             // It may be in the log and not in force here yet; and so may the removal of the one
@@ -445,7 +457,6 @@ impl Doorkeeper {
             all.retain(|other, _| Some(*other) != record.replaces);
             all.entry(id).or_insert_with(|| (node.clone(), address.to_string()));
         }
-        let key = PublicKey(request.key);
         let welcome = self.welcome(&authority, (&node, id), &key, all, now);
         let welcome = welcome.map_err(|error| failed(&error))?;
         Ok((node, welcome))

@@ -198,6 +198,14 @@ pub enum Command {
         /// `None` leaves it to the option `fencing-action`.
         action: Option<PowerAction>,
     },
+    /// Remove a node for good, and refuse its executors from now on.
+    RemoveNode { node: String },
+    /// A machine has joined under the name of a node that was removed, or that it replaces.
+    AdmitNode {
+        node: String,
+        /// The public key in its certificate.
+        key: [u8; 32],
+    },
 }
 
 impl Command {
@@ -225,6 +233,7 @@ impl Command {
             Self::Fail { .. } => Feature::PlaysFailures.since(),
             Self::Sign { .. } => Feature::NamesUsers.since(),
             Self::PatchConfig { .. } | Self::Disable { .. } => Feature::ReplicatesChanges.since(),
+            Self::RemoveNode { .. } | Self::AdmitNode { .. } => Feature::RevokesAccess.since(),
             Self::Fence { .. } => Feature::FencesInAnyState.since(),
         }
     }

@@ -40,6 +40,8 @@ pub enum What {
         /// Whether it left in order.
         clean: bool,
     },
+    /// A node was removed for good.
+    NodeRemoved { node: String },
     /// An attribute changed.
     Attribute {
         node: String,
@@ -156,6 +158,7 @@ impl std::fmt::Display for What {
             Self::NodeUp { node } => write!(f, "node {node} is up"),
             Self::NodeLost { node, clean: true } => write!(f, "node {node} left"),
             Self::NodeLost { node, clean: false } => write!(f, "node {node} is lost"),
+            Self::NodeRemoved { node } => write!(f, "node {node} is removed from the cluster"),
             Self::Attribute { node, name, value: Some(value) } => {
                 write!(f, "attribute {name} of {node} is now {value}")
             }

@@ -57,6 +57,13 @@ impl Streak {
 }
 
 impl FencingLoops {
+    /// Forgets a node that was removed. Another machine may get its name.
+    pub(super) fn forget(&mut self, node: &str) {
+        self.planned.remove(node);
+        self.streaks.remove(node);
+        self.held.remove(node);
+    }
+
     /// Counts the planned fencing of a node, and returns its streak. A second result of the same incident finds no
     /// planned fencing any more.
     fn count(&mut self, node: &str, at: i64) -> Option<&Streak> {

@@ -445,7 +445,7 @@ impl Controller {
                     following.proposed_change = true;
                     out.push(propose(now, lost(node, executor.incarnation, true)));
                 }
-            } else if !known {
+            } else if !known && !self.cluster.is_removed(node) {
                 let is_fenced = record
                     .is_some_and(|record| record.incarnation == executor.incarnation)
                     && !status::is_expected(self.cluster.cib(), node);

@@ -83,12 +83,15 @@ impl Admissions {
     async fn answer(&self, question: &Question, origin: &Origin, now: &Description) -> Answer {
         let cluster = &self.config.cluster;
         let wait = |reason: String| Answer::Wait { reason };
-        if question.cluster != *cluster {
+        if question.cluster != *cluster && question.cluster != now.members.cluster {
             return wait(format!("its cluster is '{cluster}', not '{}'", question.cluster));
         }
         let node = question.node.clone();
-        let was_connected =
-            self.core.ask(move |view| view.cluster().nodes().contains_key(&node)).await;
+        let was_connected = self.core.ask(move |view| {
+            let cluster = view.cluster();
+            cluster.nodes().contains_key(&node) || cluster.is_removed(&node)
+        });
+        let was_connected = was_connected.await;
         let status = self.group.status();
         let controller = status.members.names.iter().find(|(_, name)| **name == question.node);
         let is_connected = |id| {

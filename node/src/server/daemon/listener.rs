@@ -4,11 +4,13 @@
 //! ([`lockstep_consensus::tls::port`]). Those of other controllers about the log go to the group;
 //! here are executors, controllers that pass something on, and machines that want to join.
 
+mod access;
+
 use std::sync::Arc;
 
 use lockstep_consensus::runtime::Handle;
 use lockstep_consensus::tls::port::{Accepted, Connections};
-use lockstep_consensus::tls::{is_called, member_name};
+use lockstep_consensus::tls::{PublicKey, is_called, member_name, peer_key};
 use lockstep_consensus::transport::RejectedConnections;
 use lockstep_consensus::types::Members;
 use tokio::net::TcpStream;
@@ -16,6 +18,7 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio_rustls::TlsStream;
 
+use self::access::{Applicant, Restrictions};
 use crate::base::clock::Clock;
 use crate::base::codec::CodecError;
 use crate::host::fabric::address_book::announce;
@@ -55,6 +58,10 @@ pub(super) struct About {
 /// Takes connections for as long as the port is open.
 pub(super) async fn serve(mut connections: Connections, about: About) {
     let room = Arc::new(Semaphore::new(MAX_CONNECTIONS));
+    let restrictions = Restrictions::default();
+    // Aborted when the port is closed.
+    let mut following = JoinSet::new();
+    following.spawn(restrictions.clone().follow(about.core.clone()));
     for number in 1.. {
         let Ok(permit) = Arc::clone(&room).acquire_owned().await else {
             return;
@@ -62,9 +69,9 @@ pub(super) async fn serve(mut connections: Connections, about: About) {
         let Some(Accepted { stream, from, .. }) = connections.recv().await else {
             return;
         };
-        let about = about.clone();
+        let (about, restrictions) = (about.clone(), restrictions.clone());
         tokio::spawn(async move {
-            if let Err(error) = attend(stream, ConnectionId(number), &about).await {
+            if let Err(error) = attend(stream, ConnectionId(number), &restrictions, &about).await {
                 about.rejected.count(&from.to_string(), &error.to_string());
             }
             drop(permit);
@@ -100,6 +107,7 @@ pub(super) async fn serve_joins(
 async fn attend(
     mut stream: TlsStream<TcpStream>,
     connection: ConnectionId,
+    restrictions: &Restrictions,
     about: &About,
 ) -> Result<(), GreetingError> {
     let hello = fabric::hear(&mut stream).await?;
@@ -113,8 +121,15 @@ async fn attend(
         Greeter::Executor { node, .. } => node_name(node),
         Greeter::Controller { id } => member_name(*id),
     };
-    if !is_called(&stream, &name) {
+    let Some(key) = peer_key(&stream).filter(|_| is_called(&stream, &name)) else {
         return Err(GreetingError::CertificateMismatch(name));
+    };
+    if let Greeter::Executor { ref node, incarnation, .. } = hello.greeter {
+        let applicant = Applicant { node: node.clone(), key: key.clone(), incarnation };
+        if let Some(refusal) = applicant.refusal(&about.core).await {
+            fabric::welcome(&mut stream, &refusal).await?;
+            return Err(GreetingError::Refused(format!("node '{node}' was removed or replaced")));
+        }
     }
     if let Greeter::Controller { id } = hello.greeter
         && !about.group.status().members.contains(id)
@@ -132,7 +147,7 @@ async fn attend(
     match hello.greeter {
         Greeter::Executor { node, journal, incarnation, acknowledged } => {
             let executor = Joined { node, journal, incarnation, acknowledged };
-            attend_executor(link, connection, executor, about).await;
+            attend_executor(link, connection, executor, key, restrictions, about).await;
         }
         Greeter::Controller { .. } => attend_controller(link, about).await,
     }
@@ -143,6 +158,8 @@ async fn attend_executor(
     link: Link<FromController, ToController>,
     connection: ConnectionId,
     executor: Joined,
+    key: PublicKey,
+    restrictions: &Restrictions,
     about: &About,
 ) {
     let Link { send, mut receive } = link;
@@ -155,22 +172,26 @@ async fn attend_executor(
     }
     let mut known = Arc::default();
     let asking = Arc::new(Semaphore::new(MAX_ASKING));
+    let applicant = Applicant { node: node.clone(), key, incarnation };
+    let mut excluded = std::pin::pin!(restrictions.exclude(&applicant));
     loop {
         let message = tokio::select! {
             message = receive.recv() => message,
+            () = &mut excluded => break,
             members = next_members(&about.group, &known) => {
                 let Some(members) = members else { break };
                 known = members;
                 // One that does not keep up hears it with the next change, or the next connection.
-                let addresses = known.addresses.values().cloned().collect();
-                offer(&queue, FromController::Controllers(addresses));
+                offer(&queue, FromController::Controllers(addresses(&known, about)));
                 continue;
             }
         };
         let message = match message {
             Some(ToController::Executor(message)) => message,
             Some(ToController::Renew { key }) => {
-                renew_worker(&node, key, &queue, about);
+                if restrictions.allow_renewal(&node, &PublicKey(key)) {
+                    renew_worker(&node, key, &queue, about);
+                }
                 continue;
             }
             Some(ToController::Ask { number, asked }) => {
@@ -194,6 +215,18 @@ async fn attend_executor(
     }
     tracing::info!(node, incarnation, "executor's connection ended");
     about.core.send(Message::Input(Input::Closed(connection))).await;
+}
+
+/// The addresses of all controllers. The log may still have an earlier one for this controller, and an executor hangs
+/// up on addresses that its leader does not name.
+fn addresses(members: &Members, about: &About) -> Vec<String> {
+    let mut addresses = members.addresses.clone();
+    if let Some(listed) = addresses.get_mut(&about.id)
+        && let Some(own) = about.core.links().own.borrow().first()
+    {
+        *listed = own.to_string();
+    }
+    addresses.into_values().collect()
 }
 
 /// Puts something into an executor's queue, if that is still there and has room.
@@ -249,6 +282,9 @@ async fn admit_guest(
         let why = format!("no plan has {host} start {container} with a node in it");
         return Answer::problem(503, &why);
     };
+    if let Err(why) = about.core.admit_node(&node, request.key, false).await {
+        return Answer::problem(503, &why);
+    }
     let all = membership::named(&about.group.status().members);
     let now = Clock::start().unix_s();
     match about.doorkeeper.admit_guest(&request, &node, all, now) {
@@ -277,7 +313,7 @@ fn renew_worker(
     about: &About,
 ) {
     let now = Clock::start().unix_s();
-    let key = lockstep_consensus::tls::PublicKey(key);
+    let key = PublicKey(key);
     let Doorkeeper { cluster, files, .. } = &about.doorkeeper;
     let made = files
         .authority(cluster)
@@ -417,7 +453,15 @@ mod tests {
         let mut executor: Link<ToController, FromController> = Link::new(near, about.heartbeat);
         let joined = Joined { node: "n1".into(), journal: 1, incarnation: 1, acknowledged: 0 };
         let link = Link::new(far, about.heartbeat);
-        let attending = attend_executor(link, ConnectionId(1), joined, &about);
+        let restrictions = Restrictions::default();
+        let attending = attend_executor(
+            link,
+            ConnectionId(1),
+            joined,
+            PublicKey([0; 32]),
+            &restrictions,
+            &about,
+        );
         let gives_up = async {
             let Some(Message::Opened(_, _, send)) = core.recv().await else {
                 panic!("an executor connected");

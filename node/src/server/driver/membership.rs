@@ -5,11 +5,15 @@
 //! order first gives up its vote, so that the other one can continue, and gets it back in the same
 //! way. All changes use Raft's joint consensus.
 
+pub(crate) mod addresses;
+pub(crate) mod removal;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use lockstep_consensus::runtime::{GroupStatus, Handle};
+use lockstep_consensus::tls::PublicKey;
 use lockstep_consensus::types::{MemberStep, Members, MembersChange, NodeId, Role};
 use tokio::sync::watch;
 
@@ -84,38 +88,33 @@ impl Membership {
     pub fn find(&self, who: &str) -> Result<NodeId, String> {
         let members = self.group.status().members;
         let by_name = members.names.iter().find(|(_, name)| *name == who);
+        let mut names = members.names.iter();
+        let by_name = by_name.or_else(|| names.find(|(_, name)| name.eq_ignore_ascii_case(who)));
         let by_id = || who.parse().ok().filter(|id| members.contains(*id));
         by_name.map(|(id, _)| *id).or_else(by_id).ok_or_else(|| {
             format!("there is no controller '{who}': `lockstep cluster members` lists them")
         })
     }
 
-    /// Removes a controller.
+    /// Removes a controller, and its node.
     pub async fn remove(&self, id: NodeId) -> Result<(), String> {
         let members = self.group.status().members;
         if members.voters.contains(&id) && members.voters.len() == 1 {
             return Err("this is the last controller: a cluster needs at least one".into());
         }
+        // First, because this may be the controller that is removed.
+        if let Some(node) = members.names.get(&id) {
+            self.core.remove_node(node).await?;
+        }
         let gone = |status: &GroupStatus| !status.members.contains(id);
         self.ask(GroupRequest::Change(change([MemberStep::Remove { id }])), gone).await
     }
 
-    /// Removes the node of a departing machine from the configuration, if the machine ended in
-    /// order.
+    /// Removes the node of a departing machine.
     pub(crate) async fn unlist(&self, node: &str) {
-        for _ in 0..TRIES {
-            let name = node.to_owned();
-            let change = self.core.ask(move |view| view.cluster().unlisting(&name));
-            let Some(change) = change.await.flatten() else {
-                return;
-            };
-            // The configuration may change at the same time.
-            match self.core.submit(change).await {
-                Ok(_) => return,
-                Err(error) => tracing::debug!(%error, node, "cannot remove the node yet"),
-            }
+        if let Err(error) = self.core.remove_node(node).await {
+            tracing::warn!(error, "the node stays in the configuration, as offline");
         }
-        tracing::warn!(node, "the node stays in the configuration, as offline");
     }
 
     /// Transfers leadership to a controller, by default to the most up-to-date one. Returns its id.
@@ -305,6 +304,12 @@ impl join::Members for Membership {
             if is_taken(&members.addresses, *address, *replaces) {
                 return Err(format!("another controller listens on {address}"));
             }
+            // Under the same name, the new key shuts the old machine out.
+            if let Some(old) = replaces.and_then(|old| members.names.get(&old))
+                && old != node
+            {
+                self.core.remove_node(old).await?;
+            }
             let id = members.next_id;
             let mut steps = vec![MemberStep::AddLearner {
                 id,
@@ -330,6 +335,10 @@ impl join::Members for Membership {
             }
         }
         Err(refused)
+    }
+
+    async fn admit(&self, node: &str, key: &PublicKey, replaces: bool) -> Result<(), String> {
+        self.core.admit_node(node, key.0, replaces).await
     }
 
     async fn is_online(&self, node: &str) -> bool {

@@ -210,6 +210,12 @@ impl Forwarder {
         &self.dialling.links
     }
 
+    /// Whether a controller can be reached at an address.
+    pub(super) async fn answers_at(&self, id: NodeId, address: &str) -> bool {
+        let stream = self.links().others.routes.connect(address);
+        connect(id, stream, self.dialling.heartbeat, &self.dialling).await.is_ok()
+    }
+
     /// Forwards a proposal to another controller.
     fn pass_on(&self, leader: NodeId, entry: Vec<u8>, withdrawal: Option<Withdrawal>) -> Outcome {
         let outcome = self.send(leader, |number| ToController::Propose { number, entry });

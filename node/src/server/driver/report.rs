@@ -123,7 +123,10 @@ impl<'c> View<'c> {
         if let Some((plan, transition)) = status.plan.as_mut().zip(cluster.transition()) {
             plan.actions = self.actions(transition);
         }
-        let online = cluster.nodes().iter().map(|(name, record)| (name.clone(), record.online));
+        let online = cluster
+            .nodes()
+            .iter()
+            .map(|(name, record)| (name.clone(), record.online && !cluster.is_former_remote(name)));
         let read = || Whereabouts::later(cluster.cib().clone(), self.time());
         Draft {
             whereabouts: self.core.cached.whereabouts.get(cluster.index(), read),

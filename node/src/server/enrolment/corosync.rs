@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::{EnrolError, Machine, block_on, first_cib, settings};
+use super::{EnrolError, Machine, addresses, block_on, first_cib, settings};
 use crate::host::address;
 use crate::host::config::{Config, ControllerAddress, Timers};
 use crate::host::founding::admission::{Answer, Past, Step, next_step};
@@ -31,6 +31,7 @@ pub(super) fn describes(conf: &Path) -> bool {
 /// Makes this machine a member if a `corosync.conf` says so and it is none. Waits as long as the others have no quorum.
 pub(crate) fn ensure_member(path: &Path, conf: &Path) -> Result<(), EnrolError> {
     enrol(path, conf)?;
+    addresses::follow(path, conf);
     settings::follow(path, conf);
     Ok(())
 }

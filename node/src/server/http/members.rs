@@ -15,8 +15,12 @@ use utoipa_axum::routes;
 
 use super::query::Parameters;
 use super::server::problem;
-use crate::api::types::{MemberAnswer, MemberText, MembersAnswer, SnapshotText};
+use crate::api::types::{
+    MemberAnswer, MemberText, MembersAnswer, RemovalAnswer, SnapshotText, StaysText,
+};
 use crate::host::fabric::Answer;
+use crate::model::cluster::removal::Obstacle;
+use crate::server::driver::membership::removal::{NotRemoved, Removed};
 use crate::server::driver::{Membership, NotByHand};
 
 pub(super) fn routes() -> OpenApiRouter<Membership> {
@@ -96,8 +100,11 @@ fn snapshot(peer: &PeerStatus) -> Option<SnapshotText> {
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 struct Who {
-    /// Name of the controller's node, or the controller's id.
+    /// Name of the node, or the id of its controller.
     who: String,
+    /// Refuse a machine that is running.
+    #[serde(default)]
+    stopped: bool,
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -120,18 +127,29 @@ async fn transfer(
     }
 }
 
-/// Remove a controller from the cluster
+/// Remove a controller or worker from the cluster for good
 #[utoipa::path(post, path = "/v1/members/remove", params(Who),
-    responses((status = 200, body = MemberAnswer)))]
+    responses((status = 200, body = RemovalAnswer)))]
 async fn remove(
     State(membership): State<Membership>,
-    Parameters(Who { who }): Parameters<Who>,
+    Parameters(Who { who, stopped }): Parameters<Who>,
 ) -> Response {
-    let id = match membership.find(&who) {
-        Ok(id) => id,
-        Err(unknown) => return problem(StatusCode::NOT_FOUND, unknown, None),
+    let why = match membership.remove_machine(&who, stopped).await {
+        Ok(Removed { controller, is_revoked, obstacle }) => {
+            let stays = obstacle.map(|obstacle| match obstacle {
+                Obstacle::Online => StaysText::Online,
+                Obstacle::Unfenced => StaysText::Unfenced,
+            });
+            return Json(RemovalAnswer { controller, revoked: is_revoked, stays }).into_response();
+        }
+        Err(why) => why,
     };
-    answer(membership.remove(id).await.map(|()| id))
+    let code = match why {
+        NotRemoved::Unknown(_) => StatusCode::NOT_FOUND,
+        NotRemoved::Running(_) => StatusCode::PRECONDITION_FAILED,
+        NotRemoved::Remote(_) | NotRemoved::Failed(_) => StatusCode::CONFLICT,
+    };
+    problem(code, why.to_string(), None)
 }
 
 /// Remove this machine from the cluster for good, and stop its controller

@@ -15,12 +15,15 @@ use super::{PROTOCOL, QdeviceError, Reply, Request, certificates, receive, send,
 use crate::base::exit::Exit;
 use crate::host::config::{Config, ControllerAddress};
 use crate::host::founding::QDEVICE;
+use crate::host::founding::origin::is_own;
 use crate::server::enrolment::Machine;
 
 /// The ports of witnesses.
 const PORTS: Range<u16> = 4751..4851;
 /// Distance between the port of a witness and that of its API.
 const API_OFFSET: u16 = PORTS.end - PORTS.start;
+/// A file that marks the folder of a witness whose cluster gets another one.
+const GIVEN_UP: &str = "given-up";
 /// Pause before a witness that has ended is started again.
 const RESTART: Duration = Duration::from_secs(1);
 /// Time limit for a client to send its request.
@@ -54,7 +57,9 @@ async fn serve(mut connections: Connections, places: &[Place], program: &Path) {
         let answered = async {
             let own = stream.get_ref().0.local_addr()?.ip().to_canonical();
             let reply = match tokio::time::timeout(RECEIVE_TIME, receive(&mut stream)).await?? {
-                Request::Find { cluster, id, address } => find(places, &cluster, id, &address),
+                Request::Find { cluster, id, address } => {
+                    find(places, own, &cluster, id, &address)?
+                }
                 Request::Join { token } => match join(places, own, token).await {
                     Ok(place) => {
                         tracing::info!(%from, port = place.port, "a new witness has joined");
@@ -72,11 +77,20 @@ async fn serve(mut connections: Connections, places: &[Place], program: &Path) {
     }
 }
 
-fn find(places: &[Place], cluster: &str, id: u64, address: &str) -> Reply {
-    let is_present = places.iter().filter_map(Place::witness).any(|(of, witness)| {
-        of == cluster && witness.id == id && witness.address.to_string() == address
+/// Looks for a witness. If this machine has lost the witness's address, and was reached at its `own` one, the witness
+/// is given up, so that its cluster asks for another one.
+fn find(places: &[Place], own: IpAddr, cluster: &str, id: u64, address: &str) -> io::Result<Reply> {
+    let found = places.iter().find_map(|place| {
+        let (of, witness) = place.witness()?;
+        let is_it = of == cluster && witness.id == id && witness.address.to_string() == address;
+        is_it.then_some((place, witness.address.ip()))
     });
-    if is_present { Reply::Present } else { Reply::Missing }
+    let Some((place, ip)) = found else { return Ok(Reply::Missing) };
+    if ip == own || is_own(ip) {
+        return Ok(Reply::Present);
+    }
+    std::fs::write(place.folder.join(GIVEN_UP), "")?;
+    Ok(Reply::Missing)
 }
 
 /// Makes a witness on the address at which its cluster has reached this machine.
@@ -156,7 +170,7 @@ impl Place {
             // The code is the same for a configuration file that cannot be read.
             let is_removed =
                 code == Some(i32::from(Exit::NoInput as u8)) && self.witness().is_some();
-            if is_removed && self.clear().is_ok() {
+            if (is_removed || self.folder.join(GIVEN_UP).exists()) && self.clear().is_ok() {
                 return tracing::info!(port = self.port, "a cluster has removed its witness");
             }
             tracing::warn!(port = self.port, ?ended, "a witness has ended, and is started again");

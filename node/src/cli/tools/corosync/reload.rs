@@ -1,9 +1,8 @@
 //! `corosync-cfgtool -R`: applies a `corosync.conf` that pcs, crmsh or an operator has changed.
 //!
 //! Machines that the file no longer lists stop being members. Those that it adds join when they are started. Each machine
-//! applies links and token from its own copy of the file.
+//! applies links and token from its own copy of the file, and a new first address at its next start.
 
-use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
@@ -11,6 +10,7 @@ use super::super::super::live::Live;
 use super::super::super::{Failure, Outcome, output};
 use crate::api::types::{MemberAnswer, MemberText, MembersAnswer};
 use crate::base::exit::Exit;
+use crate::host::address;
 use crate::host::founding::QDEVICE;
 use crate::host::founding::admission::check_growth;
 use crate::host::founding::members::FirstMembers;
@@ -47,17 +47,21 @@ impl<'m> Changes<'m> {
     }
 }
 
-/// Refuses a file that has another IP address for a member.
-fn check_addresses(listed: &FirstMembers, members: &[MemberText]) -> Result<(), String> {
-    let has_moved = |member: &&MemberText| {
-        let wanted =
-            listed.named(&member.node).and_then(|node| node.address.parse::<IpAddr>().ok());
-        let present = member.address.parse::<SocketAddr>().ok();
-        wanted.zip(present).is_some_and(|(wanted, present)| wanted != present.ip())
+/// Says for each member that has another first address in the file when that takes effect.
+fn new_addresses(listed: &FirstMembers, members: &[MemberText]) -> Vec<String> {
+    let remark = |MemberText { node, address: present, connected, .. }: &MemberText| {
+        let wanted = address::of_cluster(&listed.named(node)?.address).ok()?;
+        let when = if *connected == Some(false) {
+            "when it is started".to_owned()
+        } else {
+            format!(
+                "when it is restarted: `pcs cluster stop {node}`, then `pcs cluster start {node}`"
+            )
+        };
+        (wanted.to_string() != *present)
+            .then(|| format!("{node} moves from {present} to {wanted} {when}"))
     };
-    members.iter().find(has_moved).map_or(Ok(()), |MemberText { node, address, .. }| {
-        Err(format!("the first address of {node} cannot change from {address}: remove the node, and add it again"))
-    })
+    members.iter().filter_map(remark).collect()
 }
 
 fn remove(live: &Live, member: &MemberText) -> Outcome {
@@ -75,7 +79,9 @@ pub(super) fn apply(live: &Live, conf: &Path) -> Outcome {
         output::remark(&format!("corosync.conf has {unused}, which Lockstep does not use"));
     }
     let mut answer: MembersAnswer = live.get("/v1/members")?;
-    check_addresses(&listed, &answer.members).map_err(wrong)?;
+    for remark in new_addresses(&listed, &answer.members) {
+        output::remark(&remark);
+    }
     for _ in 0..LOOKS {
         let have_stopped = |changes: Changes<'_>| {
             changes.removed.iter().all(|member| member.connected == Some(false))
@@ -145,8 +151,10 @@ mod tests {
     fn a_new_first_address_is_not_said_to_be_in_force() {
         let mut listed = listed(&["10.0.0.1"]);
         listed.nodes[0].address = "10.1.0.1".into();
-        let refused = check_addresses(&listed, &members(&["10.0.0.1"])).expect_err("it has moved");
-        assert!(refused.contains("cannot change"), "{refused}");
+        let remarks = new_addresses(&listed, &members(&["10.0.0.1"]));
+        assert!(remarks.concat().contains("to 10.1.0.1:4748 when it is restarted"), "{remarks:?}");
+        listed.nodes[0].address = "10.0.0.1".into();
+        assert!(new_addresses(&listed, &members(&["10.0.0.1"])).is_empty());
     }
 
     #[test]
