@@ -35,6 +35,7 @@ mod status;
 mod tests;
 mod ticket;
 mod tools;
+mod unit;
 mod verify;
 
 use std::io::Write;
@@ -184,7 +185,7 @@ impl Target {
     }
 
     fn client(&self) -> Client {
-        Client::new(self.api).telling(output::remark)
+        Client::new(self.api).telling(output::remark).waiting_while(unit::is_active)
     }
 }
 

@@ -164,7 +164,7 @@ fn resources_are_moved_stopped_and_restarted() {
     cluster.ok(&["resource", "move", "shop", "n2", "--wait"]);
     assert_eq!(cluster.place("web"), "started on n2");
     cluster.is_in("cli-prefer-shop", &["resource", "show", "shop"]);
-    cluster.is_in("runs on n2 already", &["resource", "move", "shop", "n2"]);
+    cluster.is_in("shop runs on n2 already", &["resource", "move", "shop", "n2"]);
     cluster.is_in("removed cli-prefer-shop", &["resource", "clear", "shop", "--wait"]);
     assert_eq!(cluster.place("db"), "started on n1");
 

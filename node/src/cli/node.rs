@@ -1,6 +1,8 @@
 //! `lockstep node`: shows and manages nodes; without a subcommand, runs this machine's controller.
 
 mod attribute;
+pub(super) mod confirm_down;
+pub(super) mod fence;
 mod ready;
 pub(super) mod run;
 mod shutdown;
@@ -11,17 +13,13 @@ use serde::Serialize;
 
 pub(super) use run::{exit_with_stdin, signals};
 
-use super::confirm::{Unattended, confirm};
 use super::drill::guard;
 use super::goal::Goal;
 use super::live::{Live, Waiting};
 use super::revise::Force;
 use super::status::node_state;
-use super::{Failure, Outcome, Target, output};
-use crate::api::types::{
-    AppliedAnswer, AttributeRequest, ConfirmFencedRequest, LifetimeText, ResourceStatus,
-};
-use crate::base::exit::Exit;
+use super::{Outcome, Target, output};
+use crate::api::types::{AppliedAnswer, AttributeRequest, LifetimeText, ResourceStatus};
 use crate::model::cluster::policy::Policy;
 use crate::model::cluster::status;
 
@@ -107,6 +105,8 @@ enum Command {
         then: Then,
     },
     /// Fence a node, and start its resources elsewhere
+    ///
+    /// A fence device is called whatever the node's state is, also if Lockstep was stopped there.
     #[command(after_help = "Example: lockstep node fence n2 --wait")]
     Fence {
         node: String,
@@ -166,6 +166,7 @@ pub(super) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
         Command::List { json, target } => list(&target, json),
         Command::Standby { node, lifetime, force, then } => {
             let live = Live::new(&then.target)?;
+            let node = live.node_name(&node)?;
             guard::attribute(&live, &node, ("standby", Some("on")), lifetime.into(), force)?;
             let value = Some("on".to_owned());
             let changes = [("standby", value, lifetime.into())];
@@ -187,33 +188,10 @@ pub(super) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
             change(&node, &changes, &then, "is in maintenance: left as it is")
         }
         Command::Ready { node, force, then } => ready::run(&node, force, &then),
-        Command::Fence { node, force, then } => {
-            let danger =
-                format!("{node} is switched off or restarted at once, whatever runs there");
-            confirm(&danger, force, Unattended::Proceeds)?;
-            // The engine fences a node with this attribute, in the right order.
-            let value = Some("true".to_owned());
-            let changes = [("terminate", value, LifetimeText::Reboot)];
-            let asked_at = Live::now().seconds;
-            change(&node, &changes, &then, "will be fenced")?;
-            if then.waiting.wait { check_fenced(&node, asked_at, &then) } else { Ok(()) }
-        }
-        Command::Shutdown { node, force, then } => shutdown::run(node, force, &then),
-        Command::ConfirmDown { node, force, then } => confirm_down(node, force, &then),
+        Command::Fence { node, force, then } => fence::run(&node, force, &then),
+        Command::Shutdown { node, force, then } => shutdown::run(&node, force, &then),
+        Command::ConfirmDown { node, force, then } => confirm_down::run(&node, force, &then),
         Command::Attribute(arguments) => attribute::run(arguments),
-    }
-}
-
-/// Fails if the latest attempt to fence a node failed.
-fn check_fenced(node: &str, since: i64, then: &Then) -> Outcome {
-    let status = Live::new(&then.target)?.status()?;
-    let mut latest = status.fencing.iter().rev();
-    match latest.find(|one| one.target == node && one.at >= since) {
-        Some(one) if !one.succeeded => {
-            let message = format!("node {node} was not fenced: {}", one.detail);
-            Err(Failure::new(Exit::Error, message))
-        }
-        _ => Ok(()),
     }
 }
 
@@ -225,10 +203,11 @@ fn change(
     means: &str,
 ) -> Outcome {
     let live = Live::new(&then.target)?;
+    let node = live.node_name(node)?;
     let mut index = None;
     for (name, value, lifetime) in changes {
         let request = AttributeRequest {
-            node: node.to_owned(),
+            node: node.clone(),
             name: (*name).to_owned(),
             value: value.clone(),
             lifetime: *lifetime,
@@ -248,19 +227,6 @@ fn wait(live: &Live, index: Option<u64>, then: &Then) -> Outcome {
         live.settle(index.unwrap_or(0), &then.waiting.patience, false)?;
     }
     Ok(())
-}
-
-fn confirm_down(node: String, force: bool, then: &Then) -> Outcome {
-    let danger = format!(
-        "if {node} is not down, its services will run twice, and their data may be destroyed: make \
-         sure that it is off"
-    );
-    confirm(&danger, force, Unattended::NeedsForce)?;
-    let live = Live::new(&then.target)?;
-    let request = ConfirmFencedRequest { node: node.clone() };
-    let answer = live.apply("/v1/confirm-fenced", &request)?;
-    output::print(&format!("node {node} now counts as down\n"))?;
-    wait(&live, Some(answer.index), then)
 }
 
 /// A node, as printed by `node list --json`.

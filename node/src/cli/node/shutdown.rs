@@ -17,11 +17,11 @@ const ENDS_WITHIN_MS: u64 = 30_000;
 /// Pause between two queries.
 const AGAIN: Duration = Duration::from_millis(50);
 
-pub(super) fn run(node: String, force: bool, then: &Then) -> Outcome {
+pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
     let live = Live::new(&then.target)?;
     let members: MembersAnswer = live.get("/v1/members")?;
     let before = live.current_status()?;
-    let node = node_name(&before, &node);
+    let node = node_name(&before, node);
     // The controller of a node that has just left is about to end.
     let has_left = |name: &str| {
         let mut nodes = before.nodes.iter();

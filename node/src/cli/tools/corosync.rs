@@ -11,9 +11,6 @@ use std::path::Path;
 
 use clap::Parser;
 
-pub(super) use map::run as map;
-pub(super) use quorum::run as quorum;
-
 use super::super::live::Live;
 use super::super::{ConfigFile, Failure, Outcome, output};
 use super::call::About;

@@ -5,25 +5,23 @@ use std::time::Duration;
 use clap::{ArgAction, Parser};
 use lockstep_engine::listing::{Asked, Fenced};
 use lockstep_engine::parse::{Document, ElementId};
+use lockstep_engine::value::interval_ms;
 
 use super::super::agent::{self, Acted};
-use super::super::live::{Live, Patience};
+use super::super::live::{Live, node_name};
+use super::super::node::confirm_down;
+use super::super::node::fence::{Fencing, TIMEOUT_S};
 use super::super::{Failure, Outcome, output};
 use super::answer::Answer;
 use super::call::Common;
 use super::monitor::fenced;
 use super::place::Place;
-use super::{given, no_such};
-use crate::api::types::{
-    AppliedAnswer, AttributeRequest, ConfirmFencedRequest, LifetimeText, NodeStatus,
-};
+use super::{corosync, given, no_such};
+use crate::api::types::FenceAction;
 use crate::base::clock::{self, Clock};
 use crate::base::exit::Exit;
 use crate::model::edit::{self, nvpairs::Pairs};
 use crate::model::orders::{AgentName, Operation};
-
-/// Time limit for fencing, in seconds.
-const PATIENCE: u64 = 120;
 
 /// Access the Pacemaker fencing API
 #[derive(Debug, Parser)]
@@ -162,8 +160,8 @@ pub(super) fn run(arguments: &Args, answer: &mut Answer) -> Outcome {
         Args { list_registered: true, .. } => devices(arguments, None, answer),
         Args { history: Some(node), .. } => history(arguments, node, answer),
         Args { last: Some(node), .. } => last(arguments, node, answer),
-        Args { fence: Some(node), .. } => fence(arguments, node, "off"),
-        Args { reboot: Some(node), .. } => fence(arguments, node, "reboot"),
+        Args { fence: Some(node), .. } => fence(arguments, node, FenceAction::Off),
+        Args { reboot: Some(node), .. } => fence(arguments, node, FenceAction::Reboot),
         Args { confirm: Some(node), .. } => confirm(arguments, node),
         Args { configured, .. } if configured.instead().is_some() => {
             Err(Failure::new(Exit::Unimplemented, configured.instead().unwrap_or_default()))
@@ -221,7 +219,7 @@ fn validate(arguments: &Args, answer: &mut Answer) -> Outcome {
     let parameters = given(&arguments.option, "--option ")?;
     operation.parameters.extend(parameters);
     let can = agent::description(&agent)?.contains("name=\"validate-all\"");
-    let patience = Duration::from_secs(arguments.timeout.unwrap_or(PATIENCE));
+    let patience = Duration::from_secs(arguments.timeout.unwrap_or(TIMEOUT_S));
     let acted = if can { agent::act(operation, patience)? } else { Acted::default() };
     let Acted { code, stdout, stderr } = &acted;
     let how = if *code == 0 { "succeeded" } else { "failed" };
@@ -271,7 +269,8 @@ fn targets(arguments: &Args, device: &str, answer: &mut Answer) -> Outcome {
 }
 
 fn may_fence(cib: &Document, device: ElementId, node: &str) -> bool {
-    named_nodes(cib, device).is_none_or(|nodes| nodes.contains(&node))
+    named_nodes(cib, device)
+        .is_none_or(|nodes| nodes.iter().any(|named| named.eq_ignore_ascii_case(node)))
 }
 
 /// The nodes that a device's parameters name; `None` if they name none, and it is for all.
@@ -298,7 +297,7 @@ fn history(arguments: &Args, node: &str, answer: &mut Answer) -> Outcome {
     }
     let status = live.status()?;
     let fenced = fenced(&status);
-    let wanted = |target: &str| ["*", target].contains(&node);
+    let wanted = |target: &str| node == "*" || target.eq_ignore_ascii_case(node);
     let mut shown: Vec<_> = fenced.iter().filter(|one| wanted(&one.target)).collect();
     if arguments.common.verbose == 0 {
         shown.truncate(1);
@@ -346,13 +345,14 @@ fn events(answer: &mut Answer, shown: &[&Fenced]) {
 
 fn last(arguments: &Args, node: &str, answer: &mut Answer) -> Outcome {
     let live = arguments.place.cluster()?;
-    let name = if arguments.as_node_id {
-        Some(name_of(&live.cib()?, node).ok_or_else(no_such)?)
+    let status = live.status()?;
+    let node = if arguments.as_node_id {
+        name_of(&live.cib()?, node).ok_or_else(no_such)?
     } else {
-        None
+        node_name(&status, node)
     };
-    let node = name.as_deref().unwrap_or(node);
-    let fenced = fenced(&live.status()?);
+    let node = node.as_str();
+    let fenced = fenced(&status);
     let found = fenced.iter().find(|one| one.target == node && one.failure.is_none());
     let text = match found {
         None => format!("Node {node} has never been fenced\n"),
@@ -377,65 +377,36 @@ fn name_of(cib: &Document, id: &str) -> Option<String> {
 }
 
 /// Has a node fenced, and waits for it.
-fn fence(arguments: &Args, node: &str, action: &str) -> Outcome {
+fn fence(arguments: &Args, node: &str, action: FenceAction) -> Outcome {
     let live = arguments.place.cluster()?;
-    let now = Live::now().seconds;
-    let tolerance = lockstep_engine::value::interval_ms(Some(&arguments.tolerance));
-    let since = now - i64::from(tolerance / 1000);
-    let was_fenced = |since: i64| {
-        move |one: &crate::api::types::FencingText| {
-            one.target == node && one.succeeded && one.at >= since
-        }
-    };
-    let status = live.status()?;
-    if tolerance > 0 && status.fencing.iter().any(was_fenced(since)) {
+    let fencing = Fencing::new(&live, node)?;
+    let tolerance_s = i64::from(interval_ms(Some(&arguments.tolerance)) / 1000);
+    if tolerance_s > 0 && fencing.has_succeeded_since(Live::now().seconds - tolerance_s) {
         return Ok(());
     }
-    let is_down =
-        |known: &NodeStatus| known.name == node && !known.online && known.states.is_empty();
-    if status.nodes.iter().any(is_down) {
-        output::remark(&format!("{node} is down already: nothing was done to it"));
-        return Ok(());
-    }
-    let configured = configured_action(&live.cib()?);
-    if configured != action {
-        output::remark(&format!(
-            "the option fencing-action says what is done to {node}: {configured}, not {action}"
-        ));
-    }
-    live.pause(Duration::from_secs(arguments.delay.into()));
-    let before = status.fencing.len();
-    let request = AttributeRequest {
-        node: node.to_owned(),
-        name: "terminate".to_owned(),
-        value: Some("true".to_owned()),
-        lifetime: LifetimeText::Reboot,
-    };
-    let answer: AppliedAnswer = live.apply("/v1/attribute", &request)?;
-    let patience = Patience { timeout: arguments.timeout.unwrap_or(PATIENCE) };
-    let status = live.until(answer.index, &patience, true, |status| {
-        let news = status.fencing.iter().skip(before.min(status.fencing.len().saturating_sub(1)));
-        news.into_iter().any(|one| one.target == node && one.at >= now)
-    })?;
-    let latest = status.fencing.iter().rev().find(|one| one.target == node);
-    match latest {
-        Some(one) if !one.succeeded => Err(Failure::new(Exit::Error, &one.detail)),
-        _ => Ok(()),
-    }
-}
-
-fn configured_action(cib: &Document) -> String {
-    edit::option::get(cib, "fencing-action").unwrap_or("reboot").to_owned()
+    let delay_s = u64::from(arguments.delay);
+    live.pause(Duration::from_secs(delay_s));
+    let timeout_s = arguments.timeout.unwrap_or(TIMEOUT_S).saturating_add(delay_s);
+    fencing.wait(fencing.request(Some(action), timeout_s)?, timeout_s)
 }
 
 fn confirm(arguments: &Args, node: &str) -> Outcome {
     let live = arguments.place.cluster()?;
-    // Pacemaker accepts this, too: programs clear a node's state with it.
-    if live.status()?.nodes.iter().any(|known| known.name == node && known.online) {
-        output::remark(&format!("{node} is online: there is no fencing to confirm"));
+    let node = live.node_name(node)?;
+    let Err(refused) = confirm_down::send(&live, &node) else {
         return Ok(());
+    };
+    let is_connected = || {
+        let nodes = live.current_status()?.nodes;
+        Ok::<_, Failure>(nodes.iter().any(|known| known.name == node && known.connected))
+    };
+    match refused.exit {
+        // Pacemaker accepts this, too: `crm node clearstate` makes this call for a running node.
+        Exit::NotSafe if is_connected()? => {
+            output::remark(&format!("{node} is online: there is no fencing to confirm"));
+            Ok(())
+        }
+        Exit::TryLater if corosync::is_called_to_unblock() => Ok(()),
+        _ => Err(refused),
     }
-    let node = node.to_owned();
-    let _: AppliedAnswer = live.apply("/v1/confirm-fenced", &ConfirmFencedRequest { node })?;
-    Ok(())
 }

@@ -1,0 +1,53 @@
+//! `lockstep node confirm-down`: passes on an operator's confirmation that a node is down.
+
+use super::Then;
+use crate::api::types::{AppliedAnswer, ConfirmFencedRequest, LinksAnswer};
+use crate::base::clock::Clock;
+use crate::cli::confirm::{Unattended, confirm};
+use crate::cli::live::{Live, POLL, is_current};
+use crate::cli::{Failure, Outcome, output};
+
+/// Time that the cluster may need beyond its timers to notice a loss, in milliseconds.
+const MARGIN_MS: u64 = 2_000;
+
+pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
+    let danger = format!(
+        "if {node} is not down, its services will run twice, and their data may be destroyed: make \
+         sure that it is off"
+    );
+    confirm(&danger, force, Unattended::NeedsForce)?;
+    let live = Live::new(&then.target)?;
+    let node = live.node_name(node)?;
+    let answer = send(&live, &node)?;
+    output::print(&format!("node {node} now counts as down\n"))?;
+    super::wait(&live, Some(answer.index), then)
+}
+
+/// Sends the confirmation. The cluster refuses it if the node is online, or if there is no quorum even with it.
+pub(in crate::cli) fn send(live: &Live, node: &str) -> Result<AppliedAnswer, Failure> {
+    wait_for_loss(live, node)?;
+    live.apply("/v1/confirm-fenced", &ConfirmFencedRequest { node: node.to_owned() })
+}
+
+/// Waits until the cluster would have noticed that the node was switched off a moment ago.
+fn wait_for_loss(live: &Live, node: &str) -> Outcome {
+    // An older controller does not know this request.
+    let timers: LinksAnswer = live.get("/v1/links").unwrap_or_default();
+    let disconnected_ms = timers.silence_ms.saturating_add(MARGIN_MS);
+    let lost_ms = disconnected_ms.saturating_add(timers.node_lost_ms);
+    let clock = Clock::start();
+    loop {
+        let status = live.status()?;
+        let limit_ms = match status.nodes.iter().find(|known| known.name == node) {
+            _ if status.no_quorum.is_some() => 0,
+            _ if !is_current(&status) => lost_ms,
+            Some(known) if known.online && known.connected => disconnected_ms,
+            Some(known) if known.online => lost_ms,
+            _ => 0,
+        };
+        if clock.until_ms(limit_ms).is_zero() {
+            return Ok(());
+        }
+        live.pause(POLL);
+    }
+}

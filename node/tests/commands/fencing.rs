@@ -1,0 +1,24 @@
+//! Fencing by hand.
+
+use super::{TestCluster, power};
+
+#[test]
+fn a_device_is_called_for_a_node_that_left_in_order() {
+    let cluster = TestCluster::new(&["n1"], &["n2"], &power(""));
+    cluster.ok("lockstep node shutdown n2 --wait");
+    cluster.ok("stonith_admin --fence n2");
+    assert!(cluster.local.is_off("n2"));
+    cluster.ok("stonith_admin --fence n2 --tolerance 1h");
+    cluster.ends("stonith_admin --history n2 --verbose", 0, "1 event found");
+    cluster.ok("lockstep node fence n2 --wait");
+    cluster.ends("stonith_admin --history n2 --verbose", 0, "2 events found");
+}
+
+#[test]
+fn fencing_fails_without_a_device() {
+    let cluster = TestCluster::new(&["n1"], &["n2"], "");
+    for line in ["stonith_admin --reboot n2", "lockstep node fence n2 --wait"] {
+        cluster.ends(line, 1, "n2 was not fenced");
+    }
+    cluster.ends("stonith_admin --reboot n9", 105, "no node");
+}
