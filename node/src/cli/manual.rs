@@ -11,6 +11,8 @@ use super::{Cli, Failure, Outcome, output};
 use crate::base::exit::Exit;
 
 #[cfg(test)]
+mod reference;
+#[cfg(test)]
 mod tests;
 
 const PROGRAM: &str = "lockstep";
