@@ -1,21 +1,28 @@
-//! `guide`: runs the commands of the operator's guide as written.
+//! `guide`: runs the commands of the manual's pages as written.
 
-use std::fmt::Display;
 use std::io::{self, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{ChildStdin, Command, ExitCode, Stdio};
 
-use lockstep_testbed::guide::{self, Wrong, page};
+use lockstep_testbed::guide::page::{self, Step};
+use lockstep_testbed::guide::{self, Wrong};
 use lockstep_testbed::hosts::host::Inside;
 use lockstep_testbed::say;
 
-/// Type the operator's guide, or another page, on hosts of their own, as it is written
+/// The page that founds the cluster which the other guides use, relative to `docs`.
+const TUTORIAL: &str = "start/tutorial.md";
+
+/// Type the commands of the manual's pages on hosts of their own, as they are written
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The guide
-    #[arg(default_value = "docs/start/tutorial.md")]
-    page: PathBuf,
+    /// The pages, which run one after the other on the same hosts
+    #[arg(value_name = "PAGE", default_values = [
+        "docs/start/tutorial.md",
+        "docs/operate/everyday.md",
+        "docs/operate/troubleshooting.md",
+    ])]
+    pages: Vec<PathBuf>,
     /// Make the machines a cluster with fencing first, as docs/start/tutorial.md does
     #[arg(long)]
     founded: bool,
@@ -27,25 +34,19 @@ pub(crate) struct Args {
     machines: Vec<u32>,
 }
 
+/// The steps of one page.
+struct Page {
+    path: PathBuf,
+    steps: Vec<Step>,
+}
+
 /// Runs the command.
 ///
 /// # Errors
-/// If the guide cannot be read, or the hosts cannot be made.
+/// If a page cannot be read or has no commands, or the hosts cannot be made.
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
-    let page = args.page.display();
-    let named = |error: io::Error| io::Error::new(error.kind(), format!("{page}: {error}"));
-    let mut text = std::fs::read_to_string(&args.page).map_err(named)?;
-    if args.founded && guide::missing("").is_none() {
-        // Its sections do not need each other.
-        text = page::with_sections(&text, |section| {
-            let Some(why) = guide::missing(section) else {
-                return true;
-            };
-            say!("SKIPPED {}: {why}", section.lines().next().unwrap_or_default());
-            false
-        });
-    }
-    let mut steps = page::steps(&text);
+    let pages = read_pages(args)?;
+    let steps: Vec<Step> = pages.iter().flat_map(|page| page.steps.clone()).collect();
     let say = |line: &str| say!("{line}");
     if !args.machines.is_empty() {
         let into = |machine: usize| {
@@ -54,29 +55,61 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
                 pid.ok_or_else(|| io::Error::other(format!("there is no machine n{machine}")))?;
             Ok(Inside::of(*pid))
         };
-        return Ok(tell(&page, guide::type_all(&steps, &into, &say)));
-    }
-    if args.founded {
-        let path = args.page.with_file_name("../start/tutorial.md");
-        let operate = std::fs::read_to_string(&path).map_err(|error| {
-            let text =
-                format!("{}, which --founded takes the first steps from: {error}", path.display());
-            io::Error::new(error.kind(), text)
-        })?;
-        steps.splice(..0, page::founding(&operate));
+        return Ok(print_result(&pages, guide::type_all(&steps, &into, &say).err().as_ref()));
     }
     if let Some(why) = guide::missing_for(&steps) {
-        say!("SKIPPED {page}: {why}");
+        for path in &args.pages {
+            say!("SKIPPED {}: {why}", path.display());
+        }
         return Ok(ExitCode::SUCCESS);
     }
     let folder = tempfile::Builder::new().prefix("lockstep-guide-").tempdir()?;
     let sweeper = Sweeper::watch(folder.path())?;
-    let done = guide::run(&steps, folder.path(), args.program.as_deref(), &say)?;
-    if done.is_err() {
+    let wrong = guide::run(&steps, folder.path(), args.program.as_deref(), &say)?.err();
+    if wrong.is_some() {
         sweeper.spare()?;
         say!("logs and all data: {}", folder.keep().display());
     }
-    Ok(tell(&page, done))
+    Ok(print_result(&pages, wrong.as_ref()))
+}
+
+/// Reads the pages. With `--founded`, the first steps of the tutorial come before them.
+fn read_pages(args: &Args) -> io::Result<Vec<Page>> {
+    let read = |path: &Path| {
+        std::fs::read_to_string(path)
+            .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
+    };
+    let mut pages = Vec::new();
+    if args.founded {
+        let folders = args.pages.iter().flat_map(|path| path.ancestors());
+        let path = folders.map(|folder| folder.join(TUTORIAL)).find(|path| path.exists());
+        let path = path.unwrap_or_else(|| Path::new("docs").join(TUTORIAL));
+        pages.push(Page { steps: page::founding(&read(&path)?), path });
+    }
+    for path in &args.pages {
+        let mut text = read(path)?;
+        if page::steps(&text).is_empty() {
+            let path = path.display();
+            return Err(io::Error::other(format!("{path} has no block that begins with `# on`")));
+        }
+        if args.founded && guide::missing("").is_none() {
+            text = without_unrunnable_sections(&text);
+        }
+        pages.push(Page { path: path.clone(), steps: page::steps(&text) });
+    }
+    Ok(pages)
+}
+
+/// Drops the sections for which this machine lacks a program. The sections of a page for an
+/// existing cluster do not depend on each other.
+fn without_unrunnable_sections(text: &str) -> String {
+    page::with_sections(text, |section| {
+        let Some(why) = guide::missing_for(&page::steps(section)) else {
+            return true;
+        };
+        say!("SKIPPED {}: {why}", section.lines().next().unwrap_or_default());
+        false
+    })
 }
 
 /// Deletes a folder when this process ends, even if it is killed.
@@ -105,16 +138,16 @@ impl Sweeper {
     }
 }
 
-/// Says how it went.
-fn tell(page: &dyn Display, done: Result<usize, Wrong>) -> ExitCode {
-    match done {
-        Ok(commands) => {
-            say!("{page}: {commands} commands, each as it says");
-            ExitCode::SUCCESS
+/// Prints one line for each page that was begun.
+fn print_result(pages: &[Page], wrong: Option<&Wrong>) -> ExitCode {
+    let mut end = 0;
+    for Page { path, steps } in pages {
+        end += steps.len();
+        if let Some(wrong) = wrong.filter(|wrong| wrong.index() < end) {
+            say!("{} is WRONG: {wrong}", path.display());
+            return ExitCode::FAILURE;
         }
-        Err(wrong) => {
-            say!("{page} is WRONG: {wrong}");
-            ExitCode::FAILURE
-        }
+        say!("{}: {} commands, each as it says", path.display(), steps.len());
     }
+    ExitCode::SUCCESS
 }

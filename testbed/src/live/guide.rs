@@ -68,7 +68,16 @@ pub fn missing_for(steps: &[Step]) -> Option<String> {
 #[derive(Debug)]
 pub struct Wrong {
     step: Step,
+    index: usize,
     what: String,
+}
+
+impl Wrong {
+    /// The position of the step among all steps, from 0.
+    #[must_use]
+    pub fn index(&self) -> usize {
+        self.index
+    }
 }
 
 impl fmt::Display for Wrong {
@@ -126,14 +135,14 @@ pub fn type_all(
     say: &dyn Fn(&str),
 ) -> Result<usize, Wrong> {
     let mut tokens = Vec::new();
-    for step in steps {
+    for (index, step) in steps.iter().enumerate() {
         say(&format!("n{}# {}", step.machine, step.command));
         match into(step.machine).and_then(|inside| type_it(inside, step, &mut tokens)) {
             Ok(printed) => say(&printed),
             Err(error) => {
                 let what = error.to_string();
                 let step = step.clone();
-                return Err(Wrong { step, what });
+                return Err(Wrong { step, index, what });
             }
         }
     }

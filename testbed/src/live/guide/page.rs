@@ -1,7 +1,8 @@
 //! Extracts the commands of a guide, and the machines on which to run them.
 //!
-//! A block of shell lines that begins with `# on n1` runs on that machine. A plain block right
-//! after it shows the output of its last command, with `…` for what may differ.
+//! A block of shell lines that begins with `# on n1` runs on that machine. With `# on n1 n2`, the
+//! whole block runs on one machine after the other. A plain block right after it shows the output
+//! of its last command, with `…` for what may differ.
 
 /// A command of a guide.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,36 +22,43 @@ pub struct Step {
 pub fn steps(page: &str) -> Vec<Step> {
     let mut steps: Vec<Step> = Vec::new();
     let mut lines = page.lines().enumerate();
-    // Whether a plain block would be about the last command.
-    let mut just_typed = false;
+    // The steps that a plain block would describe: the last command on each machine.
+    let mut described: Vec<usize> = Vec::new();
     while let Some((at, line)) = lines.next() {
         let Some(language) = line.strip_prefix("```") else {
-            just_typed &= line.is_empty();
+            if !line.is_empty() {
+                described.clear();
+            }
             continue;
         };
         let block: Vec<(usize, &str)> =
             lines.by_ref().take_while(|(_, line)| !line.starts_with("```")).collect();
-        let machine = block.first().and_then(|(_, first)| {
-            let number = first.strip_prefix("# on n")?;
-            number.parse().ok().filter(|_| language == "sh")
-        });
-        if let Some(machine) = machine {
-            let typed = commands(&block[1..]);
-            just_typed = !typed.is_empty();
-            steps.extend(typed.into_iter().map(|(after, command)| Step {
+        for last in described.drain(..).filter(|_| language.is_empty()) {
+            steps[last].prints = block.iter().map(|(_, line)| (*line).to_owned()).collect();
+        }
+        let Some(((_, first), rest)) = block.split_first().filter(|_| language == "sh") else {
+            continue;
+        };
+        let typed = commands(rest);
+        for machine in machines(first).unwrap_or_default() {
+            steps.extend(typed.iter().map(|(after, command)| Step {
                 line: at + 2 + after,
                 machine,
-                command,
+                command: command.clone(),
                 prints: Vec::new(),
             }));
-        } else {
-            if let Some(last) = steps.last_mut().filter(|_| just_typed && language.is_empty()) {
-                last.prints = block.iter().map(|(_, line)| (*line).to_owned()).collect();
+            if !typed.is_empty() {
+                described.push(steps.len() - 1);
             }
-            just_typed = false;
         }
     }
     steps
+}
+
+/// The numbers of the machines in a line such as `# on n1 n2`.
+fn machines(line: &str) -> Option<Vec<usize>> {
+    let names = line.strip_prefix("# on ")?.split_whitespace();
+    names.map(|name| name.strip_prefix('n')?.parse().ok()).collect()
 }
 
 /// The first commands of the operator's guide: up to where the machines are a cluster with fencing.
@@ -146,6 +154,31 @@ mod tests {
         );
         assert_eq!(steps[2].prints, ["1 file …"]);
         assert!(steps[0].prints.is_empty() && steps[1].prints.is_empty());
+    }
+
+    #[test]
+    fn a_block_for_several_machines_runs_on_one_after_the_other() {
+        let steps = steps("```sh\n# on n3 n1\ntouch f\nls\n```\n```\nf\n```\n");
+        let typed: Vec<_> = steps.iter().map(|s| (s.line, s.machine, s.prints.concat())).collect();
+        let expected = [(3, 3, ""), (4, 3, "f"), (3, 1, ""), (4, 1, "f")];
+        assert_eq!(typed, expected.map(|(line, machine, text)| (line, machine, text.to_owned())));
+    }
+
+    /// A misspelt first line would turn the block into one that is never run.
+    #[test]
+    fn every_block_of_the_manual_that_names_machines_is_run() {
+        let docs = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
+        for folder in ["start", "operate", "pacemaker"] {
+            for entry in std::fs::read_dir(docs.join(folder)).unwrap() {
+                let path = entry.unwrap().path();
+                let text = String::from_utf8_lossy(&std::fs::read(&path).unwrap()).into_owned();
+                let lines: Vec<_> = text.lines().collect();
+                for pair in lines.windows(2).filter(|pair| pair[1].starts_with("# on ")) {
+                    let is_run = pair[0] == "```sh" && machines(pair[1]).is_some();
+                    assert!(is_run, "{}: {pair:?}", path.display());
+                }
+            }
+        }
     }
 
     #[test]
