@@ -8,6 +8,7 @@
 
 pub mod cluster;
 pub mod evidence;
+pub mod exclusive;
 mod files;
 pub mod ports;
 mod process;
