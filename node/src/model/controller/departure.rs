@@ -64,7 +64,7 @@ impl std::fmt::Display for Awaited {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Services {
     Running,
-    /// The managed ones have stopped, and the executor has ended.
+    /// The managed ones have stopped, and the executor has ended or is held.
     Stopped,
     /// They cannot be stopped, for this reason.
     Stuck(String),
@@ -253,6 +253,9 @@ impl Controller {
             Services::Stopped
         } else if let Some(obstacle) = obstacle {
             Services::Stuck(obstacle.to_owned())
+        } else if self.quorum_lost.is_none() && self.cluster.is_held(node) {
+            // Nothing has been started here since the last fencing, and no plan will mention the node.
+            Services::Stopped
         } else if self.peers.contains_key(node) {
             Services::Running
         } else if !is_expected && (self.own_node.is_none() || absent_ms >= CONNECTS_MS) {

@@ -85,6 +85,8 @@ pub(super) struct QuorumLost {
     pub(super) take_over: TakeOver,
     /// Until when the policy waited for the take-over.
     held_until_ms: u64,
+    /// Whether other nodes' executors were released, if that was necessary.
+    has_released: bool,
 }
 
 /// The state of the question to the own executor about what runs there. This controller may have missed the latest
@@ -146,6 +148,22 @@ impl Controller {
         let wait_ms = ELECTION_MS.min(self.patience.lost_ms);
         let since_ms = self.quorum_lost.as_ref().map(|lost| lost.since_ms);
         since_ms.is_some_and(|since_ms| now.monotonic_ms.saturating_sub(since_ms) >= wait_ms)
+    }
+
+    /// The connections to close now, once for each loss of quorum. Executors follow the last leader until their
+    /// connections to it end, and refuse their own controllers meanwhile. That only matters with four voters or more:
+    /// otherwise two controllers have a quorum.
+    pub fn release_executors(&mut self, now: Moment) -> Vec<ConnectionId> {
+        let has_led =
+            self.cluster.leadership().is_some_and(|last| last.controller == self.settings.id);
+        let is_due = has_led && self.cluster.voter_count() > 3 && self.is_alone(now);
+        let Some(lost) = self.quorum_lost.as_mut().filter(|lost| is_due && !lost.has_released)
+        else {
+            return Vec::new();
+        };
+        lost.has_released = true;
+        let others = self.peers.iter().filter(|(node, _)| self.own_node.as_ref() != Some(*node));
+        others.map(|(_, peer)| peer.connection).collect()
     }
 
     fn goal(&self) -> Goal {
@@ -343,6 +361,7 @@ impl QuorumLost {
             failure: None,
             take_over: TakeOver::default(),
             held_until_ms: 0,
+            has_released: false,
         }
     }
 

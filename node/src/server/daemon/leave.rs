@@ -9,6 +9,7 @@ use lockstep_consensus::runtime;
 
 use super::DaemonError;
 use crate::base::lock;
+use crate::base::process::Process;
 use crate::host::config::Config;
 use crate::host::security::files::Files;
 use crate::model::cluster::attributes;
@@ -137,8 +138,15 @@ pub(super) async fn leave(config: &Config, why: Why, core: &CoreHandle) -> End {
             None => std::future::pending().await,
         }
     }
+    // The leader gives the executor of a held node no orders, not even to leave.
+    let name = node.clone();
+    if core.ask(move |view| view.cluster().is_held(&name)).await == Some(true)
+        && let Some(executor) = lock::holder(&config.executor_dir())
+    {
+        executor.kill();
+    }
     let ended = async {
-        while lock::holder(&config.executor_dir()).is_some() {
+        while lock::holder(&config.executor_dir()).is_some_and(Process::is_running) {
             polls.tick().await;
         }
     };

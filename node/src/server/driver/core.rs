@@ -185,6 +185,11 @@ impl Core {
                 Message::Input(input) => {
                     if let Input::Tick = &input {
                         self.tend_watchdog();
+                        for connection in
+                            self.controller.release_executors(self.about.clock.moment())
+                        {
+                            self.connections.remove(&connection);
+                        }
                     }
                     if let Input::Closed(connection) = &input {
                         self.connections.remove(connection);

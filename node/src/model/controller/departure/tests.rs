@@ -85,6 +85,16 @@ fn a_node_without_quorum_stops_its_services_in_their_order() {
 }
 
 #[test]
+fn a_former_leader_does_not_keep_another_node_from_stopping() {
+    // n5 leads.
+    let mut machines = Machines::running(5, "freeze");
+    machines.cut_power(&[1, 2, 3]);
+    machines.stop(0);
+    machines.pass(8_000);
+    assert_eq!(machines.end_of(0), Some((Departure::Done, true)));
+}
+
+#[test]
 fn a_node_that_others_do_not_need_ends_at_once() {
     let mut machines = Machines::running(3, "stop");
     machines.stop(2);

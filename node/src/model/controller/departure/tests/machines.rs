@@ -154,6 +154,7 @@ impl Machines {
                 self.mail.push_back(Parcel::Executor(at, ExecutorInput::Tick));
                 self.mail.push_back(Parcel::Controller(at, Input::Tick));
                 self.deliver();
+                self.release_executors(at);
                 self.end_if_departed(at);
             }
         }
@@ -220,6 +221,17 @@ impl Machines {
         self.all[at].controller = None;
         let closed = |other| Parcel::Executor(other, ExecutorInput::Closed(link(at, other)));
         self.mail.extend((0..self.all.len()).map(closed));
+    }
+
+    fn release_executors(&mut self, at: usize) {
+        let now = self.now();
+        let Some(controller) = &mut self.all[at].controller else { return };
+        for connection in controller.release_executors(now) {
+            let executor = connection.0 as usize % 10;
+            self.mail.push_back(Parcel::Executor(executor, ExecutorInput::Closed(connection)));
+            self.mail.push_back(Parcel::Controller(at, Input::Closed(connection)));
+            self.connect(at, executor);
+        }
     }
 
     fn end_if_departed(&mut self, at: usize) {
