@@ -13,8 +13,8 @@ runs:
     - shell: bash
       env:
         SCRIPT: ${{ inputs.script }}
-        # These cases were recorded from Pacemaker's suite, and cannot be downloaded in that form.
-        LOCKSTEP_LEAVE_OUT: calls of its tools
+        # These cases cannot be downloaded in the recorded form, and Debian lacks SUSE's agents.
+        LOCKSTEP_LEAVE_OUT: calls of its tools|SAP HANA
       run: |
         testbed/system/get-cases
         mkdir -p ~/cache ~/tmp
