@@ -8,7 +8,7 @@ use crate::model::cluster::testing::{
 };
 use crate::model::controller::testing::settings;
 use crate::model::controller::{Input, Joined};
-use crate::model::orders::{ConnectionId, FENCE, Report};
+use crate::model::orders::{ConnectionId, FENCE, FromExecutor, Report};
 use crate::model::sbd::Message;
 use crate::model::sbd::tests::Memory;
 
@@ -164,6 +164,19 @@ fn the_watchdog_is_released_after_two_announcements() {
     }
     assert!(machine.second().contains(&DiskAct::Release));
     assert_eq!(machine.second(), []);
+}
+
+#[test]
+fn a_node_that_has_stopped_releases_its_watchdog_without_a_majority() {
+    let mut machine = Machine::watching(1);
+    machine.is_in_touch = false;
+    machine.restart(machine.guard.promise.clone());
+    let now = Moment { monotonic_ms: machine.now_ms, at: 1, utc_offset: 0 };
+    machine.controller.leave("n2", now);
+    assert!(machine.feeds_after(4));
+    let goodbye = Input::Heard { connection: ConnectionId(1), message: FromExecutor::Leaving };
+    machine.controller.step(now, goodbye).unwrap();
+    assert_eq!(machine.second(), [DiskAct::Release]);
 }
 
 #[test]
