@@ -118,11 +118,12 @@ const REFUSED: &[&str] = &[
 
 /// Commands and tools that only read the cluster, or that work on this machine and its files. A name includes all of its
 /// subcommands.
-const OTHER_COMMANDS: &str = "agent, cluster create, cluster init, cluster join, cluster leave, cluster links, \
-    cluster members, cluster renew, cluster replace, cluster token, config diff, config export, config show, \
-    config verify, constraint list, demo, drill, executor, explain, history, incident input, incident list, incident play, \
-    incident save, login, manual, migrate, node attribute get, node attribute list, node list, option list, report, \
-    resource explain, resource list, resource log, resource show, shadow, simulate, status, ticket list, tools, verify";
+const OTHER_COMMANDS: &str = "agent, cluster address, cluster create, cluster init, cluster join, cluster leave, \
+    cluster links, cluster members, cluster renew, cluster replace, cluster token, config diff, config export, \
+    config show, config verify, constraint list, demo, drill, executor, explain, history, incident input, \
+    incident list, incident play, incident save, login, manual, migrate, node attribute get, node attribute list, \
+    node list, option list, report, resource explain, resource list, resource log, resource show, shadow, simulate, \
+    status, ticket list, tools, verify";
 const OTHER_TOOLS: &str = "corosync corosync-cfgtool corosync-keygen crm_diff crm_error crm_mon crm_report crm_rule \
     crm_simulate crm_verify crmadmin iso8601 pacemaker-based pacemaker-controld pacemaker-fenced pacemaker-schedulerd \
     pacemakerd";

@@ -201,8 +201,6 @@ pub(super) async fn leave_for_good(
     if !in_order {
         return Err(still("what runs here was not moved away in time"));
     }
-    // First, because only a member can change the list.
-    membership.unlist(&config.node).await;
     let removed = membership.remove(membership.me()).await;
     removed.map_err(|why| still(&why))?;
     Files::of_config(config).forget()?;

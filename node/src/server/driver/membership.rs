@@ -110,13 +110,6 @@ impl Membership {
         self.ask(GroupRequest::Change(change([MemberStep::Remove { id }])), gone).await
     }
 
-    /// Removes the node of a departing machine.
-    pub(crate) async fn unlist(&self, node: &str) {
-        if let Err(error) = self.core.remove_node(node).await {
-            tracing::warn!(error, "the node stays in the configuration, as offline");
-        }
-    }
-
     /// Transfers leadership to a controller, by default to the most up-to-date one. Returns its id.
     pub async fn transfer(&self, to: Option<NodeId>) -> Result<NodeId, String> {
         let status = self.group.status();
