@@ -407,8 +407,7 @@ fn a_former_remote_node_can_be_removed() {
     };
     succeeds(&["resource", "create", "w1", "ocf:pacemaker:remote", "--wait"]);
     assert!(!one.ask(&["cluster", "remove", "w1", "--force"]).status.success(), "it is in use");
-    succeeds(&["resource", "delete", "w1", "--wait"]);
-    succeeds(&["node", "shutdown", "w1", "--wait"]);
+    succeeds(&["resource", "delete", "w1", "--force", "--wait"]);
     succeeds(&["cluster", "remove", "w1"]);
     assert_eq!(worker.until_it_ends().code(), Some(66));
     one.until_online(&["n1"]);
