@@ -33,7 +33,6 @@ const CHANGES: &[&str] = &[
     "crm_failcount --resource db --node n1 --delete",
     "crm_master --resource db --node n1 --delete",
     "crm_master --resource db --node n1 --update 1",
-    "crm_node --remove w1 --force",
     "crm_resource --cleanup",
     "crm_resource --refresh",
     "crm_resource --resource db --ban --node w1",
@@ -106,6 +105,7 @@ const CHANGES: &[&str] = &[
 /// Lines that are refused with other exit codes.
 const REFUSED: &[&str] = &[
     "corosync-cmapctl -D totem.token",
+    "crm_node --remove w1 --force",
     "lockstep cluster remove n3",
     "lockstep cluster take-over",
     "lockstep cluster transfer n1",

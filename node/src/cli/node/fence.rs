@@ -156,9 +156,12 @@ impl<'l> Fencing<'l> {
 
     /// Refuses requests that the engine would ignore.
     fn check_attribute_works(&self, status: &Status, action: Option<FenceAction>) -> Outcome {
-        let mut known =
-            status.nodes.iter().chain(&status.remote_nodes).filter(|node| node.name == self.node);
-        if known.any(|node| !node.online && node.states.iter().all(|state| state != "unclean")) {
+        let mut nodes = status.nodes.iter().chain(&status.remote_nodes);
+        let Some(node) = nodes.find(|node| node.name == self.node) else {
+            // The controller reports that there is no such node.
+            return Ok(());
+        };
+        if !node.online && node.states.iter().all(|state| state != "unclean") {
             return Err(self.not_fenced(
                 "it is offline, but its machine may be on. Such a node can be fenced only by root, and only once every \
                  controller is upgraded: switch it off by hand",
