@@ -178,3 +178,28 @@ impl Place {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_witness_whose_address_is_gone_is_given_up() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let place = Place { port: PORTS.start, folder: folder.path().to_owned() };
+        // No interface has this address.
+        let address = "127.0.0.2:4751";
+        let config = format!(
+            "cluster = 'c'\nnode = 'q'\ndata_dir = 'data'\n\
+             controllers = [{{ id = 3, node = 'q', address = '{address}' }}]\n"
+        );
+        std::fs::write(place.config(), config).expect("a file");
+        let places = [place];
+        let reached_at = |host: u8| {
+            let reply = find(&places, IpAddr::from([127, 0, 0, host]), "c", 3, address);
+            (matches!(reply, Ok(Reply::Present)), folder.path().join(GIVEN_UP).exists())
+        };
+        assert_eq!(reached_at(2), (true, false));
+        assert_eq!(reached_at(1), (false, true));
+    }
+}
