@@ -104,7 +104,6 @@ pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
         };
     }
     let store = arguments.place.store()?;
-    let section = section(&arguments, &store)?;
     let name = match (&arguments.promotion, &arguments.name) {
         (Some(resource), None) => Some(promotion_name(&arguments.place, resource)?),
         (_, name) => name.clone(),
@@ -116,6 +115,7 @@ pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
             })?),
             None => name.map_or(Named::All, Named::This),
         };
+    let section = section(&arguments, &store)?;
     let asked = Asked { section, named, arguments: &arguments };
     match (&arguments.update, arguments.delete) {
         (Some(value), _) => asked.change(&store, Some(value), answer),

@@ -234,6 +234,7 @@ impl Place {
         match &self.executor_node {
             // Agents mostly name their own node, which needs no request.
             Some(own) if own.eq_ignore_ascii_case(given) && !self.is_on_file() => Ok(own.clone()),
+            _ if store.is_pipe() => Ok(given.to_owned()),
             _ => Ok(status::spelled(&store.cib()?, given)),
         }
     }

@@ -111,8 +111,6 @@ pub(super) struct Standby {
 pub(super) fn standby(arguments: Standby, answer: &mut Answer) -> Outcome {
     const NAME: &str = "standby";
     let store = arguments.place.store()?;
-    let named = arguments.node.as_deref();
-    let node = arguments.place.attribute_node(&store, named)?;
     let lifetimes: &[LifetimeText] = match arguments.lifetime.as_deref() {
         Some("reboot") => &[LifetimeText::Reboot],
         Some("forever") => &[LifetimeText::Forever],
@@ -123,6 +121,7 @@ pub(super) fn standby(arguments: Standby, answer: &mut Answer) -> Outcome {
         None if arguments.update.is_some() => &[LifetimeText::Forever],
         None => &[LifetimeText::Forever, LifetimeText::Reboot],
     };
+    let node = arguments.place.attribute_node(&store, arguments.node.as_deref())?;
     if arguments.update.is_some() || arguments.delete {
         let value = arguments.update.as_deref();
         let before = store.cib()?;

@@ -102,6 +102,11 @@ impl Store {
         }
     }
 
+    /// Whether the CIB can be read only once, as from standard input.
+    pub(super) fn is_pipe(&self) -> bool {
+        matches!(self, Self::File(file) if !file.path.is_file())
+    }
+
     /// Waits until the CIB is current, for a tool that may conclude from it that there is nothing to change.
     pub(super) fn catch_up(&self) -> Outcome {
         match self {
