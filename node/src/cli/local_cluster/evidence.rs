@@ -5,13 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::exclusive::{self, Event, EventKind, Exclusive, Violation};
 use super::{LocalCluster, LocalClusterError};
 use crate::api::types::PlanStatus;
 use crate::base::exit::Exit;
 use crate::host::agent::bundled::{FENCED, Phase, Testimony};
 use crate::host::executor::journal::Journal;
 use crate::host::executor::{Record, shell};
-use crate::model::orders::Work;
+use crate::model::orders::{ResultCode, Work};
 
 #[cfg(test)]
 mod tests;
@@ -112,36 +113,28 @@ impl Evidence {
         runs
     }
 
-    /// Checks that no resource was active on two nodes at once, except those in `several`. A
-    /// resource is active from the beginning of its start until the successful end of its stop, or
-    /// until its node was fenced.
+    /// Checks that no resource was active on two nodes at once, except those in `several`.
     pub fn never_on_two_nodes(&self, several: &BTreeSet<String>) -> Result<(), String> {
-        let mut active: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-        for line in &self.testimonies {
-            if line.task == FENCED {
-                for nodes in active.values_mut() {
-                    nodes.remove(line.node.as_str());
-                }
-                continue;
-            }
-            if several.contains(&line.resource) {
-                continue;
-            }
-            let nodes = active.entry(&line.resource).or_default();
-            match (line.task.as_str(), line.phase, line.code) {
-                ("start" | "migrate_from", Phase::Begin, _) => {
-                    nodes.insert(&line.node);
-                    if nodes.len() > 1 {
-                        return Err(format!("{} was active on {nodes:?} at a time", line.resource));
-                    }
-                }
-                ("stop" | "migrate_to", Phase::End, Some(0)) => {
-                    nodes.remove(line.node.as_str());
-                }
-                _ => {}
-            }
-        }
-        Ok(())
+        let violations = exclusive::check(self.events(), &self.all_resources_except(several));
+        violations.first().map_or(Ok(()), |violation| Err(violation.to_string()))
+    }
+
+    fn events(&self) -> impl Iterator<Item = Event<'_>> {
+        self.testimonies.iter().filter_map(|line| {
+            let (resource, task) = (line.resource.as_str(), line.task.as_str());
+            let kind = match line.phase {
+                _ if task == FENCED => EventKind::Fenced,
+                Phase::Begin => EventKind::Began { resource, task },
+                Phase::End => EventKind::Ended { resource, task, code: ResultCode(line.code?) },
+            };
+            Some(Event { at_us: line.at_us, node: &line.node, kind })
+        })
+    }
+
+    fn all_resources_except(&self, several: &BTreeSet<String>) -> Exclusive {
+        let resources = self.testimonies.iter().map(|line| &line.resource);
+        let resources = resources.filter(|&resource| !several.contains(resource));
+        Exclusive { resources: resources.cloned().collect(), promotable: BTreeSet::new() }
     }
 
     /// Number of a plan's orders that began within a period, in microseconds since the epoch.
@@ -178,29 +171,16 @@ impl Evidence {
         let Some(fenced_us) = self.fenced_after(node, lost_us) else {
             return Err(format!("{node} was never fenced"));
         };
-        let mut active: BTreeSet<&str> = BTreeSet::new();
-        for line in &self.testimonies {
-            let (here, lost) = (line.node == node, line.at_us >= lost_us);
-            match (line.task.as_str(), line.phase, line.code) {
-                ("start", Phase::Begin, _) if here && !lost => {
-                    active.insert(&line.resource);
-                }
-                ("stop", Phase::End, Some(0)) if here && !lost => {
-                    active.remove(line.resource.as_str());
-                }
-                ("start", Phase::Begin, _)
-                    if lost
-                        && !here
-                        && line.at_us < fenced_us
-                        && active.contains(line.resource.as_str()) =>
-                {
-                    let early_ms = (fenced_us - line.at_us) / 1000;
-                    let (resource, on) = (&line.resource, &line.node);
-                    return Err(format!("{resource} began on {on} {early_ms} ms before it"));
-                }
-                _ => {}
-            }
-        }
-        Ok(())
+        let loss = Event { at_us: lost_us, node, kind: EventKind::PoweredOff };
+        let before = self.events().filter(|event| event.at_us < lost_us);
+        let after = self.events().filter(|event| (lost_us..fenced_us).contains(&event.at_us));
+        let all = self.all_resources_except(&BTreeSet::new());
+        let violations = exclusive::check(before.chain([loss]).chain(after), &all);
+        // Instances of clones are active on several nodes, so only the second rule counts here.
+        let early = violations.iter().find(|violation| match violation {
+            Violation::BeforeFencing { holder, .. } => holder == node,
+            Violation::ActiveTwice { .. } => false,
+        });
+        early.map_or(Ok(()), |violation| Err(violation.to_string()))
     }
 }
