@@ -5,6 +5,7 @@ use clap::{Arg, Command, CommandFactory};
 use crate::cli::Cli;
 
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/commands.md");
+const COLUMNS: usize = 120;
 const UPDATE: &str = "LOCKSTEP_UPDATE=1 cargo test -p lockstep-node --lib manual";
 
 /// The generated part of the page, which follows its introduction.
@@ -35,7 +36,7 @@ fn section(command: &Command, parent: &Command, heading: &str) -> String {
     if let Some(examples) = command.get_after_long_help().or(command.get_after_help()) {
         shown = format!("{shown}\n\n{examples}");
     }
-    let about = escaped(&about.to_string());
+    let about = escaped(&about.to_string()).lines().map(wrapped).collect::<Vec<_>>().join("\n");
     let mut text = format!("\n{heading} {name}\n\n{about}\n\n```text\n{}\n```\n", shown.trim_end());
 
     let is_inherited = |argument: &Arg| {
@@ -82,6 +83,21 @@ fn meaning(argument: &Arg) -> String {
 fn row(first: &str, text: &str) -> String {
     let text = escaped(text).split_whitespace().collect::<Vec<_>>().join(" ");
     format!("| {} | {} |\n", first.replace('|', "\\|"), text.replace('|', "\\|"))
+}
+
+/// Breaks a line between words, at the width of the manual.
+fn wrapped(line: &str) -> String {
+    let mut lines: Vec<String> = Vec::new();
+    for word in line.split_whitespace() {
+        match lines.last_mut() {
+            Some(last) if last.chars().count() + word.chars().count() < COLUMNS => {
+                last.push(' ');
+                last.push_str(word);
+            }
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines.join("\n")
 }
 
 /// Keeps Markdown from hiding `<element>` outside of backquotes.
