@@ -26,6 +26,7 @@ use crate::api::types::{TroubleText, severity_text};
 use crate::model::cluster::fencings::FencingRecord;
 use crate::model::cluster::policy::guarded;
 
+pub(crate) use loops::repeated;
 pub(crate) use past::Past;
 
 /// A problem.

@@ -32,6 +32,7 @@ mod limits;
 mod open_orders;
 mod own_fencing;
 mod quorum_lost;
+mod repeats;
 mod round;
 mod suspension;
 mod take_over;
@@ -65,6 +66,7 @@ pub use guard::{Guard, GuardAct};
 pub use own_fencing::Reaction;
 use quorum_lost::QuorumLost;
 pub use quorum_lost::{Changed, Patience, WithoutQuorum};
+pub(crate) use repeats::Repeated;
 pub(crate) use take_over::Outlook;
 pub use take_over::{ByHand, TakeOverAnswer};
 
@@ -138,6 +140,9 @@ pub enum Input {
         index: u64,
         voters: BTreeSet<ControllerId>,
     },
+    /// The nodes whose controllers vote have changed. With this input, the shell undertakes to take the vote from
+    /// [`Controller::voter_to_be_fenced`].
+    VotingNodes { nodes: BTreeSet<String> },
     /// A snapshot that replaces the state.
     Restore {
         /// The encoded state.
@@ -283,6 +288,8 @@ pub struct Controller {
     /// Commands about nodes that were switched off without a quorum. They are proposed once this
     /// controller leads.
     switched_off: Vec<Command>,
+    /// The nodes whose controllers vote, if the shell has named them.
+    voting_nodes: BTreeSet<String>,
     inspections: u64,
 }
 
@@ -313,6 +320,7 @@ impl Controller {
             quorum_lost: None,
             leaving: None,
             switched_off: Vec::new(),
+            voting_nodes: BTreeSet::new(),
             inspections: 0,
         }
     }
@@ -398,6 +406,7 @@ impl Controller {
                     leading.announced.clear();
                 }
             }
+            Input::VotingNodes { nodes } => self.voting_nodes = nodes,
             Input::Restore { data } => {
                 let name = &self.settings.cluster;
                 self.cluster = Cluster::restore(name, &data, Arc::clone(&self.policy))?;
@@ -468,6 +477,9 @@ impl Controller {
         let applied = self.cluster.apply(index, entry);
         let accepted = applied.outcome.is_ok();
         self.followed.applied(&command);
+        if let Some(leading) = &mut self.leading {
+            leading.repeats.applied(&command, &applied.events, &self.cluster, now.monotonic_ms);
+        }
         out.extend(applied.events.into_iter().map(Effect::Event));
         if let Some(request) = request {
             out.push(Effect::Answered { request, index, outcome: applied.outcome });

@@ -386,6 +386,7 @@ impl Running {
         tasks.spawn(forwarder.clone().follow(group.clone()));
         tasks.spawn(proposer::run(*id, group.clone(), forwarder.clone(), core.clone()));
         tasks.spawn(membership.clone().promote());
+        tasks.spawn(membership.clone().watch_pair(group.clone()));
         tasks.spawn(listener::serve_joins(sockets.joins, doorkeeper, membership.clone()));
         tasks.spawn(keep_fresh(config, *id, files.clone(), credentials.clone()));
         tasks.spawn(listener::serve(sockets.nodes, about));

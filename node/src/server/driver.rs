@@ -21,6 +21,7 @@ mod log_lines;
 pub(crate) mod membership;
 pub(crate) mod metrics;
 mod others;
+mod pair;
 pub(crate) mod proposer;
 mod report;
 mod silence;

@@ -6,6 +6,7 @@ use super::past::FencingLoop;
 use super::{Past, Problem, Seen, failed};
 use crate::model::cluster::fencing_cause::FencingCause;
 use crate::model::cluster::status;
+use crate::model::controller::Repeated;
 
 /// A node that is held, or was fenced several times for one cause.
 pub(super) fn fenced_repeatedly(seen: &Seen<'_>, node: &str, past: &Past) -> Option<Problem> {
@@ -48,6 +49,22 @@ pub(super) fn fenced_repeatedly(seen: &Seen<'_>, node: &str, past: &Past) -> Opt
         }
     };
     Some(Problem { since: Some(first_at), latest: Some(latest_at), ..problem })
+}
+
+/// An action that the leader repeats with pauses.
+pub(crate) fn repeated(action: &Repeated) -> Problem {
+    let Repeated { resource, node, task, count, pause_s, failure } = action;
+    let text = match failure {
+        Some(_) => format!("The {task} of {resource} keeps failing on {node}"),
+        None => format!("The {task} of {resource} is repeated on {node} without progress"),
+    };
+    let result = failure.as_ref().map_or_else(String::new, |last| format!(", the latest {last}"));
+    Problem::new(Severity::Error, text)
+        .because(&format!("{count} attempts{result}; the next follows a pause of {pause_s} s"))
+        .of(resource)
+        .at(node)
+        .helped_by(format!("lockstep resource cleanup {resource}"))
+        .advised(format!("see `lockstep resource log {resource}`, fix the cause, then:"))
 }
 
 /// A length of time in its largest unit.

@@ -280,6 +280,7 @@ pub(in crate::cli) fn node_state(node: &NodeStatus) -> String {
     let mut state = match (node.online, node.connected) {
         (true, true) => "online",
         (true, false) => "online, not connected to this controller",
+        (false, true) if node.states.iter().any(|state| state == "held") => "offline",
         (false, true) => "offline, starting",
         (false, false) => "OFFLINE",
     }

@@ -44,6 +44,8 @@ pub(super) struct FencingLoops {
     /// For each node, one streak for each cause. The latest comes last.
     streaks: BTreeMap<String, Vec<Streak>>,
     held: BTreeSet<String>,
+    /// Nodes that were held, and that no plan has seen online since.
+    admitted: BTreeSet<String>,
 }
 
 impl Streak {
@@ -90,6 +92,11 @@ impl Cluster {
         self.additions.fencing_loops.held.contains(node)
     }
 
+    /// Whether a node was held, and has not been probed since.
+    pub(super) fn was_just_admitted(&self, node: &str) -> bool {
+        self.additions.fencing_loops.admitted.contains(node)
+    }
+
     /// Each node's latest streak of fencings; `None` if the group's level does not count them.
     pub(crate) fn fencing_streaks(&self) -> Option<impl Iterator<Item = (&str, &Streak)>> {
         let all = self.additions.fencing_loops.streaks.iter();
@@ -132,6 +139,7 @@ impl Cluster {
         loops.planned = planned;
         loops.streaks.retain(|node, _| status::node_id(&self.cib, node).is_some());
         loops.held.retain(|node| loops.streaks.contains_key(node));
+        loops.admitted.retain(|node| self.nodes.get(node).is_some_and(|record| !record.online));
     }
 
     /// Records that a take-over is fencing a lost node, for which there is no plan.
@@ -196,6 +204,7 @@ impl Cluster {
         }
         loops.streaks.remove(node);
         if loops.held.remove(node) {
+            loops.admitted.insert(node.clone());
             news.push(What::Admitted { node: node.clone() });
         }
     }

@@ -30,6 +30,10 @@ impl Cluster {
         let Some(remains) = told else {
             return false;
         };
+        if self.was_just_admitted(node) {
+            // The report may be from before the repair, and the next plan probes the node anyway.
+            return true;
+        }
         let resource = &report.resource;
         // The answer to a probe came from this agent, not from the configured one.
         status::forget_resource(&mut self.cib, node, resource);

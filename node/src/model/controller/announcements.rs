@@ -11,9 +11,17 @@ use crate::model::cluster::command::{Command, ControllerId};
 impl Controller {
     /// Whether this leader may make a learner a voter: it has announced at least the leader's own version. The present
     /// level would not be enough, because it may rise to that version before the learner votes.
+    ///
+    /// A single voter stays alone while an online node is to be fenced: that node may just have lost its vote.
     pub fn may_promote(&self, learner: ControllerId) -> bool {
         let announced = self.leading.as_ref().and_then(|leading| leading.announced.get(&learner));
-        announced.is_some_and(|version| *version >= self.version)
+        announced.is_some_and(|version| *version >= self.version) && !self.is_alone_and_fencing()
+    }
+
+    fn is_alone_and_fencing(&self) -> bool {
+        let mut online = self.cluster.nodes().iter().filter(|(_, record)| record.online);
+        self.cluster.voter_count() == 1
+            && online.any(|(node, _)| self.cluster.is_to_be_fenced(node))
     }
 
     /// Checks that this controller understands the commands of a version.

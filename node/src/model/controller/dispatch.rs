@@ -3,7 +3,7 @@
 //! `Dispatch::decide` says what to do with an action that is due, or why it has to wait. It changes nothing, so the
 //! status can ask the same question.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
@@ -25,6 +25,9 @@ use crate::model::cluster::action::{ends_service, is_own, resource};
 use crate::model::cluster::command::Command;
 use crate::model::cluster::transition::{Progress, Transition};
 use crate::model::orders::{ConnectionId, Order, OrderKey, ToExecutor, Work};
+
+/// Time for which a fencing waits until its target has lost its vote, in milliseconds.
+const VOTE_TAKEN_WITHIN_MS: u64 = 3_000;
 
 /// What to do with an action that is due.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,6 +65,12 @@ pub enum Wait {
     NodeIsBusy { node: String },
     /// The executor of this node is not connected.
     Disconnected { node: String },
+    /// Earlier plans contained it, too, and did not get further.
+    Repeated,
+    /// The target of a fencing is about to join.
+    Arrival { node: String },
+    /// The target of a fencing is one of two voters, and is about to lose its vote.
+    Vote { node: String },
 }
 
 impl std::fmt::Display for Wait {
@@ -80,6 +89,9 @@ impl std::fmt::Display for Wait {
             Self::FenceDevice => write!(f, "the fence device is in use, or has just failed"),
             Self::NodeIsBusy { node } => write!(f, "{node} has other actions to carry out first"),
             Self::Disconnected { node } => write!(f, "the executor of {node} is not connected"),
+            Self::Repeated => write!(f, "it was tried several times, so a pause comes first"),
+            Self::Arrival { node } => write!(f, "{node} is about to join"),
+            Self::Vote { node } => write!(f, "the controller of {node} gives up its vote first"),
         }
     }
 }
@@ -88,6 +100,7 @@ impl std::fmt::Display for Wait {
 struct Dispatch<'a> {
     cluster: &'a Cluster,
     peers: &'a BTreeMap<String, Peer>,
+    voting_nodes: &'a BTreeSet<String>,
     limits: Limits<'a>,
 }
 
@@ -119,7 +132,14 @@ impl Dispatch<'_> {
         if forgets_too_early(transition, synapse) {
             return Next::Wait(Wait::Stop);
         }
+        // The next plan waits for the rest of an abandoned one.
+        if transition.aborted.is_none() && leading.repeats.is_pausing(action, now.monotonic_ms) {
+            return Next::Wait(Wait::Repeated);
+        }
         if let Some(node) = action.node.as_ref().filter(|_| action.to_task() == Task::Fence) {
+            if let Some(wait) = self.wait_for_target(&node.name, leading, now) {
+                return Next::Wait(wait);
+            }
             if !self.may_fence(action, leading, now) {
                 return Next::Wait(Wait::FenceDevice);
             }
@@ -156,6 +176,17 @@ impl Dispatch<'_> {
                 }
             }
         }
+    }
+
+    /// Waits that keep one incident from leading to two fencings.
+    fn wait_for_target(&self, node: &str, leading: &Leading, now: Moment) -> Option<Wait> {
+        if self.peers.contains_key(node) && leading.is_changing(node) {
+            return Some(Wait::Arrival { node: node.to_owned() });
+        }
+        let is_in_time =
+            now.monotonic_ms.saturating_sub(leading.planned_at_ms) < VOTE_TAKEN_WITHIN_MS;
+        (is_in_time && voter_to_be_fenced(self.voting_nodes, self.cluster) == Some(node))
+            .then(|| Wait::Vote { node: node.to_owned() })
     }
 
     /// Whether a node may be fenced now: not right after a failure, and not while a device that it
@@ -196,7 +227,12 @@ impl Controller {
         let mut candidates =
             ended.map_or_else(|| transition.candidates(), |key| round.after(key, transition));
         let limits = Limits { transition, capacities: &self.capacities, bounds: &round.bounds };
-        let dispatch = Dispatch { cluster: &self.cluster, peers: &self.peers, limits };
+        let dispatch = Dispatch {
+            cluster: &self.cluster,
+            peers: &self.peers,
+            voting_nodes: &self.voting_nodes,
+            limits,
+        };
         while let Some(synapse) =
             candidates.next_with_room(|node| limits.has_room(node, &round.jobs))
         {
@@ -242,7 +278,12 @@ impl Controller {
         };
         let bounds = Bounds::of(transition, &self.cluster, &self.capacities);
         let limits = Limits { transition, capacities: &self.capacities, bounds: &bounds };
-        let dispatch = Dispatch { cluster: &self.cluster, peers: &self.peers, limits };
+        let dispatch = Dispatch {
+            cluster: &self.cluster,
+            peers: &self.peers,
+            voting_nodes: &self.voting_nodes,
+            limits,
+        };
         let jobs = limits.jobs(&leading.open_orders);
         let due = transition.due().filter_map(|synapse| {
             let key = dispatch.key(transition.action(synapse));
@@ -253,6 +294,22 @@ impl Controller {
         });
         due.collect()
     }
+
+    /// The one of two voting nodes that the latest plan fences. With its vote, the fencing would cost the quorum.
+    pub fn voter_to_be_fenced(&self) -> Option<&str> {
+        voter_to_be_fenced(&self.voting_nodes, &self.cluster)
+    }
+}
+
+fn voter_to_be_fenced<'n>(
+    voting_nodes: &'n BTreeSet<String>,
+    cluster: &Cluster,
+) -> Option<&'n str> {
+    if voting_nodes.len() != 2 {
+        return None;
+    }
+    let mut targets = voting_nodes.iter().filter(|node| cluster.is_to_be_fenced(node));
+    targets.next().filter(|_| targets.next().is_none()).map(String::as_str)
 }
 
 /// The plan that is being carried out, if any.

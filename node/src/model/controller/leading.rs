@@ -15,6 +15,7 @@ use super::delays::Delays;
 use super::fencing::resets::Reset;
 use super::fencing::retry::Retries;
 use super::open_orders::OpenOrder;
+use super::repeats::Repeats;
 use super::round::{Cause, Round};
 use super::{Controller, Effect, Joined, Peer, Settings, propose, tell};
 use crate::base::moment::Moment;
@@ -95,11 +96,12 @@ pub(super) struct Leading {
     /// have not reported anything newer.
     origins: Option<(u64, Origins)>,
     /// When the last plan was made, or this leadership began.
-    planned_at_ms: u64,
+    pub(super) planned_at_ms: u64,
     /// When something last happened that may affect the plan.
     changed_at_ms: u64,
     /// Failed fencings that will be repeated.
     pub(super) retries: Retries,
+    pub(super) repeats: Repeats,
     arrivals: Arrivals,
     pub(super) delays: Delays,
     /// Set while a plan is being carried out.
@@ -162,6 +164,7 @@ impl Leading {
             planned_at_ms: now_ms,
             changed_at_ms: now_ms,
             retries: Retries::default(),
+            repeats: Repeats::default(),
             arrivals: Arrivals::default(),
             delays: Delays::default(),
             round: None,
@@ -218,6 +221,11 @@ impl Leading {
     /// Whether an executor has reported its orders under way.
     pub(super) fn stands(&self, node: &str) -> bool {
         self.nodes.get(node).is_some_and(|following| following.standing)
+    }
+
+    /// Whether the arrival or loss of a node has been proposed but not applied.
+    pub(super) fn is_changing(&self, node: &str) -> bool {
+        self.nodes.get(node).is_some_and(|following| following.proposed_change)
     }
 
     /// A command was applied that this leader may have proposed.

@@ -14,6 +14,7 @@ use crate::api::types::ControllerLinks;
 use crate::host::fabric::{Answer, Asked};
 use crate::host::security::files::Files;
 use crate::model::cluster::feature::Feature;
+use crate::model::controller::Repeated;
 
 /// The path of the request. It is not part of the API.
 const PATH: &str = "/v1/own-facts";
@@ -32,6 +33,8 @@ pub(crate) struct OwnFacts {
     pub(crate) refused: Vec<(String, String)>,
     /// Actions that are due and have to wait, by their orders, with the reasons.
     pub(crate) held: BTreeMap<String, String>,
+    /// Actions that are repeated with pauses.
+    pub(crate) repeated: Vec<Repeated>,
     /// The state of its links to the other controllers.
     pub(crate) links: Vec<ControllerLinks>,
 }
@@ -67,8 +70,10 @@ impl CoreHandle {
     }
 
     async fn own_facts(&self) -> OwnFacts {
-        let known = self.ask(|view| (view.config(), view.time().seconds, view.held())).await;
-        let Some((config, now, held)) = known else {
+        let known = self
+            .ask(|view| (view.config(), view.time().seconds, view.held(), view.repeated()))
+            .await;
+        let Some((config, now, held, repeated)) = known else {
             return OwnFacts::default();
         };
         let node = config.node.clone();
@@ -81,6 +86,7 @@ impl CoreHandle {
             refused: self.refused_connections(),
             links: self.link_states(),
             held,
+            repeated,
         }
     }
 

@@ -73,6 +73,16 @@ impl<'c> View<'c> {
         self.core.controller.may_promote(learner)
     }
 
+    /// The one of two voting nodes that is to be fenced.
+    pub(super) fn voter_to_be_fenced(&self) -> Option<String> {
+        self.core.controller.voter_to_be_fenced().map(str::to_owned)
+    }
+
+    /// The actions that this leader repeats with pauses.
+    pub(super) fn repeated(&self) -> Vec<crate::model::controller::Repeated> {
+        self.core.controller.repeated()
+    }
+
     /// The present time.
     pub fn now(&self) -> Moment {
         self.core.about.clock.moment()
@@ -132,6 +142,7 @@ impl<'c> View<'c> {
             whereabouts: self.core.cached.whereabouts.get(cluster.index(), read),
             online: online.collect(),
             connected: controller.connected().map(str::to_owned).collect(),
+            held: cluster.nodes().keys().filter(|node| cluster.is_held(node)).cloned().collect(),
             alone: status.no_quorum.is_some().then(|| controller.changed_without_quorum()),
             status,
         }

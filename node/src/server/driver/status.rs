@@ -38,6 +38,8 @@ pub(crate) struct Draft {
     pub(super) online: BTreeMap<String, bool>,
     /// The nodes whose executors are connected.
     pub(super) connected: BTreeSet<String>,
+    /// The nodes that are held out of the cluster.
+    pub(super) held: BTreeSet<String>,
     /// Without a quorum: what has happened on this node since.
     pub(super) alone: Option<Changed>,
 }
@@ -67,7 +69,8 @@ impl Draft {
             } else {
                 (node.online, node.online)
             };
-            let states = node.states.into_iter().map(str::to_owned).collect();
+            let held = self.held.contains(&node.name).then_some("held");
+            let states = node.states.into_iter().chain(held).map(str::to_owned).collect();
             NodeStatus { name: node.name, online, connected, states }
         };
         let (members, others): (Vec<_>, Vec<_>) =

@@ -19,6 +19,7 @@ pub(super) async fn with_problems(
     seen: Option<Document>,
 ) -> Status {
     // Drills are about the whole cluster, and say nothing while it has no quorum.
+    let is_restricted = seen.is_some();
     let is_shown = seen.is_none() && status.no_quorum.is_none();
     let reserve = core.reserve().await.filter(|_| is_shown);
     let asked = core.ask(|view| {
@@ -35,7 +36,10 @@ pub(super) async fn with_problems(
     };
     // On a thread of its own, because the engine needs some time for a large cluster.
     let found = tokio::task::spawn_blocking(move || problems::overview(&cib, now, &past));
-    let (overview, facts) = tokio::join!(found, core.facts());
+    let (overview, mut facts) = tokio::join!(found, core.facts());
+    if is_restricted {
+        facts.iter_mut().for_each(|facts| facts.repeated.clear());
+    }
     let (overview, outlook) = (overview.unwrap_or_default(), core.outlook().await);
     let known = Known { overview, voters: core.voters(), outlook, facts, reserve };
     known.judge(&mut status);
@@ -80,6 +84,7 @@ impl Known {
                     all.push(problem);
                 }
             }
+            all.extend(facts.repeated.iter().map(problems::repeated));
             add_reasons(status, facts);
         }
         all.extend(problems);

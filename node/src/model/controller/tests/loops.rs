@@ -52,7 +52,8 @@ pub(super) fn fencings(sim: &Sim) -> usize {
 fn problems(sim: &Sim) -> Vec<String> {
     let cluster = sim.leading().cluster();
     let past = Past::of(cluster, std::iter::empty(), 1_000);
-    let all = problems::overview(cluster.cib(), Timestamp::utc(1_000), &past).problems;
+    let mut all = problems::overview(cluster.cib(), Timestamp::utc(1_000), &past).problems;
+    all.extend(sim.leading().repeated().iter().map(problems::repeated));
     all.iter()
         .map(|one| format!("{} -> {}", one.text, one.command.as_deref().unwrap_or("")))
         .collect()
@@ -61,6 +62,76 @@ fn problems(sim: &Sim) -> Vec<String> {
 fn cleanup(resource: Option<&str>, node: Option<&str>) -> Command {
     let (resource, node) = (resource.map(str::to_owned), node.map(str::to_owned));
     Command::Cleanup { what: Cleanup { resource, node, ..Cleanup::default() } }
+}
+
+/// Lets the start of `db` fail for this many seconds. Returns the number of attempts.
+fn fail_starts(sim: &mut Sim, seconds: u64) -> usize {
+    let attempts = |_| {
+        let failed = sim.play_failing(|_, operation| {
+            (&*operation.resource, &*operation.task) == ("db", "start")
+        });
+        sim.pass_time(1_000);
+        failed
+    };
+    (0..seconds).map(attempts).sum()
+}
+
+#[test]
+fn an_action_that_keeps_failing_is_repeated_with_growing_pauses() {
+    let mut sim = started(CIB);
+    assert_eq!(fail_starts(&mut sim, 1), 3);
+    assert_eq!(fail_starts(&mut sim, 63), 6, "after 1, 2, 4, 8, 16 and 32 s");
+    assert_eq!(fail_starts(&mut sim, 600), 10, "once a minute");
+    assert!(sim.planned() < 25, "{} plans", sim.planned());
+    assert_eq!(runs_on(&sim, "web"), ["n3"]);
+    let said = "The start of db keeps failing on n1: 19 attempts, the latest failed with code 1; \
+        the next follows a pause of 60 s -> lockstep resource cleanup db";
+    assert!(problems(&sim).contains(&said.to_owned()), "{:#?}", problems(&sim));
+    sim.pass_time(60_000);
+    sim.play();
+    assert_eq!(runs_on(&sim, "db"), ["n1"]);
+    assert_eq!(sim.leading().repeated(), []);
+}
+
+#[test]
+fn urgent_work_does_not_wait_for_a_pause() {
+    let pausing = || {
+        let mut sim = started(CIB);
+        fail_starts(&mut sim, 65);
+        assert!(!sim.runs("start"));
+        sim
+    };
+    let mut sim = pausing();
+    sim.power_off("n3");
+    sim.pass_time(1_100);
+    assert!(sim.runs("fence"), "a lost node");
+
+    let mut sim = pausing();
+    sim.propose(cleanup(Some("db"), None));
+    sim.play();
+    assert_eq!(runs_on(&sim, "db"), ["n1"], "a repair");
+
+    let mut sim = pausing();
+    sim.propose(Command::Disable { resource: "web".into() });
+    fail_starts(&mut sim, 1);
+    assert_eq!(runs_on(&sim, "web"), [""; 0], "a change");
+}
+
+#[test]
+fn plans_that_succeed_and_never_get_anywhere_are_slowed_down() {
+    let again = [step("db_start_0", "n1", &[])];
+    let mut sim = Sim::running(&[again.as_slice(); 20]);
+    let mut starts = 0;
+    while sim.runs("start") {
+        starts += 1;
+        // The agent sets an attribute, which calls for the next plan.
+        let (node, name, value) = ("n1".into(), "score".into(), Some(format!("{starts}")));
+        sim.propose(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
+        sim.play_one();
+    }
+    assert_eq!(starts, 10);
+    sim.pass_time(1_000);
+    assert!(sim.runs("start"));
 }
 
 /// Boots n2, on which `db` can be neither checked nor stopped, like a former primary database.
@@ -126,6 +197,17 @@ fn only_a_cleanup_of_a_held_node_lets_it_in_and_ends_the_alarm() {
 }
 
 #[test]
+fn what_an_executor_saw_before_the_repair_does_not_count_against_its_node() {
+    let mut sim = held();
+    boot_broken(&mut sim, 5);
+    sim.pass_time(5_000);
+    sim.play_failing(|node, _| node == "n2");
+    sim.propose(cleanup(None, Some("n2")));
+    sim.play();
+    assert_eq!(problems(&sim), [""; 0]);
+}
+
+#[test]
 fn losses_hold_a_node_only_if_it_never_got_back_to_work() {
     for recovers in [true, false] {
         let mut sim = settled();
@@ -167,4 +249,24 @@ fn a_node_that_is_back_before_the_result_of_its_fencing_joins_after_it() {
     assert!(!is_online(&sim, "n3"));
     sim.play();
     assert_eq!((runs_on(&sim, "web"), fencings(&sim)), (vec!["n3".to_owned()], 1));
+}
+
+#[test]
+fn one_of_two_voters_is_fenced_when_it_has_lost_its_vote_or_that_takes_too_long() {
+    let voting =
+        |nodes: &[&str]| Input::VotingNodes { nodes: nodes.iter().map(|&n| n.into()).collect() };
+    for loses_vote in [true, false] {
+        let mut sim = settled();
+        sim.deliver(0, voting(&["n1", "n2"]));
+        sim.propose(Command::Fence { node: "n2".into(), action: None });
+        sim.pass_time(2_000);
+        assert!(!sim.runs("fence"));
+        assert_eq!(sim.leading().voter_to_be_fenced(), Some("n2"));
+        if loses_vote {
+            sim.deliver(0, voting(&["n1"]));
+        } else {
+            sim.pass_time(1_000);
+        }
+        assert!(sim.runs("fence"));
+    }
 }
