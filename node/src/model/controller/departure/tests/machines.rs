@@ -92,7 +92,7 @@ impl Machines {
 
     pub(super) fn running(count: usize, policy: &str) -> Self {
         let mut machines = Self::unconfigured(count);
-        // The nodes are in the configuration by now.
+        // Their arrival has added the nodes to the configuration.
         let nodes: String = (0..count)
             .map(|at| format!(r#"<node id="{}" uname="{}"/>"#, at + 1, name(at)))
             .collect();
