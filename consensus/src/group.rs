@@ -7,7 +7,7 @@
 //! - the election timer (`timer`): raft's own would use the thread's random numbers;
 //! - writes are batched and confirmed later (`writes`, `ready`): messages that depend on a write wait for it, and
 //!   everything else continues;
-//! - results of proposals reach their senders, and reads are retried (`requests`);
+//! - results of proposals reach their senders, and reads are retried (`requests`, `read_attempts`);
 //! - membership changes are applied, and remembered by index for snapshots (`membership`);
 //! - half of the voters can continue once the others are switched off ([`takeover`]).
 
@@ -22,6 +22,7 @@ mod logger;
 mod membership;
 mod mirror;
 mod position;
+mod read_attempts;
 mod ready;
 mod requests;
 pub mod takeover;
@@ -131,6 +132,8 @@ pub struct Group {
     timer: ElectionTimer,
     writes: Writes,
     requests: Requests,
+    /// Number of times that a read was handed to raft.
+    read_attempts: u64,
     members: MembersLog,
     /// Whether raft counts votes by the end of the log, not by the members that are in force.
     counts_by_log: bool,
@@ -188,6 +191,7 @@ impl Group {
             timer: ElectionTimer::new(&config),
             writes: Writes::new(hard_state),
             requests: Requests::new(&config),
+            read_attempts: 0,
             members: MembersLog::new(start, members),
             counts_by_log: false,
             in_step: InStep::default(),

@@ -1,5 +1,6 @@
 //! Handles messages from peers.
 
+use bytes::Bytes;
 use raft::StateRole;
 
 use super::io::Malformed;
@@ -71,12 +72,13 @@ impl Group {
             self.count_by_log(self.node.raft.raft_log.applied);
         }
         let raft = &self.node.raft;
-        // Raft would pass a question for the leader on, in the asker's name. The asker will hear
-        // who leads, and ask again.
-        if let Body::Plain(Plain::ReadIndex { .. }) = &message.body
-            && (raft.state != StateRole::Leader || raft.pending_read_count() >= requests::MAX_OPEN)
-        {
-            return;
+        if let Body::Plain(Plain::ReadIndex { context }) = &mut message.body {
+            // A follower's raft would forward the request in the sender's name. The sender will learn who leads, and
+            // ask again.
+            if raft.state != StateRole::Leader || raft.pending_read_count() >= requests::MAX_OPEN {
+                return;
+            }
+            *context = Bytes::from(self.new_context(context)).into();
         }
         if let Body::Snapshot(snapshot) = &mut message.body {
             // The snapshot may be older than the change that made this node a member, which is

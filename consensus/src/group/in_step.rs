@@ -83,7 +83,6 @@ impl Group {
                 mark
             }
         };
-        // Without effect as long as the leader has committed nothing in its term.
-        self.node.read_index(mark.to_vec());
+        self.attempt_read(&mark);
     }
 }

@@ -15,7 +15,7 @@
 
 use raft::{Ready, eraftpb};
 
-use super::{Apply, Group, MembersChanged, convert};
+use super::{Apply, Group, MembersChanged, convert, read_attempts};
 use crate::message::Message;
 use crate::types::{BOOTSTRAP_INDEX, Committed, EntryKind, Snapshot};
 
@@ -40,8 +40,9 @@ impl Group {
         let mut ready = self.node.ready();
         self.take_writes(&mut ready);
         for state in ready.take_read_states() {
-            self.requests.read_answered(&state.request_ctx, state.index);
-            self.in_step.answered(&state.request_ctx, state.index);
+            let mark = read_attempts::mark_of(&state.request_ctx);
+            self.requests.read_answered(mark, state.index);
+            self.in_step.answered(mark, state.index);
         }
         let committed = ready.take_committed_entries();
         self.node.advance_append_async(ready);
@@ -120,6 +121,7 @@ impl Group {
         messages
             .iter()
             .filter_map(|message| convert::message_from_raft(message, snapshot))
+            .map(read_attempts::restore_context)
             .map(|message| self.as_claim(message))
             .collect()
     }

@@ -200,9 +200,7 @@ impl Group {
             since: self.ticks,
             index: None,
         });
-        // Without a leader, or before it has committed anything in its term, this has no effect;
-        // then it is asked again.
-        self.node.read_index(mark.to_vec());
+        self.attempt_read(&mark);
     }
 
     fn propose_gathered(&mut self) {
@@ -250,7 +248,7 @@ impl Group {
         self.requests.open_reads -= given_up.len();
         self.effects.rejected.extend(given_up.into_iter().map(|id| (id, Rejection::NoLeader)));
         for mark in again {
-            self.node.read_index(mark.to_vec());
+            self.attempt_read(&mark);
         }
 
         // A leader knows what becomes of its entries. One that was, may never hear of it.

@@ -4,6 +4,7 @@
 
 use super::convert::{members_change, take_over};
 use super::io::Malformed;
+use super::read_attempts::NUMBER_BYTES;
 use crate::message::{Body, MAX_MARK, Message, Plain, TakeOverPoll};
 use crate::types::{Entry, EntryKind, MAX_INDEX, Members, NodeId, Role, Snapshot};
 
@@ -115,7 +116,11 @@ fn check_plain(plain: &Plain, message: &Message, view: View) -> Check {
             check_mark(context, false)
         }
         Plain::TimeoutNow => Ok(()),
-        Plain::ReadIndex { context } => check_mark(context, true),
+        Plain::ReadIndex { context } => {
+            // The leader's heartbeats carry the mark together with the number of the attempt.
+            ensure(context.len() + NUMBER_BYTES <= MAX_MARK, "the mark of a read is too long")?;
+            check_mark(context, true)
+        }
         Plain::ReadIndexResponse { index: at, context } => {
             index(*at)?;
             check_mark(context, true)
