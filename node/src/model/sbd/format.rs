@@ -55,7 +55,7 @@ pub enum DiskError {
     NotKept,
     #[error("the target does not watch it")]
     NotWatched,
-    #[error("the message was erased")]
+    #[error("the message was erased or replaced")]
     Erased,
 }
 
@@ -110,6 +110,12 @@ impl Mailbox {
     /// tell this from a pill that was erased unread.
     pub(super) fn receipt() -> Self {
         Self { message: Message::Clear, sender: "(restarted)".to_owned() }
+    }
+
+    /// The mailbox as it is read back from a disk, which cuts long names.
+    pub(super) fn as_stored(&self) -> Self {
+        let sender: Vec<u8> = self.sender.bytes().take(NAME_AT.len()).collect();
+        Self { message: self.message, sender: String::from_utf8_lossy(&sender).into_owned() }
     }
 }
 

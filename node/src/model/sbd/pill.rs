@@ -53,10 +53,11 @@ impl Pill {
         Ok(slot)
     }
 
-    /// Checks that the pill was not erased, for example by `sbd message NODE clear`.
+    /// Checks that the pill was not erased, for example by `sbd message NODE clear`. Another sender's pill does not
+    /// count: it may have been written after an erasure, so that the target's time is not over yet.
     pub fn confirm(&self, sectors: impl Sectors) -> Result<Slot, DiskError> {
         let (slot, mailbox) = self.watched_slot(&Disk::open(sectors)?)?;
-        let holds = mailbox.message.is_pill() || mailbox == Mailbox::receipt();
+        let holds = mailbox == self.mailbox.as_stored() || mailbox == Mailbox::receipt();
         if holds { Ok(slot) } else { Err(DiskError::Erased) }
     }
 

@@ -108,6 +108,19 @@ fn a_pill_counts_only_while_it_is_in_the_announced_slot() {
 }
 
 #[test]
+fn a_later_pill_of_another_sender_does_not_confirm_an_erased_pill() {
+    let mut memory = Memory::formatted(1, 512);
+    let pill = pill_for(&mut memory);
+    pill.deliver(&mut memory).unwrap();
+    memory.post(Message::Clear);
+    let mut later = pill.clone();
+    later.mailbox.sender = "a-name-that-the-disk-cuts.".repeat(4);
+    later.deliver(&mut memory).unwrap();
+    assert!(matches!(pill.confirm(&mut memory), Err(DiskError::Erased)));
+    later.confirm(&mut memory).unwrap();
+}
+
+#[test]
 fn two_paths_to_one_disk_count_once() {
     let mut pill = pill_for(&mut Memory::formatted(1, 512));
     pill.watch.slots.resize(3, None);
