@@ -27,9 +27,15 @@ impl Random {
         ((u128::from(self.draw()) * u128::from(bound)) >> 64) as u64
     }
 
-    /// Whether something happens that does so `per_mille` times in a thousand.
+    /// True in `times` of a thousand calls.
+    pub fn per_mille(&mut self, times: u64) -> bool {
+        self.below(1000) < times
+    }
+
+    /// The released name of [`Self::per_mille`].
+    #[deprecated(note = "use `per_mille`, which names the unit")]
     pub fn chance(&mut self, per_mille: u64) -> bool {
-        self.below(1000) < per_mille
+        self.per_mille(per_mille)
     }
 
     /// One of `items`; `None` if there are none.

@@ -31,6 +31,7 @@ mod guard;
 mod half_open;
 mod harmless;
 mod members;
+pub mod mode;
 mod moments;
 mod network;
 mod operations;
@@ -39,6 +40,7 @@ pub(crate) mod policy;
 mod scenario;
 pub mod seed_list;
 pub mod selection;
+mod settings;
 mod shared_disks;
 mod situations;
 mod supplies;
@@ -56,58 +58,54 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 pub use bugs::{BUGS, Bug};
 pub use moments::Moment;
 pub use scenario::Profile;
+pub use settings::{SimSettings, run};
 pub use situations::{Ending, Situation};
 pub use trace::Tracing;
 
 use founding::Site;
+use mode::Mode;
 use world::World;
 
-/// The settings of a run.
+/// One run of the simulator.
 #[derive(Clone, Debug)]
-pub struct SimSettings {
+pub struct Simulation {
     /// Seed of everything random in the run.
     pub seed: u64,
+    pub mode: Mode,
     /// A bug to plant.
     pub bug: Option<Bug>,
     /// The kind of run; the seed chooses it if it is not given.
     pub profile: Option<Profile>,
-    /// Whether there are two or four controllers, of which half may go on alone.
-    pub halves: bool,
-    /// Whether each machine has a watchdog that the others count on, and no device fences any.
-    pub watchdogs: bool,
-    /// Whether machines are fenced through shared disks.
-    pub disks: bool,
-    /// Whether faults also strike when something is half done, not only at random times.
-    pub aimed: bool,
-    /// Whether the only faults are those that must do no harm: short pauses, or cuts of one of two links.
-    pub harmless: bool,
-    /// Whether the cluster has 200 workers and 5,000 resources.
-    pub huge: bool,
-    /// Whether machines found a cluster from `corosync.conf`, instead of running one.
-    pub founding: bool,
     /// When to stop and look, in virtual microseconds.
     pub until_us: Option<u64>,
     /// The lines of the trace that are kept or printed.
     pub tracing: Tracing,
 }
 
-impl SimSettings {
-    /// A run of the seed's choice.
-    pub fn new(seed: u64) -> Self {
-        Self {
-            seed,
-            bug: None,
-            profile: None,
-            halves: false,
-            watchdogs: false,
-            disks: false,
-            aimed: false,
-            harmless: false,
-            huge: false,
-            founding: false,
-            until_us: None,
-            tracing: Tracing::Last,
-        }
+impl Simulation {
+    /// A whole run of the seed's choice, without a planted bug.
+    pub fn new(seed: u64, mode: Mode) -> Self {
+        Self { seed, mode, bug: None, profile: None, until_us: None, tracing: Tracing::Last }
+    }
+
+    /// Plays the run. A panic of a core is a finding.
+    pub fn run(&self) -> Report {
+        let seed = self.seed;
+        let mode = self.bug.map_or(self.mode, |bug| bug.adapt(self.mode, seed));
+        let Some(setup) = mode.setup(seed) else {
+            let mut site = Site::new(self);
+            let finding = find(|| site.run());
+            let (trace, fingerprint) = site.trace.into_parts();
+            let (summary, situations) = (site.summary, BTreeSet::new());
+            return Report { seed, summary, situations, finding, trace, cib: None, fingerprint };
+        };
+        let mut world = World::new(self, setup);
+        let finding = find(|| world.run());
+        let cib = world.latest_cib();
+        let (summary, situations, trace) = world.into_parts();
+        let situations = situations.into_reached();
+        let (trace, fingerprint) = trace.into_parts();
+        Report { seed, summary, situations, finding, trace, cib, fingerprint }
     }
 }
 
@@ -174,25 +172,6 @@ pub struct Report {
     pub cib: Option<String>,
     /// Digest of the whole trace and of every event's time: equal runs have equal ones.
     pub fingerprint: u64,
-}
-
-/// Runs one seed. A panic of a core is a finding.
-pub fn run(settings: &SimSettings) -> Report {
-    let seed = settings.seed;
-    if settings.founding || settings.bug.is_some_and(Bug::is_in_founding) {
-        let mut site = Site::new(settings);
-        let finding = find(|| site.run());
-        let (trace, fingerprint) = site.trace.into_parts();
-        let (summary, situations) = (site.summary, BTreeSet::new());
-        return Report { seed, summary, situations, finding, trace, cib: None, fingerprint };
-    }
-    let mut world = World::new(settings);
-    let finding = find(|| world.run());
-    let cib = world.latest_cib();
-    let (summary, situations, trace) = world.into_parts();
-    let situations = situations.into_reached();
-    let (trace, fingerprint) = trace.into_parts();
-    Report { seed, summary, situations, finding, trace, cib, fingerprint }
 }
 
 /// The rule that a run breaks, if any.

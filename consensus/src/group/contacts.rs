@@ -1,23 +1,22 @@
-//! Tracks which voters this member hears, and since when it has not heard the others.
+//! Tracks when each voter was last heard, and which voters are missing.
 //!
-//! Only leaders and their followers exchange messages all the time. So a follower only judges its
-//! leader. It judges the others from the moment when it has no leader, because then all live
-//! members ask each other for votes.
+//! Only leaders and their followers exchange messages all the time. So a follower can only miss its
+//! leader. Once it has no leader, it can miss the other voters too, because then all live voters
+//! ask each other for votes.
 
 use std::collections::BTreeMap;
 
 use super::GroupConfig;
 use crate::types::{Members, NodeId};
 
-/// A connection that closed is often opened again at once; this many heartbeats it may take.
+/// Time for a closed connection to open again before its peer counts as missing, in heartbeats.
 const REOPEN_HEARTBEATS: u64 = 3;
 
 #[derive(Debug)]
 pub(super) struct Contacts {
-    /// Number of silent ticks after which a peer counts as missing that talks all the time.
+    /// Silence after which a peer that sends or answers heartbeats counts as missing, in ticks.
     regular_ticks: u64,
-    /// Number of silent ticks after which a peer counts as missing that only asks for votes now and
-    /// then.
+    /// Silence after which a peer that only asks for votes counts as missing, in ticks.
     rare_ticks: u64,
     reopen_ticks: u64,
     peers: BTreeMap<NodeId, Contact>,
@@ -35,9 +34,9 @@ struct Contact {
 /// The peers that a member hears regularly.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Hears {
-    /// All members, because this one leads.
+    /// All members, because this member leads.
     All,
-    /// This leader, which hears the others.
+    /// Only the leader, because this member follows it.
     Leader(NodeId),
     /// Voters that ask for votes.
     Candidates,
@@ -76,11 +75,11 @@ impl Contacts {
                 closed: None,
                 is_missing: false,
             });
-            let patience = match hears {
+            let limit_ticks = match hears {
                 Hears::All => self.regular_ticks,
                 Hears::Leader(leader) if leader == id => self.regular_ticks,
                 Hears::Leader(_) => {
-                    // Either the leader hears it, or no member does: this one cannot tell.
+                    // Followers exchange no messages, so the silence of another follower means nothing.
                     contact.heard = tick;
                     contact.is_missing = false;
                     continue;
@@ -88,7 +87,7 @@ impl Contacts {
                 Hears::Candidates => self.rare_ticks,
             };
             let is_closed = contact.closed.is_some_and(|closed| tick - closed >= self.reopen_ticks);
-            contact.is_missing |= is_closed || tick - contact.heard >= patience;
+            contact.is_missing |= is_closed || tick - contact.heard >= limit_ticks;
         }
     }
 

@@ -23,7 +23,7 @@ use crate::types::{Members, NodeId, TakeOver};
 pub(super) const MAX_TOGETHER: usize = 4;
 
 impl Group {
-    /// Has votes counted by the end of the log, as far as `applied` is behind it.
+    /// Makes raft count votes by the last membership change after index `applied`, if there is one.
     pub(super) fn count_by_log(&mut self, applied: u64) {
         let mut now = self.members.now().clone();
         let mut electorate = None;
@@ -32,11 +32,11 @@ impl Group {
             if kind == EntryType::EntryNormal {
                 continue;
             }
-            // A change that would have no effect when it is applied has none now.
+            // An invalid change is ignored when it is applied, so it is ignored here as well.
             let Ok(after) = members_at(&self.config, &now, entry) else {
                 continue;
             };
-            // Also of those who took part in a take-over and are no members after it.
+            // A take-over needs the votes of all participants, even of those that it removes.
             let took_part = match kind {
                 EntryType::EntryConfChange => take_over(&entry.context).ok(),
                 _ => None,
@@ -65,12 +65,12 @@ impl Group {
         self.node.raft.prs().conf().voters().ids().iter().collect()
     }
 
-    /// Has raft count by these members, and keep what it knows of the logs of those who stay.
+    /// Replaces raft's configuration with these members. Members that stay keep their replication progress.
     fn count_by(&mut self, members: &Members) {
         let fresh = match raft_of(&self.config, members) {
             Ok(fresh) => fresh,
             Err(error) => {
-                // They were checked; raft continues with the present ones.
+                // The members were validated earlier. Raft keeps its present configuration.
                 tracing::error!(%error, ?members, "raft does not take these members");
                 return;
             }
@@ -81,7 +81,7 @@ impl Group {
         for (id, progress) in counted.iter_mut() {
             *progress = raft.prs().get(*id).cloned().unwrap_or_else(|| {
                 let mut progress = raft::Progress::new(next, MAX_INFLIGHT);
-                // As raft does it: it has had no time to say anything.
+                // Like raft, count a new member as active: it has had no time to answer yet.
                 progress.recent_active = true;
                 progress
             });
@@ -106,7 +106,8 @@ pub(super) fn members_at(
     Ok(members_after(before, &change, &conf))
 }
 
-/// A decision needs each of the voters. Raft knows majorities only: of two that is both.
+/// A configuration in which a decision needs every voter. Raft only counts majorities. A majority of two is both, so
+/// two pairs in a joint configuration require all four.
 pub(super) fn all_of(members: &Members) -> Members {
     let mut voters = members.voters.iter().copied();
     Members {
@@ -116,10 +117,10 @@ pub(super) fn all_of(members: &Members) -> Members {
     }
 }
 
-/// A decision needs a majority of the voters before and after a change.
+/// A configuration in which a decision needs the majorities before and after a change.
 fn both(before: &Members, after: &Members) -> Members {
     let both = match (before.is_joint(), after.is_joint()) {
-        // One of the two has them both already.
+        // A joint configuration already contains both sets of voters.
         (_, true) => after.clone(),
         (true, false) => before.clone(),
         (false, false) if before.voters == after.voters => after.clone(),
@@ -138,7 +139,7 @@ fn both(before: &Members, after: &Members) -> Members {
     Members { auto_leave: false, ..both }
 }
 
-/// A raft that has done nothing yet: it knows what becomes of members.
+/// A new raft instance with these members, used only to compute configurations.
 fn raft_of(config: &GroupConfig, members: &Members) -> raft::Result<RawNode<Mirror>> {
     let new = bootstrapped(&bootstrap(members.clone()));
     let mirror = Mirror::new(new.hard_state, new.snapshot, Vec::new());

@@ -10,12 +10,12 @@ use crate::log::Batch;
 use crate::message::Message;
 use crate::types::{Committed, Members, MembersChange, NodeId, RoleChange, Snapshot};
 
-/// One thing that happens to a member.
+/// An event or a request for a member.
 #[derive(Clone, Debug)]
 pub enum Input {
     /// A tick of the clock went by.
     Tick,
-    /// A peer, known to be `message.from`, said something.
+    /// A message arrived. The transport has verified that `message.from` sent it.
     Message(Message),
     /// Replicate a command. Answered by a [`Committed`] with this id, or a refusal.
     Propose {
@@ -35,21 +35,21 @@ pub enum Input {
         id: u64,
         change: MembersChange,
     },
-    /// Hand leadership to another voter. Refused, or under way.
+    /// Hand leadership to another voter. Only a refusal is answered.
     TransferLeader {
         /// Chosen by the caller, unique among open requests.
         id: u64,
         to: NodeId,
     },
-    /// May some of the voters continue without the others, and which ones have to be off? Answered
+    /// Find out whether the reachable voters may take over, and which voters have to be off. Answered
     /// in [`Group::take_prepared`](super::Group::take_prepared), or refused.
     PrepareTakeOver {
         /// Chosen by the caller, unique among open requests.
         id: u64,
-        /// Whether an operator gives the others up, whatever is lost with them.
+        /// Whether an operator forces the take-over, even if committed entries may be lost.
         is_forced: bool,
     },
-    /// The others are off: continue without them. Answered by an [`Apply::Members`] with this
+    /// Continue without the absent voters, which are off. Answered by an [`Apply::Members`] with this
     /// id, or refused.
     TakeOver {
         /// Chosen by the caller, unique among open requests.
@@ -66,24 +66,24 @@ pub enum Input {
     },
     /// Ask for an election now.
     Campaign,
-    /// May this member lead? It may, until told otherwise.
+    /// Whether this member may lead. On by default.
     Eligible(bool),
     /// Whether this member only votes and keeps the log. It then leads only if no other member can,
-    /// and no longer than until another voter has what it has. It is none, until told otherwise.
+    /// and hands over as soon as another voter has caught up. Off by default.
     Witness(bool),
     /// Messages to this peer were lost.
     PeerUnreachable(NodeId),
-    /// This peer can be sent to.
+    /// The connection to this peer is open.
     PeerOpened(NodeId),
-    /// The connection from this peer was closed: its process is gone, or the way to it.
+    /// The connection from this peer was closed: its process has ended, or the network has failed.
     PeerClosed(NodeId),
-    /// A snapshot message was delivered to the peer, or was not.
+    /// The transfer of a snapshot to a peer has ended.
     SnapshotSent {
         to: NodeId,
         /// Whether it arrived.
         delivered: bool,
     },
-    /// The application's state as of `index`, made here. Answered in [`Effects::snapshots`] when
+    /// A local snapshot of the application's state at `index`. Answered in [`Effects::snapshots`] when
     /// it is durable, or refused.
     Snapshot {
         /// Chosen by the caller, unique among open requests.
@@ -94,13 +94,13 @@ pub enum Input {
     },
 }
 
-/// Work that an input has caused. The parts may be taken up in any order, and nothing but `persist`
-/// needs to be waited for.
+/// Work that an input has caused. The caller may handle the parts in any order, and confirms only
+/// `persist`.
 #[derive(Debug, Default)]
 pub struct Effects {
     /// Messages to send. Those that must wait until a write is durable are not among them yet.
     pub send: Vec<Message>,
-    /// A write to make durable, after all that were asked for before.
+    /// A write to make durable, after all earlier writes.
     pub persist: Option<Persist>,
     /// Commands, snapshots and members for the application, in order.
     pub apply: Vec<Apply>,
@@ -108,7 +108,7 @@ pub struct Effects {
     pub role: Option<RoleChange>,
     /// Reads that are answered.
     pub reads: Vec<ReadReady>,
-    /// Snapshots of the application that are durable now: their requests.
+    /// The request ids of the application's snapshots that have become durable.
     pub snapshots: Vec<u64>,
     /// Requests that are refused.
     pub rejected: Vec<(u64, Rejection)>,
@@ -116,18 +116,18 @@ pub struct Effects {
     pub malformed: Vec<(NodeId, Malformed)>,
 }
 
-/// One step of the application's way through the log. All of it is durable on this member.
+/// The next committed part of the log, for the application. It is durable on this member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Apply {
     /// Start over from this snapshot.
     Restore(Snapshot),
     /// Apply this command.
     Command(Committed),
-    /// The members are others from here on.
+    /// The membership changes at this point of the log.
     Members(MembersChanged),
 }
 
-/// Something to make durable.
+/// A write to make durable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Persist {
     /// Counts up by one.
@@ -135,8 +135,8 @@ pub struct Persist {
     pub batch: Batch,
 }
 
-/// A read that may be served once the commands up to `index` are applied. They were given out
-/// before, or are in the same effects.
+/// A read that may be served once the commands up to `index` are applied. Those commands are in these
+/// effects, or in earlier ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadReady {
     /// The id of the request.
@@ -178,10 +178,10 @@ pub enum Rejection {
         /// The limit in bytes.
         limit: usize,
     },
-    /// Another leader's entry took its place: it did not and will not take effect.
+    /// Another leader's entry replaced the request's entry, so the request never takes effect.
     #[error("lost to a change of leader; it had no effect")]
     Lost,
-    /// It may or may not have taken effect: this member lost sight of it.
+    /// This member cannot tell whether the request's entry was committed.
     #[error("leadership changed: it may or may not take effect")]
     Unknown,
     /// No leader answered in time.
@@ -190,7 +190,7 @@ pub enum Rejection {
     /// Another membership change is under way, or the state is not settled yet.
     #[error("another membership change is under way")]
     ChangeInProgress,
-    /// Not an index that was given out, or not newer than the snapshot there is.
+    /// The snapshot's index is not applied yet, or is not newer than the present snapshot.
     #[error(
         "no snapshot wanted at {index}: the last one is at {last}, given out is up to {applied}"
     )]
@@ -202,7 +202,7 @@ pub enum Rejection {
         /// The last index that was given to the application.
         applied: u64,
     },
-    /// The others are not to be given up now.
+    /// A take-over is not permitted now.
     #[error(transparent)]
     TakeOver(#[from] NoTakeOver),
     /// The request makes no sense in the present group.
@@ -217,13 +217,13 @@ pub struct Malformed {
     pub what: &'static str,
 }
 
-/// Why a stored state does not make a group.
+/// Why a member cannot start from its stored state.
 #[derive(Debug, Error)]
 pub enum GroupError {
-    /// The parts contradict each other.
+    /// Snapshot, log and hard state contradict each other.
     #[error("{0}")]
     Inconsistent(String),
-    /// Raft refused it.
+    /// Raft refused the state.
     #[error("raft: {0}")]
     Raft(#[from] raft::Error),
 }

@@ -218,7 +218,7 @@ impl Group {
                 let earlier = self.take_overs.attempt.replace(attempt);
                 self.abandon(earlier, NoTakeOver::NotPrepared);
                 self.ask_to_watch();
-                self.watch_begins();
+                self.finish_poll();
             }
             Err(why) => self.refuse(id, why),
         }
@@ -279,8 +279,8 @@ impl Group {
         })
     }
 
-    /// Whether this member could take over, were it to.
-    pub(super) fn may_itself(&self) -> bool {
+    /// Whether this member is eligible to lead a take-over.
+    pub(super) fn can_take_over(&self) -> bool {
         self.eligible && !self.is_witness && self.is_in_step() && self.is_settled()
     }
 
@@ -355,8 +355,7 @@ impl Group {
         attempt.claims().map(|_| &attempt.mark)
     }
 
-    /// A message as it leaves: while this member carries out a take-over, only those vote for it
-    /// who watched.
+    /// Adds the take-over's mark to an outgoing request for votes, so that only polled voters grant it.
     pub(super) fn as_claim(&self, message: Message) -> Message {
         let (Some(mark), Body::Plain(plain)) = (self.claim_mark(), &message.body) else {
             return message;
@@ -394,8 +393,8 @@ impl Group {
 
     fn ask_for_take_over(&mut self) {
         let raft = &mut self.node.raft;
-        // No two members ever take over in the same term, not even if a fence device lies: so the
-        // logs of two groups differ where they part.
+        // No two members take over in the same term, even if a fence device reports a false success.
+        // If the group splits, the terms in the two logs reveal it.
         let own = self.config.id % TERMS;
         let term = (raft.term / TERMS + 1) * TERMS + own;
         raft.become_follower(term - 1, raft::INVALID_ID);
@@ -404,7 +403,7 @@ impl Group {
         self.watch_timer();
     }
 
-    /// The leader's first entry.
+    /// Appends the take-over as the new leader's first entry.
     fn decide_take_over(&mut self) {
         let Some(attempt) = self.take_overs.attempt.take() else {
             return;
@@ -413,8 +412,8 @@ impl Group {
             return;
         };
         let raft = &mut self.node.raft;
-        // Not proposed: raft would wait until all that came before is applied. It never refuses
-        // what an empty log tail has room for.
+        // Appended directly, because raft accepts a proposed membership change only after all earlier
+        // entries are applied. The append fails only if too many bytes are uncommitted.
         if !raft.append_entry(&mut [convert::take_over_entry(&take_over)]) {
             let term = raft.term;
             raft.become_follower(term, raft::INVALID_ID);
@@ -431,7 +430,7 @@ impl Group {
         self.take_overs.given_up.contains(&peer)
     }
 
-    /// Notes whom a take-over leaves out.
+    /// Records the members that a take-over has removed.
     pub(super) fn note_given_up(&mut self, before: &Members, after: &Members) {
         let left_out = before.ids().into_iter().filter(|id| !after.contains(*id));
         self.take_overs.given_up.extend(left_out);
@@ -470,7 +469,7 @@ impl Group {
         let has_claimed = attempt.as_ref().is_some_and(|open| open.stage == Stage::Claims);
         self.abandon(attempt, why);
         if has_claimed {
-            // It is a candidate, or another one is: as soon as it leads, the take-over is decided.
+            // The candidacy has to end, because it counts only the remaining voters' votes.
             let raft = &mut self.node.raft;
             if raft.state != StateRole::Follower {
                 let term = raft.term;

@@ -1,10 +1,9 @@
-//! Asks the remaining voters whether all of them miss the same ones.
+//! Polls the remaining voters before a take-over, to confirm that none of them hears an absent voter.
 //!
 //! The member that prepares a take-over ([`super::takeover`]) may be the only one that does not
-//! hear the missing voters. So it asks the remaining ones before any machine is switched off. They
-//! give it their votes only if they have not heard a missing one since. This needs no clocks, and
-//! is safe when members restart: a process that has just started has not watched the missing ones,
-//! and does not vote for the take-over.
+//! hear the absent voters. So it polls the remaining voters before any machine is switched off. They
+//! vote for it only if they have not heard an absent voter since the poll. This needs no clocks, and
+//! is safe when members restart: a new process has missed the poll, and does not vote for the take-over.
 
 use std::collections::BTreeSet;
 
@@ -15,16 +14,17 @@ use super::takeover::{NoTakeOver, Stage};
 use crate::message::{Body, Message, Plain, TakeOverPoll};
 use crate::types::NodeId;
 
-/// Voters that this member watches for, because another voter asks before a take-over.
+/// The absent voters of another member's take-over, for whose messages this member watches.
 #[derive(Debug)]
 pub(super) struct Watch {
     mark: Bytes,
     absent: BTreeSet<NodeId>,
+    /// The first absent voter that was heard since the poll.
     heard: Option<NodeId>,
 }
 
 impl Group {
-    /// A sign of life.
+    /// Records that a peer is alive. Take-overs that count the peer as absent can no longer succeed.
     pub(super) fn heard_of(&mut self, peer: NodeId) {
         self.contacts.heard(peer, self.ticks);
         for watch in self.take_overs.watches.values_mut() {
@@ -43,7 +43,7 @@ impl Group {
         }
     }
 
-    /// Asks those who have not answered yet.
+    /// Polls the remaining voters that have not replied yet.
     pub(super) fn ask_to_watch(&mut self) {
         let Some(attempt) = &self.take_overs.attempt else {
             return;
@@ -55,11 +55,11 @@ impl Group {
             absent: attempt.prepared.absent.clone(),
         };
         for to in waiting {
-            self.say(to, watch.clone());
+            self.send_poll(to, watch.clone());
         }
     }
 
-    fn say(&mut self, to: NodeId, poll: TakeOverPoll) {
+    fn send_poll(&mut self, to: NodeId, poll: TakeOverPoll) {
         self.effects.send.push(Message {
             from: self.config.id,
             to,
@@ -73,17 +73,16 @@ impl Group {
             TakeOverPoll::Watch { mark, absent } => self.watch_for(from, mark.0, absent),
             TakeOverPoll::Watching { mark, heard, may_itself, last_index, last_term } => {
                 let log = (last_term, last_index);
-                self.watches_too(from, &mark, heard, may_itself, log);
+                self.handle_watch_reply(from, &mark, heard, may_itself, log);
             }
             TakeOverPoll::RequestVote { mark, last_index, last_term, commit, commit_term } => {
                 let watch = self.take_overs.watches.get(&from);
-                let has_heard_nobody =
+                let is_undisturbed =
                     watch.is_some_and(|watch| watch.mark == mark.0 && watch.heard.is_none());
-                if !has_heard_nobody {
+                if !is_undisturbed {
                     return;
                 }
-                // To raft it is a vote like any other, which does not wait for a leader that is
-                // gone.
+                // With `transfer`, raft votes at once, even if it has heard the old leader recently.
                 let vote = Plain::RequestVote {
                     pre: false,
                     transfer: true,
@@ -97,6 +96,7 @@ impl Group {
         }
     }
 
+    /// Begins to watch for the absent voters, and replies to the poll.
     fn watch_for(&mut self, from: NodeId, mark: Bytes, absent: BTreeSet<NodeId>) {
         if !self.members.now().is_voter(from) {
             return;
@@ -104,7 +104,7 @@ impl Group {
         let raft = &self.node.raft;
         let (last_term, last_index) = (raft.raft_log.last_term(), raft.raft_log.last_index());
         let watches = &mut self.take_overs.watches;
-        // Asked again, it tells what it heard since the first time.
+        // A repeated poll keeps its watch, so that the reply covers the time since the first poll.
         if watches.get(&from).is_none_or(|watch| watch.mark != mark) {
             let watch = Watch { mark: mark.clone(), absent, heard: None };
             watches.insert(from, watch);
@@ -113,19 +113,20 @@ impl Group {
         let answer = TakeOverPoll::Watching {
             mark: mark.into(),
             heard,
-            may_itself: self.may_itself(),
+            may_itself: self.can_take_over(),
             last_index,
             last_term,
         };
-        self.say(from, answer);
+        self.send_poll(from, answer);
     }
 
-    fn watches_too(
+    /// Counts the reply of a remaining voter. `log` is the term and the index of its last entry.
+    fn handle_watch_reply(
         &mut self,
         from: NodeId,
         mark: &Bytes,
         heard: Option<NodeId>,
-        may_itself: bool,
+        can_take_over: bool,
         log: (u64, u64),
     ) {
         let raft = &self.node.raft.raft_log;
@@ -140,16 +141,16 @@ impl Group {
         if let Some(voter) = heard {
             return self.give_up(NoTakeOver::Heard { voter });
         }
-        // Of equals, one: else all would have the absent ones switched off.
-        if log > own || (log == own && may_itself && from < me) {
+        // If the logs are equal, the lowest eligible id wins. Otherwise every survivor would fence the absent voters.
+        if log > own || (log == own && can_take_over && from < me) {
             return self.give_up(NoTakeOver::LeftTo { member: from });
         }
         attempt.watching.insert(from);
-        self.watch_begins();
+        self.finish_poll();
     }
 
-    /// If all watch, the application may begin.
-    pub(super) fn watch_begins(&mut self) {
+    /// Lets the application begin to fence, once all remaining voters watch.
+    pub(super) fn finish_poll(&mut self) {
         let Some(attempt) = &mut self.take_overs.attempt else {
             return;
         };

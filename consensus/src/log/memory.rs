@@ -283,9 +283,9 @@ impl Inode {
     fn crash(&mut self, random: &mut Random) {
         let unsynced = std::mem::take(&mut self.unsynced);
         // Often nothing has left the cache yet.
-        if !random.chance(250) {
+        if !random.per_mille(250) {
             for change in unsynced {
-                self.write_back(change, |_| random.chance(500));
+                self.write_back(change, |_| random.per_mille(500));
             }
         }
         self.content.clone_from(&self.durable);

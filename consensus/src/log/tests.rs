@@ -443,7 +443,7 @@ fn random_batch(model: &Model, random: &mut Random) -> Batch {
         entries: new,
         hard_state: Some(HardState { term, vote: random.below(3), commit }),
     };
-    if random.chance(150)
+    if random.per_mille(150)
         && model.hard_state.commit > model.snapshot.as_ref().map_or(0, |s| s.meta.index)
     {
         let index = model.hard_state.commit;
@@ -464,7 +464,7 @@ fn whatever_moment_it_ends_at_what_was_acknowledged_is_there() {
         for life in 0..6 {
             let place = format!("seed {seed}, life {life}");
             folder.die_after(random.below(60));
-            if random.chance(50) {
+            if random.per_mille(50) {
                 folder.fail_next_sync();
             }
             let mut under_way = model.clone();
@@ -491,7 +491,8 @@ fn whatever_moment_it_ends_at_what_was_acknowledged_is_there() {
             }
             // Either the machine goes down, or only the process: then what it wrote and did not
             // sync is there at first, and may be lost at the next crash all the same.
-            folder = if random.chance(700) { folder.crash(&mut random) } else { folder.restart() };
+            folder =
+                if random.per_mille(700) { folder.crash(&mut random) } else { folder.restart() };
             let (_, recovered) = LogStore::open_with(folder.clone(), &identity(), SMALL)
                 .unwrap_or_else(|error| panic!("{place}: {error}"));
             // The write under way is there whole, or not at all.

@@ -88,14 +88,14 @@ impl World {
         self.after(pause, Event::Client);
         // Mostly the leader; sometimes any member.
         let anyone = self.random.pick(&self.up()).copied();
-        let leader = if self.random.chance(900) { self.leader() } else { None };
+        let leader = if self.random.per_mille(900) { self.leader() } else { None };
         let Some(id) = leader.or(anyone) else {
             return Ok(());
         };
         let mut inputs = Vec::new();
         for _ in 0..=self.random.below(4) {
             let request = self.request();
-            let is_read = self.random.chance(300);
+            let is_read = self.random.per_mille(300);
             let size = self.random.below(600) as usize;
             let must_see = self.ledger.must_see();
             let Some(running) = self.running(id) else {

@@ -58,13 +58,13 @@ impl Fencing {
     /// Devices of all kinds.
     pub fn some(voters: u64, random: &mut Random) -> Self {
         let mut unreachable = BTreeSet::new();
-        if random.chance(200) {
+        if random.per_mille(200) {
             unreachable.insert((1 + random.below(voters), 1 + random.below(voters)));
         }
         Fencing {
-            failure: if random.chance(500) { random.below(400) } else { 0 },
-            late_us: if random.chance(500) { 100_000 } else { 2_000_000 },
-            delay_us: if random.chance(500) { 1_000_000 } else { 0 },
+            failure: if random.per_mille(500) { random.below(400) } else { 0 },
+            late_us: if random.per_mille(500) { 100_000 } else { 2_000_000 },
+            delay_us: if random.per_mille(500) { 1_000_000 } else { 0 },
             promotion: 20 + random.below(500),
             unreachable,
             plant: None,
@@ -108,7 +108,7 @@ impl World {
         };
         let now = self.now;
         // Learners stay learners for a while, on most seeds: that must be safe, too.
-        let promotes = self.healed || self.random.chance(fencing.promotion);
+        let promotes = self.healed || self.random.per_mille(fencing.promotion);
         let Some(running) = self.running(id) else {
             return Ok(());
         };
@@ -174,9 +174,9 @@ impl World {
         };
         let delay = 5_000 + self.random.below(fencing.late_us);
         let is_reachable = !fencing.unreachable.contains(&(by, target));
-        let has_failed = self.random.chance(fencing.failure);
+        let has_failed = self.random.per_mille(fencing.failure);
         // It may have done it all the same.
-        if is_reachable && (!has_failed || self.random.chance(300)) {
+        if is_reachable && (!has_failed || self.random.per_mille(300)) {
             self.after(delay, Event::PowerOff { node: target });
         }
         if is_reachable && !has_failed {

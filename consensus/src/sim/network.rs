@@ -33,7 +33,11 @@ impl Faults {
             duplication: random.below(50),
             delay: random.below(50),
             disturbance_us: 200_000 + random.below(1_200_000),
-            membership_us: if random.chance(500) { 500_000 + random.below(2_000_000) } else { 0 },
+            membership_us: if random.per_mille(500) {
+                500_000 + random.below(2_000_000)
+            } else {
+                0
+            },
         }
     }
 }
@@ -71,13 +75,13 @@ impl Network {
     /// Delays after which a message arrives, in microseconds: none if it is lost, several if it is
     /// doubled.
     pub fn deliveries(&self, from: NodeId, to: NodeId, random: &mut Random) -> Vec<u64> {
-        if self.cut.contains(&(from, to)) || random.chance(self.faults.loss) {
+        if self.cut.contains(&(from, to)) || random.per_mille(self.faults.loss) {
             return Vec::new();
         }
-        let copies = 1 + u64::from(random.chance(self.faults.duplication));
+        let copies = 1 + u64::from(random.per_mille(self.faults.duplication));
         (0..copies)
             .map(|_| {
-                let late = random.chance(self.faults.delay);
+                let late = random.per_mille(self.faults.delay);
                 100 + random.below(if late { 500_000 } else { 2_000 })
             })
             .collect()

@@ -19,7 +19,7 @@ impl World {
             return Ok(());
         };
         // The leader is where it hurts most.
-        let leader = if self.random.chance(400) { self.leader() } else { None };
+        let leader = if self.random.per_mille(400) { self.leader() } else { None };
         let victim = leader.unwrap_or(anyone);
         // Groups with fence devices have more kinds of trouble.
         let kinds = if self.settings.fencing.is_some() { 9 } else { 7 };
@@ -70,7 +70,7 @@ impl World {
         for other in others {
             self.network.cut(victim, other);
             // Sometimes it still hears the others.
-            if self.random.chance(700) {
+            if self.random.per_mille(700) {
                 self.network.cut(other, victim);
             }
         }
@@ -95,7 +95,7 @@ impl World {
     fn split(&mut self) {
         let all: Vec<NodeId> = self.nodes.keys().copied().collect();
         let side: BTreeSet<NodeId> =
-            all.iter().copied().filter(|_| self.random.chance(500)).collect();
+            all.iter().copied().filter(|_| self.random.per_mille(500)).collect();
         self.trace(|| format!("{side:?} are cut off from the rest"));
         for &a in &all {
             for &b in all.iter().filter(|b| side.contains(&a) != side.contains(b)) {
@@ -110,7 +110,7 @@ impl World {
     fn crash(&mut self, id: NodeId) -> Outcome {
         let longest = if self.settings.fencing.is_some() { 8_000_000 } else { 3_000_000 };
         let (down_for, die_after) = (self.random.below(longest), self.random.below(8));
-        let power_is_lost = self.random.chance(300);
+        let power_is_lost = self.random.per_mille(300);
         self.crash_for(id, down_for, die_after, power_is_lost)
     }
 
@@ -130,7 +130,7 @@ impl World {
             return Ok(());
         };
         // The process ends because its disk failed for a moment; the machine stays up.
-        let sync_fails = running.writing > 0 && disk_random.chance(200);
+        let sync_fails = running.writing > 0 && disk_random.per_mille(200);
         if running.writing > 0 {
             if sync_fails {
                 node.folder.fail_next_sync();
@@ -173,7 +173,7 @@ impl World {
         let members = running.group.position().members;
         let voters: Vec<NodeId> = members.voters.iter().copied().collect();
         let id = self.request();
-        if let (true, Some(&to)) = (self.random.chance(300), self.random.pick(&voters)) {
+        if let (true, Some(&to)) = (self.random.per_mille(300), self.random.pick(&voters)) {
             return self.step(leader, vec![Input::TransferLeader { id, to }]);
         }
         let mut steps = Vec::new();
@@ -187,7 +187,7 @@ impl World {
         let newcomer = self.nodes.keys().max().map_or(1, |id| id + 1);
         if newcomer <= self.settings.voters + 3 && voters.len() < 6 {
             let address = format!("node-{newcomer}");
-            steps.push(if self.random.chance(500) {
+            steps.push(if self.random.per_mille(500) {
                 MemberStep::AddLearner { id: newcomer, address, name: String::new() }
             } else {
                 MemberStep::AddVoter { id: newcomer, address, name: String::new() }
@@ -196,13 +196,13 @@ impl World {
             self.start(newcomer)?;
         }
         if let (true, Some(&id)) = (voters.len() > 3, self.random.pick(&voters)) {
-            steps.push(if self.random.chance(500) {
+            steps.push(if self.random.per_mille(500) {
                 MemberStep::Remove { id }
             } else {
                 MemberStep::AddLearner { id, address: String::new(), name: String::new() }
             });
         }
-        if self.random.chance(300) {
+        if self.random.per_mille(300) {
             steps.truncate(1);
         }
         self.step(leader, vec![Input::ChangeMembers { id, change: MembersChange { steps } }])

@@ -44,7 +44,7 @@ impl Settings {
         let mut random = Random::new(seed);
         Settings {
             seed,
-            voters: if random.chance(250) { 5 } else { 3 },
+            voters: if random.per_mille(250) { 5 } else { 3 },
             duration_us: 8_000_000,
             settle_us: 15_000_000,
             faults: Faults::some(&mut random),
@@ -56,10 +56,10 @@ impl Settings {
     /// A run with two or four voters that fence each other.
     pub fn halves(seed: u64) -> Self {
         let mut random = Random::new(seed);
-        let voters = if random.chance(400) { 4 } else { 2 };
+        let voters = if random.per_mille(400) { 4 } else { 2 };
         let mut faults = Faults::some(&mut random);
         faults.disturbance_us = 1_000_000 + random.below(2_500_000);
-        if random.chance(700) {
+        if random.per_mille(700) {
             faults.membership_us = 0;
         }
         Settings {
@@ -472,7 +472,7 @@ impl World {
             let delay = deliveries.first().copied().unwrap_or(50_000) + 1;
             let input = Input::SnapshotSent { to, delivered: !lost };
             self.after(delay, Event::Input { node: from, life, input });
-        } else if lost && self.random.chance(300) {
+        } else if lost && self.random.per_mille(300) {
             self.after(1_000, Event::Input { node: from, life, input: Input::PeerUnreachable(to) });
         }
         for delay in deliveries {
@@ -482,7 +482,7 @@ impl World {
 
     /// Everything that waits for the disk is written together.
     fn begin_write(&mut self, id: NodeId) {
-        let slow = self.random.chance(20);
+        let slow = self.random.per_mille(20);
         let delay = 200 + self.random.below(if slow { 300_000 } else { 3_000 });
         let Some(node) = self.nodes.get_mut(&id) else {
             return;

@@ -1,14 +1,16 @@
-//! A small random number generator, whose whole state is a printed seed.
+//! Draws sizes, names and samples for generated cases from a printed seed.
 
-/// A sequence of numbers that look random and follow from a seed (SplitMix64).
+use lockstep_consensus::random::Random as Generator;
+
+/// The simulators' generator, with the draws that generated cases need.
 #[derive(Clone, Debug)]
-pub struct Random(u64);
+pub struct Random(Generator);
 
 impl Random {
     /// The sequence of a seed.
     #[must_use]
     pub fn new(seed: u64) -> Self {
-        Random(seed)
+        Random(Generator::new(seed))
     }
 
     /// The sequence of one case of a run: independent of how many cases came before.
@@ -16,7 +18,7 @@ impl Random {
     pub fn of_case(seed: u64, index: u64) -> Self {
         let mut run = Random::new(seed);
         let mut case = Random::new(run.next() ^ index.wrapping_mul(0x9e37_79b9_7f4a_7c15));
-        Random(case.next())
+        Random::new(case.next())
     }
 
     /// The next number.
@@ -25,11 +27,7 @@ impl Random {
         reason = "an endless sequence of numbers needs no adaptors"
     )]
     pub fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
+        self.0.draw()
     }
 
     /// A number below `bound`; 0 if there is none.
@@ -37,6 +35,7 @@ impl Random {
         if bound == 0 {
             return 0;
         }
+        // Not the generator's own `below`: recorded seeds would give other cases.
         (self.next() % bound as u64) as usize
     }
 
@@ -45,9 +44,15 @@ impl Random {
         low + self.below(high.saturating_sub(low) + 1)
     }
 
-    /// Whether something happens that happens `percent` times of a hundred.
+    /// True in `times` of a hundred calls.
+    pub fn percent(&mut self, times: usize) -> bool {
+        self.below(100) < times
+    }
+
+    /// The released name of [`Self::percent`].
+    #[deprecated(note = "use `percent`, which names the unit")]
     pub fn chance(&mut self, percent: usize) -> bool {
-        self.below(100) < percent
+        self.percent(percent)
     }
 
     /// Draws one of several.

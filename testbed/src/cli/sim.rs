@@ -9,9 +9,10 @@ use std::process::ExitCode;
 use std::thread;
 
 use lockstep_testbed::say;
-use lockstep_testbed::sim::campaign::{Outcome, run_all, run_list};
+use lockstep_testbed::sim::campaign::{Outcome, run_simulations};
+use lockstep_testbed::sim::mode::Mode;
 use lockstep_testbed::sim::selection::select;
-use lockstep_testbed::sim::{BUGS, Bug, Report, SimSettings, Tracing, run as run_seed, seed_list};
+use lockstep_testbed::sim::{BUGS, Bug, Report, SimSettings, Simulation, Tracing, seed_list};
 
 /// The cost of all selected seeds, in events of the simulator: about that of 500 seeds in a row.
 const SELECTED_EVENTS: u64 = 8_000_000;
@@ -34,11 +35,14 @@ pub(crate) struct Args {
     /// Write the leader's CIB at the end to this file; without a leader, the latest one
     #[arg(long, requires = "replay", value_name = "FILE")]
     cib: Option<PathBuf>,
+    /// Let each seed choose size, fencing and faults, with operators that also stop, remove and fence machines
+    #[arg(long, conflicts_with_all = ["halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding"])]
+    mixed: bool,
     /// With two or four controllers, half of which may continue alone
     #[arg(long)]
     halves: bool,
     /// Without fence devices: machines reset themselves
-    #[arg(long, conflicts_with = "halves")]
+    #[arg(long)]
     watchdogs: bool,
     /// Fence through shared disks, which fail, hang and answer late
     #[arg(long, conflicts_with = "watchdogs")]
@@ -47,7 +51,7 @@ pub(crate) struct Args {
     #[arg(long)]
     aimed: bool,
     /// Only pause machines briefly, or cut one of two links: no node may be lost
-    #[arg(long, conflicts_with_all = ["watchdogs", "aimed"])]
+    #[arg(long, conflicts_with = "aimed")]
     harmless: bool,
     /// With 200 workers and 5,000 resources; a seed takes minutes
     #[arg(long, conflicts_with_all = ["halves", "watchdogs", "disks", "harmless"])]
@@ -110,8 +114,8 @@ pub(crate) fn run(args: Args) -> io::Result<ExitCode> {
     if let Some(seed) = args.replay {
         let until_us = args.until.map(|seconds| (seconds * 1e6) as u64);
         let tracing = if args.trace { Tracing::Print } else { Tracing::Last };
-        let settings = SimSettings { until_us, tracing, ..args.settings(seed, bug) };
-        return replay(&settings, args.cib.as_deref());
+        let simulation = Simulation { until_us, tracing, ..args.simulation(seed, bug) };
+        return replay(&simulation, args.cib.as_deref());
     }
     let tell = |seeds: u64, found: usize| {
         if seeds.is_multiple_of(500) {
@@ -120,13 +124,13 @@ pub(crate) fn run(args: Args) -> io::Result<ExitCode> {
     };
     let runs = match &args.from {
         Some(path) => listed(path, bug)?,
-        None => args.seeds.clone().map(|seed| args.settings(seed, bug)).collect(),
+        None => args.simulations(bug),
     };
-    let outcome = run_list(&runs, jobs, args.findings, &tell);
+    let outcome = run_simulations(&runs, jobs, args.findings, &tell);
     say!("{}", told(&outcome));
     for report in &outcome.found {
-        if let Some(settings) = runs.iter().find(|settings| settings.seed == report.seed) {
-            print_finding(report, settings);
+        if let Some(simulation) = runs.iter().find(|simulation| simulation.seed == report.seed) {
+            print_finding(report, simulation);
         }
     }
     let holds = outcome.found.is_empty();
@@ -137,10 +141,12 @@ pub(crate) fn run(args: Args) -> io::Result<ExitCode> {
 }
 
 impl Args {
-    fn settings(&self, seed: u64, bug: Option<Bug>) -> SimSettings {
+    fn mode(&self) -> Mode {
+        if self.mixed {
+            return Mode::Mixed;
+        }
         let Self { halves, watchdogs, disks, aimed, harmless, huge, founding, .. } = *self;
-        SimSettings {
-            bug,
+        let flags = SimSettings {
             halves,
             watchdogs,
             disks,
@@ -148,19 +154,28 @@ impl Args {
             harmless,
             huge,
             founding,
-            ..SimSettings::new(seed)
-        }
+            ..SimSettings::new(0)
+        };
+        Simulation::from(&flags).mode
+    }
+
+    fn simulation(&self, seed: u64, bug: Option<Bug>) -> Simulation {
+        Simulation { bug, ..Simulation::new(seed, self.mode()) }
+    }
+
+    fn simulations(&self, bug: Option<Bug>) -> Vec<Simulation> {
+        self.seeds.clone().map(|seed| self.simulation(seed, bug)).collect()
     }
 }
 
 /// Reads the seeds of a file.
-fn listed(path: &Path, bug: Option<Bug>) -> io::Result<Vec<SimSettings>> {
+fn listed(path: &Path, bug: Option<Bug>) -> io::Result<Vec<Simulation>> {
     let invalid = |text: String| {
         let text = format!("{}: {text}", path.display());
         io::Error::new(io::ErrorKind::InvalidData, text)
     };
-    let listed = seed_list::read(&std::fs::read_to_string(path)?).map_err(invalid)?;
-    Ok(listed.into_iter().map(|settings| SimSettings { bug, ..settings }).collect())
+    let listed = seed_list::read_simulations(&std::fs::read_to_string(path)?).map_err(invalid)?;
+    Ok(listed.into_iter().map(|simulation| Simulation { bug, ..simulation }).collect())
 }
 
 /// The text of a file with the seeds of a campaign that reach most.
@@ -171,7 +186,7 @@ fn selection(args: &Args, outcome: Outcome) -> String {
     let selected = select(outcome.candidates, SELECTED_EVENTS);
     let reached: usize = selected.iter().map(|(_, new)| new).sum();
     let Range { start, end } = args.seeds;
-    let options = seed_list::options(&args.settings(start, None));
+    let options = args.mode().options();
     let mut text = format!(
         "# Seeds that reach {reached} of the {all} situations that seeds {start}..{end} reach, each with the number that it adds.\n\
          # `lockstep-testbed sim --seeds {start}..{end}{options} --select FILE` made this list.\n"
@@ -188,14 +203,14 @@ fn list() {
     }
 }
 
-fn replay(settings: &SimSettings, cib: Option<&Path>) -> io::Result<ExitCode> {
-    let report = run_seed(settings);
-    let seed = settings.seed;
+fn replay(simulation: &Simulation, cib: Option<&Path>) -> io::Result<ExitCode> {
+    let report = simulation.run();
+    let seed = simulation.seed;
     match &report.finding {
-        Some(finding) if settings.tracing == Tracing::Print => {
+        Some(finding) if simulation.tracing == Tracing::Print => {
             say!("\nrule {}: {}", finding.rule, finding.what)
         }
-        Some(_) => print_finding(&report, settings),
+        Some(_) => print_finding(&report, simulation),
         None => say!("seed {seed}: no rule was broken; {:?}", report.summary),
     }
     say!("fingerprint {:016x}", report.fingerprint);
@@ -208,8 +223,7 @@ fn replay(settings: &SimSettings, cib: Option<&Path>) -> io::Result<ExitCode> {
 fn plant_all(args: &Args, jobs: usize) -> ExitCode {
     let mut missed = 0;
     for (bug, name, _) in BUGS {
-        let settings = args.settings(0, Some(*bug));
-        let outcome = run_all(&settings, args.seeds.clone(), jobs, 1, &|_, _| {});
+        let outcome = run_simulations(&args.simulations(Some(*bug)), jobs, 1, &|_, _| {});
         match outcome.found.first() {
             Some(Report { seed, finding: Some(finding), .. }) => say!(
                 "{name:<26}found after {:>4} seeds, by seed {seed}: rule {}: {}",
@@ -254,7 +268,7 @@ fn told(outcome: &Outcome) -> String {
     )
 }
 
-fn print_finding(report: &Report, settings: &SimSettings) {
+fn print_finding(report: &Report, simulation: &Simulation) {
     let Some(finding) = &report.finding else {
         return;
     };
@@ -264,9 +278,9 @@ fn print_finding(report: &Report, settings: &SimSettings) {
     for line in &report.trace {
         say!("  {line}");
     }
-    let plant = settings.bug.map(|bug| format!(" --plant {}", bug.name()));
+    let plant = simulation.bug.map(|bug| format!(" --plant {}", bug.name()));
     let plant = plant.unwrap_or_default();
-    let options = seed_list::options(settings);
+    let options = simulation.mode.options();
     say!(
         "again: cargo run --profile dist -p lockstep-testbed -- sim --replay {}{options}{plant} --trace",
         report.seed

@@ -101,7 +101,7 @@ impl Which {
                 _ => host,
             },
             leader,
-            inward: random.chance(50),
+            inward: random.percent(50),
             percent: random.between(10, 40) as u8,
             delay_ms: random.between(20, 150) as u64,
             holds_ms: random.between(3_000, 8_000) as u64,

@@ -213,7 +213,7 @@ impl World {
         if is_fencing && self.now < self.no_fencing_until {
             return Some(Wrong::Hangs);
         }
-        if !self.random.chance(rate) {
+        if !self.random.per_mille(rate) {
             return None;
         }
         Some(match self.random.below(3) {

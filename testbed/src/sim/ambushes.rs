@@ -99,7 +99,7 @@ impl Ambushes {
         if let Some(primitive) = configuration.resources.last_mut() {
             primitive.can_migrate = true;
         }
-        let chosen = AMBUSHES.iter().filter(|_| random.chance(CHOSEN)).collect();
+        let chosen = AMBUSHES.iter().filter(|_| random.per_mille(CHOSEN)).collect();
         Self { random, chosen, waiting: None }
     }
 }
@@ -139,7 +139,7 @@ impl World {
         let machines = 0..self.machines.len();
         let busy: Vec<_> = machines.filter(|at| !self.machines[*at].services.is_empty()).collect();
         match self.random.pick(&busy) {
-            Some(&victim) if self.random.chance(500) => self.lose_power(victim, false),
+            Some(&victim) if self.random.per_mille(500) => self.lose_power(victim, false),
             Some(&victim) => self.isolate(victim, false, 2 * CUT_OFF_US),
             None => {}
         }

@@ -4,6 +4,8 @@
 //! things in the wrong order, a policy around the engine that decides otherwise. The cores are never
 //! touched, so no build of Lockstep has any of this.
 
+use super::mode::{Faults, Fencing, Mode, Size};
+
 /// A bug to plant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Bug {
@@ -204,9 +206,29 @@ impl Bug {
         BUGS.iter().find(|(_, known, _)| *known == name).map(|(bug, _, _)| *bug)
     }
 
-    /// Whether the bug only does harm while a cluster is founded.
-    pub(super) fn is_in_founding(self) -> bool {
-        matches!(self, Self::RetakePlace | Self::CountAbsentMembers)
+    /// Changes the mode of a seed so that the bug can do harm.
+    pub(super) fn adapt(self, mode: Mode, seed: u64) -> Mode {
+        let Some(mut setup) = mode.setup(seed) else {
+            return mode;
+        };
+        match self {
+            Self::RetakePlace | Self::CountAbsentMembers => return Mode::Founding,
+            Self::TakeOverUnfenced => setup.size = Size::Halves,
+            Self::TrustItself => setup.fencing = Fencing::Watchdogs,
+            Self::TrustUnwatched
+            | Self::SkipReadBack
+            | Self::OneDiskIsEnough
+            | Self::WaitTooShort
+            | Self::SkipConfirmation
+            | Self::ForgetPromise
+            | Self::FeedWithoutLease
+            | Self::LateReadIsFresh
+            | Self::IgnoreTrust
+            | Self::KeepOldPill => setup.fencing = Fencing::Disks,
+            Self::FirstLinkOnly | Self::ShortTimers => setup.faults = Faults::Harmless,
+            _ => {}
+        }
+        Mode::Cluster(setup)
     }
 
     /// The name on the command line.

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::selection::Candidate;
-use super::{Report, SimSettings, Summary, run};
+use super::{Report, SimSettings, Simulation, Summary};
 
 /// The findings of many seeds.
 #[derive(Clone, Debug, Default)]
@@ -39,13 +39,24 @@ pub fn run_list(
     enough: usize,
     tell: &(dyn Fn(u64, usize) + Sync),
 ) -> Outcome {
+    let runs: Vec<_> = runs.iter().map(Simulation::from).collect();
+    run_simulations(&runs, jobs, enough, tell)
+}
+
+/// Runs simulations until `enough` have findings. `tell` gets the numbers of finished runs and of findings.
+pub fn run_simulations(
+    runs: &[Simulation],
+    jobs: usize,
+    enough: usize,
+    tell: &(dyn Fn(u64, usize) + Sync),
+) -> Outcome {
     let next = AtomicUsize::new(0);
     let outcome = Mutex::new(Outcome::default());
     let work = || loop {
-        let Some(settings) = runs.get(next.fetch_add(1, Ordering::Relaxed)) else {
+        let Some(simulation) = runs.get(next.fetch_add(1, Ordering::Relaxed)) else {
             return;
         };
-        let report = run(settings);
+        let report = simulation.run();
         let Ok(mut outcome) = outcome.lock() else {
             return;
         };

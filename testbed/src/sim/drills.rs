@@ -7,8 +7,9 @@ use lockstep_node::drill::Baseline;
 use lockstep_node::http::types::{Drill, DrillConditions, DrillKind};
 
 use super::cib::Configuration;
+use super::mode::{Mode, Setup, Size};
 use super::world::{ServiceRole, World};
-use super::{Profile, SimSettings};
+use super::{Profile, Simulation};
 
 /// Longer than any recovery, and shorter than the pause between periodic plans.
 const WATCH_US: u64 = 15_000_000;
@@ -37,8 +38,10 @@ impl Outcome {
 /// A random cluster that has settled, and whose plans do not depend on the date.
 fn settled(seed: u64, random: &mut Random) -> World {
     let halves = seed % 5 == 3;
-    let mut world =
-        World::new(&SimSettings { profile: Some(Profile::Calm), halves, ..SimSettings::new(seed) });
+    let setup = Setup { size: if halves { Size::Halves } else { Size::Odd }, ..Setup::default() };
+    let calm =
+        Simulation { profile: Some(Profile::Calm), ..Simulation::new(seed, Mode::Cluster(setup)) };
+    let mut world = World::new(&calm, setup);
     world.scenario.operations.clear();
     world.scenario.trouble_us = 2_000_000;
     world.configuration = Configuration::new(random, world.configuration.nodes.clone(), false);

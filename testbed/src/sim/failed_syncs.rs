@@ -24,7 +24,7 @@ impl FailedSyncs {
     /// Whether there are any in a run, as its seed says.
     pub(super) fn of(seed: u64) -> Option<Self> {
         let mut random = Random::new(seed ^ 0x00f5_9c1d);
-        random.chance(FAILING).then_some(Self { random })
+        random.per_mille(FAILING).then_some(Self { random })
     }
 }
 
@@ -47,10 +47,10 @@ impl World {
             return;
         };
         // An executor that restarts is probed, and its services may move.
-        let is_log = !may_lose_machines || failed.random.chance(700);
+        let is_log = !may_lose_machines || failed.random.per_mille(700);
         let among = if is_log { controllers } else { machines };
         let machine = failed.random.below(among as u64) as MachineId;
-        let power_cut = (may_lose_machines && failed.random.chance(500))
+        let power_cut = (may_lose_machines && failed.random.per_mille(500))
             .then(|| failed.random.below(POWER_CUT_US));
         let (disk, name) = if is_log {
             (&self.machines[machine].log_disk, "a controller's disk fails to sync")

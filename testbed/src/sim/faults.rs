@@ -226,7 +226,7 @@ impl World {
             return machine;
         }
         let anyone = self.random.below(self.scenario.controllers as u64) as usize;
-        if self.random.chance(500) { self.leader().unwrap_or(anyone) } else { anyone }
+        if self.random.per_mille(500) { self.leader().unwrap_or(anyone) } else { anyone }
     }
 
     fn some_machine(&mut self) -> MachineId {
@@ -378,7 +378,7 @@ impl World {
 
     fn sides(&mut self, only_controllers: bool) -> Vec<(MachineId, bool)> {
         let all = self.others(only_controllers);
-        all.into_iter().map(|machine| (machine, self.random.chance(500))).collect()
+        all.into_iter().map(|machine| (machine, self.random.per_mille(500))).collect()
     }
 
     fn split(&mut self, only_controllers: bool) {
@@ -399,11 +399,11 @@ impl World {
         let from = self.some_controller();
         let mut ways = BTreeSet::new();
         for to in all {
-            if to != from && self.random.chance(600) {
+            if to != from && self.random.per_mille(600) {
                 ways.insert((from, to));
             }
         }
-        if self.random.chance(500) {
+        if self.random.per_mille(500) {
             ways = ways.into_iter().map(|(a, b)| (b, a)).collect();
         }
         self.cut_for_a_while(ways, only_controllers);
@@ -419,7 +419,7 @@ impl World {
     fn break_link(&mut self) {
         let links: Vec<_> = self.links.keys().copied().collect();
         if let Some(&link) = self.random.pick(&links) {
-            let end = if self.random.chance(500) { End::Caller } else { End::Callee };
+            let end = if self.random.per_mille(500) { End::Caller } else { End::Callee };
             self.close(link, end);
         }
     }

@@ -20,7 +20,7 @@ use super::bugs::Bug;
 use super::disk::Disk;
 use super::trace::Trace;
 use super::world::{MachineId, note};
-use super::{Finding, SimSettings, Summary};
+use super::{Finding, Simulation, Summary};
 use admission::Admission;
 use checks::Checks;
 use process::Process;
@@ -110,11 +110,11 @@ fn members_of_file(listed: usize) -> FirstMembers {
 }
 
 impl Site {
-    pub(super) fn new(settings: &SimSettings) -> Self {
-        let mut random = Random::new(settings.seed ^ 0xf0_07d1);
+    pub(super) fn new(simulation: &Simulation) -> Self {
+        let mut random = Random::new(simulation.seed ^ 0xf0_07d1);
         let listed = 1 + random.below(5) as usize;
         Self {
-            bug: settings.bug,
+            bug: simulation.bug,
             now: 0,
             queue: BTreeMap::new(),
             machines: (0..MACHINES).map(|_| Machine { listed, ..Machine::default() }).collect(),
@@ -123,7 +123,7 @@ impl Site {
             heals_at: 10_000_000 + random.below(30_000_000),
             checks: Checks::default(),
             violation: None,
-            trace: Trace::new(settings.tracing),
+            trace: Trace::new(simulation.tracing),
             summary: Summary::default(),
             random,
         }
@@ -175,7 +175,7 @@ impl Site {
 
     /// Starts a machine with the others, or much later, or only when the faults are over.
     fn start_sometime(&mut self, machine: MachineId) {
-        let within = if self.random.chance(600) { 1_500_000 } else { 2 * self.heals_at };
+        let within = if self.random.per_mille(600) { 1_500_000 } else { 2 * self.heals_at };
         let wait = self.random.below(within);
         self.after(wait, Event::PowerOn(machine));
     }

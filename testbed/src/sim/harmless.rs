@@ -9,8 +9,9 @@ use lockstep_node::cluster::event::{Event, What};
 use lockstep_node::config::Timers;
 use lockstep_node::controller::Effect;
 
-use super::SimSettings;
+use super::Simulation;
 use super::bugs::Bug;
+use super::mode::Fencing;
 use super::network::SILENCE_US;
 use super::operations::OPERATIONS;
 use super::scenario::{Profile, Scenario};
@@ -61,28 +62,33 @@ pub(super) struct Harmless {
 }
 
 impl Harmless {
-    /// Takes all other faults out of the scenario, and gives it the product's timers, if the settings ask for that.
-    pub(super) fn of(settings: &SimSettings, scenario: &mut Scenario) -> Option<Self> {
-        let mut random = Random::new(settings.seed ^ 0x2_11c5);
-        let platform_ms = *random.pick(&PLATFORMS_MS)?;
+    /// Takes all other faults out of the scenario, and gives it the product's timers.
+    pub(super) fn new(simulation: &Simulation, fencing: Fencing, scenario: &mut Scenario) -> Self {
+        let mut random = Random::new(simulation.seed ^ 0x2_11c5);
+        let platform_ms = PLATFORMS_MS[random.below(PLATFORMS_MS.len() as u64) as usize];
         let pauses = Disturbance::Pauses { longest_us: platform_ms * 1_000 - RETURN_US };
-        let (disturbance, timers) = match settings.bug {
+        let (disturbance, timers) = match simulation.bug {
             Some(Bug::FirstLinkOnly) => (Disturbance::Cuts, Timers::default()),
             Some(Bug::ShortTimers) => (pauses, Timers::default()),
-            _ if !settings.harmless => return None,
-            _ if settings.seed & 1 == 0 => (Disturbance::Cuts, Timers::default()),
+            // A watchdog resets a machine that pauses.
+            _ if simulation.seed & 1 == 0 || fencing != Fencing::Devices => {
+                (Disturbance::Cuts, Timers::default())
+            }
             _ => (pauses, Timers::with_node_lost_ms(platform_ms)),
         };
         let Scenario { voters, controllers, .. } = *scenario;
         while scenario.profile != Profile::Calm {
             *scenario = Scenario { voters, controllers, ..Scenario::of(&mut random.fork()) };
         }
+        if fencing != Fencing::Devices {
+            scenario.workers = 0;
+        }
         scenario.operations.retain(|at| !DISRUPTIVE.contains(&OPERATIONS[*at].name));
         scenario.node_lost_ms = timers.node_lost_ms;
         scenario.without_quorum.lost_ms = timers.quorum_lost_ms;
         scenario.trouble_us += timers.node_lost_ms * 1_000;
         let (outage, used) = Default::default();
-        Some(Self { random, disturbance, next_us: FIRST_FAULT_US, outage, used })
+        Self { random, disturbance, next_us: FIRST_FAULT_US, outage, used }
     }
 }
 
@@ -102,7 +108,7 @@ impl World {
                 now + pause_us
             }
             Disturbance::Cuts => {
-                let cable = if random.chance(500) { Cable::First } else { Cable::Second };
+                let cable = if random.per_mille(500) { Cable::First } else { Cable::Second };
                 // A switch, a cable, or one direction of a cable.
                 let extent = random.below(3);
                 let is_cut = |&(from, to): &(MachineId, MachineId)| {
@@ -170,7 +176,7 @@ impl World {
 
 #[cfg(test)]
 mod tests {
-    use super::super::run;
+    use super::super::{SimSettings, run};
     use super::*;
 
     #[test]

@@ -112,7 +112,7 @@ impl World {
             return;
         }
         if let Some(aim) = &mut self.aim {
-            let chosen = MOMENTS.iter().filter(|_| aim.random.chance(AWAITED));
+            let chosen = MOMENTS.iter().filter(|_| aim.random.per_mille(AWAITED));
             aim.awaited = chosen.map(|(moment, _)| *moment).collect();
         }
         self.plan_strike();
@@ -169,7 +169,7 @@ impl World {
     pub(super) fn aimed_machine(&mut self) -> Option<MachineId> {
         let aim = self.aim.as_mut()?;
         let target = aim.target.as_ref()?.machine;
-        aim.random.chance(700).then_some(target)
+        aim.random.per_mille(700).then_some(target)
     }
 
     /// The place of the configured resource that the present strike is aimed at.

@@ -129,14 +129,14 @@ impl World {
             return;
         }
         let lossy = self.is_trouble();
-        let chance =
-            |random: &mut lockstep_consensus::random::Random, rate| lossy && random.chance(rate);
-        let lost = !is_open || swallowed || chance(&mut self.random, self.scenario.loss);
+        let happens =
+            |random: &mut lockstep_consensus::random::Random, rate| lossy && random.per_mille(rate);
+        let lost = !is_open || swallowed || happens(&mut self.random, self.scenario.loss);
         let mut delays = Vec::new();
         if !lost {
-            let copies = 1 + u64::from(chance(&mut self.random, self.scenario.duplication));
+            let copies = 1 + u64::from(happens(&mut self.random, self.scenario.duplication));
             for _ in 0..copies {
-                let late = chance(&mut self.random, self.scenario.delay);
+                let late = happens(&mut self.random, self.scenario.delay);
                 delays.push(100 + self.random.below(if late { 800_000 } else { 2_000 }));
             }
         }
@@ -145,7 +145,7 @@ impl World {
             let input = GroupInput::SnapshotSent { to: message.to, delivered: !lost };
             let wait = delays.first().copied().unwrap_or(50_000) + 1;
             self.after(wait, Event::GroupInput(from, input));
-        } else if lost && self.random.chance(300) {
+        } else if lost && self.random.per_mille(300) {
             let input = GroupInput::PeerUnreachable(message.to);
             self.after(1_000, Event::GroupInput(from, input));
         }

@@ -37,7 +37,7 @@ const fn operation(name: &'static str, weight: u64, run: fn(&mut World)) -> Oper
 /// All kinds of operations.
 pub(super) const OPERATIONS: &[Operation] = &[
     operation("standby", 3, |w| {
-        let value = w.random.chance(500).then(|| "on".to_owned());
+        let value = w.random.per_mille(500).then(|| "on".to_owned());
         w.set_attribute("standby", value, Lifetime::Permanent);
     }),
     operation("node attribute", 1, |w| {
@@ -95,7 +95,7 @@ pub(super) const OPERATIONS: &[Operation] = &[
     }),
     operation("clean up", 1, |w| {
         let resource = w.some_primitive();
-        let everything = w.random.chance(500);
+        let everything = w.random.per_mille(500);
         w.submit_soon(Command::Cleanup {
             what: Cleanup { resource, everything, ..Cleanup::default() },
         });
@@ -107,7 +107,8 @@ pub(super) const OPERATIONS: &[Operation] = &[
         }
     }),
     operation("grant or revoke a ticket", 1, |w| {
-        let change = if w.random.chance(500) { TicketChange::Grant } else { TicketChange::Revoke };
+        let change =
+            if w.random.per_mille(500) { TicketChange::Grant } else { TicketChange::Revoke };
         let ticket = "t1".to_owned();
         w.submit_soon(Command::Ticket { ticket, change });
     }),
@@ -382,7 +383,7 @@ impl World {
     /// that is possible.
     pub(super) fn replace_configuration(&mut self) {
         let machine = self.random.below(self.scenario.controllers as u64) as usize;
-        let careful = self.random.chance(500);
+        let careful = self.random.per_mille(500);
         let controller = self.machines[machine].controller.as_ref();
         let known = controller.filter(|_| careful).map(|controller| controller.core.cluster());
         let cib = self.configuration.to_xml().into_bytes();

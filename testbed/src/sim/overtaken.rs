@@ -38,7 +38,7 @@ impl Overtaking {
     /// Whether there is any in a run, as its seed says.
     pub(super) fn of(seed: u64) -> Option<Self> {
         let mut random = Random::new(seed ^ 0x0007_e57e);
-        random.chance(OVERTAKEN).then_some(Self { random, due: false, held_up: None })
+        random.per_mille(OVERTAKEN).then_some(Self { random, due: false, held_up: None })
     }
 }
 

@@ -5,6 +5,7 @@ use lockstep_consensus::random::Random;
 use lockstep_node::controller::Patience;
 
 use super::faults::FAULTS;
+use super::mode::{Fencing, Setup, Size};
 use super::operations::OPERATIONS;
 
 /// Kinds of runs.
@@ -67,15 +68,40 @@ pub(super) struct Scenario {
 }
 
 impl Scenario {
-    /// The same with two or four controllers, of which half may go on alone.
-    pub(super) fn halved(self, random: &mut Random) -> Self {
-        let voters = if random.chance(700) { 2 } else { 4 };
-        Self { voters, controllers: voters, ..self }
-    }
-
-    /// The same with the most workers, and with fewer copies of its much larger state.
-    pub(super) fn enlarged(self) -> Self {
-        Self { workers: 200, snapshot_entries: 20_000, compare_every: 10_000, ..self }
+    /// Draws a scenario that fits a setup, and has the given profile.
+    pub(super) fn draw(random: &mut Random, profile: Option<Profile>, setup: Setup) -> Self {
+        let profile = profile.or((setup.size == Size::Huge).then_some(Profile::Large));
+        let has_watchdogs = setup.fencing == Fencing::Watchdogs;
+        let mut scenario = Self::of(&mut random.fork());
+        while profile.is_some_and(|profile| scenario.profile != profile) {
+            scenario = Self::of(&mut random.fork());
+        }
+        // In these setups, trouble among the controllers does end services: machines are reset or fenced.
+        let ends_services = has_watchdogs || setup.size == Size::Halves;
+        while ends_services && !matches!(scenario.profile, Profile::Mixed | Profile::Calm) {
+            scenario = Self::of(&mut random.fork());
+        }
+        match setup.size {
+            Size::Odd => {}
+            Size::Halves => {
+                // Watchdogs cannot fence in a pair.
+                let is_pair = random.fork().per_mille(700) && !has_watchdogs;
+                scenario.voters = if is_pair { 2 } else { 4 };
+                scenario.controllers = scenario.voters;
+            }
+            Size::Huge => {
+                scenario.workers = 200;
+                // The state is much larger, so it is copied less often.
+                scenario.snapshot_entries = 20_000;
+                scenario.compare_every = 10_000;
+            }
+        }
+        if has_watchdogs {
+            // Only nodes with a controller have a watchdog.
+            scenario.workers = 0;
+            scenario.controllers = scenario.voters;
+        }
+        scenario
     }
 
     pub(super) fn of(random: &mut Random) -> Self {
@@ -95,25 +121,25 @@ impl Scenario {
             _ => random.below(4) as usize,
         };
         let spares = match profile {
-            Profile::Mixed | Profile::Calm if random.chance(300) => 1 + random.below(2) as usize,
+            Profile::Mixed | Profile::Calm if random.per_mille(300) => 1 + random.below(2) as usize,
             _ => 0,
         };
         let mixed = matches!(profile, Profile::Mixed | Profile::Large);
         let quiet = profile == Profile::ControlPlane;
         let rarely = |random: &mut Random, yes: bool, most: u64| {
-            if yes && random.chance(500) { random.below(most) } else { 0 }
+            if yes && random.per_mille(500) { random.below(most) } else { 0 }
         };
         // Each seed has its own choice of faults: some need to be left alone to do harm.
         let candidates: Vec<usize> = (0..FAULTS.len())
             .filter(|&at| mixed || (quiet && FAULTS[at].spares_services))
             .collect();
         let faults: Vec<usize> =
-            candidates.iter().copied().filter(|_| random.chance(600)).collect();
+            candidates.iter().copied().filter(|_| random.per_mille(600)).collect();
         // A node that leaves while nothing is managed leaves its services running, and who ends
         // maintenance then starts them elsewhere: as in Pacemaker, operators must know.
         let not = ["leave", "maintenance mode"][random.below(2) as usize];
         let operations: Vec<usize> = (0..OPERATIONS.len())
-            .filter(|at| !quiet && random.chance(700) && OPERATIONS[*at].name != not)
+            .filter(|at| !quiet && random.per_mille(700) && OPERATIONS[*at].name != not)
             .collect();
         let large = profile == Profile::Large;
         Self {
@@ -141,7 +167,7 @@ impl Scenario {
                 lost_ms: 500 + random.below(3_000),
                 stop_ms: 2_000 + random.below(8_000),
             },
-            compare_every: match random.chance(100) {
+            compare_every: match random.per_mille(100) {
                 _ if large => 100,
                 true => 1,
                 false => 16,

@@ -1,6 +1,7 @@
 //! Reads and writes lists of seeds: one on each line, with its options, then a note for people.
 
-use super::SimSettings;
+use super::mode::Mode;
+use super::{SimSettings, Simulation};
 
 /// Sets an option.
 type Set = fn(&mut SimSettings);
@@ -20,9 +21,34 @@ const OPTIONS: [(&str, Set); 7] = [
 ///
 /// # Errors
 /// If a line begins with something else than a seed.
+pub fn read_simulations(text: &str) -> Result<Vec<Simulation>, String> {
+    let read = |line| {
+        let mut simulation = Simulation::from(&read_line(line)?);
+        if is_mixed(line) {
+            simulation.mode = Mode::Mixed;
+        }
+        Ok(simulation)
+    };
+    lines(text).map(read).collect()
+}
+
+/// Reads a list as settings with flags.
+///
+/// # Errors
+/// If a line does not begin with a seed, or is of the mixed mode, which has no flag.
 pub fn read(text: &str) -> Result<Vec<SimSettings>, String> {
-    let lines = text.lines().filter(|line| !line.starts_with('#') && !line.trim().is_empty());
-    lines.map(read_line).collect()
+    if let Some(line) = lines(text).find(|line| is_mixed(line)) {
+        return Err(format!("'{line}' is of the mixed mode: use `read_simulations`"));
+    }
+    lines(text).map(read_line).collect()
+}
+
+fn lines(text: &str) -> impl Iterator<Item = &str> {
+    text.lines().filter(|line| !line.starts_with('#') && !line.trim().is_empty())
+}
+
+fn is_mixed(line: &str) -> bool {
+    line.split_whitespace().nth(1) == Some("--mixed")
 }
 
 fn read_line(line: &str) -> Result<SimSettings, String> {
@@ -41,10 +67,21 @@ fn read_line(line: &str) -> Result<SimSettings, String> {
 
 /// The options of a run, as on the command line: each with a space before it.
 pub fn options(settings: &SimSettings) -> String {
-    let SimSettings { halves, watchdogs, disks, aimed, harmless, huge, founding, .. } = *settings;
-    let given = OPTIONS
-        .iter()
-        .zip([halves, watchdogs, disks, aimed, harmless, huge, founding])
-        .filter(|(_, given)| *given);
-    given.map(|((name, _), _)| format!(" {name}")).collect()
+    Simulation::from(settings).mode.options()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_is_read_as_it_was_written() {
+        let alone = OPTIONS.iter().map(|(name, _)| format!(" {name}"));
+        for options in alone.chain(["", " --mixed", " --halves --disks --aimed"].map(String::from))
+        {
+            let listed = read_simulations(&format!("# a comment\n7{options}  a note\n")).unwrap();
+            assert_eq!((listed[0].seed, listed[0].mode.options()), (7, options));
+        }
+        assert!(read("7 --mixed").is_err());
+    }
 }

@@ -14,28 +14,13 @@ use std::collections::BTreeMap;
 use lockstep_consensus::random::Random;
 use lockstep_node::sbd::{Poll, Reading};
 
-use super::SimSettings;
 use super::agents::RunNumber;
-use super::bugs::Bug;
 use super::scenario::{Profile, Scenario};
 use super::world::{Event, MachineId, Process, World};
 use sender::{Sending, Step};
 use storage::Storage;
 use watcher::Watcher;
 
-/// The bugs that need shared disks to show.
-const BUGS: [Bug; 10] = [
-    Bug::TrustUnwatched,
-    Bug::SkipReadBack,
-    Bug::OneDiskIsEnough,
-    Bug::WaitTooShort,
-    Bug::SkipConfirmation,
-    Bug::ForgetPromise,
-    Bug::FeedWithoutLease,
-    Bug::LateReadIsFresh,
-    Bug::IgnoreTrust,
-    Bug::KeepOldPill,
-];
 /// Additional time with faults, in virtual microseconds: each fencing takes a quarter of a minute.
 const LONGER_US: u64 = 40_000_000;
 
@@ -67,12 +52,9 @@ pub(super) enum DiskEvent {
 }
 
 impl SharedDisks {
-    /// The disks of a run, if it has any. Adapts the scenario, because only nodes with a controller watch disks.
-    pub(super) fn of(settings: &SimSettings, scenario: &mut Scenario) -> Option<Self> {
-        if !settings.disks && !settings.bug.is_some_and(|bug| BUGS.contains(&bug)) {
-            return None;
-        }
-        let mut random = Random::new(settings.seed ^ 0x05bd_d15c);
+    /// The disks of a run. Adapts the scenario, because only nodes with a controller watch disks.
+    pub(super) fn new(seed: u64, scenario: &mut Scenario) -> Self {
+        let mut random = Random::new(seed ^ 0x05bd_d15c);
         while !matches!(scenario.profile, Profile::Mixed | Profile::Calm) {
             *scenario = Scenario::of(&mut random.fork());
         }
@@ -80,15 +62,15 @@ impl SharedDisks {
         scenario.controllers = scenario.voters;
         scenario.trouble_us += LONGER_US;
         // Other faults interrupt fencings, so most seeds have few.
-        scenario.fault_us *= if random.chance(300) { 3 } else { 30 };
+        scenario.fault_us *= if random.per_mille(300) { 3 } else { 30 };
         scenario.operation_us *= 3;
-        Some(Self {
+        Self {
             storage: Storage::new(1 + random.below(3) as usize),
             watchers: (0..scenario.voters).map(|_| Watcher::default()).collect(),
             sendings: BTreeMap::new(),
             checked: 0,
             random,
-        })
+        }
     }
 
     /// The parameter `devices`. The path of a disk is its number.

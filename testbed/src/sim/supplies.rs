@@ -15,7 +15,7 @@ const DOUBLE: u64 = 250;
 /// Whether machines have two supplies, as the seed says; by dice of its own, so that other runs are what
 /// they would be anyway.
 pub(super) fn are_double(seed: u64) -> bool {
-    Random::new(seed ^ 0x0002_9106).chance(DOUBLE)
+    Random::new(seed ^ 0x0002_9106).per_mille(DOUBLE)
 }
 
 /// `pcmk_host_map` for these machines.

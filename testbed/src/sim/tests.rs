@@ -2,10 +2,6 @@
 
 use super::*;
 
-fn run_quietly(settings: &SimSettings) -> Report {
-    run(settings)
-}
-
 #[track_caller]
 fn assert_clean(report: &Report) {
     if let Some(finding) = &report.finding {
@@ -17,8 +13,7 @@ fn assert_clean(report: &Report) {
 #[test]
 fn clusters_in_which_nothing_fails_do_what_their_operators_want() {
     for seed in 0..3 {
-        let report =
-            run_quietly(&SimSettings { profile: Some(Profile::Calm), ..SimSettings::new(seed) });
+        let report = run(&SimSettings { profile: Some(Profile::Calm), ..SimSettings::new(seed) });
         assert_clean(&report);
         assert!(report.summary.plans > 2 && report.summary.runs > 10);
         assert_eq!((report.summary.faults, report.summary.fencings), (0, 0));
@@ -28,17 +23,15 @@ fn clusters_in_which_nothing_fails_do_what_their_operators_want() {
 #[test]
 fn clusters_in_trouble_keep_the_rules() {
     for seed in 0..6 {
-        assert_clean(&run_quietly(&SimSettings::new(seed)));
+        assert_clean(&run(&SimSettings::new(seed)));
     }
 }
 
 #[test]
 fn controllers_in_trouble_end_no_service() {
     for seed in 0..3 {
-        let report = run_quietly(&SimSettings {
-            profile: Some(Profile::ControlPlane),
-            ..SimSettings::new(seed)
-        });
+        let report =
+            run(&SimSettings { profile: Some(Profile::ControlPlane), ..SimSettings::new(seed) });
         assert_clean(&report);
         assert!(report.summary.faults > 0);
     }
@@ -48,7 +41,7 @@ fn controllers_in_trouble_end_no_service() {
 fn half_of_the_controllers_goes_on_and_keeps_the_rules() {
     let mut take_overs = 0;
     for seed in 0..4 {
-        let report = run_quietly(&SimSettings { halves: true, ..SimSettings::new(seed) });
+        let report = run(&SimSettings { halves: true, ..SimSettings::new(seed) });
         assert_clean(&report);
         take_overs += report.summary.take_overs;
     }
@@ -59,7 +52,7 @@ fn half_of_the_controllers_goes_on_and_keeps_the_rules() {
 fn machines_that_reset_themselves_keep_the_rules() {
     let mut resets = 0;
     for seed in 0..4 {
-        let report = run_quietly(&SimSettings { watchdogs: true, ..SimSettings::new(seed) });
+        let report = run(&SimSettings { watchdogs: true, ..SimSettings::new(seed) });
         assert_clean(&report);
         resets += report.summary.resets;
     }
@@ -115,8 +108,10 @@ fn planted_bugs_are_found() {
 
 /// Seeds that once led to a violation in the cores, with what it was.
 #[test]
-fn what_was_found_once_is_not_found_again() {
-    for settings in seed_list::read(include_str!("../../regressions/sim.txt")).unwrap() {
-        assert_clean(&run(&settings));
+fn recorded_seeds_keep_the_rules() {
+    for simulation in
+        seed_list::read_simulations(include_str!("../../regressions/sim.txt")).unwrap()
+    {
+        assert_clean(&simulation.run());
     }
 }

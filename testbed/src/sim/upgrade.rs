@@ -66,7 +66,7 @@ impl Upgrade {
     /// Whether there is one in a run, as its seed says.
     pub(super) fn of(seed: u64) -> Option<Self> {
         let mut random = Random::new(seed ^ 0x0bad_cafe);
-        random.chance(UPGRADED).then(|| Self {
+        random.per_mille(UPGRADED).then(|| Self {
             random,
             put_back: Vec::new(),
             voters: Default::default(),
@@ -85,7 +85,7 @@ impl World {
         for machine in 0..self.scenario.controllers {
             at += upgrade.random.below(self.scenario.trouble_us / 5);
             installs.push((at, machine, Program::Newer));
-            if upgrade.random.chance(PUT_BACK) {
+            if upgrade.random.per_mille(PUT_BACK) {
                 let later = at + upgrade.random.below(10_000_000);
                 installs.push((later, machine, Program::Older));
             }

@@ -20,6 +20,7 @@ use super::failed_syncs::FailedSyncs;
 use super::half_open::HalfOpen;
 use super::harmless::Harmless;
 use super::members::Membership;
+use super::mode::{Faults, Fencing, Setup, Size};
 use super::moments::{Aim, Moment, Target};
 use super::network::{Link, LinkId, Network};
 use super::operations::Client;
@@ -31,7 +32,7 @@ use super::supplies;
 use super::trace::Trace;
 use super::upgrade::{Program, Upgrade};
 use super::watchdog::RUNS_DOWN_US;
-use super::{Finding, SimSettings, Summary};
+use super::{Finding, Simulation, Summary};
 
 /// Place of a machine in [`World::machines`]. The first ones have controllers, numbered from 1.
 pub(super) type MachineId = usize;
@@ -249,6 +250,7 @@ pub(super) enum Phase {
 }
 
 pub(super) struct World {
+    setup: Setup,
     pub(super) scenario: Scenario,
     pub(super) bug: Option<Bug>,
     pub(super) random: Random,
@@ -296,36 +298,14 @@ fn newcomers(scenario: &Scenario) -> usize {
 }
 
 impl World {
-    pub(super) fn new(settings: &SimSettings) -> Self {
-        let mut random = Random::new(settings.seed ^ 0x10c5_7e90);
-        let mut scenario = Scenario::of(&mut random.fork());
-        if let Some(profile) = settings.profile.or(settings.huge.then_some(Profile::Large)) {
-            while scenario.profile != profile {
-                scenario = Scenario::of(&mut random.fork());
-            }
-        }
-        if settings.huge {
-            scenario = scenario.enlarged();
-        }
-        let watchdogs = settings.watchdogs || settings.bug == Some(Bug::TrustItself);
-        if watchdogs {
-            // A node that loses the controllers is reset there, and only nodes with a controller
-            // are fenced.
-            while !matches!(scenario.profile, Profile::Mixed | Profile::Calm) {
-                scenario = Scenario::of(&mut random.fork());
-            }
-            scenario.workers = 0;
-            scenario.controllers = scenario.voters;
-        }
-        if settings.halves || settings.bug == Some(Bug::TakeOverUnfenced) {
-            // Controllers in trouble do end services there: those of the half that is fenced.
-            while !matches!(scenario.profile, Profile::Mixed | Profile::Calm) {
-                scenario = Scenario::of(&mut random.fork());
-            }
-            scenario = scenario.halved(&mut random.fork());
-        }
-        let shared_disks = SharedDisks::of(settings, &mut scenario);
-        let harmless = Harmless::of(settings, &mut scenario);
+    pub(super) fn new(simulation: &Simulation, setup: Setup) -> Self {
+        let mut random = Random::new(simulation.seed ^ 0x10c5_7e90);
+        let mut scenario = Scenario::draw(&mut random, simulation.profile, setup);
+        let shared_disks = (setup.fencing == Fencing::Disks)
+            .then(|| SharedDisks::new(simulation.seed, &mut scenario));
+        let harmless = (setup.faults == Faults::Harmless)
+            .then(|| Harmless::new(simulation, setup.fencing, &mut scenario));
+        let is_aimed = setup.faults == Faults::Aimed;
         let mut clocks = random.fork();
         let count = scenario.controllers + scenario.workers;
         let mut machines: Vec<Machine> = (1..=count)
@@ -335,7 +315,7 @@ impl World {
                         - scenario.drift_ppm as i64,
                     offset_s: clocks.below(scenario.clock_offset_s + 1) as i64,
                 };
-                Machine::new(format!("n{number}"), clock, settings.bug)
+                Machine::new(format!("n{number}"), clock, simulation.bug)
             })
             .collect();
         for machine in &mut machines[..scenario.voters] {
@@ -347,15 +327,15 @@ impl World {
             .collect();
         let quiet = scenario.profile == Profile::ControlPlane;
         let mut configuration = Configuration::new(&mut random.fork(), nodes, !quiet);
-        if settings.huge {
+        if setup.size == Size::Huge {
             configuration.fill(&mut random.fork());
         }
-        configuration.double_supplies = supplies::are_double(settings.seed);
-        configuration.watchdogs = watchdogs;
+        configuration.double_supplies = supplies::are_double(simulation.seed);
+        configuration.watchdogs = setup.fencing == Fencing::Watchdogs;
         configuration.shared_disks = shared_disks.as_ref().map(SharedDisks::paths);
-        let ambushes = settings.aimed.then(|| Ambushes::new(settings.seed, &mut configuration));
+        let ambushes = is_aimed.then(|| Ambushes::new(simulation.seed, &mut configuration));
         let checks = Checks::new(scenario.compare_every);
-        let upgrade = Upgrade::of(settings.seed);
+        let upgrade = Upgrade::of(simulation.seed);
         if upgrade.is_some() {
             for machine in &mut machines {
                 machine.program = Program::Older;
@@ -371,23 +351,24 @@ impl World {
             no_fencing_until: 0,
             client: Client::default(),
             phase: if quiet { Phase::Settling } else { Phase::Trouble },
-            trace: Trace::new(settings.tracing),
+            trace: Trace::new(simulation.tracing),
             summary: Summary::default(),
-            bug: settings.bug,
+            bug: simulation.bug,
             now: 0,
-            until_us: settings.until_us,
+            until_us: simulation.until_us,
             queue: BinaryHeap::new(),
             scheduled: 0,
             violation: None,
             random,
+            setup,
             scenario,
             machines,
             configuration,
             checks,
             upgrade,
-            overtaking: Overtaking::of(settings.seed),
-            failed_syncs: FailedSyncs::of(settings.seed),
-            aim: settings.aimed.then(|| Aim::new(settings.seed)),
+            overtaking: Overtaking::of(simulation.seed),
+            failed_syncs: FailedSyncs::of(simulation.seed),
+            aim: is_aimed.then(|| Aim::new(simulation.seed)),
             ambushes,
             situations: Situations::default(),
             shared_disks,
@@ -396,7 +377,7 @@ impl World {
 
     /// Runs to the end. The error is the first broken rule.
     pub(super) fn run(&mut self) -> Result<(), Finding> {
-        note!(self, "{:?}", self.scenario);
+        note!(self, "{:?}, {:?}", self.setup, self.scenario);
         let (count, newcomers) = (self.machines.len(), newcomers(&self.scenario));
         for machine in 0..self.machines.len() {
             let most = if machine < count - newcomers { 1_500_000 } else { 15_000_000 };

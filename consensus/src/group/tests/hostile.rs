@@ -109,7 +109,7 @@ fn twist(number: &mut u64, random: &mut Random) {
 
 fn twist_message(message: &mut Message, random: &mut Random) {
     let n = |number: &mut u64, random: &mut Random| {
-        if random.chance(300) {
+        if random.per_mille(300) {
             twist(number, random);
         }
     };
@@ -126,12 +126,12 @@ fn twist_message(message: &mut Message, random: &mut Random) {
                 &mut members.learners_next,
             ];
             for set in sets {
-                if random.chance(200) {
+                if random.per_mille(200) {
                     set.insert(random.below(6));
                     set.remove(&random.below(6));
                 }
             }
-            members.auto_leave ^= random.chance(100);
+            members.auto_leave ^= random.per_mille(100);
         }
         Body::Plain(plain) => match plain {
             Plain::Append { prev_index, prev_term, commit, entries } => {
@@ -141,31 +141,31 @@ fn twist_message(message: &mut Message, random: &mut Random) {
                 for entry in entries.iter_mut() {
                     n(&mut entry.index, random);
                     n(&mut entry.term, random);
-                    if random.chance(50) {
+                    if random.per_mille(50) {
                         entry.kind = EntryKind::Members;
                     }
                 }
-                if random.chance(100) {
+                if random.per_mille(100) {
                     entries.reverse();
                 }
             }
             Plain::AppendResponse { index, commit, reject } => {
                 n(index, random);
                 n(commit, random);
-                if random.chance(200) {
+                if random.per_mille(200) {
                     *reject = Some((random.below(12), random.below(4)));
                 }
             }
             Plain::RequestVote { pre, transfer, last_index, last_term, commit, commit_term } => {
-                *pre ^= random.chance(200);
-                *transfer ^= random.chance(200);
+                *pre ^= random.per_mille(200);
+                *transfer ^= random.per_mille(200);
                 for number in [last_index, last_term, commit, commit_term] {
                     n(number, random);
                 }
             }
             Plain::Vote { pre, granted, commit, commit_term } => {
-                *pre ^= random.chance(200);
-                *granted ^= random.chance(300);
+                *pre ^= random.per_mille(200);
+                *granted ^= random.per_mille(300);
                 n(commit, random);
                 n(commit_term, random);
             }
@@ -178,7 +178,7 @@ fn twist_message(message: &mut Message, random: &mut Random) {
         Body::Muster(poll) => match poll {
             TakeOverPoll::Watch { absent, .. } => _ = absent.insert(random.below(6)),
             TakeOverPoll::Watching { may_itself, last_index, last_term, .. } => {
-                *may_itself ^= random.chance(200);
+                *may_itself ^= random.per_mille(200);
                 n(last_index, random);
                 n(last_term, random);
             }
@@ -189,7 +189,7 @@ fn twist_message(message: &mut Message, random: &mut Random) {
             }
         },
     }
-    if random.chance(20) {
+    if random.per_mille(20) {
         let term = message.term.min(1 << 40);
         *message = Message { term, ..message.clone() };
         message.body = Body::Plain(match random.below(4) {
@@ -214,8 +214,8 @@ fn no_message_brings_a_member_down() {
             match random.below(12) {
                 0 => net.input(id, Input::Propose { id: step, data: Bytes::from_static(b"c") }),
                 1 => net.input(id, Input::ReadIndex { id: step }),
-                2 if random.chance(100) => net.input(id, Input::PeerClosed(1 + random.below(3))),
-                3 if random.chance(100) => {
+                2 if random.per_mille(100) => net.input(id, Input::PeerClosed(1 + random.below(3))),
+                3 if random.per_mille(100) => {
                     net.stuck.entry(id).or_default();
                 }
                 4 => {
@@ -242,10 +242,10 @@ fn no_message_brings_a_member_down() {
                     break;
                 };
                 let to = message.to;
-                if random.chance(150) {
+                if random.per_mille(150) {
                     let honest = message.clone();
                     twist_message(&mut message, &mut random);
-                    if random.chance(500) {
+                    if random.per_mille(500) {
                         net.input(to, Input::Message(honest));
                     }
                 }

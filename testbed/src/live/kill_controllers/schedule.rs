@@ -90,7 +90,7 @@ impl Round {
     /// At most one node is in standby at a time, so that every resource can run.
     fn new(number: usize, standby: &mut Option<&'static str>, random: &mut Random) -> Self {
         let work = match *standby {
-            _ if random.chance(40) => Work::Restart {
+            _ if random.percent(40) => Work::Restart {
                 resource: random.word(&RESOURCES),
                 takes_ms: TAKES_MS.start + milliseconds(random, TAKES_MS.end - TAKES_MS.start),
             },
@@ -104,7 +104,7 @@ impl Round {
                 Work::Standby { node }
             }
         };
-        let one = usize::from(random.chance(50));
+        let one = usize::from(random.percent(50));
         let victims: &[Who] = match random.below(100) {
             0..50 => &[Who::Leader],
             50..70 => &[Who::Follower(one)],
@@ -122,7 +122,7 @@ impl Round {
             victims,
             through: random.below(NODES.len()),
             kill_after_ms: milliseconds(random, latest_ms),
-            write_while_down: random.chance(50),
+            write_while_down: random.percent(50),
         }
     }
 

@@ -133,7 +133,7 @@ impl Case {
             _ => Reading::Unvalidated,
         };
         let theme = Theme::any(&mut random);
-        let base = if random.chance(50) { None } else { random.pick(&bases.files).cloned() };
+        let base = if random.percent(50) { None } else { random.pick(&bases.files).cloned() };
         let (mut cib, mut story) = match base {
             Some(path) => (bases.load(&path, reading)?, vec![path.display().to_string()]),
             None => (generate::cluster(&mut random, &theme), vec!["from nothing".to_owned()]),
@@ -160,7 +160,7 @@ impl Case {
                 let count = random.between(1, 4);
                 story.extend(mutate::mutate(&mut random, &mut cib, count, &theme));
             }
-        } else if from_nothing && random.chance(70) {
+        } else if from_nothing && random.percent(70) {
             story.push(format!("all that in {}", older::age(&mut random, &mut cib)));
         }
         Ok(Case { seed, index, story, date: date(now), cib })

@@ -55,7 +55,7 @@ pub fn configured(random: &mut Random, theme: &Theme) -> Element {
         .with("epoch", "1")
         .with("num_updates", "0")
         .with("admin_epoch", "0")
-        .with("have-quorum", if random.chance(90) { "1" } else { "0" })
+        .with("have-quorum", if random.percent(90) { "1" } else { "0" })
         .with("dc-uuid", "1");
     let names = {
         cib.children.push(configuration.clone());
@@ -82,7 +82,7 @@ fn options(random: &mut Random, theme: &Theme) -> Element {
     let id = "options";
     let mut set = Element::new("cluster_property_set").with("id", id);
     for (name, values) in theme.options {
-        if random.chance(80) {
+        if random.percent(80) {
             let value = random.word(values);
             set.children.push(Element::pair(id, name, value));
         }
@@ -91,7 +91,7 @@ fn options(random: &mut Random, theme: &Theme) -> Element {
         let mut pairs = set.children.iter();
         pairs.any(|pair| pair.get("name") == Some("fencing-enabled"))
     };
-    if !decided(&set) && random.chance(60) {
+    if !decided(&set) && random.percent(60) {
         set.children.push(Element::pair(id, "fencing-enabled", "false"));
     }
     for (name, value) in some(random, vocabulary::OPTIONS, 3) {

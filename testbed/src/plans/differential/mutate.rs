@@ -86,7 +86,7 @@ pub fn mutate(random: &mut Random, cib: &mut Element, count: usize, theme: &Them
         if done.len() == count {
             break;
         }
-        let by_theme = random.chance(50).then(|| random.word(theme.edits));
+        let by_theme = random.percent(50).then(|| random.word(theme.edits));
         let by_theme = by_theme.and_then(|name| MUTATIONS.iter().find(|edit| edit.1 == name));
         if let Some((.., mutation)) = by_theme {
             done.extend(mutation(random, cib));

@@ -15,7 +15,7 @@ const SIZES: LogSizes = LogSizes { segment_bytes: 96 << 10, grow_bytes: 8 << 10 
 impl World {
     /// Everything that waits for the disk is written together.
     pub(super) fn begin_write(&mut self, machine: MachineId) {
-        let slow = self.random.chance(10) && self.is_trouble();
+        let slow = self.random.per_mille(10) && self.is_trouble();
         let delay = 200 + self.random.below(if slow { 200_000 } else { 2_000 });
         let delay = delay * self.machines[machine].disk_slowness;
         let process = self.process(machine, Part::Controller);

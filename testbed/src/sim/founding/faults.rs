@@ -44,7 +44,7 @@ impl Site {
 
     /// Splits the network in two. Sometimes one machine reaches both sides.
     fn split(&mut self) {
-        let sides: Vec<bool> = (0..MACHINES).map(|_| self.random.chance(500)).collect();
+        let sides: Vec<bool> = (0..MACHINES).map(|_| self.random.per_mille(500)).collect();
         let bridge = self.random.below(2 * MACHINES as u64) as MachineId;
         let pairs = (0..MACHINES).flat_map(|one| (one..MACHINES).map(move |other| (one, other)));
         let is_cut = |(one, other): &(MachineId, MachineId)| {

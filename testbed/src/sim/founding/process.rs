@@ -148,7 +148,7 @@ impl Site {
 
     /// As leader, promotes a learner that has caught up, or now and then records a connected node.
     fn leaders_work(&mut self, machine: MachineId) -> Option<Input> {
-        let (id, proposes) = (self.random.draw(), self.random.chance(PROPOSES));
+        let (id, proposes) = (self.random.draw(), self.random.per_mille(PROPOSES));
         let process = self.machines[machine].process.as_ref()?;
         if process.group.role().role != Role::Leader {
             return None;

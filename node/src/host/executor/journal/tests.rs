@@ -228,14 +228,14 @@ fn live(
     assert!(known, "{place}: {records:?}");
     *files = vec![Written::just(records)];
     loop {
-        if random.chance(100) {
+        if random.per_mille(100) {
             let short = vec![Record::Newest(random.below(1_000))];
             files.push(Written::just(short.clone()));
             journal.compact(&short)?;
         }
         let batch: Vec<Record> =
             (0..=random.below(60)).map(|_| Record::Term(random.below(1_000))).collect();
-        let durable = random.chance(500);
+        let durable = random.per_mille(500);
         match random.below(50) {
             0 => folder.fail_next_sync(),
             1 => folder.fail_next_names_sync(),
@@ -267,7 +267,8 @@ fn whatever_moment_it_ends_at_what_was_durable_is_there() {
             assert!(matches!(error, JournalError::Io { .. }), "{place}: {error}");
             // Either the machine goes down, or only the process: then what it wrote and did not sync
             // is there at first, and may be lost at the next crash all the same.
-            folder = if random.chance(700) { folder.crash(&mut random) } else { folder.restart() };
+            folder =
+                if random.per_mille(700) { folder.crash(&mut random) } else { folder.restart() };
         }
     }
 }

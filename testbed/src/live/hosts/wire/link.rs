@@ -45,7 +45,7 @@ impl Line {
         now_ms: u64,
         random: &mut Random,
     ) -> Vec<u64> {
-        if link.cut || random.chance(link.loss_percent.into()) {
+        if link.cut || random.percent(link.loss_percent.into()) {
             return Vec::new();
         }
         let mut sent_ms = now_ms;
@@ -58,7 +58,7 @@ impl Line {
             self.busy_until_us = begins_us + takes_us;
             sent_ms = self.busy_until_us / 1000;
         }
-        let copies = 1 + usize::from(random.chance(link.twice_percent.into()));
+        let copies = 1 + usize::from(random.percent(link.twice_percent.into()));
         (0..copies)
             .map(|_| {
                 let late = random.between(0, usize::try_from(link.jitter_ms).unwrap_or(0));

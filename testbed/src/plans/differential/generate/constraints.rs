@@ -115,7 +115,7 @@ pub(super) fn by_theme(
     theme: &Theme,
 ) -> Option<Element> {
     match random.pick(theme.constraints) {
-        Some(kind) if random.chance(50) => of_kind(random, names, id, *kind),
+        Some(kind) if random.percent(50) => of_kind(random, names, id, *kind),
         _ => any(random, names, id),
     }
 }
@@ -144,18 +144,18 @@ fn location(random: &mut Random, names: &Names, id: &str, ruled: bool) -> Elemen
         1 => location.children.push(set(random, names, &format!("{id}-set"))),
         _ => location.set("rsc", random.name(&names.resources)),
     }
-    if random.chance(12) {
+    if random.percent(12) {
         location.set("role", random.word(&ROLES));
     }
     if ruled {
         for number in 0..[1, 1, 1, 2][random.below(4)] {
             let mut rule = rules::for_nodes(random, &format!("{id}-rule{number}"));
-            if random.chance(15) {
+            if random.percent(15) {
                 rule.set("score-attribute", random.word(&["rack", "pingd", "color"]));
             } else {
                 rule.set("score", random.word(SCORES));
             }
-            if random.chance(15) {
+            if random.percent(15) {
                 rule.set("role", random.word(&["Promoted", "Unpromoted", "Started"]));
             }
             location.children.push(rule);
@@ -164,7 +164,7 @@ fn location(random: &mut Random, names: &Names, id: &str, ruled: bool) -> Elemen
         location.set("score", random.word(SCORES));
         location.set("node", random.name(&names.nodes));
     }
-    if random.chance(12) {
+    if random.percent(12) {
         location.set("resource-discovery", random.word(&["always", "never", "exclusive"]));
     }
     location
@@ -172,10 +172,10 @@ fn location(random: &mut Random, names: &Names, id: &str, ruled: bool) -> Elemen
 
 fn colocation_frame(random: &mut Random, id: &str) -> Element {
     let mut colocation = Element::new("rsc_colocation").with("id", id);
-    if random.chance(90) {
+    if random.percent(90) {
         colocation.set("score", random.word(SCORES));
     }
-    if random.chance(10) {
+    if random.percent(10) {
         colocation.set("influence", random.word(&["true", "false"]));
     }
     colocation
@@ -195,11 +195,11 @@ fn colocation(random: &mut Random, names: &Names, id: &str) -> Element {
     colocation.set("rsc", random.name(&names.resources));
     colocation.set("with-rsc", random.name(&names.resources));
     for attribute in ["rsc-role", "with-rsc-role"] {
-        if random.chance(18) {
+        if random.percent(18) {
             colocation.set(attribute, random.word(&ROLES));
         }
     }
-    if random.chance(8) {
+    if random.percent(8) {
         colocation.set("node-attribute", random.word(&["color", "rack"]));
     }
     colocation
@@ -207,10 +207,10 @@ fn colocation(random: &mut Random, names: &Names, id: &str) -> Element {
 
 fn order_frame(random: &mut Random, id: &str) -> Element {
     let mut order = Element::new("rsc_order").with("id", id);
-    if random.chance(70) {
+    if random.percent(70) {
         order.set("kind", random.word(&["Mandatory", "Mandatory", "Optional", "Serialize"]));
     }
-    if random.chance(15) {
+    if random.percent(15) {
         order.set("symmetrical", random.word(&["true", "false"]));
     }
     order
@@ -235,7 +235,7 @@ fn order_sets(random: &mut Random, names: &Names, id: &str) -> Element {
 
 fn order(random: &mut Random, names: &Names, id: &str) -> Element {
     let mut order = order_frame(random, id);
-    if random.chance(12) {
+    if random.percent(12) {
         order.set("require-all", random.word(&["true", "false"]));
     }
     let first = random.name(&names.resources);
@@ -249,7 +249,7 @@ fn order(random: &mut Random, names: &Names, id: &str) -> Element {
     order.set("first", first);
     order.set("then", then);
     for attribute in ["first-action", "then-action"] {
-        if random.chance(25) {
+        if random.percent(25) {
             order.set(attribute, random.word(&ACTIONS));
         }
     }
@@ -259,15 +259,15 @@ fn order(random: &mut Random, names: &Names, id: &str) -> Element {
 fn ticket(random: &mut Random, names: &Names, id: &str) -> Element {
     let mut constraint =
         Element::new("rsc_ticket").with("id", id).with("ticket", random.name(&names.tickets));
-    if random.chance(60) {
+    if random.percent(60) {
         constraint.set("loss-policy", random.word(&["stop", "demote", "fence", "freeze"]));
     }
-    if random.chance(15) {
+    if random.percent(15) {
         constraint.children.push(set(random, names, &format!("{id}-set")));
         return constraint;
     }
     constraint.set("rsc", random.name(&names.resources));
-    if random.chance(30) {
+    if random.percent(30) {
         constraint.set("rsc-role", random.word(&ROLES));
     }
     constraint
@@ -276,17 +276,17 @@ fn ticket(random: &mut Random, names: &Names, id: &str) -> Element {
 fn set(random: &mut Random, names: &Names, id: &str) -> Element {
     let mut set = Element::new("resource_set").with("id", id);
     for attribute in ["sequential", "require-all"] {
-        if random.chance(30) {
+        if random.percent(30) {
             set.set(attribute, random.word(&["true", "false"]));
         }
     }
-    if random.chance(12) {
+    if random.percent(12) {
         set.set("action", random.word(&ACTIONS));
     }
-    if random.chance(12) {
+    if random.percent(12) {
         set.set("role", random.word(&ROLES));
     }
-    if random.chance(10) {
+    if random.percent(10) {
         set.set("score", random.word(SCORES));
     }
     let mut members: Vec<String> = Vec::new();
@@ -301,7 +301,7 @@ fn set(random: &mut Random, names: &Names, id: &str) -> Element {
 
 /// Makes `<tags>`, for one cluster in ten.
 pub(super) fn tags(random: &mut Random, names: &Names) -> Option<Element> {
-    if names.resources.is_empty() || !random.chance(10) {
+    if names.resources.is_empty() || !random.percent(10) {
         return None;
     }
     let mut members = random.sample(&names.resources, 3);

@@ -18,7 +18,7 @@ impl Shape {
     pub(super) fn new(random: &mut Random, theme: &Theme) -> Self {
         let count = [1, 2, 2, 3, 3, 3, 4, 5, 8][random.below(9)];
         let nodes = (1..=count).map(|n| (n.to_string(), format!("node{n}"))).collect();
-        Shape { nodes, utilization: theme.name == "utilization" || random.chance(15) }
+        Shape { nodes, utilization: theme.name == "utilization" || random.percent(15) }
     }
 }
 
@@ -28,7 +28,7 @@ pub(super) fn configured(random: &mut Random, shape: &Shape) -> Element {
     for (id, uname) in &shape.nodes {
         let mut node = Element::new("node").with("id", id).with("uname", uname);
         let set = format!("nodes-{id}");
-        if random.chance(35) {
+        if random.percent(35) {
             let attributes = set_of(random, "instance_attributes", &set, vocabulary::NODE, 3);
             node.children.extend(attributes);
         }
@@ -48,7 +48,7 @@ pub(super) fn configured(random: &mut Random, shape: &Shape) -> Element {
 pub(super) fn utilization(random: &mut Random, id: &str, amounts: &[&str]) -> Element {
     let mut set = Element::new("utilization").with("id", id);
     for name in ["cpu", "memory"] {
-        if random.chance(80) {
+        if random.percent(80) {
             set.children.push(Element::pair(id, name, random.word(amounts)));
         }
     }
@@ -59,15 +59,15 @@ pub(super) fn utilization(random: &mut Random, id: &str, amounts: &[&str]) -> El
 pub(super) fn status(random: &mut Random, shape: &Shape, names: &Names) -> Element {
     let mut status = Element::new("status");
     for (id, uname) in &shape.nodes {
-        if random.chance(4) {
+        if random.percent(4) {
             continue;
         }
         status.children.push(node_state(random, id, uname));
     }
-    if random.chance(30) {
+    if random.percent(30) {
         let mut tickets = Element::new("tickets");
         for name in &names.tickets {
-            if random.chance(80) {
+            if random.percent(80) {
                 tickets.children.push(ticket(random, name));
             }
         }
@@ -78,13 +78,13 @@ pub(super) fn status(random: &mut Random, shape: &Shape, names: &Names) -> Eleme
 
 /// `<node_state>` of a cluster node, mostly online.
 pub fn node_state(random: &mut Random, id: &str, uname: &str) -> Element {
-    let healthy = random.chance(85);
+    let healthy = random.percent(85);
     let choice = if healthy { Some(&MEMBERSHIP[0]) } else { random.pick(MEMBERSHIP) };
     let mut state = Element::new("node_state").with("id", id).with("uname", uname);
     if let Some(values) = choice {
         set_membership(&mut state, values, EPOCH);
     }
-    if random.chance(40) {
+    if random.percent(40) {
         let set = format!("status-{id}");
         let attributes = set_of(random, "instance_attributes", &set, vocabulary::NODE, 2);
         let attributes =
@@ -109,10 +109,10 @@ pub fn ticket(random: &mut Random, name: &str) -> Element {
     let mut ticket = Element::new("ticket_state")
         .with("id", name)
         .with("granted", random.word(&["true", "false"]));
-    if random.chance(40) {
+    if random.percent(40) {
         ticket.set("standby", random.word(&["true", "false"]));
     }
-    if random.chance(40) {
+    if random.percent(40) {
         ticket.set("last-granted", "1699990000");
     }
     ticket
@@ -120,12 +120,12 @@ pub fn ticket(random: &mut Random, name: &str) -> Element {
 
 /// Makes a `<fencing-topology>`, for some of the clusters with fence devices.
 pub(super) fn fencing_topology(random: &mut Random, names: &Names) -> Option<Element> {
-    if names.fence_devices.is_empty() || !random.chance(30) {
+    if names.fence_devices.is_empty() || !random.percent(30) {
         return None;
     }
     let mut topology = Element::new("fencing-topology");
     for (number, node) in names.nodes.iter().enumerate() {
-        if !random.chance(70) {
+        if !random.percent(70) {
             continue;
         }
         for level in 1..=random.between(1, 2) {
@@ -167,9 +167,9 @@ pub(super) fn ruled_set(
     chance: usize,
 ) -> Element {
     let mut set = Element::new(tag).with("id", id);
-    if random.chance(chance) {
+    if random.percent(chance) {
         set.children.push(rules::for_values(random, &format!("{id}-rule")));
-        if random.chance(50) {
+        if random.percent(50) {
             set.set("score", random.word(&["1", "10", "-1", "INFINITY"]));
         }
     }

@@ -40,8 +40,8 @@ pub fn age(random: &mut Random, cib: &mut Element) -> String {
     let schema = format!("pacemaker-{}", SCHEMAS[at]);
     cib.set("validate-with", &schema);
     // Before 3.7 there were only masters and slaves.
-    let old_roles = at < 10 || random.chance(20);
-    let renaming = random.chance(70);
+    let old_roles = at < 10 || random.percent(20);
+    let renaming = random.percent(70);
     let typed_nodes = at < 3;
     edit(cib, &mut |e| {
         if old_roles {
@@ -62,28 +62,28 @@ pub fn age(random: &mut Random, cib: &mut Element) -> String {
                     Some(row.1)
                 });
                 // Words with underscores are of another age still.
-                if let Some(old) = old.filter(|old| !old.contains('_') || random.chance(15)) {
+                if let Some(old) = old.filter(|old| !old.contains('_') || random.percent(15)) {
                     e.set("name", old);
                 }
             }
             "node" if typed_nodes => e.set("type", random.word(&["normal", "normal", "member"])),
-            "clone" if random.chance(40) => make_master(e),
-            "primitive" if random.chance(10) => {
+            "clone" if random.percent(40) => make_master(e),
+            "primitive" if random.percent(10) => {
                 e.set("class", random.word(&["nagios", "upstart", "heartbeat", "lsb"]));
                 e.unset("provider");
             }
-            "meta_attributes" if random.chance(10) => {
+            "meta_attributes" if random.percent(10) => {
                 let (name, values) = BYGONE_META[random.below(BYGONE_META.len())];
                 let value = random.word(values);
                 e.children.push(Element::pair(e.id(), name, value));
             }
-            "docker" if random.chance(30) => "rkt".clone_into(&mut e.name),
-            "op" if random.chance(8) => e.set("requires", random.word(&["fencing", "quorum"])),
-            "rsc_order" if random.chance(15) => {
+            "docker" if random.percent(30) => "rkt".clone_into(&mut e.name),
+            "op" if random.percent(8) => e.set("requires", random.word(&["fencing", "quorum"])),
+            "rsc_order" if random.percent(15) => {
                 e.unset("kind");
                 e.set("score", random.word(&["0", "INFINITY", "100"]));
             }
-            "rsc_location" | "rsc_colocation" if random.chance(8) => {
+            "rsc_location" | "rsc_colocation" if random.percent(8) => {
                 let id = format!("{}-lifetime", e.id());
                 let date = Element::new("date_expression")
                     .with("id", format!("{id}-date"))
@@ -93,7 +93,7 @@ pub fn age(random: &mut Random, cib: &mut Element) -> String {
                 let lifetime = Element::new("lifetime").containing(rule.containing(date));
                 e.children.insert(0, lifetime);
             }
-            "date_spec" if random.chance(20) => e.set("moon", random.word(&["0-3", "4"])),
+            "date_spec" if random.percent(20) => e.set("moon", random.word(&["0-3", "4"])),
             _ => {}
         }
     });

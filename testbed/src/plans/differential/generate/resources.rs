@@ -32,7 +32,7 @@ pub(super) struct Maker<'a> {
 
 impl<'a> Maker<'a> {
     pub(super) fn new(random: &'a mut Random, theme: Theme) -> Self {
-        let utilization = theme.name == "utilization" || random.chance(15);
+        let utilization = theme.name == "utilization" || random.percent(15);
         Maker {
             random,
             made: Vec::new(),
@@ -46,7 +46,7 @@ impl<'a> Maker<'a> {
 
     /// Makes a cluster's resources.
     pub(super) fn fill(&mut self) {
-        if self.random.chance(15) {
+        if self.random.percent(15) {
             let template = self.template();
             self.templates.push(template);
         }
@@ -54,14 +54,14 @@ impl<'a> Maker<'a> {
         for number in 0..self.random.between(1, most) {
             let mut resource = self.of_kind(number);
             for (name, values) in self.theme.meta {
-                if self.random.chance(35) {
+                if self.random.percent(35) {
                     let value = self.random.word(values);
                     self.set_meta(&mut resource, name, value);
                 }
             }
             self.made.push(resource);
         }
-        if self.random.chance(50) {
+        if self.random.percent(50) {
             for number in 0..self.random.between(1, 2) {
                 let device = self.fence_device(number);
                 let at = self.random.below(self.made.len() + 1);
@@ -101,7 +101,7 @@ impl<'a> Maker<'a> {
     fn set_meta(&mut self, resource: &mut Element, name: &str, value: &str) {
         let inner = |e: &Element| matches!(e.name.as_str(), "primitive" | "group");
         let owner = match resource.children.iter_mut().find(|child| inner(child)) {
-            Some(inside) if self.random.chance(30) => inside,
+            Some(inside) if self.random.percent(30) => inside,
             _ => resource,
         };
         set_value(owner, "meta_attributes", name, value);
@@ -122,14 +122,14 @@ impl<'a> Maker<'a> {
         let tables: [(&str, &[vocabulary::Words]); 2] =
             [("rsc_defaults", &RESOURCE), ("op_defaults", &OPERATIONS)];
         for (section, table) in tables {
-            if !self.random.chance(35) {
+            if !self.random.percent(35) {
                 continue;
             }
             let mut element = Element::new(section);
             for number in 0..self.random.between(1, 2) {
                 let id = format!("{section}-{number}");
                 let mut set = Element::new("meta_attributes").with("id", &id);
-                if self.random.chance(30) {
+                if self.random.percent(30) {
                     let operations = section == "op_defaults";
                     set.children.push(rules::for_defaults(
                         self.random,
@@ -166,7 +166,7 @@ impl<'a> Maker<'a> {
         self.primitives += 1;
         let id = format!("rsc{}", self.primitives);
         let mut primitive = Element::new("primitive").with("id", &id);
-        if !self.templates.is_empty() && self.random.chance(40) {
+        if !self.templates.is_empty() && self.random.percent(40) {
             primitive.set("template", "template");
         } else {
             primitive.set("class", class);
@@ -175,8 +175,8 @@ impl<'a> Maker<'a> {
             }
             primitive.set("type", agent);
         }
-        if self.random.chance(45) {
-            let most = if self.random.chance(20) { 4 } else { 2 };
+        if self.random.percent(45) {
+            let most = if self.random.percent(20) { 4 } else { 2 };
             primitive.children.extend(set_of(
                 self.random,
                 "meta_attributes",
@@ -185,7 +185,7 @@ impl<'a> Maker<'a> {
                 most,
             ));
         }
-        if self.random.chance(40) {
+        if self.random.percent(40) {
             let set = format!("{id}-params");
             let value = self.random.word(&["1", "2", "/dev/x"]);
             let pairs = vec![Element::pair(
@@ -201,7 +201,7 @@ impl<'a> Maker<'a> {
                 20,
             ));
         }
-        if self.utilization && self.random.chance(70) {
+        if self.utilization && self.random.percent(70) {
             let set = format!("{id}-utilization");
             primitive.children.push(nodes::utilization(
                 self.random,
@@ -209,7 +209,7 @@ impl<'a> Maker<'a> {
                 &["0", "1", "2", "3", "5"],
             ));
         }
-        if self.random.chance(70) {
+        if self.random.percent(70) {
             let operations = self.operations(&id, agent == "Stateful");
             primitive.children.push(operations);
         }
@@ -226,7 +226,7 @@ impl<'a> Maker<'a> {
             if let Some(role) = role {
                 op.set("role", role);
             }
-            let most = if random.chance(30) { 2 } else { 0 };
+            let most = if random.percent(30) { 2 } else { 0 };
             for (name, value) in some(random, OPERATION, most) {
                 if op.get(name).is_none() && name != "requires" {
                     op.set(name, value);
@@ -241,11 +241,11 @@ impl<'a> Maker<'a> {
             let interval = self.random.word(&["10s", "30s", "1min"]);
             add(self.random, "monitor", interval, None);
         }
-        if self.random.chance(10) {
+        if self.random.percent(10) {
             add(self.random, "monitor", "20s", Some("Stopped"));
         }
         for name in ["start", "stop", "promote", "demote", "migrate_to", "migrate_from"] {
-            if self.random.chance(12) {
+            if self.random.percent(12) {
                 add(self.random, name, "0s", None);
             }
         }
@@ -255,7 +255,7 @@ impl<'a> Maker<'a> {
     fn group(&mut self, number: usize) -> Element {
         let id = format!("group{number}");
         let mut group = Element::new("group").with("id", &id);
-        if self.random.chance(25) {
+        if self.random.percent(25) {
             group.children.extend(set_of(
                 self.random,
                 "meta_attributes",
@@ -280,7 +280,7 @@ impl<'a> Maker<'a> {
             pairs.push(("promotable", "true"));
         }
         pairs.extend(some(self.random, CLONE_META, 3));
-        if self.random.chance(25) {
+        if self.random.percent(25) {
             pairs.extend(some(self.random, META, 1));
         }
         let mut meta = Element::new("meta_attributes").with("id", &set);
@@ -291,7 +291,7 @@ impl<'a> Maker<'a> {
         }
         clone.children.push(meta);
         let stateful = AGENTS[1];
-        let inner = if self.random.chance(25) {
+        let inner = if self.random.percent(25) {
             let mut group = self.group(number);
             if promotable {
                 group.children.retain(|child| child.name != "primitive");
@@ -326,12 +326,12 @@ impl<'a> Maker<'a> {
             ("network", "host"),
             ("options", "--log-driver=journald"),
         ] {
-            if self.random.chance(30) {
+            if self.random.percent(30) {
                 container.set(name, value);
             }
         }
         let mut bundle = Element::new("bundle").with("id", &id);
-        if self.random.chance(25) {
+        if self.random.percent(25) {
             bundle.children.extend(set_of(
                 self.random,
                 "meta_attributes",
@@ -342,17 +342,17 @@ impl<'a> Maker<'a> {
         }
         let promotable = container.get("promoted-max").is_some_and(|max| max != "0");
         bundle.children.push(container);
-        let inside = self.random.chance(75);
-        if inside || self.random.chance(50) {
+        let inside = self.random.percent(75);
+        if inside || self.random.percent(50) {
             let mut network = Element::new("network");
-            let addressed = self.random.chance(50);
+            let addressed = self.random.percent(50);
             if addressed {
                 network.set("ip-range-start", "192.168.122.131");
             }
-            if self.random.chance(40) || inside && !addressed {
+            if self.random.percent(40) || inside && !addressed {
                 network.set("control-port", "9999");
             }
-            if self.random.chance(30) {
+            if self.random.percent(30) {
                 let port = Element::new("port-mapping")
                     .with("id", format!("{id}-port"))
                     .with("port", "80");
@@ -360,7 +360,7 @@ impl<'a> Maker<'a> {
             }
             bundle.children.push(network);
         }
-        if self.random.chance(30) {
+        if self.random.percent(30) {
             let mapping = Element::new("storage-mapping")
                 .with("id", format!("{id}-storage"))
                 .with("source-dir", "/srv/data")
@@ -385,10 +385,10 @@ impl<'a> Maker<'a> {
             "remote-node",
             format!("guest-{id}"),
         ));
-        if self.random.chance(30) {
+        if self.random.percent(30) {
             meta.children.push(Element::pair(&set, "remote-connect-timeout", "60s"));
         }
-        if self.random.chance(30) {
+        if self.random.percent(30) {
             meta.children.push(Element::pair(&set, "remote-addr", "192.168.1.1"));
         }
         if host.get("class").is_none() {
@@ -411,7 +411,7 @@ impl<'a> Maker<'a> {
         let table: [vocabulary::Words; 2] =
             [("server", &["10.0.0.1"]), ("reconnect_interval", &["0", "60", "1h"])];
         remote.children.extend(set_of(self.random, "instance_attributes", &set, &table, 2));
-        if self.random.chance(25) {
+        if self.random.percent(25) {
             remote.children.extend(set_of(
                 self.random,
                 "meta_attributes",
@@ -437,7 +437,7 @@ impl<'a> Maker<'a> {
             ("pcmk_delay_base", &["5s"]),
         ];
         device.children.extend(set_of(self.random, "instance_attributes", &set, &table, 2));
-        if self.random.chance(20) {
+        if self.random.percent(20) {
             let set = format!("{id}-meta");
             let meta = Element::new("meta_attributes").with("id", &set).containing(Element::pair(
                 &set,
@@ -446,7 +446,7 @@ impl<'a> Maker<'a> {
             ));
             device.children.push(meta);
         }
-        if self.random.chance(50) {
+        if self.random.percent(50) {
             let operations = self.operations(&id, false);
             device.children.push(operations);
         }

@@ -69,14 +69,14 @@ pub fn for_options(random: &mut Random, id: &str) -> Element {
 
 fn frame(random: &mut Random, id: &str) -> Element {
     let mut rule = Element::new("rule").with("id", id);
-    if random.chance(40) {
+    if random.percent(40) {
         rule.set("boolean-op", random.word(&["and", "or"]));
     }
     rule
 }
 
 fn about_node(random: &mut Random, id: &str) -> Element {
-    if random.chance(6) {
+    if random.percent(6) {
         // Compares with a parameter of the resource, or with one of its meta-attributes.
         let (source, value) =
             [("param", "state"), ("meta", "priority"), ("literal", "1")][random.below(3)];
@@ -103,7 +103,7 @@ fn about_node(random: &mut Random, id: &str) -> Element {
         .with("operation", operation);
     if !operation.ends_with("defined") {
         expression.set("value", value);
-        if random.chance(60) {
+        if random.percent(60) {
             expression.set("type", kind);
         }
     }

@@ -293,7 +293,7 @@ impl Theme {
     /// A theme, or mostly enough one.
     #[must_use]
     pub fn any(random: &mut Random) -> Theme {
-        if random.chance(30) {
+        if random.percent(30) {
             return PLAIN;
         }
         random.pick(THEMES).copied().unwrap_or(PLAIN)

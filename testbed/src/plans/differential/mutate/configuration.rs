@@ -67,7 +67,7 @@ pub(super) fn parameter(random: &mut Random, cib: &mut Element) -> Done {
 pub(super) fn operation(random: &mut Random, cib: &mut Element) -> Done {
     let (name, values) = random.pick(OPERATION)?;
     let value = random.word(values);
-    if random.chance(25) {
+    if random.percent(25) {
         let id = fresh_id(cib, "op");
         let resource = any_of(random, cib, |e| e.name == "primitive")?;
         let task = random.word(&["monitor", "start", "stop", "promote", "demote", "monitor"]);
@@ -100,7 +100,7 @@ pub(super) fn edit_constraint(random: &mut Random, cib: &mut Element) -> Done {
     let names = Names::of(cib);
     let constraint = any_of(random, cib, is_constraint)?;
     let fresh = constraints::any(random, &names, constraint.id())?;
-    if fresh.name == constraint.name && random.chance(50) {
+    if fresh.name == constraint.name && random.percent(50) {
         *constraint = fresh;
         return Some(format!("{} is rewritten", constraint.id()));
     }
@@ -201,7 +201,7 @@ pub(super) fn wrap_in_clone(random: &mut Random, cib: &mut Element) -> Done {
         std::mem::replace(&mut resources.children[at], Element::new("clone").with("id", &id));
     let done = format!("{} is cloned", inner.id());
     resources.children[at].children.push(inner);
-    if random.chance(50) {
+    if random.percent(50) {
         set_value(&mut resources.children[at], "meta_attributes", "promotable", "true");
     }
     Some(done)
@@ -222,7 +222,7 @@ pub(super) fn add_node(random: &mut Random, cib: &mut Element) -> Done {
     let uname = format!("new{id}");
     let node = Element::new("node").with("id", &id).with("uname", &uname);
     cib.at_or_new(&["configuration", "nodes"]).children.push(node);
-    if random.chance(80) {
+    if random.percent(80) {
         let state = node_state(random, &id, &uname);
         cib.at_or_new(&["status"]).children.push(state);
     }
@@ -368,13 +368,13 @@ pub(super) fn shared_set(random: &mut Random, cib: &mut Element) -> Done {
 /// Defaults for all resources or operations are set.
 pub(super) fn default(random: &mut Random, cib: &mut Element) -> Done {
     let id = fresh_id(cib, "default");
-    let operations = random.chance(40);
+    let operations = random.percent(40);
     let (section, table) =
         if operations { ("op_defaults", OPERATION) } else { ("rsc_defaults", META) };
     let (name, values) = random.pick(table)?;
     let value = random.word(values);
     let mut set = Element::new("meta_attributes").with("id", &id);
-    if random.chance(30) {
+    if random.percent(30) {
         let rule = rules::for_defaults(random, &format!("{id}-rule"), operations);
         set.children.push(rule);
     }

@@ -67,7 +67,7 @@ pub(super) fn bundle(random: &mut Random, cib: &mut Element) -> Done {
     ];
     let bundle = any_of(random, cib, |e| e.name == "bundle")?;
     let id = bundle.id().to_owned();
-    let network = random.chance(50);
+    let network = random.percent(50);
     let table: &[Words] = if network { &NETWORK } else { &CONTAINER };
     let (name, values) = random.pick(table)?;
     let value = random.word(values);
@@ -121,20 +121,20 @@ pub(super) fn health(random: &mut Random, cib: &mut Element) -> Done {
 /// A resource gets a second set of values, perhaps by a rule, with a score.
 pub(super) fn more_values(random: &mut Random, cib: &mut Element) -> Done {
     let id = fresh_id(cib, "values");
-    let table = if random.chance(50) { META } else { CLONE_META };
+    let table = if random.percent(50) { META } else { CLONE_META };
     let resources = cib.at_or_new(&["configuration", "resources"]);
     let wanted = |e: &Element| matches!(e.name.as_str(), "primitive" | "group" | "clone");
     let resource = any_of(random, resources, wanted)?;
-    let (tag, (name, values)) = if random.chance(60) {
+    let (tag, (name, values)) = if random.percent(60) {
         ("meta_attributes", *random.pick(table)?)
     } else {
         ("instance_attributes", ("state", ["1", "2", "3"].as_slice()))
     };
     let mut set = Element::new(tag).with("id", &id);
-    if random.chance(60) {
+    if random.percent(60) {
         set.set("score", random.word(&["1", "10", "-1", "INFINITY", "-INFINITY"]));
     }
-    if random.chance(60) {
+    if random.percent(60) {
         let rule = rules::for_values(random, &format!("{id}-rule"));
         set.children.push(rule);
     }
@@ -151,10 +151,10 @@ pub(super) fn option_set(random: &mut Random, cib: &mut Element) -> Done {
     let (name, values) = random.pick(OPTIONS)?;
     let value = random.word(values);
     let mut set = Element::new("cluster_property_set").with("id", &id);
-    if random.chance(50) {
+    if random.percent(50) {
         set.set("score", random.word(&["1", "-1", "100"]));
     }
-    if random.chance(50) {
+    if random.percent(50) {
         set.children.push(rules::for_options(random, &format!("{id}-rule")));
     }
     set.children.push(Element::pair(&id, name, value));
@@ -176,7 +176,7 @@ pub(super) fn operation_values(random: &mut Random, cib: &mut Element) -> Done {
     const PARAMETERS: [Words; 2] = [("OCF_CHECK_LEVEL", &["10"]), ("state", &["9"])];
     let id = fresh_id(cib, "op-values");
     let op = any_of(random, cib, |e| e.name == "op")?;
-    let (tag, table): (_, &[Words]) = if random.chance(60) {
+    let (tag, table): (_, &[Words]) = if random.percent(60) {
         ("meta_attributes", &META)
     } else {
         ("instance_attributes", &PARAMETERS)
@@ -184,7 +184,7 @@ pub(super) fn operation_values(random: &mut Random, cib: &mut Element) -> Done {
     let (name, values) = random.pick(table)?;
     let value = random.word(values);
     let mut set = Element::new(tag).with("id", &id);
-    if random.chance(35) {
+    if random.percent(35) {
         set.children.push(rules::for_values(random, &format!("{id}-rule")));
     }
     set.children.push(Element::pair(&id, name, value));

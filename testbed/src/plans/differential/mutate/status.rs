@@ -40,7 +40,7 @@ pub(super) fn membership(random: &mut Random, cib: &mut Element) -> Done {
     let state = any_of(random, cib, is_state)?;
     let values = random.pick(MEMBERSHIP)?;
     set_membership(state, values, now);
-    if random.chance(10) {
+    if random.percent(10) {
         state.unset(random.word(&["in_ccm", "crmd", "join", "expected"]));
     }
     Some(format!("{} becomes {}", uname(state), values.join("/")))
@@ -84,7 +84,7 @@ pub(super) fn result(random: &mut Random, cib: &mut Element) -> Done {
     let operation = any_of(random, cib, is_result)?;
     let code = random.word(EXIT_CODES);
     operation.set("rc-code", code);
-    let status = if random.chance(60) { "0" } else { random.word(EXECUTION) };
+    let status = if random.percent(60) { "0" } else { random.word(EXECUTION) };
     operation.set("op-status", status);
     Some(format!("{} ended with {code}/{status}", operation.id()))
 }
@@ -94,7 +94,7 @@ pub(super) fn pending(random: &mut Random, cib: &mut Element) -> Done {
     let operation = any_of(random, cib, is_result)?;
     operation.set("rc-code", random.word(&["-1", "193"]));
     operation.set("op-status", "-1");
-    if random.chance(50) {
+    if random.percent(50) {
         operation.set("call-id", "-1");
     }
     Some(format!("{} is pending", operation.id()))
@@ -192,16 +192,16 @@ pub(super) fn fail(
     let call = next_call(history);
     let event = Event { rsc: &rsc, task, interval, code, when: &when };
     let mut last = event.entry(&format!("{rsc}_last_failure_0"), &call);
-    if random.chance(20) {
+    if random.percent(20) {
         last.set("op-status", random.word(EXECUTION));
     }
-    if random.chance(70) {
+    if random.percent(70) {
         let mut same = last.clone();
         same.set("id", event.last_id());
         put(history, same);
     }
     put(history, last);
-    if random.chance(70) {
+    if random.percent(70) {
         let count = random.word(&["1", "1", "2", "3", "INFINITY"]);
         count_failures(state, &event, count);
     }
@@ -246,7 +246,7 @@ pub(super) fn second_instance(random: &mut Random, cib: &mut Element) -> Done {
 
 /// Part of a history is lost.
 pub(super) fn forget(random: &mut Random, cib: &mut Element) -> Done {
-    let what = if random.chance(50) { "lrm_resource" } else { "lrm_rsc_op" };
+    let what = if random.percent(50) { "lrm_resource" } else { "lrm_rsc_op" };
     let parent = any_of(random, cib, |e| e.children.iter().any(|child| child.name == what))?;
     let at: Vec<usize> =
         (0..parent.children.len()).filter(|at| parent.children[*at].name == what).collect();
@@ -257,7 +257,7 @@ pub(super) fn forget(random: &mut Random, cib: &mut Element) -> Done {
 
 /// Removes the state of a node, or only its history.
 pub(super) fn node_forgotten(random: &mut Random, cib: &mut Element) -> Done {
-    let all = random.chance(50);
+    let all = random.percent(50);
     if all {
         let status = cib.at_or_new(&["status"]);
         if status.children.is_empty() {
@@ -312,7 +312,7 @@ pub(super) fn migration(random: &mut Random, cib: &mut Element) -> Done {
     let (source, target) = (random.name(&nodes), random.name(&nodes));
     let mut what = Vec::new();
     for (task, on) in [("migrate_to", &source), ("migrate_from", &target)] {
-        if !random.chance(75) {
+        if !random.percent(75) {
             continue;
         }
         let code = random.word(&["0", "0", "1", "193"]);

@@ -1,0 +1,143 @@
+//! The kinds of clusters and faults that a run can have.
+
+use lockstep_consensus::random::Random;
+
+/// What a run simulates.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mode {
+    /// A cluster with this setup.
+    Cluster(Setup),
+    /// A cluster whose setup the seed chooses.
+    Mixed,
+    /// Machines that found a cluster from `corosync.conf`.
+    Founding,
+}
+
+/// The independent choices for a simulated cluster.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Setup {
+    pub size: Size,
+    pub fencing: Fencing,
+    pub faults: Faults,
+    pub operator: Operator,
+}
+
+/// The number of machines.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Size {
+    /// Three, five or seven controllers.
+    #[default]
+    Odd,
+    /// Two or four controllers, half of which may continue alone.
+    Halves,
+    /// 200 workers and 5,000 resources.
+    Huge,
+}
+
+/// How machines are fenced.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Fencing {
+    /// Devices cut the power.
+    #[default]
+    Devices,
+    /// Each machine's watchdog resets it.
+    Watchdogs,
+    /// Machines read pills from shared disks.
+    Disks,
+}
+
+/// Which faults strike, and when.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Faults {
+    /// Any faults, at random times.
+    #[default]
+    Random,
+    /// Any faults, also while something is half done.
+    Aimed,
+    /// Only faults that must lose no node: short pauses, or cuts of one of two links.
+    Harmless,
+}
+
+/// What the operator does.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Operator {
+    /// Changes the configuration and the members.
+    #[default]
+    Everyday,
+    /// Also stops, starts, removes and fences machines.
+    Runbooks,
+}
+
+impl Mode {
+    /// The setup of a seed's cluster; `None` if the mode has no running cluster.
+    pub fn setup(self, seed: u64) -> Option<Setup> {
+        match self {
+            Self::Cluster(setup) => Some(setup),
+            Self::Mixed => Some(Setup::of_seed(seed)),
+            Self::Founding => None,
+        }
+    }
+
+    /// The options that select this mode on the command line, each with a space before it.
+    pub fn options(self) -> String {
+        let Setup { size, fencing, faults, operator: _ } = match self {
+            Self::Cluster(setup) => setup,
+            Self::Mixed => return " --mixed".to_owned(),
+            Self::Founding => return " --founding".to_owned(),
+        };
+        let size = match size {
+            Size::Odd => "",
+            Size::Halves => " --halves",
+            Size::Huge => " --huge",
+        };
+        let fencing = match fencing {
+            Fencing::Devices => "",
+            Fencing::Watchdogs => " --watchdogs",
+            Fencing::Disks => " --disks",
+        };
+        let faults = match faults {
+            Faults::Random => "",
+            Faults::Aimed => " --aimed",
+            Faults::Harmless => " --harmless",
+        };
+        [size, fencing, faults].concat()
+    }
+}
+
+impl Setup {
+    /// Draws any combination, except for huge clusters, which take minutes.
+    fn of_seed(seed: u64) -> Self {
+        let mut random = Random::new(seed ^ 0x0a11_0de5);
+        let size = if random.per_mille(350) { Size::Halves } else { Size::Odd };
+        let fencing = match random.below(4) {
+            0 => Fencing::Watchdogs,
+            1 => Fencing::Disks,
+            _ => Fencing::Devices,
+        };
+        let faults = match random.below(10) {
+            0 => Faults::Harmless,
+            1..5 => Faults::Aimed,
+            _ => Faults::Random,
+        };
+        // Runbooks lose nodes on purpose.
+        let has_runbooks = faults != Faults::Harmless && random.per_mille(600);
+        let operator = if has_runbooks { Operator::Runbooks } else { Operator::Everyday };
+        Self { size, fencing, faults, operator }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn the_mixed_mode_draws_every_combination() {
+        let setups = (0..1_000).map(Setup::of_seed);
+        let drawn: BTreeSet<_> =
+            setups.map(|setup| (setup.size, setup.fencing, setup.faults, setup.operator)).collect();
+        // Two sizes and three kinds of fencing. Harmless faults have one kind of operator, the other faults two.
+        assert_eq!(drawn.len(), 2 * 3 * (1 + 2 * 2));
+    }
+}
