@@ -7,6 +7,7 @@
 pub mod action;
 mod additions;
 pub mod agreement;
+mod arrivals;
 pub mod command;
 mod configuration;
 pub mod event;

@@ -22,4 +22,4 @@ pub(crate) use operation::SECRET;
 pub use operation::{AgentName, NoAgentName, Operation};
 pub use order::{Order, OrderKey, Report, Work};
 pub use outcome::{Outcome, ResultCode, Status};
-pub use remains::{Inventory, REMAINS, Remains, SENT_FROM};
+pub use remains::{Inventory, REMAINS, Remains, SENT_AS, SENT_FROM};

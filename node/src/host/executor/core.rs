@@ -339,6 +339,7 @@ impl Executor {
         }
         self.ledger.insert(key, KnownOrder::UnderWay);
         out.records.push(Record::Began(order.clone()));
+        self.holdings.expect_arrival(&order);
         self.preempt(&order.work, out);
         let delay_ms = match &order.work {
             Work::Operate(operation) => operation.start_delay_ms,

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use bincode::{Decode, Encode};
 
+use super::arrivals::Arrivals;
 use super::fencing_loops::FencingLoops;
 use super::fencing_requests::RequestResults;
 use super::removal::Removal;
@@ -16,6 +17,7 @@ use super::removal::Removal;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Additions {
     pub(super) fencing_loops: FencingLoops,
+    pub(super) arrivals: Arrivals,
     pub(super) request_results: RequestResults,
     /// The names of nodes that were removed or replaced.
     pub(super) removals: BTreeMap<String, Removal>,

@@ -64,6 +64,10 @@ pub enum Feature {
     EndsFencingLoops,
     /// A request to fence a node calls a device whatever the node's state is, and has a result.
     FencesInAnyState,
+    /// Orders for the target of an unfinished migration say with which agent and parameters the resource was sent.
+    RemembersArrivals,
+    /// The result of a shutdown is ignored if its node has come up again since.
+    IgnoresLateShutdowns,
 }
 
 impl Feature {
@@ -97,6 +101,8 @@ impl Feature {
             | Self::KeepsWatchdogs => 4,
             Self::MakesValidIds
             | Self::RevokesAccess
+            | Self::RemembersArrivals
+            | Self::IgnoresLateShutdowns
             | Self::EndsFencingLoops
             | Self::FencesInAnyState => 5,
         }

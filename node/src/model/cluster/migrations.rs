@@ -45,10 +45,12 @@ impl Cluster {
         let open = transition.ready().filter(|synapse| {
             here(transition.action(*synapse)) && transition.progress(*synapse) == Progress::Waiting
         });
-        for synapse in open {
-            let action = transition.action(synapse);
+        let open: Vec<_> = open.map(|synapse| transition.action(synapse).clone()).collect();
+        let number = transition.number;
+        for action in &open {
+            self.expect_arrival(action);
             let wanted = action::expected_code(action);
-            let order = OrderKey { transition: transition.number, action: action.id };
+            let order = OrderKey { transition: number, action: action.id };
             let resource = action.primitive.as_ref().map(|primitive| &primitive.id);
             let result = ActionResult {
                 rc: NOT_KNOWN,

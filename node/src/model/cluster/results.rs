@@ -129,6 +129,10 @@ impl Cluster {
                 if success
                     && Feature::ReloadsKeepRoles.is_in(self.versions.level())
                     && !status::is_role_known(&self.cib, node, resource) => {}
+            // The node came up again before the result arrived. If it is lost now, it has to be fenced.
+            (GraphActionKind::Cluster, Task::Shutdown, _)
+                if Feature::IgnoresLateShutdowns.is_in(self.versions.level())
+                    && self.is_earlier_life(node, order) => {}
             (GraphActionKind::Cluster, Task::Shutdown, _) if success => {
                 status::node_is_expected_down(&mut self.cib, node);
             }
@@ -151,6 +155,7 @@ impl Cluster {
                     restart_for: outcome.restart_for.clone(),
                     node: node.to_owned(),
                 };
+                self.track_arrival(node, action, outcome.code);
                 let recorded = self.as_recorded(node, resource, action);
                 self.policy.record(&mut self.cib, &recorded, &result);
                 if task == Task::MigrateTo {
@@ -264,6 +269,7 @@ impl Cluster {
         self.policy.record_fencing(&mut self.cib, node, operation);
         if goes {
             attributes::take_back(&mut self.cib, node, false);
+            self.forget_arrivals(node);
             self.remote_is_down(node);
         }
     }

@@ -6,7 +6,7 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use super::fencing;
 use crate::model::cluster::Cluster;
 use crate::model::cluster::action::{interval_ms, meta};
-use crate::model::orders::{AgentName, FENCE, Operation, Work};
+use crate::model::orders::{AgentName, FENCE, Operation, SENT_AS, Work};
 
 #[cfg(test)]
 mod tests;
@@ -50,13 +50,27 @@ pub fn of(action: &GraphAction, cluster: &Cluster, available: impl Fn(&str) -> b
             None => Assignment::Impossible(format!("{} names no resource", action.key)),
         },
         (GraphActionKind::Resource, _) => match operation(action) {
-            Some(operation) => on_node(Work::Operate(operation)),
+            Some(mut operation) => {
+                operation.parameters.extend(arrival(action, cluster));
+                on_node(Work::Operate(operation))
+            }
             None => Assignment::Impossible(format!("{} names no resource", action.key)),
         },
         (_, task) => {
             Assignment::Impossible(format!("this version does not know the task '{}'", task.name()))
         }
     }
+}
+
+/// The parameter that lets an executor find a resource that a migration may have brought to its node.
+fn arrival(action: &GraphAction, cluster: &Cluster) -> Option<(String, String)> {
+    if !matches!(action.to_task(), Task::Monitor | Task::Demote | Task::Stop)
+        || interval_ms(action) > 0
+    {
+        return None;
+    }
+    let sent = cluster.sent_as(executor_of(action)?, &action.primitive.as_ref()?.id)?;
+    Some((SENT_AS.to_owned(), sent.to_owned()))
 }
 
 fn operation(action: &GraphAction) -> Option<Operation> {

@@ -17,6 +17,9 @@ pub const REMAINS: &str = "remains";
 /// run with the parameters of that time.
 pub const SENT_FROM: &str = "CRM_meta_migrate_source";
 
+/// The parameter of a probe, demotion or stop that says with which agent and parameters the resource was migrated here.
+pub const SENT_AS: &str = "CRM_meta_migrated_as";
+
 /// The agent and parameters with which a resource is running.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Remains {
@@ -33,6 +36,16 @@ impl Remains {
     pub(crate) fn told_with(&self, mut outcome: Outcome) -> Outcome {
         outcome.output = serde_json::to_string(self).unwrap_or_default();
         outcome
+    }
+
+    /// The value for [`SENT_AS`].
+    pub(crate) fn to_parameter(&self) -> String {
+        serde_json::to_string(self).unwrap_or_default()
+    }
+
+    /// Reads [`SENT_AS`] from an operation.
+    pub(crate) fn sent_for(operation: &Operation) -> Option<Self> {
+        serde_json::from_str(operation.parameter(SENT_AS)?).ok()
     }
 
     /// Reads it from a report. `None` if the report says that nothing remains.

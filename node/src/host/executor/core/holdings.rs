@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::orders::{
     AgentName, FENCE, Operation, Order, OrderKey, Outcome, REMAINS, Remains, Report, ResultCode,
-    SENT_FROM, Status, Work,
+    SENT_AS, SENT_FROM, Status, Work,
 };
 
 /// The agents and parameters by which resources were started here, by resource.
@@ -82,6 +82,35 @@ impl Holdings {
         self.held.contains_key(resource)
     }
 
+    /// Takes in how a resource was migrated here, if a new order says so.
+    pub(super) fn expect_arrival(&mut self, order: &Order) {
+        let Work::Operate(operation) = &order.work else {
+            return;
+        };
+        let Some(sent) = Remains::sent_for(operation).filter(|_| !self.holds(&operation.resource))
+        else {
+            return;
+        };
+        let mut arrived = operation.clone();
+        hand_over(
+            &mut arrived,
+            sent.agent,
+            sent.parameters.into_iter().filter(|(name, _)| is_own(name)).collect(),
+        );
+        // The sequence number follows when the order ends.
+        let report = Report {
+            sequence: 0,
+            key: order.key,
+            repeated: false,
+            resource: operation.resource.clone(),
+            task: operation.task.clone(),
+            interval_ms: 0,
+            outcome: Outcome::new(ResultCode::NOT_RUNNING, Status::Done, ""),
+        };
+        let order = Order { key: order.key, work: Work::Operate(arrived) };
+        self.absent.insert(operation.resource.clone(), Holding { order, report });
+    }
+
     /// An order ended, in whatever way: also half a start has to be stopped.
     pub(super) fn note(&mut self, order: &Order, report: &Report) {
         // Whatever else is ordered changes nothing that runs: a plan has the history of an instance deleted
@@ -90,6 +119,10 @@ impl Holdings {
             return;
         };
         let resource = order.work.resource();
+        let known = self.held.get_mut(resource).or(self.absent.get_mut(resource));
+        if let Some(arrived) = known.filter(|known| known.order.key == order.key) {
+            arrived.report.sequence = report.sequence;
+        }
         // After an order of a controller without quorum, the cluster still does not know what runs.
         if order.key.is_planned() {
             self.unseen.remove(resource);
@@ -170,7 +203,8 @@ impl Holdings {
         let is_probe = task == "monitor" && operation.interval_ms == 0;
         let may_have_come = || {
             let ends = matches!(task, "stop" | "demote" | "migrate_to");
-            let was_sent = is_probe && operation.parameter(SENT_FROM).is_some();
+            let was_sent = is_probe
+                && [SENT_FROM, SENT_AS].iter().any(|name| operation.parameter(name).is_some());
             let absent = self.absent.get(&operation.resource);
             absent.filter(|_| ends || was_sent)
         };

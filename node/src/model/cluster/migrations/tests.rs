@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::*;
 use crate::model::cluster::Refusal;
-use crate::model::cluster::command::{Command, Entry};
+use crate::model::cluster::command::{Command, Entry, VERSION};
 use crate::model::cluster::testing::{Scripted, graph, next_plan, node_up, probe, step};
 use crate::model::orders::{OrderKey, Outcome, Report, ResultCode, Status};
 
@@ -42,8 +42,11 @@ impl Rig {
             synapse.action.attributes.sort();
         }
         let policy: Arc<Scripted> = Scripted::new(vec![probes, migration]);
-        let mut rig =
-            Self { cluster: Cluster::new("test", 1, policy), index: 0, sequences: [0, 0] };
+        let mut rig = Self {
+            cluster: Cluster::new("test", 1, policy).founded_at(VERSION),
+            index: 0,
+            sequences: [0, 0],
+        };
         let cib = CIB.into();
         let expected = None;
         rig.apply(Command::ReplaceConfig { expected, cib }).unwrap();
@@ -104,6 +107,30 @@ impl Rig {
         let history = status::resource_history(&self.cluster.cib, "n1", "vm")?;
         let (entry, ..) = sent_from(&self.cluster.cib, history)?;
         self.cluster.cib.attr(entry, "rc-code")
+    }
+}
+
+#[test]
+fn the_agent_of_a_migration_is_remembered_until_its_target_has_the_resource() {
+    let mut rig = Rig::new();
+    assert_eq!(rig.cluster.sent_as("n2", "vm"), None);
+    rig.ends("n1", 1, 0);
+    assert!(rig.cluster.sent_as("n2", "vm").is_some());
+    rig.ends("n2", 2, 0);
+    assert_eq!(rig.cluster.sent_as("n2", "vm"), None);
+}
+
+#[test]
+fn the_agent_of_a_migration_outlasts_a_failure_and_the_history_of_its_source() {
+    let mut failed = Rig::new();
+    failed.ends("n1", 1, 1);
+    let mut restarted = Rig::new();
+    restarted.up("n1", 3);
+    for mut rig in [failed, restarted] {
+        assert!(rig.cluster.sent_as("n2", "vm").is_some());
+        rig.lose("n2");
+        rig.apply(Command::ConfirmFenced { node: "n2".into() }).unwrap();
+        assert_eq!(rig.cluster.sent_as("n2", "vm"), None);
     }
 }
 

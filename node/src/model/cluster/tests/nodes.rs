@@ -22,6 +22,20 @@ fn a_node_that_is_lost_is_still_expected_and_one_that_left_is_not() {
 }
 
 #[test]
+fn a_node_that_returns_before_the_result_of_its_shutdown_is_still_expected() {
+    let shutdown = graph(&[cluster_step("do_shutdown", "n1", &[])]);
+    for has_returned in [false, true] {
+        let mut rig = Rig::ready(&Scripted::new(vec![shutdown.clone()]));
+        rig.plan();
+        if has_returned {
+            rig.apply(node_up("n1", 10, 11)).unwrap();
+        }
+        rig.report("n1", (1, 1), 0).unwrap();
+        assert_eq!(status::is_expected(rig.cluster().cib(), "n1"), has_returned);
+    }
+}
+
+#[test]
 fn a_restarted_executor_is_probed_and_one_that_only_reconnects_is_not() {
     let steps = [step("db_start_0", "n1", &[])];
     let mut rig = Rig::ready(&Scripted::new(vec![graph(&steps)]));

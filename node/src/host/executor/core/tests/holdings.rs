@@ -240,6 +240,30 @@ fn a_probe_where_a_migration_went_asks_first_who_was_configured_before_it() {
     }
 }
 
+/// The resource was probed here with one agent, migrated here with a second, and is configured with a third.
+#[test]
+fn a_migrated_resource_is_probed_and_stopped_by_the_agent_that_sent_it() {
+    let Operation { agent, parameters, .. } = by("nginx", "migrate_to", 0);
+    let sent = Remains { task: "migrate_to".to_owned(), agent, parameters };
+    let after_migration = |task| {
+        let mut operation = by("Dummy", task, 0);
+        operation.parameters.push((crate::model::orders::SENT_AS.to_owned(), sent.to_parameter()));
+        operation
+    };
+    for (was_probed, probes) in [(false, false), (true, false), (false, true), (true, true)] {
+        let mut rig = Rig::led_by(LEADER, 1);
+        if was_probed {
+            ordered(&mut rig, 1, by("apache", "monitor", 0), ResultCode::NOT_RUNNING);
+        }
+        if probes {
+            let (asked, ended) = ordered(&mut rig, 2, after_migration("monitor"), ResultCode::OK);
+            assert_eq!(asked, "nginx");
+            assert_eq!(remains(&ended), [("nginx".into(), ResultCode::OK)]);
+        }
+        assert_eq!(ordered(&mut rig, 3, after_migration("stop"), ResultCode::OK).0, "nginx");
+    }
+}
+
 /// The plan for an instance whose agent was changed deletes its history and stops it, in whichever order.
 #[test]
 fn what_runs_is_stopped_by_who_started_it_also_when_its_history_was_deleted() {
