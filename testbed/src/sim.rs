@@ -37,6 +37,7 @@ mod network;
 mod operations;
 mod overtaken;
 pub(crate) mod policy;
+mod runbooks;
 mod scenario;
 pub mod seed_list;
 pub mod selection;

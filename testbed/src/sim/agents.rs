@@ -18,6 +18,7 @@ use lockstep_node::process::Process as OsProcess;
 use super::bugs::Bug;
 use super::cib::STATEFUL;
 use super::moments::{Moment, Target};
+use super::runbooks::Unit;
 use super::situations::Ending as SituationEnding;
 use super::world::{Event, MachineId, Part, ServiceRole, World, note};
 
@@ -28,6 +29,11 @@ fn service(operation: &Operation) -> String {
     let Operation { resource, agent, .. } = operation;
     format!("{resource}:{}{version}", agent.kind)
 }
+
+/// Time for which an agent waits until its attribute is set, in microseconds. Then its executor buffers the attribute.
+const ATTRIBUTE_US: u64 = 1_000_000;
+/// Pause between two checks whether the attribute is set, in microseconds.
+const ATTRIBUTE_POLL_US: u64 = 5_000;
 
 /// Counts runs of agents; also stands for their process.
 pub(super) type RunNumber = u64;
@@ -45,6 +51,8 @@ pub(super) struct AgentRun {
     /// The steps that are still to come, each with its delay after the one before. A step waits for
     /// the one before, so that none overtakes another when the machine stands still.
     steps: VecDeque<(u64, Step)>,
+    /// The change of an attribute that the agent waits for, and until when.
+    attribute: Option<(u64, u64)>,
     /// Whether the agent was given up. A fence device may act all the same.
     pub(super) over: bool,
     /// What went wrong, or was changed, since it began.
@@ -95,6 +103,7 @@ impl World {
                 self.violate(rule, what);
             }
             self.check_recovery(machine, &operation);
+            self.check_not_removed(machine, &operation);
             self.agent_is_half_done(machine, &operation);
         }
         self.summary.runs += 1;
@@ -118,6 +127,7 @@ impl World {
                 ended,
                 began_at: self.date(machine),
                 steps: steps(&effects, ends),
+                attribute: None,
                 over: false,
                 troubles: Vec::new(),
             },
@@ -280,20 +290,26 @@ impl World {
             let wait = frozen - self.now + self.random.below(1_000);
             return self.after(wait, Event::Agent(number));
         }
+        let attribute = self.runs.get(&number).and_then(|run| run.attribute);
+        if attribute
+            .is_some_and(|(change, until_us)| self.is_pending(change) && self.now < until_us)
+        {
+            return self.after(ATTRIBUTE_POLL_US, Event::Agent(number));
+        }
         let Some(run) = self.runs.get_mut(&number) else {
             return;
         };
         let step = run.steps.pop_front();
         let run = run.clone();
         match step {
-            Some((_, Step::Effect)) => self.agent_effect(&run),
+            Some((_, Step::Effect)) => self.agent_effect(number, &run),
             Some((_, Step::End)) => self.agent_end(number, &run),
             None => {}
         }
         self.next_step(number);
     }
 
-    fn agent_effect(&mut self, run: &AgentRun) {
+    fn agent_effect(&mut self, number: RunNumber, run: &AgentRun) {
         let machine = run.machine;
         if run.operation.agent.class == "stonith" {
             let resource = &run.operation.resource;
@@ -315,14 +331,17 @@ impl World {
             ("migrate_to", Some(role)) => self.migrate(machine, &run.operation, role),
             _ => {}
         }
-        if is_stateful(&run.operation) {
-            self.score(machine, &run.operation, present.is_some());
+        if is_stateful(&run.operation)
+            && let Some(change) = self.score(machine, &run.operation, present.is_some())
+            && let Some(run) = self.runs.get_mut(&number)
+        {
+            run.attribute = Some((change, self.now + ATTRIBUTE_US));
         }
     }
 
     /// Sets the promotion score of a stateful service. A probe restores it, as that of Pacemaker's own agent
     /// `Stateful` does: the cluster forgets a node's attributes when its executor is started again.
-    fn score(&mut self, machine: MachineId, operation: &Operation, runs: bool) {
+    fn score(&mut self, machine: MachineId, operation: &Operation, runs: bool) -> Option<u64> {
         let task = match operation.task.as_str() {
             "monitor" if runs && operation.interval_ms == 0 => "start",
             task => task,
@@ -333,10 +352,10 @@ impl World {
             "start" | "reload-agent" if is_favourite => Some("1000"),
             "start" | "reload-agent" => Some("5"),
             "stop" => None,
-            _ => return,
+            _ => return None,
         };
         let name = format!("master-{}", operation.resource);
-        self.agent_says(machine, name, score);
+        Some(self.agent_says(machine, name, score))
     }
 
     /// Moves a service that runs here to the target of the migration.
@@ -372,6 +391,12 @@ impl World {
         let target = switched.machine;
         if !switched.entirely {
             note!(self, "n{} has power left", target + 1);
+            return;
+        }
+        if self.bug == Some(Bug::SpareStoppedNode)
+            && self.machines[target].executor.is_none()
+            && self.machines[target].unit != Unit::Running
+        {
             return;
         }
         let on = matches!(operation.parameter("action"), Some("reboot" | "on") | None);

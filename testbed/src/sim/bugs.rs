@@ -4,7 +4,7 @@
 //! things in the wrong order, a policy around the engine that decides otherwise. The cores are never
 //! touched, so no build of Lockstep has any of this.
 
-use super::mode::{Faults, Fencing, Mode, Size};
+use super::mode::{Faults, Fencing, Mode, Operator, Setup, Size};
 
 /// A bug to plant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -82,6 +82,8 @@ pub enum Bug {
     RetakePlace,
     /// Members that were never started count as running when `corosync.conf` grows.
     CountAbsentMembers,
+    /// The fencing of a node that has left in order reports success, and switches nothing.
+    SpareStoppedNode,
 }
 
 /// All bugs, with the names by which they are called and what they stand for.
@@ -198,6 +200,11 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
         "count-absent-members",
         "corosync.conf grows although most of its machines never ran",
     ),
+    (
+        Bug::SpareStoppedNode,
+        "spare-stopped-node",
+        "a node that has left in order counts as fenced, and no device is called",
+    ),
 ];
 
 impl Bug {
@@ -226,6 +233,10 @@ impl Bug {
             | Self::IgnoreTrust
             | Self::KeepOldPill => setup.fencing = Fencing::Disks,
             Self::FirstLinkOnly | Self::ShortTimers => setup.faults = Faults::Harmless,
+            Self::SpareStoppedNode => {
+                setup =
+                    Setup { size: setup.size, operator: Operator::Runbooks, ..Setup::default() };
+            }
             _ => {}
         }
         Mode::Cluster(setup)

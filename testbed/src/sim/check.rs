@@ -11,24 +11,32 @@
 //! | 7: losing the control plane ends nothing | `services`, in runs where nothing else is lost |
 //! | 8: who is there follows the leader that there is | `returned`, when the faults are over |
 //! | 9: no part contradicts itself | each part, after each input: `contradiction()` of executors, controllers and groups |
+//! | 10: what a command has acknowledged has happened | `commands`: at each answer, and after each entry |
 
+mod commands;
 mod log;
 mod orders;
 mod returned;
 mod services;
 mod settled;
 
+pub(super) use commands::CommandChecks;
 pub(super) use log::LogChecks;
 pub(super) use orders::OrderChecks;
 
 /// Notes of the checks, for comparisons later in the run.
 pub(super) struct Checks {
+    pub(super) commands: CommandChecks,
     pub(super) log: LogChecks,
     pub(super) orders: OrderChecks,
 }
 
 impl Checks {
     pub(super) fn new(compare_every: u64) -> Self {
-        Self { log: LogChecks::new(compare_every), orders: OrderChecks::default() }
+        Self {
+            commands: CommandChecks::default(),
+            log: LogChecks::new(compare_every),
+            orders: OrderChecks::default(),
+        }
     }
 }

@@ -1,7 +1,7 @@
 //! The configuration of a simulated cluster: small and random, with what operators make of it later, and how often each
 //! resource may be active.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use lockstep_consensus::random::Random;
@@ -64,6 +64,8 @@ pub(super) struct Limit {
 #[derive(Clone, Debug)]
 pub(super) struct Configuration {
     pub(super) nodes: Vec<String>,
+    /// The nodes that were removed for good.
+    pub(super) removed: BTreeSet<String>,
     pub(super) resources: Vec<Resource>,
     /// Constraints as finished XML elements, each with the resources that it names.
     constraints: Vec<(String, Vec<String>)>,
@@ -93,6 +95,7 @@ impl Configuration {
     pub(super) fn new(random: &mut Random, nodes: Vec<String>, dated: bool) -> Self {
         let mut configuration = Self {
             nodes,
+            removed: BTreeSet::new(),
             resources: Vec::new(),
             constraints: Vec::new(),
             preferences: BTreeMap::new(),
@@ -260,7 +263,9 @@ impl Configuration {
             pairs(&mut xml, "o", &[("fencing-watchdog-timeout", guard::WAIT)]);
         }
         xml.push_str("</cluster_property_set></crm_config><nodes>");
-        for (number, node) in (1..).zip(&self.nodes) {
+        for (number, node) in
+            (1..).zip(&self.nodes).filter(|(_, node)| !self.removed.contains(*node))
+        {
             let _ = write!(xml, r#"<node id="{number}" uname="{node}"/>"#);
         }
         xml.push_str("</nodes><resources>");
@@ -334,8 +339,8 @@ fn policy_without_quorum(random: &mut Random, any: bool) -> &'static str {
 
 impl Resource {
     /// Another value for one of its parameters: of a promotable by turns for one that it reloads.
-    pub(super) fn change_parameter(&mut self, may_reload: bool) {
-        let reloads = may_reload && matches!(self.shape, Shape::Promotable(_));
+    pub(super) fn change_parameter(&mut self) {
+        let reloads = matches!(self.shape, Shape::Promotable(_));
         if reloads && self.favourite <= self.version as usize {
             self.favourite += 1
         } else {

@@ -20,6 +20,7 @@ use super::disk::Disk;
 use super::members::Membership;
 use super::network::LinkId;
 use super::policy::SharedClock;
+use super::runbooks::Unit;
 use super::world::{Event, MachineId, Part, Process, TICK_US, World, note};
 use writes::open_log;
 
@@ -86,7 +87,7 @@ impl World {
     pub(super) fn start_controller(&mut self, machine: MachineId) {
         let state = &self.machines[machine];
         let member = state.membership == Membership::Member;
-        if !state.on || !member || state.controller.is_some() {
+        if !state.on || !member || state.unit != Unit::Running || state.controller.is_some() {
             return;
         }
         let id = machine as u64 + 1;

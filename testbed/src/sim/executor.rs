@@ -15,6 +15,7 @@ use super::bugs::Bug;
 use super::controller::CLUSTER;
 use super::disk::Disk;
 use super::network::{End, LinkId, Parcel};
+use super::runbooks::Unit;
 use super::world::{Event, MachineId, Part, Process, World, note};
 
 /// A journal longer than this is rewritten at a start, in bytes.
@@ -48,7 +49,7 @@ pub(super) struct ExecutorProcess {
 impl World {
     pub(super) fn start_executor(&mut self, machine: MachineId) {
         let state = &self.machines[machine];
-        if !state.on || state.executor.is_some() || state.left {
+        if !state.on || state.executor.is_some() || state.left || state.unit != Unit::Running {
             return;
         }
         self.machines[machine].lives[Part::Executor as usize] += 1;
@@ -97,6 +98,7 @@ impl World {
         );
         // An executor that is back is asked for the services on its node.
         self.machines[machine].died_with.clear();
+        self.machines[machine].executors_since_boot.push(unix_us);
         self.machines[machine].executor = Some(ExecutorProcess {
             core,
             journal,

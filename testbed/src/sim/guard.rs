@@ -19,7 +19,7 @@ pub(super) const WAIT: &str = "10s";
 impl World {
     /// Checks whether the cluster trusts this machine, and asks the group for the current decisions.
     pub(super) fn guard(&mut self, machine: MachineId) {
-        if !self.configuration.watchdogs && self.shared_disks.is_none() {
+        if self.has_fence_devices() {
             return;
         }
         let at = self.date(machine);
@@ -30,7 +30,9 @@ impl World {
             return;
         };
         let knows = controller.knows_decided_at_ms;
-        let act = if controller.has_heard_all() {
+        let act = if controller.core.has_stopped() {
+            controller.guard.left().then_some(GuardAct::Disarm)
+        } else if controller.has_heard_all() {
             let cluster = controller.core.cluster();
             knows.and_then(|since_ms| controller.guard.in_touch(cluster, since_ms))
         } else {
@@ -53,7 +55,7 @@ impl World {
                 let request = None;
                 self.propose(machine, Entry { at, request, command: *command });
             }
-            Some(GuardAct::Disarm) => self.machines[machine].reset_at = None,
+            Some(GuardAct::Disarm) => self.disarm(machine),
             None => {}
         }
     }
@@ -96,6 +98,12 @@ impl World {
     /// A controller hears what happened to nodes.
     pub(super) fn hears_of_nodes(&mut self, machine: MachineId, what: &What) {
         self.disk_guard_hears(machine, what);
+        if let What::Done { key, expected: false, .. } = what
+            && key.starts_with("stonith")
+            && self.is_leader(machine)
+        {
+            self.call_operator(machine);
+        }
         if !self.configuration.watchdogs {
             return;
         }
@@ -113,19 +121,29 @@ impl World {
                     self.machines[target].died_with.clear();
                 }
             }
-            What::Done { key, node, .. }
-                if key.starts_with("stonith") && self.is_leader(machine) =>
-            {
-                self.call_operator(node);
-            }
             _ => {}
         }
     }
 
-    /// A fencing has failed. A machine whose controller was removed has no watchdog, so only an operator can fence it.
-    fn call_operator(&mut self, node: &str) {
-        let Some(target) = self.machine_of(node) else { return };
-        if self.machines[target].membership == Membership::Removed && !self.is_trouble() {
+    /// Disarms a watchdog, unless its node has given itself up.
+    fn disarm(&mut self, machine: MachineId) {
+        let state = &mut self.machines[machine];
+        state.reset_at = state.reset_at.filter(|(_, is_fed)| !is_fed);
+    }
+
+    /// The latest fencing has failed. A machine without a controller has no watchdog and watches no disks, so only an
+    /// operator can fence it.
+    fn call_operator(&mut self, leader: MachineId) {
+        let controller = self.machines[leader].controller.as_ref();
+        let fencing = controller
+            .and_then(|controller| controller.core.cluster().fencings().iter().next_back());
+        let Some(target) = fencing.and_then(|fencing| self.machine_of(&fencing.target)) else {
+            return;
+        };
+        let state = &self.machines[target];
+        let is_unguarded = state.membership == Membership::Removed
+            || self.configuration.removed.contains(&state.name);
+        if !self.has_fence_devices() && is_unguarded && !self.is_trouble() {
             self.after(0, Event::ConfirmDown(target));
         }
     }

@@ -9,7 +9,7 @@ use super::world::{Event, MachineId, Part, World, note};
 /// A learner that is not further behind than this, in entries, has caught up.
 const CAUGHT_UP: u64 = 64;
 /// Controllers are removed down to this number.
-const FEWEST: usize = 3;
+pub(super) const FEWEST: usize = 3;
 
 /// The relation of a machine to the group of controllers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,6 +61,29 @@ impl World {
         }
     }
 
+    /// Removes the controller of a machine, if it has one.
+    pub(super) fn remove_member(&mut self, machine: MachineId) {
+        let id = machine as NodeId + 1;
+        if let Some((leader, members)) = self.leaders_members()
+            && members.contains(id)
+            && members.voters.len() > FEWEST
+        {
+            self.change_members(leader, MemberStep::Remove { id });
+        }
+    }
+
+    /// Asks the leader to make one of two voters a learner, so that the other voter can decide alone.
+    pub(super) fn give_vote_back(&mut self, machine: MachineId) {
+        let controller = self.machines[machine].controller.as_ref();
+        if let Some(leader) = controller.and_then(|controller| controller.role.leader) {
+            let (id, address, name) = (machine as NodeId + 1, String::new(), String::new());
+            self.change_members(
+                leader as MachineId - 1,
+                MemberStep::AddLearner { id, address, name },
+            );
+        }
+    }
+
     /// As leader, makes a learner a voter when it has caught up.
     pub(super) fn promote_learners(&mut self, machine: MachineId) {
         if !self.is_leader(machine) {
@@ -73,8 +96,15 @@ impl World {
         if position.members.is_joint() {
             return;
         }
+        // One of two controllers has just given its vote back.
+        let is_away = |id: NodeId| {
+            let record =
+                controller.core.cluster().nodes().get(&self.machines[id as MachineId - 1].name);
+            position.members.voters.len() == 1 && record.is_some_and(|record| !record.online)
+        };
         let ready = position.peers.iter().find(|peer| {
             position.members.learners.contains(&peer.id)
+                && !is_away(peer.id)
                 && !peer.snapshot
                 && peer.matched > 0
                 && peer.matched + CAUGHT_UP >= position.commit

@@ -69,9 +69,13 @@ pub(super) const OPERATIONS: &[Operation] = &[
         w.change_resource(|resource| resource.stopped = !resource.stopped);
     }),
     operation("change a parameter", 2, |w| {
-        // Below this version's level a reload still makes the cluster forget that an instance is promoted.
-        let may_reload = w.is_upgraded();
-        w.change_resource(|resource| resource.change_parameter(may_reload));
+        // At the older level, the target of a migration does not learn with which parameters a resource arrives.
+        let is_older = w.upgrade.is_some() && !w.is_upgraded();
+        w.change_resource(|resource| {
+            if !(is_older && resource.can_migrate) {
+                resource.change_parameter();
+            }
+        });
     }),
     operation("change a monitor", 1, |w| {
         w.change_resource(|resource| resource.monitor_s = 1 + resource.monitor_s % 5);
@@ -266,9 +270,12 @@ impl World {
             return;
         }
         self.client.acknowledged.insert(request);
-        self.client.changes.remove(&number);
+        let change = self.client.changes.remove(&number);
         self.summary.acknowledged += 1;
         note!(self, "acknowledged: change {number}, {outcome:?}");
+        if let (Some(change), Some(process), Ok(())) = (change, process, outcome) {
+            self.check_accepted(process.machine, &change.command);
+        }
     }
 
     /// A controller says that a command had no effect.
@@ -301,19 +308,32 @@ impl World {
         }
     }
 
-    fn submit_soon(&mut self, command: Command) {
+    pub(super) fn submit_soon(&mut self, command: Command) {
         let change = self.want(command, false);
         self.ask(change);
     }
 
-    /// Sets an attribute of the agent's node, which is kept until the node goes down.
-    pub(super) fn agent_says(&mut self, machine: MachineId, name: String, value: Option<&str>) {
-        self.submit_soon(Command::SetAttribute {
+    /// Whether a change still waits for its answer.
+    pub(super) fn is_pending(&self, change: u64) -> bool {
+        self.client.changes.contains_key(&change)
+    }
+
+    /// Sets an attribute of the agent's node, which is kept until the node goes down. Returns the change's number.
+    pub(super) fn agent_says(
+        &mut self,
+        machine: MachineId,
+        name: String,
+        value: Option<&str>,
+    ) -> u64 {
+        let command = Command::SetAttribute {
             node: self.machines[machine].name.clone(),
             name,
             value: value.map(str::to_owned),
             lifetime: Lifetime::Transient,
-        });
+        };
+        let change = self.want(command, false);
+        self.ask(change);
+        change
     }
 
     /// Pulls the plug of a machine, and tells the cluster so. The plug stays out until the confirmation is old news:

@@ -5,7 +5,7 @@ use lockstep_consensus::random::Random;
 use lockstep_node::controller::Patience;
 
 use super::faults::FAULTS;
-use super::mode::{Fencing, Setup, Size};
+use super::mode::{Fencing, Operator, Setup, Size};
 use super::operations::OPERATIONS;
 
 /// Kinds of runs.
@@ -76,8 +76,9 @@ impl Scenario {
         while profile.is_some_and(|profile| scenario.profile != profile) {
             scenario = Self::of(&mut random.fork());
         }
-        // In these setups, trouble among the controllers does end services: machines are reset or fenced.
-        let ends_services = has_watchdogs || setup.size == Size::Halves;
+        // These setups end services even if only controllers fail: machines are reset, fenced or stopped.
+        let ends_services =
+            has_watchdogs || setup.size == Size::Halves || setup.operator == Operator::Runbooks;
         while ends_services && !matches!(scenario.profile, Profile::Mixed | Profile::Calm) {
             scenario = Self::of(&mut random.fork());
         }

@@ -60,6 +60,13 @@ fn machines_that_reset_themselves_keep_the_rules() {
 }
 
 #[test]
+fn seeds_of_the_mixed_mode_keep_the_rules() {
+    for seed in 0..6 {
+        assert_clean(&Simulation::new(seed, Mode::Mixed).run());
+    }
+}
+
+#[test]
 fn machines_with_one_file_found_one_cluster() {
     let mut joined = 0;
     for seed in 0..20 {
@@ -99,6 +106,7 @@ fn planted_bugs_are_found() {
         (Bug::KeepHalfOpen, 40),
         (Bug::LocalClock, 80),
         (Bug::SkipTermCheck, 80),
+        (Bug::SpareStoppedNode, 40),
     ] {
         let planted = |seed| SimSettings { bug: Some(bug), ..SimSettings::new(seed) };
         let found = (0..within).any(|seed| run(&planted(seed)).finding.is_some());

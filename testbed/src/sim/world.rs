@@ -20,11 +20,12 @@ use super::failed_syncs::FailedSyncs;
 use super::half_open::HalfOpen;
 use super::harmless::Harmless;
 use super::members::Membership;
-use super::mode::{Faults, Fencing, Setup, Size};
+use super::mode::{Faults, Fencing, Operator, Setup, Size};
 use super::moments::{Aim, Moment, Target};
 use super::network::{Link, LinkId, Network};
 use super::operations::Client;
 use super::overtaken::Overtaking;
+use super::runbooks::{RunbookEvent, Runbooks, Unit};
 use super::scenario::{Profile, Scenario};
 use super::shared_disks::{DiskEvent, SharedDisks};
 use super::situations::Situations;
@@ -118,6 +119,9 @@ pub(super) struct Machine {
     pub(super) runs_down_us: u64,
     /// Whether it left the cluster in order. It comes back when its operator wants it.
     pub(super) left: bool,
+    pub(super) unit: Unit,
+    /// The ids of the executor's processes since the machine was switched on.
+    pub(super) executors_since_boot: Vec<u64>,
 }
 
 impl Machine {
@@ -144,6 +148,8 @@ impl Machine {
             reset_at: None,
             runs_down_us: RUNS_DOWN_US,
             left: false,
+            unit: Unit::Running,
+            executors_since_boot: Vec::new(),
         }
     }
 }
@@ -188,6 +194,7 @@ pub(super) enum Event {
     Watchdog(MachineId),
     SharedDisks(DiskEvent),
     Operate,
+    Runbook(RunbookEvent),
     Fault,
     FaultEnds(super::faults::Ending),
     /// A leader is to be overtaken.
@@ -276,6 +283,7 @@ pub(super) struct World {
     pub(super) situations: Situations,
     pub(super) configuration: Configuration,
     pub(super) client: Client,
+    pub(super) runbooks: Option<Runbooks>,
     pub(super) checks: Checks,
     pub(super) phase: Phase,
     pub(super) trace: Trace,
@@ -305,6 +313,8 @@ impl World {
             .then(|| SharedDisks::new(simulation.seed, &mut scenario));
         let harmless = (setup.faults == Faults::Harmless)
             .then(|| Harmless::new(simulation, setup.fencing, &mut scenario));
+        let has_runbooks = setup.operator == Operator::Runbooks;
+        let runbooks = has_runbooks.then(|| Runbooks::new(simulation.seed, &mut scenario));
         let is_aimed = setup.faults == Faults::Aimed;
         let mut clocks = random.fork();
         let count = scenario.controllers + scenario.workers;
@@ -350,6 +360,7 @@ impl World {
             runs: BTreeMap::new(),
             no_fencing_until: 0,
             client: Client::default(),
+            runbooks,
             phase: if quiet { Phase::Settling } else { Phase::Trouble },
             trace: Trace::new(simulation.tracing),
             summary: Summary::default(),
@@ -395,6 +406,7 @@ impl World {
             self.after(self.scenario.trouble_us, Event::Heal);
         }
         self.plan_disk_fault();
+        self.plan_first_runbook();
         self.configure_first();
         while self.phase != Phase::Done {
             let Some(Reverse(Scheduled { at, event })) = self.queue.pop() else {
@@ -525,6 +537,7 @@ impl World {
             Event::Watchdog(machine) => self.watchdog_looks(machine),
             Event::SharedDisks(event) => self.disk_event(event),
             Event::Operate => self.operate(),
+            Event::Runbook(event) => self.runbook_event(event),
             Event::Fault => self.strike(),
             Event::FaultEnds(ending) => self.fault_ends(ending),
             Event::Overtake => self.overtaking_is_due(),
@@ -559,6 +572,17 @@ impl World {
     pub(super) fn date(&self, machine: MachineId) -> i64 {
         let seconds = (self.monotonic_us(machine) / 1_000_000) as i64;
         EPOCH + seconds + self.machines[machine].clock.offset_s
+    }
+
+    /// The present time by a machine's clocks.
+    pub(super) fn moment(&self, machine: MachineId) -> lockstep_node::controller::Moment {
+        let monotonic_ms = self.monotonic_us(machine) / 1_000;
+        lockstep_node::controller::Moment { monotonic_ms, at: self.date(machine), utc_offset: 0 }
+    }
+
+    /// Whether devices cut the power of machines. Otherwise machines reset themselves.
+    pub(super) fn has_fence_devices(&self) -> bool {
+        self.setup.fencing == Fencing::Devices
     }
 
     /// Whether machines may lose their power: by a fault, or by the hand of an operator.
@@ -657,6 +681,8 @@ impl World {
         state.devices.clear();
         state.reset_at = None;
         state.left = false;
+        state.unit = Unit::Running;
+        state.executors_since_boot.clear();
         let died = std::mem::take(&mut state.services);
         state.died_with.extend(died);
     }
@@ -679,6 +705,9 @@ impl World {
             Part::Controller => {
                 self.end_disk_guard(machine);
                 self.machines[machine].controller = None;
+                if self.machines[machine].unit != Unit::Running {
+                    self.machines[machine].unit = Unit::Stopped;
+                }
                 self.half_open.retain(|(writer, _), _| *writer != machine);
                 self.machines[machine].log_disk.lose_process();
             }

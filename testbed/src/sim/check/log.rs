@@ -117,6 +117,7 @@ impl World {
         if let Err(what) = self.compare(machine, index, effects) {
             self.violate("5 (all controllers agree)", what);
         }
+        self.check_fence_requests(machine);
     }
 
     fn compare(

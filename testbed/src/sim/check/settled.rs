@@ -12,6 +12,7 @@ use lockstep_node::cluster::transition::Transition;
 use lockstep_node::cluster::view;
 use lockstep_node::policy::Engine;
 
+use super::super::runbooks::Unit;
 use super::super::world::{Event, MachineId, Phase, ServiceRole, World, note};
 
 /// Number of plans within which a configuration that has no rest must come back to an earlier
@@ -44,6 +45,7 @@ impl World {
                 }
             }
             Phase::Healed { until } => {
+                self.let_held_nodes_in();
                 if self.unsettled().is_none() {
                     self.phase = Phase::Done;
                     note!(self, "all is well");
@@ -64,6 +66,9 @@ impl World {
     fn unsettled(&self) -> Option<String> {
         if self.waits_for_last() {
             return Some("the last change is not acknowledged".into());
+        }
+        if let Some(machine) = self.machines.iter().find(|machine| machine.unit != Unit::Running) {
+            return Some(format!("{} is {:?}", machine.name, machine.unit));
         }
         let Some(leader) = self.leader() else {
             return Some("there is no leader".into());
@@ -93,8 +98,15 @@ impl World {
             let record = cluster.nodes().get(&machine.name);
             let here = machine.executor.is_some() && core.is_connected(&machine.name);
             let online = here && record.is_some_and(|record| record.online);
-            if !machine.left && !online {
+            if cluster.is_removed(&machine.name) {
+                if let Some(service) = machine.services.keys().next() {
+                    return Some(format!("n{number} was removed, and runs {service}"));
+                }
+            } else if !machine.left && !online {
                 return Some(format!("n{number} is not online"));
+            }
+            if cluster.is_fencing_requested(&machine.name) {
+                return Some(format!("the request to fence n{number} has no result"));
             }
         }
         let level = cluster.versions().level();

@@ -3,7 +3,7 @@
 use lockstep_consensus::group::Input as GroupInput;
 use lockstep_node::agent::FENCE;
 use lockstep_node::cluster::event::What;
-use lockstep_node::controller::{ConnectionId, ControllerError, Effect, Input, Joined, Moment};
+use lockstep_node::controller::{ConnectionId, ControllerError, Effect, Input, Joined};
 use lockstep_node::executor::{FromExecutor, ToExecutor};
 use lockstep_node::fabric::FromController;
 
@@ -35,6 +35,7 @@ impl World {
         self.promote_learners(machine);
         self.pump_core(machine);
         self.guard(machine);
+        self.watch_departure(machine);
     }
 
     /// Gives the core what waits for it.
@@ -63,12 +64,11 @@ impl World {
     }
 
     pub(super) fn step_core(&mut self, machine: MachineId, input: Input) {
-        let at = self.date(machine);
-        let moment = Moment { monotonic_ms: self.monotonic_us(machine) / 1_000, at, utc_offset: 0 };
+        let moment = self.moment(machine);
         let Some(controller) = self.controller(machine) else {
             return;
         };
-        controller.clock.set(at);
+        controller.clock.set(moment.at);
         let index = match &input {
             Input::Committed { index, .. } => Some(*index),
             _ => None,
@@ -139,6 +139,9 @@ impl World {
                     note!(self, "[{}] {}", event.index, event.what);
                 }
                 self.hears_of_nodes(machine, &event.what);
+                if let What::NodeRemoved { node } = &event.what {
+                    self.node_is_removed(node);
+                }
                 if let What::Cleaned { resource, node } = event.what
                     && self.is_leader(machine)
                     && let Some(target) = self.machine_of(&node)
@@ -204,7 +207,7 @@ impl World {
         self.core_hears(machine, Input::Closed(ConnectionId(link)));
     }
 
-    pub(super) fn core_hears(&mut self, machine: MachineId, input: Input) {
+    pub(in super::super) fn core_hears(&mut self, machine: MachineId, input: Input) {
         if let Some(controller) = self.controller(machine) {
             controller.inbox.push_back(input);
         }

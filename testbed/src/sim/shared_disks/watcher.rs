@@ -8,6 +8,7 @@ use lockstep_node::sbd::{Announcement, Poll, Reading};
 
 use super::super::bugs::Bug;
 use super::super::controller::ELECTION_MS;
+use super::super::runbooks::Unit;
 use super::super::world::{MachineId, Part, Process, World, note};
 use super::DiskEvent;
 use super::storage::{LATENCY_US, PathFault};
@@ -73,6 +74,7 @@ impl World {
 
     fn carry_out_for_disks(&mut self, machine: MachineId, act: DiskAct) {
         let (now, now_ms) = (self.now, self.monotonic_us(machine) / 1_000);
+        let is_stopping = self.machines[machine].unit != Unit::Running;
         let watcher = &mut self.disks().watchers[machine];
         let Some(guard) = &mut watcher.guard else {
             return;
@@ -98,6 +100,8 @@ impl World {
             }
             DiskAct::Release => {
                 (watcher.promise, watcher.is_open) = (None, false);
+                // A node that has stopped without a quorum is fenced later. Nothing runs there.
+                watcher.has_joined &= !is_stopping;
                 self.machines[machine].reset_at = None;
                 note!(self, "n{} no longer watches the disks", machine + 1);
             }
@@ -107,6 +111,10 @@ impl World {
             }
             DiskAct::Obey(pill) => {
                 note!(self, "n{} obeys the pill of {}", machine + 1, pill.sender);
+                // Otherwise the kernel refuses the reset, and the watchdog has to do it.
+                if self.draw(2) == 0 {
+                    return self.lose_power(machine, false);
+                }
                 self.end_process(machine, Part::Executor, true);
                 self.end_process(machine, Part::Controller, true);
                 let own = self.runs.iter().filter(|(_, run)| run.machine == machine);
@@ -248,8 +256,13 @@ impl World {
             _ => false,
         };
         let machines = self.members().into_iter().map(|machine| &self.machines[machine]);
+        // At the older level, the late result of a shutdown makes a node that has returned count as down.
+        let is_excused =
+            |node: &str| self.upgrade.is_some() && !status::is_expected(cluster.cib(), node);
         machines
-            .filter(|machine| !machine.left)
+            .filter(|machine| {
+                !machine.left && !cluster.is_removed(&machine.name) && !is_excused(&machine.name)
+            })
             .map(|machine| &*machine.name)
             .find(|node| !watches(node))
     }

@@ -1,0 +1,131 @@
+//! Checks that what a command has acknowledged has happened.
+
+use std::collections::BTreeMap;
+
+use lockstep_node::agent::Operation;
+use lockstep_node::cluster::command::{Cleanup, Command, Lifetime};
+use lockstep_node::cluster::{Cluster, attributes, status};
+
+use super::super::runbooks::Unit;
+use super::super::world::{MachineId, Part, World};
+
+const RULE: &str = "10 (what is acknowledged has happened)";
+
+/// Commands whose effect is checked later than their entry.
+#[derive(Debug, Default)]
+pub(crate) struct CommandChecks {
+    fencings: Vec<FenceRequest>,
+    /// For each removed machine, the last life of its executor that may still get orders.
+    removed: BTreeMap<MachineId, u64>,
+}
+
+/// An operator who waits for a fencing.
+#[derive(Debug)]
+struct FenceRequest {
+    target: MachineId,
+    /// The log index of the request.
+    index: u64,
+    /// The executor's process with which the target last joined before the request.
+    incarnation: u64,
+}
+
+impl CommandChecks {
+    pub(crate) fn removed(&mut self, machine: MachineId, life: u64) {
+        self.removed.insert(machine, life);
+    }
+}
+
+impl World {
+    /// A controller has accepted a command, and has not applied anything since.
+    pub(crate) fn check_accepted(&mut self, machine: MachineId, command: &Command) {
+        let Some(controller) = &self.machines[machine].controller else {
+            return;
+        };
+        let cluster = controller.core.cluster();
+        if let Command::Fence { node, .. } = command
+            && let (Some(target), Some(record)) = (self.machine_of(node), cluster.nodes().get(node))
+            && !(status::is_expected(cluster.cib(), node) && self.may_have_disarmed(target, record.incarnation))
+        {
+            let request =
+                FenceRequest { target, index: cluster.index(), incarnation: record.incarnation };
+            self.checks.commands.fencings.push(request);
+        }
+        if !is_in_effect(command, cluster) {
+            self.violate(RULE, format!("{command:?} was accepted, and has no effect"));
+        }
+    }
+
+    /// Whether a machine without a fence device has stopped, or is stopping, since it joined with this process. Until the
+    /// log says that it has left, the others rely on a watchdog that may be disarmed. No service runs there by then.
+    fn may_have_disarmed(&self, target: MachineId, incarnation: u64) -> bool {
+        let state = &self.machines[target];
+        let has_restarted = state.executors_since_boot.last() != Some(&incarnation);
+        !self.has_fence_devices() && (state.unit != Unit::Running || has_restarted)
+    }
+
+    /// A controller has applied an entry, which may end requests for fencing.
+    pub(crate) fn check_fence_requests(&mut self, machine: MachineId) {
+        for request in std::mem::take(&mut self.checks.commands.fencings) {
+            let controller = self.machines[machine].controller.as_ref();
+            let node = &self.machines[request.target].name;
+            let result =
+                controller.and_then(|controller| controller.core.cluster().request_result(node));
+            match result
+                .filter(|result| result.index > request.index)
+                .map(|result| result.succeeded)
+            {
+                Some(true) => self.check_fenced_by_hand(request.target, request.incarnation),
+                Some(false) => {}
+                None => self.checks.commands.fencings.push(request),
+            }
+        }
+    }
+
+    /// An operator is told that a node was fenced: the boot in which the node joined must be over.
+    fn check_fenced_by_hand(&mut self, target: MachineId, incarnation: u64) {
+        if self.machines[target].executors_since_boot.contains(&incarnation) {
+            let what = format!("n{} was fenced on request, and has not been off", target + 1);
+            self.violate(RULE, what);
+        }
+    }
+
+    /// A controller reports that its node has left in order.
+    pub(crate) fn check_departed(&mut self, machine: MachineId) {
+        let state = &self.machines[machine];
+        // The older program forgets services whose agent was changed.
+        if let Some(service) = state.services.keys().next().filter(|_| self.upgrade.is_none()) {
+            let what = format!("{} has left in order, and {service} still runs there", state.name);
+            self.violate(RULE, what);
+        }
+    }
+
+    /// An executor is about to carry out an order.
+    pub(crate) fn check_not_removed(&mut self, machine: MachineId, operation: &Operation) {
+        let life = self.process(machine, Part::Executor).life;
+        let is_shut_out =
+            self.checks.commands.removed.get(&machine).is_some_and(|last| life > *last);
+        if is_shut_out && matches!(operation.task.as_str(), "start" | "promote" | "migrate_from") {
+            let Operation { task, resource, .. } = operation;
+            self.violate(
+                RULE,
+                format!("n{} was removed, and is to {task} {resource}", machine + 1),
+            );
+        }
+    }
+}
+
+/// Whether the state right after a command shows what the command promises.
+fn is_in_effect(command: &Command, cluster: &Cluster) -> bool {
+    let cib = cluster.cib();
+    match command {
+        Command::SetAttribute { node, name, value, lifetime: Lifetime::Permanent } => {
+            attributes::permanent(cib, node, name) == value.as_deref()
+        }
+        Command::ConfirmFenced { node } => !status::is_expected(cib, node),
+        Command::RemoveNode { node } => cluster.is_removed(node),
+        Command::Cleanup { what: Cleanup { node: Some(node), resource: None, .. } } => {
+            !cluster.is_held(node)
+        }
+        _ => true,
+    }
+}

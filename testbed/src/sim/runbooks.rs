@@ -1,0 +1,203 @@
+//! The operator's runbooks: what is done to machines on purpose. Each seed has its own choice of them.
+
+mod stopping;
+
+use lockstep_consensus::random::Random;
+use lockstep_node::cluster::command::{Cleanup, Command};
+use lockstep_node::controller::{ByHand, Input};
+
+use super::members::{FEWEST, Membership};
+use super::operations::OPERATIONS;
+use super::scenario::Scenario;
+use super::world::{Event, MachineId, Part, Process, World, note};
+pub(super) use stopping::Unit;
+
+/// Time until the first runbook, in microseconds: services have to run first.
+const FIRST_US: u64 = 6_000_000;
+/// Mean time between two runbooks, in microseconds.
+const EVERY_US: u64 = 15_000_000;
+/// Additional time with faults and operators, in microseconds.
+const LONGER_US: u64 = 15_000_000;
+/// Time after which an operator gives up a confirmation that has brought no quorum. The plug stays out for longer.
+const CONFIRMATION_US: u64 = 30_000_000;
+
+/// A runbook's name, and its first step.
+type Runbook = (&'static str, fn(&mut World));
+
+const RUNBOOKS: &[Runbook] = &[
+    ("stop all nodes at once", |w| w.stop_cluster(300_000)),
+    ("stop one node after the other", |w| w.stop_cluster(6_000_000)),
+    ("stop a node", World::stop_some_node),
+    ("fence a node", |w| {
+        let machine = w.any_machine();
+        w.fence_by_hand(machine);
+    }),
+    ("stop a node, and fence it", World::stop_and_fence),
+    ("switch a node off, and confirm that with or without a quorum", World::confirm_to_survivor),
+    ("remove a machine that comes back", World::remove_machine),
+    ("let held nodes in", World::let_held_nodes_in),
+];
+
+/// The state of the operator. Seeds without runbooks run as if they did not exist.
+pub(super) struct Runbooks {
+    random: Random,
+    chosen: Vec<&'static Runbook>,
+}
+
+/// A step of a runbook.
+#[derive(Debug)]
+pub(super) enum RunbookEvent {
+    /// Begin the next runbook.
+    Begin,
+    /// Stop Lockstep on a machine.
+    Stop(MachineId),
+    /// Start Lockstep on a machine, once it has stopped there.
+    Start(MachineId),
+    Fence(MachineId),
+    /// Tell a controller without a quorum that a machine is down.
+    Confirm {
+        target: MachineId,
+        asked: MachineId,
+    },
+    /// Restart this controller if a confirmation has brought it no quorum, because the confirmed machine returns soon.
+    Revoke(Process),
+}
+
+impl Runbooks {
+    /// Chooses the runbooks of a seed, and makes room for them in its scenario.
+    pub(super) fn new(seed: u64, scenario: &mut Scenario) -> Self {
+        let mut random = Random::new(seed ^ 0x0b00_c5ed);
+        let chosen = RUNBOOKS.iter().filter(|_| random.per_mille(500)).collect();
+        scenario.trouble_us += LONGER_US;
+        scenario.fault_us *= 3;
+        // A node that leaves while nothing is managed leaves its services running.
+        scenario.operations.retain(|at| OPERATIONS[*at].name != "maintenance mode");
+        Self { random, chosen }
+    }
+}
+
+impl World {
+    pub(super) fn plan_first_runbook(&mut self) {
+        if self.runbooks.is_some() {
+            self.after_step(FIRST_US, RunbookEvent::Begin);
+        }
+    }
+
+    pub(super) fn runbook_event(&mut self, event: RunbookEvent) {
+        match event {
+            RunbookEvent::Start(machine) => self.start_unit(machine),
+            RunbookEvent::Revoke(process) => self.revoke_confirmation(process),
+            _ if self.is_over() => {}
+            RunbookEvent::Begin => self.begin_runbook(),
+            RunbookEvent::Stop(machine) => self.stop_unit(machine),
+            RunbookEvent::Fence(machine) => self.fence_by_hand(machine),
+            RunbookEvent::Confirm { target, asked } => self.confirm_without_quorum(target, asked),
+        }
+    }
+
+    fn begin_runbook(&mut self) {
+        let wait = self.operator_draws(2 * EVERY_US);
+        self.after_step(wait, RunbookEvent::Begin);
+        let Some(Runbooks { random, chosen }) = &mut self.runbooks else {
+            return;
+        };
+        if let Some(&&(name, begin)) = random.pick(chosen) {
+            note!(self, "RUNBOOK: {name}");
+            self.summary.operations += 1;
+            self.note_trouble(name);
+            begin(self);
+        }
+    }
+
+    fn fence_by_hand(&mut self, machine: MachineId) {
+        let node = self.machines[machine].name.clone();
+        self.submit_soon(Command::Fence { node, action: None });
+    }
+
+    /// Unplugs a machine. A controller without a leader gets the confirmation itself, as from the command line.
+    fn confirm_to_survivor(&mut self) {
+        let controllers = self.scenario.controllers as u64;
+        let (target, asked) = (self.any_machine(), self.operator_draws(controllers) as MachineId);
+        self.confirm_down(target);
+        let wait = 2_000_000 + self.operator_draws(3_000_000);
+        self.after_step(wait, RunbookEvent::Confirm { target, asked });
+    }
+
+    fn confirm_without_quorum(&mut self, target: MachineId, asked: MachineId) {
+        let controller = self.machines[asked].controller.as_ref();
+        if controller.is_some_and(|controller| controller.role.leader.is_none()) {
+            let node = self.machines[target].name.clone();
+            note!(self, "controller {} is told that {node} is down", asked + 1);
+            self.after_step(
+                CONFIRMATION_US,
+                RunbookEvent::Revoke(self.process(asked, Part::Controller)),
+            );
+            self.core_hears(asked, Input::ByHand(ByHand::IsDown { node }));
+        }
+    }
+
+    fn revoke_confirmation(&mut self, process: Process) {
+        let controller = self.machines[process.machine].controller.as_ref();
+        if self.lives(process)
+            && controller.is_some_and(|controller| controller.role.leader.is_none())
+        {
+            self.end_process(process.machine, Part::Controller, true);
+            self.after(100_000, Event::StartController(process.machine));
+        }
+    }
+
+    /// Removes a worker, or a controller that the group can spare. The machine keeps its data and its programs.
+    fn remove_machine(&mut self) {
+        let machine = self.any_machine();
+        let is_member = self.machines[machine].membership == Membership::Member;
+        if !self.configuration.removed.is_empty() || is_member && self.members().len() <= FEWEST {
+            return;
+        }
+        if self.operator_draws(2) == 0 {
+            self.machines[machine].unplugged_until =
+                self.machines[machine].unplugged_until.max(self.now + EVERY_US);
+            self.lose_power(machine, false);
+        }
+        let node = self.machines[machine].name.clone();
+        self.submit_soon(Command::RemoveNode { node });
+    }
+
+    /// The log says that a node was removed: its operator takes it out of the files, and its controller out of the group.
+    pub(super) fn node_is_removed(&mut self, node: &str) {
+        let Some(machine) = self.machine_of(node) else { return };
+        if self.configuration.removed.insert(node.to_owned()) {
+            self.checks.commands.removed(machine, self.process(machine, Part::Executor).life);
+            self.remove_member(machine);
+        }
+    }
+
+    /// Admits the nodes that are held out after repeated fencing.
+    pub(super) fn let_held_nodes_in(&mut self) {
+        let Some(leader) =
+            self.leader().and_then(|leader| self.machines[leader].controller.as_ref())
+        else {
+            return;
+        };
+        let names = self.machines.iter().map(|machine| &machine.name);
+        let held: Vec<String> =
+            names.filter(|node| leader.core.cluster().is_held(node)).cloned().collect();
+        for node in held {
+            note!(self, "OPERATOR: let {node} in");
+            self.submit_soon(Command::Cleanup {
+                what: Cleanup { node: Some(node), ..Cleanup::default() },
+            });
+        }
+    }
+
+    fn any_machine(&mut self) -> MachineId {
+        self.operator_draws(self.machines.len() as u64) as MachineId
+    }
+
+    fn operator_draws(&mut self, below: u64) -> u64 {
+        self.runbooks.as_mut().map_or(0, |runbooks| runbooks.random.below(below))
+    }
+
+    fn after_step(&mut self, delay: u64, event: RunbookEvent) {
+        self.after(delay, Event::Runbook(event));
+    }
+}

@@ -1,0 +1,119 @@
+//! Stops and starts Lockstep on machines, as systemd and `daemon::leave` do.
+
+use lockstep_node::controller::Departure;
+
+use super::super::world::{Event, MachineId, Part, World, note};
+use super::RunbookEvent;
+
+/// Time between the last stop and the first start, in microseconds.
+const DOWNTIME_US: u64 = 10_000_000;
+/// Additional time for which a missing machine stays stopped, in microseconds.
+const MISSING_US: u64 = 20_000_000;
+/// Time for one of two controllers to give its vote back, in microseconds.
+const VOTE_BACK_US: u64 = 5_000_000;
+/// Pause before a start is tried again because the stop has not ended, in microseconds.
+const START_AGAIN_US: u64 = 1_000_000;
+
+/// The state of Lockstep's units on a machine. Only running units are restarted when their process ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::sim) enum Unit {
+    Running,
+    /// The node leaves the cluster.
+    Stopping,
+    /// The node has left, and its controller tries to give its vote back until this time.
+    Ending {
+        until_us: u64,
+    },
+    Stopped,
+}
+
+impl World {
+    /// Stops all machines with a controller, with pauses of up to `gap_us`, and starts them again. Often one is missing.
+    pub(super) fn stop_cluster(&mut self, gap_us: u64) {
+        let count = self.scenario.controllers;
+        let first = self.operator_draws(count as u64) as MachineId;
+        let mut wait = 0;
+        for machine in (0..count).map(|at| (first + at) % count) {
+            self.after_step(wait, RunbookEvent::Stop(machine));
+            wait += self.operator_draws(gap_us);
+        }
+        let missing = self.operator_draws(2 * count as u64) as MachineId;
+        for machine in 0..count {
+            let late = if machine == missing { MISSING_US } else { self.operator_draws(2_000_000) };
+            self.after_step(wait + DOWNTIME_US + late, RunbookEvent::Start(machine));
+        }
+    }
+
+    pub(super) fn stop_some_node(&mut self) {
+        let machine = self.operator_draws(self.scenario.controllers as u64) as MachineId;
+        self.stop_unit(machine);
+        let wait = self.operator_draws(2 * DOWNTIME_US);
+        self.after_step(wait, RunbookEvent::Start(machine));
+    }
+
+    pub(super) fn stop_and_fence(&mut self) {
+        let machine = self.operator_draws(self.scenario.controllers as u64) as MachineId;
+        self.stop_unit(machine);
+        let wait = self.operator_draws(DOWNTIME_US / 2);
+        self.after_step(wait, RunbookEvent::Fence(machine));
+        self.after_step(DOWNTIME_US + MISSING_US, RunbookEvent::Start(machine));
+    }
+
+    pub(super) fn stop_unit(&mut self, machine: MachineId) {
+        let now = self.moment(machine);
+        let state = &mut self.machines[machine];
+        if let (Unit::Running, Some(controller)) = (state.unit, &mut state.controller) {
+            controller.core.leave(&state.name, now);
+            state.unit = Unit::Stopping;
+            note!(self, "n{} is told to stop", machine + 1);
+        }
+    }
+
+    pub(super) fn start_unit(&mut self, machine: MachineId) {
+        let state = &mut self.machines[machine];
+        match state.unit {
+            Unit::Running => {}
+            Unit::Stopping | Unit::Ending { .. } => {
+                self.after_step(START_AGAIN_US, RunbookEvent::Start(machine))
+            }
+            Unit::Stopped => {
+                (state.unit, state.left) = (Unit::Running, false);
+                note!(self, "n{} is told to start", machine + 1);
+                self.after(1_000, Event::StartController(machine));
+                self.after(2_000, Event::StartExecutor(machine));
+            }
+        }
+    }
+
+    /// Continues the stop of a machine, after a tick of its controller.
+    pub(in crate::sim) fn watch_departure(&mut self, machine: MachineId) {
+        let state = &self.machines[machine];
+        let Some(controller) =
+            state.controller.as_ref().filter(|_| !self.stands_still(machine, Part::Controller))
+        else {
+            return;
+        };
+        let voters = &controller.group.members().voters;
+        let is_one_of_two = voters.len() == 2 && voters.contains(&(machine as u64 + 1));
+        match (state.unit, controller.core.departure().cloned()) {
+            (Unit::Stopping, Some(Departure::Done)) if state.executor.is_none() => {
+                note!(self, "n{} has left", machine + 1);
+                self.machines[machine].unit = Unit::Ending { until_us: self.now + VOTE_BACK_US };
+                self.check_departed(machine);
+            }
+            (Unit::Stopping, Some(Departure::Done)) => {
+                note!(self, "n{} gives up leaving: its executor has not ended", machine + 1);
+                self.end_process(machine, Part::Controller, true);
+            }
+            (Unit::Stopping, Some(Departure::GivesUp(reason))) => {
+                note!(self, "n{} gives up leaving: {reason}", machine + 1);
+                self.end_process(machine, Part::Controller, true);
+            }
+            (Unit::Ending { until_us }, _) if is_one_of_two && self.now < until_us => {
+                self.give_vote_back(machine)
+            }
+            (Unit::Ending { .. }, _) => self.end_process(machine, Part::Controller, true),
+            _ => {}
+        }
+    }
+}
