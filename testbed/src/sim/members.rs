@@ -84,6 +84,30 @@ impl World {
         }
     }
 
+    /// As leader, takes the vote from the one of two voters that is to be fenced, as `driver::pair` does.
+    pub(super) fn take_vote_if_due(&mut self, machine: MachineId) {
+        let controller = self.machines[machine].controller.as_ref();
+        let Some(controller) = controller.filter(|_| self.is_leader(machine)) else {
+            return;
+        };
+        let target = controller.core.voter_to_be_fenced().and_then(|node| self.machine_of(node));
+        let (members, own) = (controller.group.members(), machine as NodeId + 1);
+        let other = members.voters.iter().copied().find(|id| *id != own);
+        let is_pair = members.voters.len() == 2 && !members.is_joint();
+        let (Some(target), Some(other), true) = (target, other, is_pair) else {
+            return;
+        };
+        if target == machine {
+            // The other controller takes the vote once it leads.
+            let input = GroupInput::TransferLeader { id: self.number(), to: other };
+            let process = self.process(machine, Part::Controller);
+            self.after(20, Event::GroupInput(process, input));
+        } else {
+            let (address, name) = (String::new(), String::new());
+            self.change_members(machine, MemberStep::AddLearner { id: other, address, name });
+        }
+    }
+
     /// As leader, makes a learner a voter when it has caught up.
     pub(super) fn promote_learners(&mut self, machine: MachineId) {
         if !self.is_leader(machine) {

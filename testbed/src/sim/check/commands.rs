@@ -44,7 +44,8 @@ impl World {
         let cluster = controller.core.cluster();
         if let Command::Fence { node, .. } = command
             && let (Some(target), Some(record)) = (self.machine_of(node), cluster.nodes().get(node))
-            && !(status::is_expected(cluster.cib(), node) && self.may_have_disarmed(target, record.incarnation))
+            && !(status::is_expected(cluster.cib(), node)
+                && self.may_have_disarmed(target, record.incarnation))
         {
             let request =
                 FenceRequest { target, index: cluster.index(), incarnation: record.incarnation };

@@ -33,9 +33,25 @@ impl World {
             self.passed_on_failed(machine, number, true);
         }
         self.promote_learners(machine);
+        self.take_vote_if_due(machine);
         self.pump_core(machine);
+        self.release_executors(machine);
         self.guard(machine);
         self.watch_departure(machine);
+    }
+
+    /// Closes the connections to executors that a former leader without a quorum lets go.
+    fn release_executors(&mut self, machine: MachineId) {
+        if self.stands_still(machine, Part::Controller) {
+            return;
+        }
+        let now = self.moment(machine);
+        let Some(controller) = self.controller(machine) else {
+            return;
+        };
+        for connection in controller.core.release_executors(now) {
+            self.close(connection.0, End::Callee);
+        }
     }
 
     /// Gives the core what waits for it.

@@ -156,6 +156,10 @@ impl World {
         self.record_voters(index, &members.voters);
         if let Some(controller) = self.controller(machine) {
             controller.inbox.push_back(Input::Members { index, voters: members.voters.clone() });
+            if !members.is_joint() {
+                let nodes = members.voters.iter().map(|id| format!("n{id}")).collect();
+                controller.inbox.push_back(Input::VotingNodes { nodes });
+            }
         }
     }
 

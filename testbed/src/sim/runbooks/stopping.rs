@@ -96,14 +96,12 @@ impl World {
         let voters = &controller.group.members().voters;
         let is_one_of_two = voters.len() == 2 && voters.contains(&(machine as u64 + 1));
         match (state.unit, controller.core.departure().cloned()) {
-            (Unit::Stopping, Some(Departure::Done)) if state.executor.is_none() => {
+            (Unit::Stopping, Some(Departure::Done)) => {
                 note!(self, "n{} has left", machine + 1);
+                // The executor of a held node gets no order to leave.
+                self.end_process(machine, Part::Executor, true);
                 self.machines[machine].unit = Unit::Ending { until_us: self.now + VOTE_BACK_US };
                 self.check_departed(machine);
-            }
-            (Unit::Stopping, Some(Departure::Done)) => {
-                note!(self, "n{} gives up leaving: its executor has not ended", machine + 1);
-                self.end_process(machine, Part::Controller, true);
             }
             (Unit::Stopping, Some(Departure::GivesUp(reason))) => {
                 note!(self, "n{} gives up leaving: {reason}", machine + 1);
