@@ -69,6 +69,7 @@ mod host {
     pub mod founding;
     pub(crate) mod schemas;
     pub mod security;
+    pub(crate) mod settings;
     pub(crate) mod stock_sbd;
 }
 

@@ -1,6 +1,6 @@
 //! Resolves addresses that users type: host names, and addresses without a port.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::process::Command;
 
 use crate::host::config::default_api;
@@ -8,17 +8,77 @@ use crate::host::config::default_api;
 /// The port of controllers for other machines.
 pub(crate) const CLUSTER: u16 = 4748;
 
+/// The choice among the addresses of a host name.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum IpVersion {
+    /// The first one, in the order of the system.
+    #[default]
+    Any,
+    V4,
+    V6,
+    PreferV4,
+    PreferV6,
+}
+
+impl IpVersion {
+    fn choose(self, found: &[IpAddr]) -> Option<IpAddr> {
+        let v4 = found.iter().copied().find(IpAddr::is_ipv4);
+        let v6 = found.iter().copied().find(IpAddr::is_ipv6);
+        match self {
+            Self::Any => found.first().copied(),
+            Self::V4 => v4,
+            Self::V6 => v6,
+            Self::PreferV4 => v4.or(v6),
+            Self::PreferV6 => v6.or(v4),
+        }
+    }
+}
+
 /// Reads the address at which other machines reach a controller: HOST or HOST:PORT.
 pub(crate) fn of_cluster(text: &str) -> Result<SocketAddr, String> {
+    resolve(text, IpVersion::Any)
+}
+
+/// Like [`of_cluster`], with a choice among the addresses of a name.
+pub(crate) fn resolve(text: &str, version: IpVersion) -> Result<SocketAddr, String> {
+    if is_link_local(text) {
+        return Err(link_local(text));
+    }
     let (host, port) = split(text, CLUSTER)?;
     if let Ok(ip) = host.parse() {
         return Ok(SocketAddr::new(ip, port));
     }
-    // The machine's own name often resolves to loopback.
-    let found = look_up(host)?.into_iter().find(|ip| !ip.is_loopback());
-    found.map(|ip| SocketAddr::new(ip, port)).ok_or_else(|| {
-        format!("'{host}' is a loopback address on this machine: use the address that other machines reach")
-    })
+    let mut found = look_up(host)?;
+    // The machine's own name often resolves to loopback, or to link-local addresses.
+    found.retain(|ip| !ip.is_loopback() && !is_link_local(&ip.to_string()));
+    if found.is_empty() {
+        return Err(format!(
+            "'{host}' is a loopback address on this machine: use the address that other machines reach"
+        ));
+    }
+    let ip = version.choose(&found);
+    ip.map(|ip| SocketAddr::new(ip, port))
+        .ok_or_else(|| format!("'{host}' has no address of the configured IP version"))
+}
+
+/// Whether an IPv6 address only works together with an interface. Members share their addresses, and an interface means
+/// nothing on another machine.
+pub(crate) fn is_link_local(text: &str) -> bool {
+    let host = text.trim_start_matches('[').split(['%', ']']).next().unwrap_or_default();
+    host.parse::<Ipv6Addr>().is_ok_and(|ip| ip.is_unicast_link_local() || text.contains('%'))
+}
+
+/// The error for a link-local address.
+pub(crate) fn link_local(text: &str) -> String {
+    format!(
+        "'{text}' is a link-local address, which is not supported: use another one, for example from fd00::/8"
+    )
+}
+
+/// The names that the system has for an address, in the form of a line of `/etc/hosts`.
+pub(crate) fn reverse_look_up(ip: IpAddr) -> String {
+    let asked = Command::new("getent").args(["hosts", &ip.to_string()]).output();
+    asked.map(|asked| String::from_utf8_lossy(&asked.stdout).into_owned()).unwrap_or_default()
 }
 
 /// Reads the address of a controller's API: HOST or HOST:PORT.
@@ -80,6 +140,22 @@ mod tests {
             assert_eq!(found.as_deref(), Ok(wanted));
         }
         assert_eq!(of_api("127.0.0.1"), Ok(default_api()));
+    }
+
+    #[test]
+    fn the_ip_version_chooses_among_the_addresses_of_a_name() {
+        let [v6, v4] = ["fd00::1", "10.0.0.1"].map(|ip| ip.parse::<IpAddr>().expect("an address"));
+        assert_eq!(IpVersion::V4.choose(&[v6, v4]), Some(v4));
+        assert_eq!(IpVersion::PreferV6.choose(&[v4, v6]), Some(v6));
+        assert_eq!(IpVersion::PreferV4.choose(&[v6]), Some(v6));
+        assert_eq!(IpVersion::V4.choose(&[v6]), None);
+    }
+
+    #[test]
+    fn a_link_local_address_is_refused_in_every_spelling() {
+        for text in ["fe80::1%eth0", "[fe80::1%eth0]", "[fe80::1%2]:4748", "fe80::1", "FE80::1%1"] {
+            assert!(of_cluster(text).is_err_and(|why| why.contains("link-local")), "{text}");
+        }
     }
 
     #[test]

@@ -12,6 +12,7 @@ mod link;
 #[cfg(test)]
 mod tests;
 
+use std::num::NonZeroU32;
 use std::time::Duration;
 
 use bincode::{Decode, Encode};
@@ -119,22 +120,32 @@ pub struct Asked {
 /// The path under which an executor reports its machine's capacity. It is not part of the API.
 const CAPACITY: &str = "/v1/capacity";
 
+/// The body of that request. Earlier releases neither send nor read the limit.
+#[derive(serde::Serialize, serde::Deserialize)]
+struct CapacityReport {
+    #[serde(flatten)]
+    capacity: Capacity,
+    action_limit: Option<NonZeroU32>,
+}
+
 impl Asked {
     /// Encodes a machine's capacity as a request. A controller of the first release closes a
     /// connection on which it receives an unknown message, but answers an unknown request with an
     /// error.
-    pub(crate) fn telling(capacity: &Capacity) -> Self {
+    pub(crate) fn telling(capacity: Capacity, action_limit: Option<NonZeroU32>) -> Self {
         Self {
             change: true,
             path: CAPACITY.to_owned(),
-            body: serde_json::to_vec(capacity).unwrap_or_default(),
+            body: serde_json::to_vec(&CapacityReport { capacity, action_limit })
+                .unwrap_or_default(),
         }
     }
 
-    /// The capacity, if this request contains one.
-    pub(crate) fn capacity(&self) -> Option<Capacity> {
+    /// The capacity and the limit for concurrent actions, if this request contains them.
+    pub(crate) fn capacity(&self) -> Option<(Capacity, Option<NonZeroU32>)> {
         let is_told = self.path == CAPACITY;
-        is_told.then(|| serde_json::from_slice(&self.body).ok())?
+        let report: CapacityReport = is_told.then(|| serde_json::from_slice(&self.body).ok())??;
+        Some((report.capacity, report.action_limit))
     }
 }
 

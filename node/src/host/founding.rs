@@ -8,10 +8,12 @@
 
 pub mod admission;
 pub mod ask;
+pub(crate) mod cib_file;
 pub mod conf;
+pub(crate) mod described;
 pub mod members;
+pub(crate) mod offers;
 pub mod origin;
-pub(crate) mod own;
 pub mod secret;
 
 /// The file that describes a cluster.

@@ -3,10 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use crate::host::settings::sysconfig::Sysconfig;
 use crate::model::sbd::{Trouble, split_paths};
 
-/// The settings of `sbd`: on SUSE and Red Hat, and on Debian.
-const FILES: [&str; 2] = ["/etc/sysconfig/sbd", "/etc/default/sbd"];
 const PID_FILE: &str = "/run/sbd.pid";
 /// The links that `systemctl enable sbd` makes.
 const UNIT_LINKS: [&str; 2] = [
@@ -27,16 +26,11 @@ pub(crate) struct Settings {
 
 impl Settings {
     pub(crate) fn read() -> Self {
-        let text = FILES.iter().find_map(|file| fs::read_to_string(file).ok());
-        Self::parse(&text.unwrap_or_default())
+        Self::of(&Sysconfig::of_sbd())
     }
 
-    fn parse(text: &str) -> Self {
-        let value = |name: &str| {
-            let mut lines = text.lines().rev();
-            let value = lines.find_map(|line| line.trim().strip_prefix(name)?.strip_prefix('='))?;
-            Some(value.trim_matches(['"', '\''])).filter(|value| !value.is_empty())
-        };
+    fn of(sysconfig: &Sysconfig) -> Self {
+        let value = |name| sysconfig.value(name);
         Self {
             paths: split_paths(value("SBD_DEVICE").unwrap_or_default()),
             watchdog: value("SBD_WATCHDOG_DEV").map(PathBuf::from),
@@ -66,9 +60,13 @@ mod tests {
     fn the_settings_of_sbd_are_read() {
         let text = "#SBD_DEVICE=/dev/x\nSBD_DEVICE=\"/dev/a; /dev/b;\"\nSBD_WATCHDOG_DEV=\n";
         let paths = vec!["/dev/a".into(), "/dev/b".into()];
-        assert_eq!(Settings::parse(text), Settings { paths, ..Settings::default() });
+        assert_eq!(
+            Settings::of(&Sysconfig::of_text(text)),
+            Settings { paths, ..Settings::default() }
+        );
         for (seconds, ms) in [("60", Some(60_000)), ("0", None), ("long", None)] {
-            let settings = Settings::parse(&format!("SBD_WATCHDOG_TIMEOUT={seconds}"));
+            let settings =
+                Settings::of(&Sysconfig::of_text(&format!("SBD_WATCHDOG_TIMEOUT={seconds}")));
             assert_eq!(settings.watchdog_timeout_ms, ms);
         }
     }

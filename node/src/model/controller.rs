@@ -263,7 +263,7 @@ pub struct Controller {
     peers: BTreeMap<String, Peer>,
     nodes_by_connection: BTreeMap<ConnectionId, String>,
     /// The last reported capacities of machines.
-    capacities: BTreeMap<String, Capacity>,
+    capacities: limits::Capacities,
     /// Additional machines that claim to be one of these nodes.
     duplicates: Vec<Duplicate>,
     /// When the executors of disconnected nodes were last connected.
@@ -307,7 +307,7 @@ impl Controller {
             leading: None,
             peers: BTreeMap::new(),
             nodes_by_connection: BTreeMap::new(),
-            capacities: BTreeMap::new(),
+            capacities: limits::Capacities::default(),
             duplicates: Vec::new(),
             absent_since_ms: BTreeMap::new(),
             followed: FollowedTerms::default(),
@@ -331,6 +331,11 @@ impl Controller {
         self.own_node = Some(node.to_owned());
         self.patience = patience;
         self
+    }
+
+    /// Records the limit for concurrent actions that a node has set for itself.
+    pub(crate) fn set_action_limit(&mut self, node: String, limit: Option<std::num::NonZeroU32>) {
+        self.capacities.own_limits.insert(node, limit);
     }
 
     /// Changes the times after which a node, and the quorum, count as lost.
@@ -415,7 +420,9 @@ impl Controller {
                 self.joined(now, connection, executor, &mut out)
             }
             Input::Closed(connection) => self.closed(now, connection),
-            Input::Capacity { node, capacity } => drop(self.capacities.insert(node, capacity)),
+            Input::Capacity { node, capacity } => {
+                drop(self.capacities.measured.insert(node, capacity))
+            }
             Input::Heard { connection, message } => {
                 match message {
                     FromExecutor::Report(_) => cause = Cause::Report,

@@ -1,16 +1,6 @@
 //! Runs a controller: sockets, timers and threads.
 //!
 //! [`crate::server::driver`] is the thread in the middle of it.
-//!
-//! | file | question |
-//! |---|---|
-//! | `identity.rs` | is this data folder the one of this controller |
-//! | `listener.rs` | who connects, and what do they want |
-//! | `network.rs` | further links, and timers that change |
-//! | `supervisor.rs` | how is the node's executor kept running |
-//! | `leave.rs` | how does a node leave the cluster in order |
-//! | `copies.rs` | which files do people's programs read |
-//! | `admissions.rs` | how do machines with the same `corosync.conf` become members |
 
 mod admissions;
 pub mod copies;
@@ -18,6 +8,8 @@ mod identity;
 mod leave;
 mod listener;
 mod network;
+mod settings;
+mod start_up;
 mod supervisor;
 
 use std::future::Future;
@@ -26,6 +18,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use lockstep_consensus::runtime::{self, RuntimeConfig};
 use lockstep_consensus::tls::port::{Connections, Entrance, Port};
 use lockstep_consensus::tls::{Credentials, PEERS};
@@ -36,6 +29,8 @@ use tokio::task::JoinSet;
 
 use self::admissions::Admissions;
 use self::leave::{End, Why};
+use self::settings::Follower;
+use self::start_up::StartUp;
 use crate::base::exit::Exit;
 use crate::base::lock::{FolderLock, LockError};
 use crate::host::config::{Config, ControllerAddress};
@@ -184,6 +179,9 @@ pub async fn run(
     files.confirm()?;
     let credentials = Arc::new(files.credentials()?);
     let joined = identity::check(&config, me.id)?;
+    // Otherwise it is one process among others, in a trial.
+    let is_machine = !executor.inherit_stdin;
+    let settings = Follower::new(&config, &path, me.address, is_machine);
     let links = Links::new(me.address, &network::links(&path), AddressBook::open(&config.data_dir));
     let (port, peers, sockets) = open_ports(&config, &me, &links, credentials.clone()).await?;
     let expected = config.controllers.iter().map(|peer| (peer.id, peer.address.to_string()));
@@ -202,10 +200,11 @@ pub async fn run(
     let began = clock.unix_s();
     let about = core::About {
         config: config.clone(),
+        cluster_name: settings.cluster_name.clone(),
         me: me.clone(),
         incarnation,
         clock,
-        is_machine: !executor.inherit_stdin,
+        is_machine,
     };
     let controller = controller(&config, me.id, incarnation, policy);
     let (core, mut core_ended) =
@@ -238,9 +237,8 @@ pub async fn run(
     };
     // Until it leaves.
     let (staying, stays) = watch::channel(true);
-    // Else it is a process among others, for a trial.
-    let is_machine = !executor.inherit_stdin;
     let mut tasks = running.spawn_tasks(sockets, executor, stays);
+    tasks.spawn(settings.follow(running.core.clone(), running.membership.clone()));
     let Running { config, group, forwarder, .. } = &running;
     tasks.spawn(addresses::keep_current(me.address, announced, group.clone(), forwarder.clone()));
     tracing::info!(cluster = config.cluster, node = config.node, controller = me.id,
@@ -361,6 +359,9 @@ impl Running {
     ) -> JoinSet<()> {
         let Self { config, id, files, credentials, group, core, forwarder, .. } = self;
         let Self { membership, admissions, .. } = self;
+        let is_described = admissions.is_described();
+        let start_up = StartUp::new(config, is_described, !executor.inherit_stdin);
+        core.board.send_modify(|findings| findings.offer = start_up.offer());
         let doorkeeper = Doorkeeper {
             cluster: config.cluster.clone(),
             files: files.clone(),
@@ -405,16 +406,19 @@ impl Running {
             tasks.spawn(http::serve_metrics(listener, core, membership));
         }
         if config.executor {
-            tasks.spawn(supervisor::run(config.clone(), executor, stays));
+            let supervise = supervisor::run(config.clone(), executor, stays);
+            tasks.spawn(start_up.may_join().then(|()| supervise));
         }
-        let (cluster, is_described) = (config.cluster.clone(), admissions.is_described());
         // The host of a quorum device serves many clusters, and is a node of none.
         if config.node != QDEVICE {
-            tasks.spawn(copies::keep(core.clone(), membership.clone(), cluster, is_described));
+            let (cluster, file) = (config.cluster.clone(), start_up.file());
+            let keep = copies::keep(core.clone(), membership.clone(), cluster, is_described, file);
+            tasks.spawn(start_up.done().then(|()| keep));
             tasks.spawn(core.clone().keep_drilling());
         }
         let path = admissions.path.clone();
         tasks.spawn(network::follow(config.clone(), path, sockets.entrance, core.clone()));
+        tasks.spawn(start_up.run(core.clone(), membership.clone()));
         tasks.spawn(tick(core.clone()));
         tasks
     }

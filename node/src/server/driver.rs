@@ -10,6 +10,7 @@
 //! The core has its own thread, because planning may take long, and connections have to be kept
 //! alive meanwhile. Sockets, timers and processes belong to [`crate::server::daemon`].
 
+mod board;
 pub(crate) mod core;
 mod drills;
 mod event_log;

@@ -5,9 +5,7 @@
 
 mod addresses;
 pub(crate) mod corosync;
-mod first_cib;
 mod machine;
-mod settings;
 
 use std::io;
 use std::net::SocketAddr;
@@ -54,6 +52,18 @@ pub(crate) enum EnrolError {
         "Corosync is installed on this machine. `lockstep migrate` takes over its cluster while services run"
     )]
     CorosyncInstalled,
+    #[error(
+        "the cluster was destroyed: {} and cib.xml are gone. Set up a new one, or restore these files. To continue \
+         without them, delete {}",
+        conf.display(), record.display()
+    )]
+    Destroyed { conf: PathBuf, record: PathBuf },
+    #[error(
+        "{} was replaced with a file that cannot be used: {refusal}. Correct it, or delete it to keep the cluster's \
+         configuration",
+        path.display()
+    )]
+    Restored { path: PathBuf, refusal: String },
     /// `corosync.conf`, or a file that belongs to it, cannot be used. The text names the file and the remedy.
     #[error("{0}")]
     Description(String),
@@ -84,6 +94,9 @@ impl EnrolError {
             Self::Configured(_) => Exit::Exists,
             Self::NoController(_) | Self::CorosyncInstalled | Self::Description(_) => Exit::Config,
             Self::Write { .. } | Self::Identity(_) => Exit::CannotCreate,
+            Self::Restored { .. } => Exit::Config,
+            // The unit does not start it again.
+            Self::Destroyed { .. } => Exit::NoInput,
             Self::Threads(_) => Exit::OsError,
             Self::Config(error) => error.exit(),
             Self::Security(error) => error.exit(),

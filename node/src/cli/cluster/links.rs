@@ -1,6 +1,7 @@
 //! `lockstep cluster links`: lists the links between controllers, and changes those of this machine.
 
 use std::net::SocketAddr;
+use std::path::Path;
 
 use super::super::live::Live;
 use super::super::{ConfigFile, Failure, Outcome, Target, address, output};
@@ -8,6 +9,7 @@ use crate::api::client::Client;
 use crate::api::types::{ControllerLinks, LinkText, LinksAnswer};
 use crate::base::exit::Exit;
 use crate::host::config::network::{NetworkSettings, check_links};
+use crate::host::founding::described::LinkNumbers;
 use crate::host::founding::origin::Origin;
 use crate::server::enrolment::check_new_links;
 
@@ -37,7 +39,7 @@ pub(super) fn run(Args { add, remove, file }: &Args) -> Outcome {
     };
     if add.is_empty() && remove.is_empty() {
         let answer: LinksAnswer = Live::new(&Target { api: config.api })?.get("/v1/links")?;
-        return output::print(&table(&answer.controllers));
+        return output::print(&table(&answer.controllers, &file.config));
     }
     if let Ok(Some(Origin { conf, .. })) = Origin::read(&file.config) {
         let conf = conf.display();
@@ -74,15 +76,17 @@ pub(in crate::cli) async fn summary(client: &Client) -> String {
         lost_ms % 1000 / 100
     );
     if answer.controllers.iter().any(|controller| controller.links.len() > 1) {
-        text += &format!("\n{}", table(&answer.controllers));
+        text += &format!("\n{}", table(&answer.controllers, &ConfigFile::default().config));
     }
     text
 }
 
-fn table(controllers: &[ControllerLinks]) -> String {
+fn table(controllers: &[ControllerLinks], config: &Path) -> String {
+    let numbers = LinkNumbers::read(config);
     let mut text = String::from("Links\n");
     for ControllerLinks { node, links } in controllers {
-        for (number, LinkText { address, connected }) in links.iter().enumerate() {
+        for (place, LinkText { address, connected }) in links.iter().enumerate() {
+            let number = numbers.at(place);
             let state = match connected {
                 None => "this machine",
                 Some(true) => "up",

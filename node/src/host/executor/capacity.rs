@@ -3,6 +3,9 @@
 //! The leader gives no node more work than that. So executors report the number of
 //! processors there are and, after a while, how busy they are.
 
+use std::num::NonZeroU32;
+
+use crate::host::settings::sysconfig::Sysconfig;
 use crate::model::orders::Capacity;
 
 /// The file in which the kernel tells the machine's load.
@@ -17,6 +20,11 @@ pub(super) fn of_this_machine(looks_at_load: bool) -> Capacity {
         cores: u32::try_from(cores).unwrap_or(u32::MAX),
         load_percent: load.flatten().and_then(|text| load_percent(&text)),
     }
+}
+
+/// The limit for concurrent actions that an operator has set on this machine.
+pub(super) fn action_limit() -> Option<NonZeroU32> {
+    Sysconfig::of_pacemaker().action_limit()
 }
 
 /// The first number of `0.42 0.37 0.30 1/512 4711`, in hundredths.

@@ -461,7 +461,7 @@ impl Shell {
         // The load of this machine says nothing about a simulated one.
         let rested =
             !self.simulates && self.clock.monotonic_ms() >= LOOK_AT_LOAD.as_millis() as u64;
-        let asked = Asked::telling(&capacity::of_this_machine(rested));
+        let asked = Asked::telling(capacity::of_this_machine(rested), capacity::action_limit());
         let number = NO_ANSWER;
         // It is told again soon.
         let _ = send.try_send(ToController::Ask { number, asked });

@@ -114,8 +114,16 @@ async fn dropping_a_link_closes_the_connection() {
 #[test]
 fn what_a_machine_can_take_is_told_as_a_question() {
     let capacity = Capacity { cores: 4, load_percent: Some(150) };
-    let asked = Asked::telling(&capacity);
-    assert_eq!(asked.capacity(), Some(capacity));
+    let limit = NonZeroU32::new(3);
+    let asked = Asked::telling(capacity, limit);
+    assert_eq!(asked.capacity(), Some((capacity, limit)));
+    assert_eq!(
+        serde_json::from_slice(&asked.body).ok(),
+        Some(capacity),
+        "an earlier release reads it"
+    );
+    let body = serde_json::to_vec(&capacity).expect("plain data");
+    assert_eq!(Asked { body, ..asked.clone() }.capacity(), Some((capacity, None)));
     let other = Asked { path: "/v1/config".into(), ..asked };
     assert_eq!(other.capacity(), None);
 }

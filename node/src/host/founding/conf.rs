@@ -2,6 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use std::num::NonZeroU32;
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use crate::host::address::{self, IpVersion};
+pub use crate::host::settings::syntax::ConfError;
+use crate::host::settings::syntax::{self, Entry, Sections};
+use crate::host::settings::{self, COROSYNC, Ignored, Votes};
 
 /// Corosync's default for `totem.token`, in milliseconds.
 const TOKEN_MS: u64 = 3_000;
@@ -9,8 +17,10 @@ const TOKEN_MS: u64 = 3_000;
 const TOKEN_COEFFICIENT_MS: u64 = 650;
 /// Corosync's default for `quorum.device.net.port`.
 pub const QNETD_PORT: u16 = 5403;
-/// Larger files are not lists of machines.
-const MAX_BYTES: usize = 1 << 20;
+/// The default file of the secret, beside `corosync.conf`.
+const AUTHKEY: &str = "authkey";
+/// The highest number of a link.
+pub(crate) const LAST_LINK: u8 = 7;
 
 /// What Lockstep uses of a `corosync.conf`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,7 +33,7 @@ pub struct CorosyncConf {
     pub token_ms: u64,
     /// The quorum device, if there is one.
     pub device: Option<QuorumDevice>,
-    /// Settings that people rely on and that Lockstep does not have.
+    /// For each setting that is not supported, what Lockstep does instead.
     pub unused: Vec<&'static str>,
 }
 
@@ -49,84 +59,27 @@ pub struct ListedNode {
     pub links: Vec<String>,
 }
 
-/// An error in the file.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("line {line}: {problem}")]
-pub struct ConfError {
-    /// The line, from 1.
-    pub line: usize,
-    /// The problem and its remedy.
-    pub problem: String,
+/// A parsed file, with the settings that only this crate uses.
+#[derive(Clone)]
+pub(crate) struct Parsed {
+    pub(crate) conf: CorosyncConf,
+    /// `totem.cluster_uuid`
+    pub(crate) uuid: Option<String>,
+    pub(crate) ip_version: IpVersion,
+    pub(crate) device_ip_version: IpVersion,
+    pub(crate) key: KeySource,
+    /// The numbers of each node's usable links in ascending order, by node id.
+    pub(crate) link_numbers: BTreeMap<u64, Vec<u8>>,
+    pub(crate) ignored: Vec<Ignored>,
 }
 
-impl ConfError {
-    fn new(line: usize, problem: impl Into<String>) -> Self {
-        Self { line, problem: problem.into() }
-    }
-}
-
-/// A node whose section is still being read.
-#[derive(Default)]
-struct Draft {
-    line: usize,
-    id: Option<u64>,
-    name: Option<String>,
-    /// By the number of the link.
-    addresses: BTreeMap<u8, String>,
-}
-
-impl Draft {
-    fn finish(self) -> Result<ListedNode, ConfError> {
-        let Self { line, id, name, addresses } = self;
-        let mut addresses = addresses.into_values();
-        let Some(address) = addresses.next() else {
-            return Err(ConfError::new(line, "this node has no `ring0_addr`"));
-        };
-        // Without a nodeid, Corosync uses the IPv4 address as a number.
-        let id = id.or_else(|| Some(u64::from(u32::from(address.parse::<Ipv4Addr>().ok()?))));
-        let Some(id) = id else {
-            return Err(ConfError::new(line, "this node has no `nodeid`"));
-        };
-        Ok(ListedNode { id, name, address, links: addresses.collect() })
-    }
-}
-
-/// The settings that are not part of a node.
-#[derive(Default)]
-struct Settings {
-    cluster: Option<String>,
-    token_ms: Option<u64>,
-    token_coefficient_ms: Option<u64>,
-    device_host: Option<String>,
-    device_port: Option<u16>,
-    unused: BTreeSet<&'static str>,
-}
-
-impl Settings {
-    fn set(&mut self, section: &str, key: &str, value: &str, line: usize) -> Result<(), ConfError> {
-        let milliseconds = || {
-            let parsed = value.parse::<u64>();
-            parsed.map_err(|_| ConfError::new(line, format!("`{key}` must be milliseconds")))
-        };
-        match (section, key) {
-            ("totem", "cluster_name") => self.cluster = Some(value.to_owned()),
-            ("totem", "token") => self.token_ms = Some(milliseconds()?),
-            ("totem", "token_coefficient") => self.token_coefficient_ms = Some(milliseconds()?),
-            ("quorum.device.net", "host") => self.device_host = Some(value.to_owned()),
-            ("quorum.device.net", "port") => {
-                let wrong = |_| ConfError::new(line, "`port` must be a number up to 65535");
-                self.device_port = Some(value.parse().map_err(wrong)?);
-            }
-            ("quorum.device.net", "algorithm") if value == "lms" => {
-                self.unused.insert("the algorithm `lms` for its quorum device");
-            }
-            ("quorum.device.heuristics", "mode") if value != "off" => {
-                self.unused.insert("heuristics for its quorum device");
-            }
-            _ => {}
-        }
-        Ok(())
-    }
+/// The place of the cluster's secret.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) enum KeySource {
+    /// `totem.keyfile`, or `authkey` beside `corosync.conf`.
+    File(PathBuf),
+    /// `totem.key`
+    Inline(String),
 }
 
 impl CorosyncConf {
@@ -135,96 +88,164 @@ impl CorosyncConf {
     /// # Errors
     /// If it is malformed, or does not list its nodes.
     pub fn parse(text: &str) -> Result<Self, ConfError> {
-        if text.len() > MAX_BYTES {
-            return Err(ConfError::new(1, "the file is larger than 1 MiB"));
+        Ok(Parsed::new(text)?.conf)
+    }
+}
+
+impl Parsed {
+    pub(crate) fn new(text: &str) -> Result<Self, ConfError> {
+        let Sections { entries, nodes: sections, end } = syntax::sections(text)?;
+        let (mut nodes, mut link_numbers) = (Vec::new(), BTreeMap::new());
+        for (line, entries) in &sections {
+            let (node, numbers) = Values(entries).node(*line)?;
+            link_numbers.insert(node.id, numbers);
+            nodes.push(node);
         }
-        let mut sections: Vec<&str> = Vec::new();
-        let mut settings = Settings::default();
-        let mut nodes: Vec<ListedNode> = Vec::new();
-        let mut draft: Option<Draft> = None;
-        let mut last = 0;
-        for (number, raw) in text.lines().enumerate() {
-            last = number + 1;
-            let line = raw.trim();
-            if line.is_empty() || line.starts_with('#') {
-                continue;
-            }
-            if let Some(name) = line.strip_suffix('{') {
-                sections.push(name.trim());
-                if sections == ["nodelist", "node"] {
-                    draft = Some(Draft { line: last, ..Draft::default() });
-                }
-            } else if line == "}" {
-                if sections == ["nodelist", "node"]
-                    && let Some(draft) = draft.take()
-                {
-                    nodes.push(draft.finish()?);
-                }
-                if sections.pop().is_none() {
-                    return Err(ConfError::new(last, "this `}` closes no section"));
-                }
-            } else if let Some((key, value)) = line.split_once(':') {
-                let (key, value) = (key.trim(), value.trim());
-                if let Some(draft) = &mut draft {
-                    draft.set(key, value, last)?;
-                }
-                settings.set(&sections.join("."), key, value, last)?;
-            } else {
-                let problem = format!("'{line}' is neither `section {{`, `key: value` nor `}}`");
-                return Err(ConfError::new(last, problem));
-            }
+        check(&nodes, end)?;
+        if !entries.iter().any(|entry| entry.key.starts_with("totem.")) {
+            return Err(ConfError::new(
+                1,
+                "there is no section `totem`: its name must be in lower case",
+            ));
         }
-        if let Some(section) = sections.last() {
-            return Err(ConfError::new(last, format!("the section `{section}` is not closed")));
-        }
-        check(&nodes, last)?;
-        let beyond_two = u64::try_from(nodes.len()).unwrap_or(u64::MAX).saturating_sub(2);
-        let added = settings.token_coefficient_ms.unwrap_or(TOKEN_COEFFICIENT_MS);
-        let token_ms = settings.token_ms.unwrap_or(TOKEN_MS);
-        let port = settings.device_port.unwrap_or(QNETD_PORT);
+        let values = Values(&entries);
+        let (device, token_ms) = (values.device()?, values.token_ms(nodes.len())?);
+        let votes = Votes { nodes: nodes.len(), has_device: device.is_some() };
+        let of_nodes = sections.into_iter().flat_map(|(_, entries)| entries);
+        let all: Vec<_> = entries.iter().cloned().chain(of_nodes).collect();
+        let ignored = settings::ignored(COROSYNC, &all, votes);
+        let cluster = values.text("totem.cluster_name").unwrap_or_else(|| "cluster".into());
+        let unused = ignored.iter().filter_map(Ignored::reason).collect();
         Ok(Self {
-            cluster: settings.cluster.unwrap_or_else(|| "cluster".into()),
-            nodes,
-            token_ms: token_ms.saturating_add(added.saturating_mul(beyond_two)),
-            device: settings.device_host.map(|host| QuorumDevice { host, port }),
-            unused: settings.unused.into_iter().collect(),
+            conf: CorosyncConf { cluster, nodes, token_ms, device, unused },
+            uuid: values.text("totem.cluster_uuid"),
+            ip_version: values.ip_version()?,
+            device_ip_version: values.device_ip_version()?,
+            key: values.key(),
+            link_numbers,
+            ignored,
         })
     }
 }
 
-impl Draft {
-    fn set(&mut self, key: &str, value: &str, line: usize) -> Result<(), ConfError> {
-        match key {
-            "nodeid" => match value.parse::<u32>() {
-                Ok(id) if id > 0 => self.id = Some(id.into()),
-                _ => return Err(ConfError::new(line, "`nodeid` must be a number from 1")),
-            },
-            "name" => self.name = Some(value.to_owned()),
-            _ => self.addresses.extend(link_number(key).map(|number| (number, value.to_owned()))),
-        }
-        Ok(())
-    }
-}
+/// Typed access to settings. Of two entries with one key the later one counts, as in Corosync.
+struct Values<'e>(&'e [Entry<'e>]);
 
-/// The number in a key such as `ring1_addr`.
-fn link_number(key: &str) -> Option<u8> {
-    key.strip_prefix("ring")?.strip_suffix("_addr")?.parse().ok()
+impl Values<'_> {
+    fn entry(&self, key: &str) -> Option<&Entry<'_>> {
+        self.0.iter().rfind(|entry| entry.key == key)
+    }
+
+    fn text(&self, key: &str) -> Option<String> {
+        self.entry(key).map(|entry| entry.value.to_owned())
+    }
+
+    /// The converted value of a key. `expected` describes the values that `convert` accepts.
+    fn converted<T>(
+        &self,
+        key: &str,
+        expected: &str,
+        convert: impl Fn(&str) -> Option<T>,
+    ) -> Result<Option<T>, ConfError> {
+        let Some(Entry { line, value, .. }) = self.entry(key) else { return Ok(None) };
+        let name = key.rsplit('.').next().unwrap_or(key);
+        let wrong = || ConfError::new(*line, format!("`{name}` must be {expected}"));
+        convert(value).map(Some).ok_or_else(wrong)
+    }
+
+    fn number<T: FromStr>(&self, key: &str, expected: &str) -> Result<Option<T>, ConfError> {
+        self.converted(key, expected, |value| value.parse().ok())
+    }
+
+    fn token_ms(&self, nodes: usize) -> Result<u64, ConfError> {
+        let token = self.number::<NonZeroU32>("totem.token", "milliseconds, and more than 0")?;
+        let added = self.number::<u32>("totem.token_coefficient", "milliseconds")?;
+        let beyond_two = nodes.saturating_sub(2) as u64;
+        let token_ms = token.map_or(TOKEN_MS, |token| token.get().into());
+        Ok(token_ms + added.map_or(TOKEN_COEFFICIENT_MS, u64::from) * beyond_two)
+    }
+
+    fn device(&self) -> Result<Option<QuorumDevice>, ConfError> {
+        let port = self.number("quorum.device.net.port", "a number up to 65535")?;
+        let host = self.text("quorum.device.net.host");
+        Ok(host.map(|host| QuorumDevice { host, port: port.unwrap_or(QNETD_PORT) }))
+    }
+
+    fn ip_version(&self) -> Result<IpVersion, ConfError> {
+        let convert = |value: &str| match value {
+            "ipv4" => Some(IpVersion::V4),
+            "ipv6" => Some(IpVersion::V6),
+            "ipv4-6" => Some(IpVersion::PreferV4),
+            "ipv6-4" => Some(IpVersion::PreferV6),
+            _ => None,
+        };
+        let version =
+            self.converted("totem.ip_version", "ipv4, ipv6, ipv4-6 or ipv6-4", convert)?;
+        let is_multicast = self.text("totem.transport").as_deref() == Some("udp");
+        Ok(version.unwrap_or(if is_multicast { IpVersion::V4 } else { IpVersion::Any }))
+    }
+
+    fn device_ip_version(&self) -> Result<IpVersion, ConfError> {
+        let convert = |value: &str| match value {
+            "0" => Some(IpVersion::Any),
+            "4" => Some(IpVersion::V4),
+            "6" => Some(IpVersion::V6),
+            _ => None,
+        };
+        Ok(self
+            .converted("quorum.device.net.force_ip_version", "0, 4 or 6", convert)?
+            .unwrap_or_default())
+    }
+
+    fn key(&self) -> KeySource {
+        match (self.text("totem.keyfile"), self.text("totem.key")) {
+            (Some(file), _) => KeySource::File(file.into()),
+            (None, Some(key)) => KeySource::Inline(key),
+            (None, None) => KeySource::File(AUTHKEY.into()),
+        }
+    }
+
+    /// The node whose section begins at `line`, and the numbers of its usable links.
+    fn node(&self, line: usize) -> Result<(ListedNode, Vec<u8>), ConfError> {
+        let link =
+            |number| Some((number, self.entry(&format!("nodelist.node.ring{number}_addr"))?));
+        let (unusable, usable): (Vec<_>, Vec<_>) = (0..=LAST_LINK)
+            .filter_map(link)
+            .partition(|(_, entry)| address::is_link_local(entry.value));
+        let mut hosts = usable.iter().map(|(_, entry)| entry.value.to_owned());
+        let Some(address) = hosts.next() else {
+            return Err(match unusable.first() {
+                Some((_, entry)) => ConfError::new(entry.line, address::link_local(entry.value)),
+                None => ConfError::new(line, "this node has no `ring0_addr`"),
+            });
+        };
+        let id = self.number::<NonZeroU32>("nodelist.node.nodeid", "a number from 1")?;
+        // Without a nodeid, Corosync uses the IPv4 address as a number.
+        let id = id.map(u32::from).or_else(|| address.parse::<Ipv4Addr>().ok().map(u32::from));
+        let id = id.ok_or_else(|| ConfError::new(line, "this node has no `nodeid`"))?.into();
+        let node = ListedNode {
+            id,
+            name: self.text("nodelist.node.name"),
+            address,
+            links: hosts.collect(),
+        };
+        Ok((node, usable.iter().map(|(number, _)| *number).collect()))
+    }
 }
 
 /// Checks that there are nodes, and that no two are the same.
 fn check(nodes: &[ListedNode], last: usize) -> Result<(), ConfError> {
     if nodes.is_empty() {
         let problem = "there is no `nodelist`: Lockstep connects to addresses, and does not find machines by multicast";
-        return Err(ConfError::new(last.max(1), problem));
+        return Err(ConfError::new(last, problem));
     }
-    for (at, node) in nodes.iter().enumerate() {
-        let is_twice = nodes[..at].iter().any(|other| {
-            other.id == node.id
-                || other.address == node.address
-                || node.name.is_some() && other.name == node.name
-        });
-        if is_twice {
-            let name = node.name.as_deref().unwrap_or(&node.address);
+    let (mut ids, mut addresses, mut names) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+    for ListedNode { id, name, address, .. } in nodes {
+        let is_new = ids.insert(id)
+            && addresses.insert(address)
+            && name.as_ref().is_none_or(|name| names.insert(name));
+        if !is_new {
+            let name = name.as_ref().unwrap_or(address);
             let problem =
                 format!("node '{name}' shares its name, `nodeid` or address with another one");
             return Err(ConfError::new(last, problem));
@@ -234,75 +255,4 @@ fn check(nodes: &[ListedNode], last: usize) -> Result<(), ConfError> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// As pcs writes it.
-    const PCS: &str = "totem {\n    version: 2\n    cluster_name: shop\n    transport: knet\n    \
-        cluster_uuid: 3c0f\n    crypto_cipher: aes256\n    crypto_hash: sha256\n}\n\nnodelist {\n    node {\n        \
-        ring0_addr: n1\n        name: n1\n        nodeid: 1\n    }\n\n    node {\n        ring0_addr: n2\n        \
-        name: n2\n        nodeid: 2\n    }\n}\n\nquorum {\n    provider: corosync_votequorum\n    two_node: 1\n}\n";
-
-    /// As crmsh 4.4 writes it.
-    const CRM: &str = "# Please read the corosync.conf.5 manual page\n\ntotem {\n    version:    2\n    \
-        cluster_name:   hacluster\n    interface {\n        ringnumber: 0\n        ttl: 1\n    }\n    transport: knet\n\n}\n\
-        nodelist {\n    node {\n        ring0_addr: 10.0.0.1\n\n        nodeid: 1\n    }\n}\nquorum {\n    \
-        # Enable and configure quorum subsystem (default: off)\n    provider: corosync_votequorum\n    two_node: 0\n}\n";
-
-    fn names(conf: &CorosyncConf) -> Vec<(u64, Option<&str>, &str)> {
-        conf.nodes.iter().map(|n| (n.id, n.name.as_deref(), n.address.as_str())).collect()
-    }
-
-    #[test]
-    fn the_files_of_pcs_and_crmsh_name_their_nodes() {
-        let conf = CorosyncConf::parse(PCS).expect("a valid file");
-        assert_eq!(conf.cluster, "shop");
-        assert_eq!(names(&conf), [(1, Some("n1"), "n1"), (2, Some("n2"), "n2")]);
-        assert_eq!(conf.token_ms, 3_000);
-        let conf = CorosyncConf::parse(CRM).expect("a valid file");
-        assert_eq!(conf.cluster, "hacluster");
-        assert_eq!(names(&conf), [(1, None, "10.0.0.1")]);
-    }
-
-    #[test]
-    fn further_links_and_a_quorum_device_are_read() {
-        let text = PCS
-            .replace("name: n1", "ring2_addr: c\nring1_addr: b\nname: n1")
-            .replace("two_node: 1", "device {\nnet {\nhost: q\nalgorithm: lms\n}\n}");
-        let conf = CorosyncConf::parse(&text).expect("a valid file");
-        assert_eq!(conf.nodes[0].address, "n1");
-        assert_eq!(conf.nodes[0].links, ["b", "c"]);
-        assert_eq!(conf.device, Some(QuorumDevice { host: "q".into(), port: 5403 }));
-        assert!(conf.unused[0].contains("lms"));
-    }
-
-    #[test]
-    fn each_node_beyond_the_second_adds_to_the_token() {
-        let node = |id| format!("node {{\nring0_addr: 10.0.0.{id}\n}}\n");
-        let text = format!(
-            "totem {{\ntoken: 5000\n}}\nnodelist {{\n{}{}{}{}}}\n",
-            node(1),
-            node(2),
-            node(3),
-            node(4)
-        );
-        let conf = CorosyncConf::parse(&text).expect("a valid file");
-        assert_eq!(conf.token_ms, 6_300);
-        assert_eq!(
-            conf.nodes[0].id, 0x0a00_0001,
-            "Corosync numbers a node without an id by its address"
-        );
-    }
-
-    #[test]
-    fn an_error_has_its_line_and_a_remedy() {
-        let problem = |text: &str| CorosyncConf::parse(text).expect_err("a mistake").to_string();
-        assert_eq!(problem("totem {\n"), "line 1: the section `totem` is not closed");
-        assert_eq!(problem("}\n"), "line 1: this `}` closes no section");
-        assert!(problem("totem {\nversion 2\n}\n").starts_with("line 2: 'version 2' is neither"));
-        assert!(problem("totem {\n}\n").contains("no `nodelist`"));
-        assert!(problem(&PCS.replace("nodeid: 2", "nodeid: 1")).contains("'n2' shares"));
-        assert!(problem(&PCS.replace("nodeid: 2", "nodeid: 0")).contains("line 20"));
-        assert!(problem(&PCS.replace("        ring0_addr: n2\n", "")).contains("no `ring0_addr`"));
-    }
-}
+mod tests;

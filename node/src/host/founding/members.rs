@@ -70,6 +70,33 @@ pub fn parse_hosts(text: &str) -> BTreeMap<IpAddr, String> {
     names
 }
 
+/// All names of an address in a text with the form of `/etc/hosts`.
+pub(crate) fn names_of(hosts: &str, ip: IpAddr) -> Vec<String> {
+    let lines = hosts.lines().map(|line| line.split('#').next().unwrap_or_default());
+    let names = lines.filter_map(|line| {
+        let mut words = line.split_whitespace();
+        (words.next()?.parse() == Ok(ip)).then_some(words)
+    });
+    names.flatten().map(str::to_owned).collect()
+}
+
+/// The host name of a machine whose address has these `names`. Machines of one cluster are named alike, so it has the
+/// form of this machine's `host_name`, and the same place as that has among `own_names`.
+pub(crate) fn likely_host_name(
+    names: &[String],
+    host_name: &str,
+    own_names: &[String],
+) -> Option<String> {
+    let is_alike = |name: &&String| name.contains('.') == host_name.contains('.');
+    let place = own_names.iter().position(|name| name == host_name);
+    if let Some(name) = place.and_then(|place| names.get(place)).filter(is_alike) {
+        return Some(name.clone());
+    }
+    let name = names.iter().find(is_alike).or(names.first())?;
+    let short = name.split('.').next().filter(|_| !host_name.contains('.'));
+    Some(short.unwrap_or(name).to_owned())
+}
+
 impl FirstMembers {
     /// The members that a file lists.
     ///
@@ -124,6 +151,24 @@ mod tests {
             token_ms: 3_000,
             device: None,
             unused: Vec::new(),
+        }
+    }
+
+    #[test]
+    fn another_machine_gets_a_name_of_the_same_form_as_this_one() {
+        for (line, host_name, wanted) in [
+            ("N.example.com N", "n1", "n2"),
+            ("N.example.com N", "n1.example.com", "n2.example.com"),
+            ("N.example.com", "n1", "n2"),
+            ("N-private N", "n1", "n2"),
+        ] {
+            let hosts = format!(
+                "10.0.0.1 {}\n10.0.0.2 {}",
+                line.replace('N', "n1"),
+                line.replace('N', "n2")
+            );
+            let names = |last| names_of(&hosts, [10, 0, 0, last].into());
+            assert_eq!(likely_host_name(&names(2), host_name, &names(1)).as_deref(), Some(wanted));
         }
     }
 

@@ -1,25 +1,19 @@
 //! The record of the `corosync.conf` and the secret with which a machine became a member. It is beside the configuration
 //! file, and not in the data folder: a machine that lost its data must not found the cluster a second time.
 
-use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 use std::path::{Path, PathBuf};
 
 use lockstep_consensus::durable::{self, Access};
-use lockstep_engine::parse::{Document, Limits};
-use lockstep_engine::places;
 use serde::{Deserialize, Serialize};
 
 use super::admission::Past;
 use super::conf::CorosyncConf;
-use super::members::{FirstMembers, KnownNames, parse_hosts};
+use super::described::Described;
+use super::members::FirstMembers;
 use super::secret::SharedSecret;
 
-/// The secret, beside `corosync.conf`.
-const AUTHKEY: &str = "authkey";
-/// The names of other machines.
-const HOSTS: &str = "/etc/hosts";
 /// The configuration that Pacemaker, or Lockstep for programs that read it, keeps.
 pub const CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
 /// Name of the record.
@@ -41,6 +35,12 @@ pub struct Origin {
     /// Whether the machine has ever lost or given up a membership in this cluster.
     #[serde(default)]
     pub was_member: bool,
+    /// The last `cluster_name` that the file had while the cluster existed. Older records lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    cluster: Option<String>,
+    /// The same for `cluster_uuid`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    uuid: Option<String>,
 }
 
 /// The place of the record beside a configuration file.
@@ -51,7 +51,28 @@ pub fn path(config: &Path) -> PathBuf {
 impl Origin {
     /// The origin of a machine that has this secret.
     pub fn new(conf: &Path, secret: String, first: Option<FirstMembers>) -> Self {
-        Self { format: FORMAT, conf: conf.to_owned(), secret, first, was_member: false }
+        Self {
+            format: FORMAT,
+            conf: conf.to_owned(),
+            secret,
+            first,
+            was_member: false,
+            cluster: None,
+            uuid: None,
+        }
+    }
+
+    /// The same record, with the name and the UUID that the file has now.
+    pub(crate) fn labelled(self, now: &Described) -> Self {
+        Self { cluster: Some(now.members.cluster.clone()), uuid: now.parsed.uuid.clone(), ..self }
+    }
+
+    /// Whether the file has another secret, name or UUID than the record. Each of them can also change in a cluster
+    /// that continues.
+    pub(crate) fn differs_from(&self, now: &Described) -> bool {
+        let label = (&now.members.cluster, &now.parsed.uuid);
+        self.secret != now.secret.fingerprint()
+            || self.cluster.as_ref().is_some_and(|cluster| (cluster, &self.uuid) != label)
     }
 
     /// The past of a machine that has this record, and is not a member now.
@@ -119,48 +140,9 @@ impl Description {
     /// # Errors
     /// With the file, the problem and its remedy.
     pub fn read(path: &Path) -> Result<Self, String> {
-        let of =
-            |path: &Path, error: &dyn std::fmt::Display| format!("{}: {error}", path.display());
-        let text = std::fs::read_to_string(path).map_err(|error| of(path, &error))?;
-        let conf = CorosyncConf::parse(&text).map_err(|error| of(path, &error))?;
-        let members =
-            FirstMembers::of(&conf, &known_names(&conf)).map_err(|error| of(path, &error))?;
-        let authkey = path.with_file_name(AUTHKEY);
-        let secret = std::fs::read(&authkey).map_err(|error| match error.kind() {
-            ErrorKind::NotFound => of(
-                &authkey,
-                &"this secret is missing: `corosync-keygen` makes one, which all machines need",
-            ),
-            _ => of(&authkey, &error),
-        })?;
-        let secret = SharedSecret::new(&secret).map_err(|error| of(&authkey, &error))?;
-        Ok(Self { conf, members, secret })
+        let Described { parsed, members, secret, .. } = Described::read(path)?;
+        Ok(Self { conf: parsed.conf, members, secret })
     }
-}
-
-/// The names that this machine knows for nodes without one in the file.
-fn known_names(conf: &CorosyncConf) -> KnownNames {
-    let hosts = std::fs::read_to_string(HOSTS).unwrap_or_default();
-    let cib = std::fs::read(Path::new(CIB)).ok();
-    let cib = cib.and_then(|text| Document::parse_owned(text, &Limits::default()).ok());
-    let mut by_id = BTreeMap::new();
-    if let Some(cib) = &cib {
-        for node in places::nodes(cib) {
-            let id = cib.id(node).and_then(|id| id.parse().ok());
-            if let (Some(id), Some(name)) = (id, cib.attr(node, "uname")) {
-                by_id.insert(id, name.to_owned());
-            }
-        }
-    }
-    let mut by_address = parse_hosts(&hosts);
-    for node in &conf.nodes {
-        if let Ok(ip) = node.address.parse::<IpAddr>()
-            && is_own(ip)
-        {
-            by_address.entry(ip).or_insert_with(host_name);
-        }
-    }
-    KnownNames { by_id, by_address }
 }
 
 /// The name of this machine.

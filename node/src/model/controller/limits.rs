@@ -4,6 +4,7 @@
 //! configured; executors report their machines' processors and load.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU32;
 
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
@@ -19,7 +20,25 @@ use crate::model::orders::{Capacity, OrderKey};
 const LOAD_THRESHOLD: u64 = 80;
 
 /// The capacities of nodes, by name.
-pub(super) type Capacities = BTreeMap<String, Capacity>;
+#[derive(Debug, Default)]
+pub(super) struct Capacities {
+    pub(super) measured: BTreeMap<String, Capacity>,
+    /// The limits that nodes have set for themselves, in place of `node-action-limit`.
+    pub(super) own_limits: BTreeMap<String, Option<NonZeroU32>>,
+}
+
+impl Capacities {
+    /// Maximum number of resource actions on a node at the same time, without regard to its load; no
+    /// limit if its capacity is unknown. `configured` is `node-action-limit`.
+    fn most(&self, node: &str, configured: usize) -> usize {
+        let own = self.own_limits.get(node).copied().flatten();
+        match (own.map_or(configured, |own| own.get() as usize), self.measured.get(node)) {
+            (0, None) => usize::MAX,
+            (0, Some(capacity)) => 2 * capacity.cores as usize,
+            (limit, _) => limit,
+        }
+    }
+}
 
 /// The limits for a plan.
 #[derive(Clone, Copy)]
@@ -92,7 +111,10 @@ impl Bounds {
     }
 
     fn strain(&self, capacities: &Capacities, node: &str) -> Strain {
-        capacities.get(node).map_or(Strain::None, |capacity| strain(*capacity, self.threshold))
+        capacities
+            .measured
+            .get(node)
+            .map_or(Strain::None, |capacity| strain(*capacity, self.threshold))
     }
 }
 
@@ -100,11 +122,7 @@ impl<'a> Limits<'a> {
     /// Maximum number of resource actions on a node at the same time, without regard to its load; no
     /// limit if its capacity is unknown.
     fn most(&self, node: &str) -> usize {
-        match (self.bounds.on_node, self.capacities.get(node)) {
-            (0, None) => usize::MAX,
-            (0, Some(capacity)) => 2 * capacity.cores as usize,
-            (limit, _) => limit,
-        }
+        self.capacities.most(node, self.bounds.on_node)
     }
 
     /// The same at the node's present load.
@@ -263,5 +281,13 @@ mod tests {
         assert_eq!(strained(2, 9_900, 0), Strain::None, "no threshold");
         let unknown = Capacity { cores: 2, load_percent: None };
         assert_eq!(strain(unknown, 80), Strain::None);
+    }
+
+    #[test]
+    fn the_limit_of_a_node_replaces_that_of_the_cluster() {
+        let own_limits = [("n1".into(), NonZeroU32::new(5)), ("n2".into(), None)].into();
+        let capacities = Capacities { own_limits, ..Capacities::default() };
+        assert_eq!([0, 2, 9].map(|configured| capacities.most("n1", configured)), [5; 3]);
+        assert_eq!(capacities.most("n2", 2), 2);
     }
 }

@@ -1,7 +1,7 @@
 //! Files that people's programs read: `corosync.conf` with the members, and copies of the configuration.
 //!
 //! `lockstep tools install` begins them, or any other program that replaces Pacemaker's tools with links to Lockstep, and a
-//! controller keeps them up to date from then on. Nothing of Lockstep reads them.
+//! controller keeps them up to date from then on. A `cib.xml` that another program wrote is dealt with first, in `start_up`.
 
 use std::fs;
 use std::io;
@@ -14,6 +14,7 @@ use lockstep_consensus::durable::{self, Access};
 
 use super::{CoreHandle, Membership};
 use crate::host::agent::TOOLS;
+use crate::host::founding::cib_file::CibFile;
 use crate::model::cluster::status;
 
 /// The file in which programs read who is a member.
@@ -155,6 +156,7 @@ pub(super) async fn keep(
     membership: Membership,
     cluster: String,
     is_described: bool,
+    file: Option<CibFile>,
 ) {
     let mut news = core.news();
     let mut written = None;
@@ -181,7 +183,9 @@ pub(super) async fn keep(
             let conf = corosync_conf(&cluster, &voters.collect::<Vec<_>>());
             let text = cib.to_xml();
             let conf = (missing || are_kept()).then_some(conf);
-            let done = tokio::task::spawn_blocking(move || write(conf.as_deref(), &text)).await;
+            let file = file.clone();
+            let write = move || write(conf.as_deref(), &text, file.as_ref());
+            let done = tokio::task::spawn_blocking(write).await;
             if let Ok(Err(error)) = done {
                 tracing::warn!(%error, "other programs do not see the newest configuration");
             }
@@ -192,13 +196,13 @@ pub(super) async fn keep(
 }
 
 /// Writes what has changed.
-fn write(conf: Option<&str>, cib: &str) -> io::Result<()> {
+fn write(conf: Option<&str>, cib: &str, file: Option<&CibFile>) -> io::Result<()> {
     if let Some(conf) = conf
         && !has(Path::new(COROSYNC), conf)
     {
         durable::replace(Path::new(COROSYNC), conf.as_bytes(), Access::Shared)?;
     }
-    write_configuration(Path::new(CIBS), cib)
+    write_configuration(Path::new(CIBS), cib, file)
 }
 
 fn has(path: &Path, text: &str) -> bool {
@@ -207,10 +211,11 @@ fn has(path: &Path, text: &str) -> bool {
 
 /// Writes the configuration, if it has changed; the one that was there becomes the latest of the older ones. The first is
 /// also an older one from the start, since programs expect that there is one to go back to.
-fn write_configuration(folder: &Path, cib: &str) -> io::Result<()> {
+fn write_configuration(folder: &Path, cib: &str, file: Option<&CibFile>) -> io::Result<()> {
+    let claim = || file.map_or(Ok(()), |file| file.claim(cib.as_bytes()));
     let current = folder.join("cib.xml");
     if has(&current, cib) {
-        return Ok(());
+        return claim();
     }
     let last = folder.join("cib.last");
     let number = fs::read_to_string(&last).ok();
@@ -222,6 +227,8 @@ fn write_configuration(folder: &Path, cib: &str) -> io::Result<()> {
         durable::replace(&copy, cib.as_bytes(), Access::Private)?;
     }
     fs::write(&last, ((number + 1) % OLDER).to_string())?;
+    // In this order, a crash leaves no file that seems to be restored.
+    claim()?;
     durable::replace(&current, cib.as_bytes(), Access::Private)
 }
 
@@ -245,15 +252,15 @@ mod tests {
     fn the_first_configuration_is_also_one_to_go_back_to() {
         let folder = tempfile::tempdir().unwrap();
         let read = |name: &str| fs::read_to_string(folder.path().join(name)).ok();
-        write_configuration(folder.path(), "first").unwrap();
+        write_configuration(folder.path(), "first", None).unwrap();
         assert_eq!(read("cib.xml").as_deref(), Some("first"));
         assert_eq!(read("cib-1.raw").as_deref(), Some("first"));
 
         // What has not changed is not written again.
-        write_configuration(folder.path(), "first").unwrap();
+        write_configuration(folder.path(), "first", None).unwrap();
         assert_eq!(read("cib-2.raw"), None);
 
-        write_configuration(folder.path(), "second").unwrap();
+        write_configuration(folder.path(), "second", None).unwrap();
         assert_eq!(read("cib.xml").as_deref(), Some("second"));
         assert_eq!(read("cib-2.raw").as_deref(), Some("first"));
         assert_eq!(read("cib.last").as_deref(), Some("3"));

@@ -195,7 +195,8 @@ async fn attend_executor(
                 continue;
             }
             Some(ToController::Ask { number, asked }) => {
-                if let Some(capacity) = asked.capacity() {
+                if let Some((capacity, limit)) = asked.capacity() {
+                    about.core.send(Message::ActionLimit(node.clone(), limit)).await;
                     let node = node.clone();
                     let input = Input::Capacity { node, capacity };
                     if !about.core.send(Message::Input(input)).await {

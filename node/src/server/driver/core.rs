@@ -9,6 +9,7 @@ use lockstep_consensus::types::Role;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::Silence;
+use super::board::Board;
 use super::drills::DrillBoard;
 use super::event_log::EventLog;
 use super::first_cib;
@@ -39,6 +40,8 @@ const OUTBOX: usize = 4096;
 pub(crate) struct About {
     /// This node's configuration.
     pub config: Config,
+    /// The name of the cluster for people. `config` has the one in its certificates, which never changes.
+    pub cluster_name: String,
     /// Id and address of this controller.
     pub me: ControllerAddress,
     /// The id of this process.
@@ -92,6 +95,7 @@ pub(crate) fn start(
         },
         silence: Silence::default(),
         drills: DrillBoard::default(),
+        board: Board::default(),
         others: Arc::default(),
         waits: true,
     };
@@ -120,6 +124,7 @@ pub(crate) fn start(
         cached: Cached::default(),
         snapshots: Schedule::default(),
         offered_first_cib: false,
+        plans: Plans::Held(None),
         alerts,
         inbox: inbox.downgrade(),
     };
@@ -148,6 +153,13 @@ pub(super) struct Milestones {
     pub(super) first_order_us: Option<u64>,
 }
 
+/// Whether this controller may propose plans.
+enum Plans {
+    /// Not before [`Message::ReleasePlans`]. The controller may have asked for one already.
+    Held(Option<Command>),
+    Released,
+}
+
 /// The state of the thread.
 pub(super) struct Core {
     pub(super) about: About,
@@ -167,6 +179,7 @@ pub(super) struct Core {
     pub(super) cached: Cached,
     snapshots: Schedule,
     offered_first_cib: bool,
+    plans: Plans,
     watchdog: Option<SelfFencing>,
     /// Start of this process, in seconds since the epoch.
     began: i64,
@@ -212,6 +225,14 @@ impl Core {
                 Message::IsWatchdogArmed(reply) => {
                     self.tend_watchdog();
                     let _ = reply.send(self.watchdog.as_ref().is_some_and(SelfFencing::is_armed));
+                }
+                Message::ActionLimit(node, limit) => self.controller.set_action_limit(node, limit),
+                Message::ReleasePlans => {
+                    if let Plans::Held(Some(plan)) =
+                        std::mem::replace(&mut self.plans, Plans::Released)
+                    {
+                        self.step(Input::NotProposed(plan))?;
+                    }
                 }
                 Message::Timers(timers) => {
                     self.controller.set_timeouts(timers.node_lost_ms, timers.quorum_lost_ms);
@@ -409,6 +430,10 @@ impl Core {
     }
 
     fn propose(&mut self, entry: Entry) {
+        if let (Plans::Held(held), Command::Plan { .. }) = (&mut self.plans, &entry.command) {
+            *held = Some(entry.command);
+            return;
+        }
         let Err(error) = self.proposals.try_send(entry) else {
             return;
         };

@@ -7,6 +7,7 @@ use lockstep_consensus::runtime::{Event as GroupEvent, GroupStatus};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::Silence;
+use super::board::Board;
 use super::drills::DrillBoard;
 use super::event_log::EventLog;
 use super::freshness::{Asker, Behind, Freshness, Leadership};
@@ -63,6 +64,10 @@ pub(crate) enum Message {
     InTouch(u64),
     /// The timers have changed.
     Timers(Timers),
+    /// The start-up has applied everything that the next plan must respect.
+    ReleasePlans,
+    /// A node has reported its own limit for concurrent actions.
+    ActionLimit(String, Option<std::num::NonZeroU32>),
     /// This node is to leave. The answer says how far it is.
     Leave(oneshot::Sender<Option<Departure>>),
     /// Asks whether the machine is reset if this process ends now.
@@ -80,6 +85,8 @@ pub struct CoreHandle {
     pub(super) freshness: Freshness,
     pub(super) silence: Silence,
     pub(super) drills: DrillBoard,
+    /// What this controller has found in the files of its machine.
+    pub(crate) board: Board,
     /// The connections to other controllers, once they are kept.
     pub(super) others: Arc<OnceLock<Forwarder>>,
     /// Whether a command waits if there is no leader.
@@ -99,6 +106,7 @@ impl CoreHandle {
             freshness: Freshness::played(news),
             silence: Silence::default(),
             drills: DrillBoard::default(),
+            board: Board::default(),
             others: Arc::default(),
             waits: true,
         }

@@ -8,11 +8,14 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::board::{Findings, OFFER_PATH};
 use super::handle::CoreHandle;
 use super::proposer::Forwarder;
 use crate::api::types::ControllerLinks;
 use crate::host::fabric::{Answer, Asked};
+use crate::host::founding::described::LinkNumbers;
 use crate::host::security::files::Files;
+use crate::host::settings::Remark;
 use crate::model::cluster::feature::Feature;
 use crate::model::controller::Repeated;
 
@@ -37,6 +40,9 @@ pub(crate) struct OwnFacts {
     pub(crate) repeated: Vec<Repeated>,
     /// The state of its links to the other controllers.
     pub(crate) links: Vec<ControllerLinks>,
+    pub(crate) link_numbers: LinkNumbers,
+    /// Differences between the files of its machine and what it does.
+    pub(crate) remarks: Vec<Remark>,
 }
 
 impl CoreHandle {
@@ -79,12 +85,15 @@ impl CoreHandle {
         let node = config.node.clone();
         let until = tokio::task::spawn_blocking(move || Files::of_config(&config).good_until());
         let until = until.await.ok().and_then(Result::ok).filter(|until| *until > 0);
+        let Findings { remarks, link_numbers, blocked, .. } = self.board.borrow().clone();
         OwnFacts {
             node,
             disk_full: self.is_disk_full(),
             certificate_left: until.map(|until| until - now),
             refused: self.refused_connections(),
             links: self.link_states(),
+            link_numbers,
+            remarks: blocked.into_iter().chain(remarks).collect(),
             held,
             repeated,
         }
@@ -92,6 +101,9 @@ impl CoreHandle {
 
     /// Answers another controller.
     pub(crate) async fn answer_controller(&self, asked: Asked) -> Answer {
+        if asked.path == OFFER_PATH {
+            return self.answer_with_offer();
+        }
         if asked.change || asked.path != PATH {
             return Answer { code: 404, body: Vec::new() };
         }

@@ -161,7 +161,7 @@ impl<'c> View<'c> {
             (*controller, text)
         });
         Status {
-            cluster: self.core.about.config.cluster.clone(),
+            cluster: self.core.about.cluster_name.clone(),
             controller: self.controller(),
             epoch: cluster.epoch().to_string(),
             configured: cluster.is_configured(),

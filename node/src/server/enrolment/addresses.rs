@@ -5,11 +5,10 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 use super::corosync::describes;
-use crate::host::address;
 use crate::host::config::addresses::{self, Addresses};
 use crate::host::config::{Config, ControllerAddress};
-use crate::host::founding::origin::{Description, Origin, is_own};
-use crate::host::founding::own::{own, own_address};
+use crate::host::founding::described::Described;
+use crate::host::founding::origin::{Origin, is_own};
 
 /// Copies the addresses into the configuration file `path`. If that fails, the controller starts with its earlier ones.
 pub(super) fn follow(path: &Path, conf: &Path) {
@@ -24,8 +23,9 @@ pub(super) fn follow(path: &Path, conf: &Path) {
 fn copy(path: &Path, conf: &Path) -> Result<(), String> {
     let config = Config::read(path).map_err(|error| error.to_string())?;
     let Some(present) = config.controller() else { return Ok(()) };
-    let Description { members, .. } = Description::read(conf)?;
-    let me = members.named(&config.node).map_or_else(|| own(&members), Ok)?;
+    let described = Described::read(conf)?;
+    let members = &described.members;
+    let me = members.named(&config.node).map_or_else(|| described.own(), Ok)?;
     if me.node != config.node {
         tracing::warn!(
             "corosync.conf calls this machine '{}'. It stays '{}' until that node is removed: stop it, and run \
@@ -36,16 +36,16 @@ fn copy(path: &Path, conf: &Path) -> Result<(), String> {
     }
     let mut wanted = Addresses::new();
     for other in members.nodes.iter().filter(|node| node.id != me.id) {
-        match address::of_cluster(&other.address) {
+        match described.resolve(&other.address) {
             Ok(address) => drop(wanted.insert(other.node.clone(), address)),
             Err(error) => tracing::warn!(node = other.node, error, "its last address is used"),
         }
     }
     let others: Vec<SocketAddr> = wanted.values().copied().collect();
-    let address = match address::of_cluster(&me.address) {
+    let address = match described.resolve(&me.address) {
         Ok(address) => address,
         Err(_) if is_own(present.address.ip()) => present.address,
-        Err(_) => own_address(me, &others)?,
+        Err(_) => described.own_address(me, &others)?,
     };
     if address != present.address {
         tracing::info!(from = %present.address, to = %address, "this machine has a new address");

@@ -1,7 +1,7 @@
 //! Makes this machine a member of the cluster that its `corosync.conf` describes, before its controller starts.
 //!
 //! pcs, crmsh and Ansible roles write that file and start Corosync and Pacemaker, which are Lockstep here. They also throw a
-//! cluster away by deleting the files: a new secret without Pacemaker's configuration is a new cluster.
+//! cluster away by deleting the files: another secret, name or UUID without Pacemaker's configuration is a new cluster.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -9,15 +9,18 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::{EnrolError, Machine, addresses, block_on, first_cib, settings};
-use crate::host::address;
+use super::{EnrolError, Machine, addresses, block_on};
+use crate::base::clock::Clock;
 use crate::host::config::{Config, ControllerAddress, Timers};
 use crate::host::founding::admission::{Answer, Past, Step, next_step};
 use crate::host::founding::ask::{AskError, Question, ask_all};
+use crate::host::founding::cib_file::CibFile;
+use crate::host::founding::described::Described;
 use crate::host::founding::members::{FirstMember, FirstMembers};
-use crate::host::founding::origin::{self, CIB, Description, Origin};
-use crate::host::founding::own::{own, own_address};
+use crate::host::founding::offers::{Offer, OfferedFile, Source};
+use crate::host::founding::origin::{self, CIB, Origin};
 use crate::host::security::files::Files;
+use crate::host::settings::syntax;
 use crate::server::daemon::copies::{self, TOOLS_FOLDER, is_link_to_lockstep};
 
 /// Pause between two attempts to become a member.
@@ -25,15 +28,27 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Whether a `corosync.conf` describes a cluster. The one that Lockstep keeps for programs does not.
 pub(super) fn describes(conf: &Path) -> bool {
-    fs::read_to_string(conf).is_ok_and(|text| !copies::is_kept(&text))
+    syntax::read(conf).is_ok_and(|text| !copies::is_kept(&text))
 }
 
 /// Makes this machine a member if a `corosync.conf` says so and it is none. Waits as long as the others have no quorum.
 pub(crate) fn ensure_member(path: &Path, conf: &Path) -> Result<(), EnrolError> {
     enrol(path, conf)?;
     addresses::follow(path, conf);
-    settings::follow(path, conf);
-    Ok(())
+    check_restored_cib(path)
+}
+
+/// Refuses to start with a restored `cib.xml` that cannot be used: the cluster would run what the operator wanted to undo.
+fn check_restored_cib(path: &Path) -> Result<(), EnrolError> {
+    let is_kept = origin::path(path).exists() || copies::are_kept();
+    let Some(config) = Config::read(path).ok().filter(|_| is_kept) else { return Ok(()) };
+    let file = CibFile::new(Path::new(CIB), &config.data_dir);
+    match file.find(Clock::start().local()).offer() {
+        Offer::File(OfferedFile { source: Source::Restored, refusal: Some(refusal), .. }) => {
+            Err(EnrolError::Restored { path: file.path, refusal })
+        }
+        _ => Ok(()),
+    }
 }
 
 fn enrol(path: &Path, conf: &Path) -> Result<(), EnrolError> {
@@ -43,6 +58,12 @@ fn enrol(path: &Path, conf: &Path) -> Result<(), EnrolError> {
     let is_configured = path.exists();
     if !describes(conf) {
         if origin.is_some() {
+            if !conf.exists() && !Path::new(CIB).exists() {
+                return Err(EnrolError::Destroyed {
+                    conf: conf.to_owned(),
+                    record: origin::path(path),
+                });
+            }
             tracing::warn!(path = %conf.display(), "this file is gone: the cluster goes on as it was");
         }
         return Ok(());
@@ -60,6 +81,7 @@ fn enrol(path: &Path, conf: &Path) -> Result<(), EnrolError> {
                 tracing::warn!(
                     "corosync.conf describes a new cluster: the data of the former one is set aside"
                 );
+                end_executor(path)?;
                 set_aside(&[path, &config.data_dir, &origin::path(path)])?;
             } else if Files::of_config(&config).ensure_new().is_ok() {
                 tracing::warn!("the data of this machine is lost: it joins its cluster again");
@@ -110,13 +132,13 @@ fn end_executor(path: &Path) -> Result<PathBuf, EnrolError> {
 }
 
 /// Whether the former cluster was thrown away. `pcs cluster destroy` and `crm cluster init` delete Pacemaker's
-/// configuration; a new secret alone does not end a cluster.
+/// configuration; a new secret or name alone does not end a cluster.
 fn was_thrown_away(origin: &Origin, conf: &Path) -> Result<bool, EnrolError> {
     if Path::new(CIB).exists() {
         return Ok(false);
     }
-    let now = Description::read(conf).map_err(EnrolError::Description)?;
-    Ok(now.secret.fingerprint() != origin.secret)
+    let now = Described::read(conf).map_err(EnrolError::Description)?;
+    Ok(origin.differs_from(&now))
 }
 
 /// Ends a membership, and records that this machine must not found the cluster again, even after a restart.
@@ -177,19 +199,22 @@ enum Attempt {
 
 /// Asks the other machines, and founds or joins the cluster if their answers allow it.
 fn attempt(path: &Path, conf: &Path, past: Past) -> Result<Attempt, EnrolError> {
-    let described = Description::read(conf).map_err(EnrolError::Description)?;
+    let described = Described::read(conf).map_err(EnrolError::Description)?;
     let members = &described.members;
-    let me = own(members)
-        .map_err(|error| EnrolError::Description(format!("{}: {error}", conf.display())))?;
+    let me = described.own().map_err(EnrolError::Description)?;
+    if past == Past::New {
+        described.check_own_name(me).map_err(EnrolError::Description)?;
+    }
     let others = members.nodes.iter().filter(|node| node.id != me.id);
-    let others: Vec<_> = match others.map(|node| address::of_cluster(&node.address)).collect() {
+    let others: Vec<_> = match others.map(|node| described.resolve(&node.address)).collect() {
         Ok(others) => others,
         Err(unresolved) => return Ok(Attempt::Wait(unresolved)),
     };
     let answers = ask(&others, &described, &Question::new(&members.cluster, &me.node, past))?;
-    let address = own_address(me, &others).map_err(EnrolError::Description)?;
+    let address = described.own_address(me, &others).map_err(EnrolError::Description)?;
     let machine = Machine::with_config(path, me.node.clone(), address);
-    let origin = |first| Origin::new(conf, described.secret.fingerprint(), first);
+    let origin =
+        |first| Origin::new(conf, described.secret.fingerprint(), first).labelled(&described);
     match next_step(&me.node, members, past, &answers) {
         Step::Wait(reason) => Ok(Attempt::Wait(reason)),
         Step::Join(token) => {
@@ -204,7 +229,7 @@ fn attempt(path: &Path, conf: &Path, past: Past) -> Result<Attempt, EnrolError> 
 /// The answers of the members at these addresses.
 fn ask(
     others: &[SocketAddr],
-    described: &Description,
+    described: &Described,
     question: &Question,
 ) -> Result<Vec<Answer>, EnrolError> {
     let answers = block_on(ask_all(others, &described.secret, question))?;
@@ -227,6 +252,10 @@ fn join(machine: &Machine, origin: &Origin, token: &str) -> Result<Attempt, Enro
     discard_attempt(&machine.data_dir)?;
     match machine.join(token, false) {
         Ok(enrolled) => {
+            // A former member wrote its `cib.xml` itself.
+            if !origin.was_member {
+                offer_cib(machine, Source::Newcomer)?;
+            }
             let (node, cluster) = (&machine.node, enrolled.cluster);
             tracing::info!(node, cluster, "joined the cluster of corosync.conf");
             Ok(Attempt::Joined)
@@ -240,11 +269,11 @@ fn found(
     machine: &Machine,
     origin: &Origin,
     first: &FirstMembers,
-    described: &Description,
+    described: &Described,
 ) -> Result<Attempt, EnrolError> {
     let controller = |FirstMember { id, node, address: host }: &FirstMember| {
         let is_me = *node == machine.node;
-        let address = if is_me { machine.address } else { address::of_cluster(host)? };
+        let address = if is_me { machine.address } else { described.resolve(host)? };
         Ok(ControllerAddress { id: *id, node: node.clone(), address })
     };
     let controllers = match first.nodes.iter().map(controller).collect() {
@@ -254,13 +283,19 @@ fn found(
     discard_attempt(&machine.data_dir)?;
     let authority = described.secret.authority(first);
     let authority = authority.map_err(|error| EnrolError::Description(error.to_string()))?;
-    let first_cib = first_cib::write(&machine.data_dir, first)?;
+    offer_cib(machine, Source::Founder)?;
     record(machine, origin)?;
-    let timers = Timers::with_node_lost_ms(described.conf.token_ms);
-    machine.found_with(&first.cluster, &authority, controllers, timers, Some(first_cib))?;
+    let timers = Timers::with_node_lost_ms(described.parsed.conf.token_ms);
+    machine.found_with(&first.cluster, &authority, controllers, timers)?;
     let (node, cluster) = (&machine.node, &first.cluster);
     tracing::info!(node, cluster, "a first member of the cluster of corosync.conf");
     Ok(Attempt::Joined)
+}
+
+/// Has the controller offer the `cib.xml` that it finds at its first start.
+fn offer_cib(machine: &Machine, source: Source) -> Result<(), EnrolError> {
+    let file = CibFile::new(Path::new(CIB), &machine.data_dir);
+    file.begin(source).map_err(EnrolError::writing(&machine.data_dir))
 }
 
 fn record(machine: &Machine, origin: &Origin) -> Result<(), EnrolError> {

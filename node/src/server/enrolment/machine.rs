@@ -66,7 +66,7 @@ impl Machine {
         self.ensure_new()?;
         let authority = files::found(cluster, Clock::start().unix_s())?;
         let me = ControllerAddress { id: 1, node: self.node.clone(), address: self.address };
-        self.found_with(cluster, &authority, vec![me], timers, None)
+        self.found_with(cluster, &authority, vec![me], timers)
     }
 
     /// Makes this machine one of the first controllers of a new cluster. All of them must use the same list.
@@ -76,9 +76,8 @@ impl Machine {
         authority: &Authority,
         controllers: Vec<ControllerAddress>,
         timers: Timers,
-        first_cib: Option<PathBuf>,
     ) -> Result<(), EnrolError> {
-        let config = Config { first_cib, ..self.configuration(cluster, controllers, timers)? };
+        let config = self.configuration(cluster, controllers, timers)?;
         self.write(&config)?;
         let id = config.controller().map(|own| own.id);
         Ok(Files::of(&self.data_dir).admit_by(

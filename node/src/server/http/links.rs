@@ -32,13 +32,13 @@ async fn list(State(core): State<CoreHandle>) -> Response {
 /// One problem for each link that is down somewhere. A controller that answers on no link has a problem of its own.
 pub(super) fn problems(facts: &[OwnFacts]) -> Vec<Problem> {
     let mut down: BTreeMap<usize, BTreeSet<String>> = BTreeMap::new();
-    for OwnFacts { node: from, links: controllers, .. } in facts {
+    for OwnFacts { node: from, links: controllers, link_numbers, .. } in facts {
         for ControllerLinks { node: to, links } in controllers {
             let answers = links.iter().any(|link| link.connected == Some(true));
-            for (number, link) in links.iter().enumerate() {
+            for (place, link) in links.iter().enumerate() {
                 if answers && link.connected == Some(false) {
                     let pair = format!("between {} and {}", from.min(to), from.max(to));
-                    down.entry(number).or_default().insert(pair);
+                    down.entry(link_numbers.at(place)).or_default().insert(pair);
                 }
             }
         }

@@ -1,5 +1,7 @@
 //! Problems in a controller's answers: those of the cluster, and its own.
 
+mod remarks;
+
 use lockstep_engine::Severity;
 use lockstep_engine::parse::Document;
 
@@ -94,6 +96,7 @@ impl Known {
             all.extend(problems);
         }
         all.extend(super::links::problems(&facts));
+        all.extend(remarks::problems(&facts));
         all.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
         for resource in &mut status.resources {
             resource.why = down.get(&resource.id).cloned();

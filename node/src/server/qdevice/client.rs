@@ -16,9 +16,10 @@ use crate::api::client::Client;
 use crate::api::types::MembersAnswer;
 use crate::host::address;
 use crate::host::config::Config;
-use crate::host::founding::conf::CorosyncConf;
+use crate::host::founding::conf::Parsed;
 use crate::host::founding::{COROSYNC_CONF, QDEVICE};
 use crate::host::security::token::Admits;
+use crate::host::settings::syntax;
 use crate::server::enrolment::new_token;
 
 /// Pause between two checks.
@@ -61,9 +62,11 @@ async fn ensure_witness(file: &Path, credentials: &Credentials) -> Result<String
     if let Some(witness) = witness.filter(|witness| witness.connected == Some(true)) {
         return Ok(if witness.role == "learner" { "Catching up" } else { "Connected" }.into());
     }
-    let conf = CorosyncConf::parse(&std::fs::read_to_string(COROSYNC_CONF)?)?;
+    let Parsed { conf, device_ip_version, .. } =
+        Parsed::new(&syntax::read(Path::new(COROSYNC_CONF))?)?;
     let device = conf.device.ok_or("corosync.conf has no quorum device")?;
-    let host = SocketAddr::new(address::of_cluster(&device.host)?.ip(), device.port);
+    let host =
+        SocketAddr::new(address::resolve(&device.host, device_ip_version)?.ip(), device.port);
     if let Some(witness) = witness {
         let (cluster, address) = (config.cluster.clone(), witness.address.clone());
         let find = || Ok(Request::Find { cluster, id: witness.id, address });

@@ -2,7 +2,8 @@
 
 use super::{Member, Membership};
 use crate::api::types::LinkText;
-use crate::cli::address;
+use crate::cli::{ConfigFile, address};
+use crate::host::founding::described::LinkNumbers;
 
 /// A member's address on one link.
 pub(super) struct Link {
@@ -41,10 +42,12 @@ pub(super) fn addresses(membership: &Membership, id: &str) -> Option<String> {
 /// `-n`: each node that this one reaches, with its links.
 pub(super) fn by_node(membership: &Membership) -> String {
     let (mut text, own) = begin(membership);
+    let numbers = LinkNumbers::read(&ConfigFile::default().config);
     let is_reached = |member: &&Member| member.is_here && member.voter.name != membership.own;
     for member in membership.members.iter().filter(is_reached) {
         text += &format!("nodeid: {} reachable\n", member.voter.id);
-        for (number, (from, to)) in own.iter().zip(links(membership, member)).enumerate() {
+        for (place, (from, to)) in own.iter().zip(links(membership, member)).enumerate() {
+            let number = numbers.at(place);
             let state = if to.is_up { " connected" } else { "" };
             text += &format!("   LINK: {number} udp ({}->{}) enabled{state}\n", from.host, to.host);
         }
@@ -56,10 +59,12 @@ pub(super) fn by_node(membership: &Membership) -> String {
 /// `-s`: each link of this node, with the state of all nodes on it.
 pub(super) fn by_link(membership: &Membership, is_brief: bool) -> String {
     let (mut text, own) = begin(membership);
-    for (number, Link { host, .. }) in own.iter().enumerate() {
+    let numbers = LinkNumbers::read(&ConfigFile::default().config);
+    for (place, Link { host, .. }) in own.iter().enumerate() {
+        let number = numbers.at(place);
         let (mut brief, mut long) = (String::new(), String::new());
         for member in &membership.members {
-            let (letter, word) = match links(membership, member).get(number) {
+            let (letter, word) = match links(membership, member).get(place) {
                 _ if member.voter.name == membership.own => ('n', "localhost"),
                 Some(Link { is_up: true, .. }) => ('3', "connected"),
                 _ => ('1', "disconnected"),

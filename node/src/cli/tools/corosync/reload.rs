@@ -10,11 +10,13 @@ use super::super::super::live::Live;
 use super::super::super::{Failure, Outcome, output};
 use crate::api::types::{MemberAnswer, MemberText, MembersAnswer};
 use crate::base::exit::Exit;
-use crate::host::address;
+use crate::host::address::{self, IpVersion};
 use crate::host::founding::QDEVICE;
 use crate::host::founding::admission::check_growth;
+use crate::host::founding::conf::Parsed;
+use crate::host::founding::described::Described;
 use crate::host::founding::members::FirstMembers;
-use crate::host::founding::origin::Description;
+use crate::host::settings::sysconfig;
 
 /// Pause between two looks whether controllers have stopped or connected.
 const AGAIN: Duration = Duration::from_millis(500);
@@ -48,9 +50,9 @@ impl<'m> Changes<'m> {
 }
 
 /// Says for each member that has another first address in the file when that takes effect.
-fn new_addresses(listed: &FirstMembers, members: &[MemberText]) -> Vec<String> {
+fn new_addresses(listed: &FirstMembers, members: &[MemberText], version: IpVersion) -> Vec<String> {
     let remark = |MemberText { node, address: present, connected, .. }: &MemberText| {
-        let wanted = address::of_cluster(&listed.named(node)?.address).ok()?;
+        let wanted = address::resolve(&listed.named(node)?.address, version).ok()?;
         let when = if *connected == Some(false) {
             "when it is started".to_owned()
         } else {
@@ -74,12 +76,13 @@ pub(super) fn apply(live: &Live, conf: &Path) -> Outcome {
     let wrong = |error: String| {
         Failure::new(Exit::Error, format!("Could not reload configuration: {error}"))
     };
-    let Description { conf, members: listed, .. } = Description::read(conf).map_err(wrong)?;
-    for unused in conf.unused {
-        output::remark(&format!("corosync.conf has {unused}, which Lockstep does not use"));
+    let described = Described::read(conf).map_err(wrong)?;
+    for remark in described.remarks().into_iter().chain(sysconfig::remarks()) {
+        output::remark(&remark.to_string());
     }
+    let Described { parsed: Parsed { conf, ip_version, .. }, members: listed, .. } = described;
     let mut answer: MembersAnswer = live.get("/v1/members")?;
-    for remark in new_addresses(&listed, &answer.members) {
+    for remark in new_addresses(&listed, &answer.members, ip_version) {
         output::remark(&remark);
     }
     for _ in 0..LOOKS {
@@ -151,10 +154,10 @@ mod tests {
     fn a_new_first_address_is_not_said_to_be_in_force() {
         let mut listed = listed(&["10.0.0.1"]);
         listed.nodes[0].address = "10.1.0.1".into();
-        let remarks = new_addresses(&listed, &members(&["10.0.0.1"]));
+        let remarks = new_addresses(&listed, &members(&["10.0.0.1"]), IpVersion::Any);
         assert!(remarks.concat().contains("to 10.1.0.1:4748 when it is restarted"), "{remarks:?}");
         listed.nodes[0].address = "10.0.0.1".into();
-        assert!(new_addresses(&listed, &members(&["10.0.0.1"])).is_empty());
+        assert!(new_addresses(&listed, &members(&["10.0.0.1"]), IpVersion::Any).is_empty());
     }
 
     #[test]

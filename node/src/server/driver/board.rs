@@ -1,0 +1,61 @@
+//! What a controller has found in the files of its machine, for status reports and for other controllers.
+
+use std::time::Duration;
+
+use tokio::sync::watch;
+
+use super::handle::CoreHandle;
+use crate::host::fabric::{Answer, Asked};
+use crate::host::founding::described::LinkNumbers;
+use crate::host::founding::offers::Offer;
+use crate::host::settings::Remark;
+
+/// The path under which a controller answers with its offer. It is not part of the API.
+pub(super) const OFFER_PATH: &str = "/v1/cib-offer";
+/// Time limit for the answers of other controllers.
+const ANSWER_TIME: Duration = Duration::from_secs(2);
+
+/// The findings. The tasks that read the files keep them up to date.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Findings {
+    /// Differences between the files and what the controller does.
+    pub(crate) remarks: Vec<Remark>,
+    pub(crate) link_numbers: LinkNumbers,
+    pub(crate) offer: Offer,
+    /// Why a new cluster has no configuration yet.
+    pub(crate) blocked: Option<Remark>,
+}
+
+pub(crate) type Board = watch::Sender<Findings>;
+
+impl CoreHandle {
+    /// The offers of the controllers that answer, by node, this one first.
+    ///
+    /// The request does not wait for a level: that of a new group stays low until all its members have started.
+    pub(crate) async fn offers(&self) -> Vec<(String, Offer)> {
+        let (group, silent) = (self.group(), self.silent());
+        let name = |id| group.members.names.get(&id).cloned().unwrap_or_default();
+        let ask = |id| {
+            let asked = Asked { change: false, path: OFFER_PATH.to_owned(), body: Vec::new() };
+            Some((id, self.others.get()?.question(id, asked)?))
+        };
+        let others = group.members.ids().into_iter().filter(|id| !silent.contains(id));
+        let answers: Vec<_> = others.filter_map(ask).collect();
+        let mut offers = vec![(name(group.node_id), self.board.borrow().offer.clone())];
+        let until = tokio::time::Instant::now() + ANSWER_TIME;
+        for (id, answer) in answers {
+            if let Ok(Ok(answer)) = tokio::time::timeout_at(until, answer).await {
+                // An earlier release does not know the request, and always keeps the cluster's configuration.
+                offers.push((name(id), serde_json::from_slice(&answer.body).unwrap_or_default()));
+            }
+        }
+        offers
+    }
+
+    pub(super) fn answer_with_offer(&self) -> Answer {
+        Answer {
+            code: 200,
+            body: serde_json::to_vec(&self.board.borrow().offer).unwrap_or_default(),
+        }
+    }
+}
