@@ -421,7 +421,7 @@ impl Controller {
             }
             Input::Closed(connection) => self.closed(now, connection),
             Input::Capacity { node, capacity } => {
-                drop(self.capacities.measured.insert(node, capacity))
+                self.capacities.measured.insert(node, capacity);
             }
             Input::Heard { connection, message } => {
                 match message {
