@@ -1,7 +1,7 @@
 //! `lockstep node fence`: has a node fenced, and waits for the result.
 //!
-//! Only a fencing that ends after the command has begun counts as success. A node that left in order is no exception: its
-//! machine is still on.
+//! Only a fencing that ends after the command has begun counts as success. That also holds for a node that left in
+//! order: its machine is still on.
 
 use super::Then;
 use crate::api::types::behalf::encoded;
