@@ -20,6 +20,7 @@ pub mod names;
 mod revision;
 mod rewrite;
 mod scan;
+mod stream;
 #[cfg(test)]
 mod tests;
 mod write;
@@ -37,6 +38,7 @@ use names::Names;
 use revision::Revisions;
 pub use rewrite::Rewriter;
 pub(crate) use scan::is_xml_name;
+pub use stream::{OpenElement, XmlAttributes, XmlWriter};
 pub use write::escape_attribute;
 
 /// The number of an element in its document. Numbers are dense and start at 0 for the root, in

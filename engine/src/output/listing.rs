@@ -12,6 +12,7 @@ mod nodes;
 mod operations;
 mod page;
 mod resources;
+mod result;
 mod selection;
 pub(crate) mod summary;
 #[cfg(test)]
@@ -23,6 +24,7 @@ pub use crm_resource::{
 };
 pub use nodes::is_unhealthy;
 pub use page::{DisplayOptions, Page, Section, page_text, page_xml};
+pub use result::Envelope;
 pub use xml::{FencingEvent, StatusContext};
 
 use std::borrow::Cow;

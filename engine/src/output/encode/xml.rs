@@ -1,49 +1,36 @@
 //! Writes a graph as XML.
 
-use std::fmt::Write as _;
-
+use crate::cib::parse::XmlWriter;
 use crate::plan::graph::{Graph, GraphAction, GraphActionKind, GraphAttributes};
 
 /// The graph as Pacemaker writes it (`crm_simulate -G`).
 #[must_use]
 pub fn graph_xml(graph: &Graph) -> String {
-    let mut out = Writer { text: String::new() };
-    let attributes = graph_attributes(&graph.attributes);
-    if graph.synapses.is_empty() {
-        out.element(0, "transition_graph", &attributes, true);
-        return out.text;
-    }
-    out.element(0, "transition_graph", &attributes, false);
-    for (id, synapse) in graph.synapses.iter().enumerate() {
-        let mut attributes = vec![("id", id.to_string())];
-        if synapse.priority > 0 {
-            attributes.push(("priority", synapse.priority.to_string()));
+    let mut out = XmlWriter::default();
+    out.within("transition_graph", pairs(&graph_attributes(&graph.attributes)), |out| {
+        for (id, synapse) in graph.synapses.iter().enumerate() {
+            let mut attributes = vec![("id", id.to_string())];
+            if synapse.priority > 0 {
+                attributes.push(("priority", synapse.priority.to_string()));
+            }
+            let mut triggers: Vec<&GraphAction> = synapse
+                .inputs
+                .iter()
+                .map(|&input| &graph.synapses[input as usize].action)
+                .chain(synapse.missing_inputs.iter().map(|missing| &missing.action))
+                .collect();
+            triggers.sort_by_key(|action| action.id);
+            out.within("synapse", pairs(&attributes), |out| {
+                out.within("action_set", [], |out| write_action(out, &synapse.action));
+                out.within("inputs", [], |out| write_triggers(out, &triggers));
+            });
         }
-        out.element(1, "synapse", &attributes, false);
-        out.element(2, "action_set", &NONE, false);
-        out.action(3, &synapse.action);
-        out.close(2, "action_set");
+    });
+    out.finish()
+}
 
-        let mut triggers: Vec<&GraphAction> = synapse
-            .inputs
-            .iter()
-            .map(|&input| &graph.synapses[input as usize].action)
-            .chain(synapse.missing_inputs.iter().map(|missing| &missing.action))
-            .collect();
-        triggers.sort_by_key(|action| action.id);
-        out.element(2, "inputs", &NONE, triggers.is_empty());
-        for trigger in &triggers {
-            out.element(3, "trigger", &NONE, false);
-            out.element(4, element_name(trigger), &head(trigger), true);
-            out.close(3, "trigger");
-        }
-        if !triggers.is_empty() {
-            out.close(2, "inputs");
-        }
-        out.close(1, "synapse");
-    }
-    out.close(0, "transition_graph");
-    out.text
+fn pairs<N: AsRef<str>, V: AsRef<str>>(list: &[(N, V)]) -> impl Iterator<Item = (&str, &str)> {
+    list.iter().map(|(name, value)| (name.as_ref(), value.as_ref()))
 }
 
 fn graph_attributes(attributes: &GraphAttributes) -> Vec<(&'static str, String)> {
@@ -94,88 +81,48 @@ fn head(action: &GraphAction) -> Vec<(&'static str, String)> {
     list
 }
 
-const NONE: [(&str, &str); 0] = [];
-
-struct Writer {
-    text: String,
+fn write_triggers(out: &mut XmlWriter, triggers: &[&GraphAction]) {
+    for trigger in triggers {
+        out.within("trigger", [], |out| out.element(element_name(trigger), pairs(&head(trigger))));
+    }
 }
 
-impl Writer {
-    fn action(&mut self, depth: usize, action: &GraphAction) {
-        let name = element_name(action);
-        let mut attributes = head(action);
-        if let Some(time) = action.shutdown_lock {
-            attributes.push(("shutdown-lock", time.to_string()));
+fn write_action(out: &mut XmlWriter, action: &GraphAction) {
+    let mut attributes = head(action);
+    if let Some(time) = action.shutdown_lock {
+        attributes.push(("shutdown-lock", time.to_string()));
+    }
+    let element = out.open(element_name(action), pairs(&attributes));
+    if let Some(primitive) = &action.primitive {
+        let attributes = [
+            ("id", Some(&primitive.id)),
+            ("long-id", primitive.long_id.as_ref()),
+            ("class", Some(&primitive.class).filter(|class| !class.is_empty())),
+            ("provider", primitive.provider.as_ref()),
+            ("type", Some(&primitive.agent).filter(|agent| !agent.is_empty())),
+        ];
+        let given = attributes.into_iter().filter_map(|(name, value)| Some((name, &**value?)));
+        out.element("primitive", given);
+    }
+    out.within("attributes", pairs(&action.attributes), |out| {
+        for (name, value) in pairs(&action.params) {
+            out.element("param", [("name", name), ("value", value)]);
         }
-        self.element(depth, name, &attributes, false);
-        if let Some(primitive) = &action.primitive {
-            let mut attributes = vec![("id", primitive.id.clone())];
-            if let Some(long_id) = &primitive.long_id {
-                attributes.push(("long-id", long_id.clone()));
-            }
-            if !primitive.class.is_empty() {
-                attributes.push(("class", primitive.class.clone()));
-            }
-            if let Some(provider) = &primitive.provider {
-                attributes.push(("provider", provider.clone()));
-            }
-            if !primitive.agent.is_empty() {
-                attributes.push(("type", primitive.agent.clone()));
-            }
-            self.element(depth + 1, "primitive", &attributes, true);
-        }
-        self.element(depth + 1, "attributes", &action.attributes, action.params.is_empty());
-        if !action.params.is_empty() {
-            for (name, value) in &action.params {
-                self.element(depth + 2, "param", &[("name", name), ("value", value)], true);
-            }
-            self.close(depth + 1, "attributes");
-        }
-        if !action.downed.is_empty() {
-            self.element(depth + 1, "downed", &NONE, false);
+    });
+    if !action.downed.is_empty() {
+        out.within("downed", [], |out| {
             for node in &action.downed {
-                self.element(depth + 2, "node", &[("id", node)], true);
+                out.element("node", [("id", node.as_str())]);
             }
-            self.close(depth + 1, "downed");
-        }
-        if !action.maintenance.is_empty() {
-            self.element(depth + 1, "maintenance", &NONE, false);
+        });
+    }
+    if !action.maintenance.is_empty() {
+        out.within("maintenance", [], |out| {
             for (node, maintenance) in &action.maintenance {
                 let maintenance = if *maintenance { "1" } else { "0" };
-                let attributes = [("id", node.as_str()), ("node_in_maintenance", maintenance)];
-                self.element(depth + 2, "node", &attributes, true);
+                out.element("node", [("id", node.as_str()), ("node_in_maintenance", maintenance)]);
             }
-            self.close(depth + 1, "maintenance");
-        }
-        self.close(depth, name);
+        });
     }
-
-    fn element<N: AsRef<str>, V: AsRef<str>>(
-        &mut self,
-        depth: usize,
-        name: &str,
-        attributes: &[(N, V)],
-        empty: bool,
-    ) {
-        self.indent(depth);
-        self.text.push('<');
-        self.text.push_str(name);
-        for (name, value) in attributes {
-            let _ = write!(self.text, " {}=\"", name.as_ref());
-            crate::cib::parse::escape_attribute(value.as_ref(), &mut self.text);
-            self.text.push('"');
-        }
-        self.text.push_str(if empty { "/>\n" } else { ">\n" });
-    }
-
-    fn close(&mut self, depth: usize, name: &str) {
-        self.indent(depth);
-        let _ = writeln!(self.text, "</{name}>");
-    }
-
-    fn indent(&mut self, depth: usize) {
-        for _ in 0..depth {
-            self.text.push_str("  ");
-        }
-    }
+    out.close(element);
 }

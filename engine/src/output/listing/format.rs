@@ -6,10 +6,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use crate::cib::parse::{Document, ElementId, escape_attribute};
-
-/// The version of Pacemaker's output schema that the XML follows.
-pub(crate) const API_VERSION: &str = "2.42";
+use super::result::Envelope;
+use crate::cib::parse::{Document, ElementId, XmlWriter};
 
 /// Attributes of an element, in order.
 pub(crate) type Attributes<'a> = &'a [(&'a str, &'a str)];
@@ -27,6 +25,8 @@ pub(crate) struct Listing {
 }
 
 struct Xml {
+    /// The command that is answered.
+    request: String,
     document: Document,
     /// Open elements, the root first.
     open: Vec<ElementId>,
@@ -35,29 +35,13 @@ struct Xml {
 }
 
 impl Xml {
-    /// Writes the document with its texts.
-    fn write(&self, out: &mut String) {
-        let plain = self.document.to_xml();
-        if self.texts.is_empty() {
-            out.push_str(&plain);
-            return;
-        }
-        // Every tag has its own line, in document order. Elements with a text have no children.
-        let mut elements = self.document.subtree(self.document.root());
-        for line in plain.lines() {
-            let is_start = !line.trim_start().starts_with("</");
-            let element = is_start.then(|| elements.next()).flatten();
-            match element.and_then(|e| Some((e, self.texts.get(&e)?))) {
-                Some((e, text)) => {
-                    out.push_str(line.trim_end_matches("/>"));
-                    out.push('>');
-                    escape_attribute(text, out);
-                    out.push_str(&format!("</{}>\n", self.document.name(e)));
-                }
-                None => {
-                    out.push_str(line);
-                    out.push('\n');
-                }
+    /// Writes the children of an element, with their texts.
+    fn write_children(&self, parent: ElementId, out: &mut XmlWriter) {
+        for child in self.document.children(parent) {
+            let (name, attributes) = (self.document.name(child), self.document.attrs(child));
+            match self.texts.get(&child) {
+                Some(text) => out.text(name, attributes, text),
+                None => out.within(name, attributes, |out| self.write_children(child, out)),
             }
         }
     }
@@ -66,11 +50,9 @@ impl Xml {
 impl Listing {
     /// A list that is written as XML, in answer to `request`.
     pub(crate) fn xml(request: &str) -> Self {
-        let mut document = Document::new("pacemaker-result");
-        let root = document.root();
-        document.set_attr(root, "api-version", API_VERSION);
-        document.set_attr(root, "request", request);
-        let xml = Xml { document, open: vec![root], texts: BTreeMap::new() };
+        let document = Envelope::of(request).document();
+        let open = vec![document.root()];
+        let xml = Xml { request: request.to_owned(), document, open, texts: BTreeMap::new() };
         Self { xml: Some(xml), ..Self::default() }
     }
 
@@ -87,25 +69,12 @@ impl Listing {
     }
 
     /// The whole output. XML ends with the exit code and the errors.
-    pub(crate) fn finish(mut self, code: i32, errors: &[String]) -> String {
-        let Some(mut xml) = self.xml.take() else {
+    pub(crate) fn finish(self, code: i32, errors: &[String]) -> String {
+        let Some(xml) = self.xml else {
             return self.text;
         };
-        let root = xml.document.root();
-        let message = crate::base::value::exit_text(code);
-        let code = code.to_string();
-        let attributes = [("code", code.as_str()), ("message", message)];
-        let status = add(&mut xml.document, root, "status", &attributes);
-        if !errors.is_empty() {
-            let list = xml.document.append(status, "errors");
-            for error in errors {
-                let element = xml.document.append(list, "error");
-                xml.texts.insert(element, error.clone());
-            }
-        }
-        let mut text = String::new();
-        xml.write(&mut text);
-        text
+        let content = |out: &mut XmlWriter| xml.write_children(xml.document.root(), out);
+        Envelope::of(&xml.request).write(content, code, errors)
     }
 
     /// Writes a line without indentation.

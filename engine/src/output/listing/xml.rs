@@ -1,9 +1,10 @@
 //! The XML of `crm_mon --output-as=xml`: summary, nodes, resources, node attributes, operations,
 //! failures, fencing events, tickets and bans.
 
-use super::format::{self, API_VERSION, Attributes};
+use super::format::{self, Attributes};
 use super::nodes::Health;
 use super::page::{Page, Section};
+use super::result::Envelope;
 use super::{DisplayOptions, View, counts, is_disabled};
 use crate::base::id::{NodeId, ResourceId};
 use crate::base::time::{Date, Zone};
@@ -80,11 +81,9 @@ impl View<'_> {
         constraints: &Constraints,
         page: &Page<'_>,
     ) -> Document {
-        let mut document = Document::new("pacemaker-result");
+        let mut document = Envelope::of(context.request).document();
         let root = document.root();
         let mut out = Writer { document: &mut document };
-        out.set(root, "api-version", API_VERSION);
-        out.set(root, "request", context.request);
         let summary = [Section::Stack, Section::Dc, Section::Times, Section::Counts];
         if summary.iter().any(|section| page.has(*section)) || page.has(Section::Options) {
             self.summary_xml(&mut out, root, context, page);

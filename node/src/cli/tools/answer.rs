@@ -8,13 +8,13 @@ use std::ffi::OsString;
 use std::io::Write;
 use std::path::PathBuf;
 
-use lockstep_engine::value::exit_text;
+use lockstep_engine::listing::Envelope;
+use lockstep_engine::parse::XmlWriter;
 
 use super::super::agent::Acted;
 use super::super::{Failure, Outcome, output};
 use super::call::PACEMAKER;
 use super::installed;
-use super::options::escaped;
 use crate::base::exit::Exit;
 
 /// Attributes of an element.
@@ -41,11 +41,9 @@ pub(super) struct Answer {
     /// The answer for people.
     text: String,
     /// The elements for programs.
-    xml: String,
+    xml: XmlWriter,
     /// What went wrong without making the tool fail.
     errors: Vec<String>,
-    /// Number of open elements.
-    depth: usize,
     /// A whole answer that the engine wrote, which takes the place of all else.
     whole: Option<String>,
 }
@@ -65,7 +63,7 @@ impl Answer {
             }
         };
         let file = option(arguments, "--output-to").filter(|file| file != "-").map(PathBuf::from);
-        Ok(Self { format, file, depth: 1, ..Self::default() })
+        Ok(Self { format, file, xml: XmlWriter::below_root(), ..Self::default() })
     }
 
     /// Has the answer be text, whatever was asked for. Pacemaker reports wrong options in this way.
@@ -135,24 +133,14 @@ impl Answer {
         Ok(())
     }
 
-    fn open(&mut self, name: &str, attributes: Attributes<'_>) {
-        self.xml += &"  ".repeat(self.depth);
-        self.xml += &format!("<{name}");
-        for (name, value) in attributes {
-            self.xml += &format!(" {name}=\"{}\"", escaped(value));
-        }
-    }
-
     /// Adds an element with nothing in it.
     pub(super) fn element(&mut self, name: &str, attributes: Attributes<'_>) {
-        self.open(name, attributes);
-        self.xml += "/>\n";
+        self.xml.element(name, attributes.iter().copied());
     }
 
     /// Adds an element with a text.
     pub(super) fn text(&mut self, name: &str, attributes: Attributes<'_>, text: &str) {
-        self.open(name, attributes);
-        self.xml += &format!(">{}</{name}>\n", escaped_text(text));
+        self.xml.text(name, attributes.iter().copied(), text);
     }
 
     /// Adds an element with others in it.
@@ -162,20 +150,9 @@ impl Answer {
         attributes: Attributes<'_>,
         write: impl FnOnce(&mut Self),
     ) {
-        self.open(name, attributes);
-        let opened = self.xml.len();
-        self.xml += ">\n";
-        let inside = self.xml.len();
-        self.depth += 1;
+        let element = self.xml.open(name, attributes.iter().copied());
         write(self);
-        self.depth -= 1;
-        if self.xml.len() == inside {
-            self.xml.truncate(opened);
-            self.xml += "/>\n";
-            return;
-        }
-        self.xml += &"  ".repeat(self.depth);
-        self.xml += &format!("</{name}>\n");
+        self.xml.close(element);
     }
 
     /// Adds all that an agent wrote.
@@ -189,9 +166,7 @@ impl Answer {
 
     /// Adds lines that are XML already.
     pub(super) fn lines(&mut self, xml: &str) {
-        for line in xml.lines() {
-            self.xml += &format!("{}{line}\n", "  ".repeat(self.depth));
-        }
+        self.xml.lines(xml);
     }
 
     /// Adds a document: as it is for people, and as the text of an element for programs. A tool may end with it.
@@ -201,10 +176,7 @@ impl Answer {
 
     /// Adds a document as the text of an element, so that programs get it as it is.
     pub(super) fn quoted(&mut self, name: &str, attributes: Attributes<'_>, document: &str) {
-        self.open(name, attributes);
-        // A CDATA section ends at the first `]]>`.
-        let document = document.replace("]]>", "]]]]><![CDATA[>");
-        self.xml += &format!("><![CDATA[{document}]]></{name}>\n");
+        self.xml.cdata(name, attributes.iter().copied(), document);
     }
 
     /// Adds the version. Programs look for Pacemaker's in it.
@@ -233,7 +205,7 @@ impl Answer {
         let (printed, left) = match self.format {
             Format::Nothing => (Ok(()), String::new()),
             Format::Xml => {
-                let document = self.whole.unwrap_or_else(|| whole(&self.xml, exit, &error));
+                let document = self.whole.unwrap_or_else(|| whole(&self.xml, exit, error));
                 (output::print_to(self.file.as_deref(), &document), String::new())
             }
             Format::Text | Format::Html => {
@@ -259,21 +231,11 @@ impl Answer {
 }
 
 /// A whole answer in XML: the elements between the command, as it was typed, and its result.
-fn whole(elements: &str, exit: Exit, error: &str) -> String {
-    let mut answer = Answer::default();
-    let request = output::request();
-    let schema = installed::answers();
-    let attributes = [("api-version", schema.as_str()), ("request", &request)];
-    answer.within("pacemaker-result", &attributes, |answer| {
-        answer.xml += elements;
-        let (code, message) = ((exit as i32).to_string(), exit_text(exit as i32));
-        answer.within("status", &[("code", &code), ("message", message)], |answer| {
-            if !error.is_empty() {
-                answer.within("errors", &[], |answer| answer.text("error", &[], error));
-            }
-        });
-    });
-    answer.xml
+fn whole(elements: &XmlWriter, exit: Exit, error: String) -> String {
+    let errors = Vec::from_iter(Some(error).filter(|error| !error.is_empty()));
+    let (schema, request) = (installed::answers(), output::request());
+    let envelope = Envelope { api_version: schema.as_str(), request: &request };
+    envelope.write(|out| out.append(elements), exit as i32, &errors)
 }
 
 /// The exit codes of Pacemaker's tools: scripts look for them.
@@ -297,9 +259,4 @@ fn option(arguments: &[OsString], name: &str) -> Option<String> {
         }
     }
     found
-}
-
-/// The text of an element, in which quotes and line breaks stay as they are.
-fn escaped_text(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
