@@ -1,6 +1,6 @@
 //! Commands that have to stop a resource first.
 
-use super::{TestCluster, dummy};
+use crate::harness::{TestCluster, dummy};
 
 #[test]
 fn a_resource_is_stopped_in_order_before_it_is_deleted() {

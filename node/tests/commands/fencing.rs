@@ -1,6 +1,6 @@
 //! Fencing by hand.
 
-use super::{TestCluster, power};
+use crate::harness::{TestCluster, power};
 
 #[test]
 fn a_device_is_called_for_a_node_that_left_in_order() {

@@ -1,6 +1,6 @@
 //! Names of nodes and attributes, as operators and agents give them.
 
-use super::{TestCluster, dummy, power};
+use crate::harness::{TestCluster, dummy, power};
 
 #[test]
 fn a_node_may_be_named_in_any_case() {

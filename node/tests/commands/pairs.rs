@@ -1,6 +1,6 @@
 //! Clusters of two, as pcs and DRBD's fence handlers see them.
 
-use super::{TestCluster, dummy, power};
+use crate::harness::{TestCluster, dummy, power};
 
 const PAIR: [&str; 2] = ["n1", "n2"];
 

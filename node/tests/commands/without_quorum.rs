@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{TestCluster, dummy, power, text};
+use crate::harness::{TestCluster, dummy, power, text};
 
 /// Lines that wait for a quorum, and then give up.
 const CHANGES: &[&str] = &[

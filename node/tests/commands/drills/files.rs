@@ -4,7 +4,7 @@ use std::fs;
 
 use super::{ends, has, lockstep};
 
-const SHOP: &str = include_str!("../../../docs/engine/shop.xml");
+const SHOP: &str = include_str!("../../../../docs/engine/shop.xml");
 const POWER: &str = r#"type="fence_apc"/>"#;
 
 /// The example, with room for the database on every node.

@@ -7,12 +7,12 @@ mod shadow;
 use std::path::Path;
 use std::process::Command;
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_lockstep");
+use crate::harness::command;
 
 /// A command whose arguments are separated by spaces.
 fn lockstep(folder: &Path, line: &str) -> Command {
-    let mut command = Command::new(PROGRAM);
-    command.args(line.split(' ')).current_dir(folder).env_remove("LOCKSTEP_LOG");
+    let mut command = command(&[]);
+    command.args(line.split(' ')).current_dir(folder);
     command
 }
 

@@ -1,25 +1,20 @@
 //! Runs the program with invalid input. It must name the place and the remedy, exit with the right code, and lose
 //! nothing.
-#![expect(clippy::disallowed_types, reason = "a test bounds how long it waits")]
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
-use std::time::{Duration, Instant};
+use std::process::{Child, Output, Stdio};
+use std::time::Duration;
 
 use lockstep_node::clock::Clock;
 use lockstep_node::local_cluster::ports::free;
 use lockstep_node::security::files::{Files, found};
 
-fn lockstep(arguments: &[&str]) -> Output {
-    command(arguments).output().expect("the program runs")
-}
+use crate::harness::{command, run, wait_for};
 
-fn command(arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_lockstep"));
-    command.args(arguments).env_remove("LOCKSTEP_API").env_remove("LOCKSTEP_LOG");
-    command
+fn lockstep(arguments: &[&str]) -> Output {
+    run(arguments, "")
 }
 
 #[track_caller]
@@ -95,15 +90,15 @@ impl Node {
 
     /// Asks until the status is as wanted, with a bound.
     fn until(&self, what: &str, wanted: impl Fn(&str) -> bool) -> String {
-        let begun = Instant::now();
-        loop {
+        wait_for(|| {
             let output = lockstep(&["status", "--json", "--api", &self.api()]);
             let text = String::from_utf8(output.stdout).unwrap();
             if output.status.success() && wanted(&text) {
-                return text;
+                Ok(text)
+            } else {
+                Err(format!("{what}: {text}"))
             }
-            assert!(begun.elapsed() < Duration::from_secs(30), "waited in vain: {what}: {text}");
-        }
+        })
     }
 
     fn stop(&mut self) {

@@ -21,7 +21,7 @@ fn write_program(path: &Path, text: &str) {
 fn can_run(test: &str, needs: &[&str]) -> bool {
     let missing = needs.iter().find(|need| !Path::new(need).exists());
     if let Some(missing) = missing {
-        println!("SKIPPED {test}: there is no {missing}");
+        crate::harness::skip(&format!("{test}: there is no {missing}"));
     }
     missing.is_none()
 }

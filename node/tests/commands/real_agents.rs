@@ -14,15 +14,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 
 use lockstep_node::http::client::Client;
-use lockstep_node::http::types::{Events, Status};
+use lockstep_node::http::types::Status;
 use lockstep_node::local_cluster::ports::free;
 use table::Real;
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_lockstep");
-
-/// Number of waits for news before a test gives up; each lasts at most as long as below.
-const WAITS: usize = 120;
-const WAIT_MS: u64 = 1_000;
+use crate::harness::{PROGRAM, skip, wait_for};
 
 /// Shell commands that prepare the node's namespace: an interface for addresses, and mounts of its
 /// own where agents leave their traces.
@@ -125,33 +121,16 @@ impl Host {
     fn until(&self, what: &str, is_so: impl Fn(&Status) -> bool) {
         let client = Client::new(self.executor().join("agents.sock"));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        let reached = runtime.block_on(async {
-            let mut last = None;
-            for _ in 0..WAITS {
-                let after = match client.get::<Status>("/v1/status").await {
-                    Ok(status) if is_so(&status) => return Ok(()),
-                    Ok(status) => {
-                        let applied = status.controller.applied;
-                        last = Some(status);
-                        applied
-                    }
-                    // It is starting.
-                    Err(_) => {
-                        tokio::time::sleep(std::time::Duration::from_millis(100)).await;
-                        continue;
-                    }
-                };
-                let path = format!("/v1/events?after={after}&wait_ms={WAIT_MS}");
-                let _ = client.get::<Events>(&path).await;
+        wait_for(|| match runtime.block_on(client.get::<Status>("/v1/status")) {
+            Ok(status) if is_so(&status) => Ok(()),
+            last => {
+                let log =
+                    std::fs::read_to_string(self.folder.path().join("log")).unwrap_or_default();
+                let lines: Vec<_> = log.lines().collect();
+                let end = lines[lines.len().saturating_sub(40)..].join("\n");
+                Err(format!("{what}\n{last:#?}\n{end}"))
             }
-            Err(last)
         });
-        if let Err(last) = reached {
-            let log = std::fs::read_to_string(self.folder.path().join("log")).unwrap_or_default();
-            let lines: Vec<_> = log.lines().collect();
-            let end = lines[lines.len().saturating_sub(40)..].join("\n");
-            panic!("never: {what}\n{last:#?}\n{end}");
-        }
     }
 
     /// Waits until a resource is in a role and nothing is left to do.
@@ -346,14 +325,14 @@ fn primitive(agent: &Real) -> String {
 #[test]
 fn real_agents_run_full_cycles() {
     if !rustix::process::geteuid().is_root() {
-        println!("SKIPPED real_agents_run_full_cycles: only root may make namespaces and mounts");
+        skip("real agents: only root may make namespaces and mounts");
         return;
     }
     let mut try_namespaces = Command::new("unshare");
     try_namespaces.args(["--net", "--mount", "sh", "-c", PREPARE, "sh", "true"]);
     let tried = try_namespaces.output();
     if !tried.is_ok_and(|output| output.status.success()) {
-        println!("SKIPPED real_agents_run_full_cycles: this machine gives no namespaces");
+        skip("real agents: this machine gives no namespaces");
         return;
     }
     let folder = tempfile::tempdir().unwrap();
@@ -361,7 +340,7 @@ fn real_agents_run_full_cycles() {
     let mut agents = table::real_agents(folder.path());
     agents.retain(|agent| match obstacle(agent) {
         Some(why) => {
-            println!("SKIPPED ocf:{}:{}: {why}", agent.provider, agent.agent);
+            skip(&format!("ocf:{}:{}: {why}", agent.provider, agent.agent));
             false
         }
         None => true,

@@ -1,7 +1,8 @@
 //! Runs `lockstep explain`: text, JSON, and unknown names.
 
-use std::io::Write as _;
-use std::process::{Command, Output, Stdio};
+use std::process::Output;
+
+use crate::harness::{command, run};
 
 /// `vip` runs on `one`, is banned from there and would rather be on `two`.
 const CIB: &str = r#"<cib validate-with="pacemaker-4.0" crm_feature_set="3.20.0" epoch="1"
@@ -43,18 +44,7 @@ fn explain(arguments: &[&str]) -> Output {
 }
 
 fn explain_cib(cib: &str, arguments: &[&str]) -> Output {
-    let mut child = Command::new(env!("CARGO_BIN_EXE_lockstep"))
-        .args(["explain", "-p"])
-        .args(arguments)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .expect("the program runs");
-    let mut stdin = child.stdin.take().expect("it is piped");
-    stdin.write_all(cib.as_bytes()).expect("it reads the CIB");
-    drop(stdin);
-    child.wait_with_output().expect("it ends")
+    run(&[&["explain", "-p"], arguments].concat(), cib)
 }
 
 #[track_caller]
@@ -257,8 +247,7 @@ fn hints_are_about_the_cib_that_was_given() {
     let file = std::env::temp_dir().join(format!("lockstep explain {}.xml", std::process::id()));
     std::fs::write(&file, cib).expect("it can be written");
     let path = file.to_str().expect("it is text");
-    let output = Command::new(env!("CARGO_BIN_EXE_lockstep"))
-        .args(["explain", "-x", path, "-t", "2025-12-22 05:00:00Z"])
+    let output = command(&["explain", "-x", path, "-t", "2025-12-22 05:00:00Z"])
         .env("COLUMNS", "1000")
         .output();
     std::fs::remove_file(&file).expect("it is there");

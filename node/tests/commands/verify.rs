@@ -1,7 +1,8 @@
 //! Tests the output of `lockstep verify`, and that its exit codes are those of `crm_verify`.
 
-use std::io::Write as _;
-use std::process::{Command, Output, Stdio};
+use std::process::Output;
+
+use crate::harness::run;
 
 /// Fencing without a device, and an unknown meta attribute.
 const WRONG: &str = r#"<cib crm_feature_set="3.20.5" validate-with="pacemaker-4.0" epoch="1" num_updates="0" admin_epoch="0">
@@ -19,12 +20,7 @@ const WRONG: &str = r#"<cib crm_feature_set="3.20.5" validate-with="pacemaker-4.
 "#;
 
 fn lockstep(arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_lockstep"))
-        .arg("verify")
-        .args(arguments)
-        .stdin(Stdio::null())
-        .output()
-        .expect("the program runs")
+    run(&[&["verify"], arguments].concat(), "")
 }
 
 /// Runs the program and compares exit code and standard error.
@@ -66,17 +62,7 @@ fn takes_the_text_itself_and_standard_input() {
          value=\"false\"/></cluster_property_set></crm_config>",
     );
     expect(&lockstep(&["-X", &right]), 0, "");
-    let mut child = Command::new(env!("CARGO_BIN_EXE_lockstep"))
-        .args(["verify", "-p"])
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let mut input = child.stdin.take().unwrap();
-    input.write_all(right.as_bytes()).unwrap();
-    drop(input);
-    expect(&child.wait_with_output().unwrap(), 0, "");
+    expect(&run(&["verify", "-p"], &right), 0, "");
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! The program contains its libraries, if the machine that built it has them as archives.
 
+use crate::harness::{PROGRAM, skip};
+
 /// The types of an ELF program's segments, from its headers.
 fn parts(program: &[u8]) -> Vec<u32> {
     let number = |at: usize, bytes: usize| {
@@ -16,12 +18,12 @@ fn the_program_needs_no_library_of_the_host() {
     /// `PT_INTERP`: a part that names the program that loads libraries.
     const INTERPRETER: u32 = 3;
     let Some(how) = option_env!("LOCKSTEP_LINKED_IN") else {
-        println!("SKIPPED: the C library's archive is not here, or not wanted");
+        skip("the C library's archive is not here, or not wanted");
         return;
     };
-    let program = std::fs::read(env!("CARGO_BIN_EXE_lockstep")).expect("the program");
+    let program = std::fs::read(PROGRAM).expect("the program");
     if !program.starts_with(b"\x7fELF\x02\x01") {
-        println!("SKIPPED: only programs of 64 bits, lowest byte first, are read");
+        skip("only programs of 64 bits, lowest byte first, are read");
         return;
     }
     let parts = parts(&program);

@@ -3,7 +3,8 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+
+use crate::harness;
 
 #[test]
 #[expect(
@@ -85,7 +86,7 @@ fn run(docs: &Path, command: &str) -> String {
         let name = path.file_name().unwrap();
         fs::copy(&path, folder.path().join("engine").join(name)).unwrap();
     }
-    let output = Command::new(env!("CARGO_BIN_EXE_lockstep"))
+    let output = harness::command(&[])
         .args(words)
         .current_dir(folder.path())
         .env("TZ", "UTC")

@@ -2,12 +2,14 @@
 
 use std::fs::File;
 use std::net::{TcpListener, TcpStream};
-use std::process::{Command, ExitStatus, Stdio};
+use std::process::{ExitStatus, Stdio};
 use std::sync::mpsc::channel;
 
 use lockstep_node::clock::Clock;
 use lockstep_node::config::Config;
 use lockstep_node::security::files::{self, Files};
+
+use crate::harness::command;
 
 #[test]
 fn a_log_that_cannot_be_written_ends_nothing() {
@@ -27,7 +29,7 @@ fn a_log_that_cannot_be_written_ends_nothing() {
     let files = Files::of_config(&config);
     files.admit_by(&authority, "n1", None, now).unwrap();
 
-    let mut executor = Command::new(env!("CARGO_BIN_EXE_lockstep"))
+    let mut executor = command(&[])
         .args(["executor", "--exit-with-stdin", "--config"])
         .arg(&path)
         .env_remove("LOCKSTEP_LOG")

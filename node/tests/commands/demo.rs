@@ -4,13 +4,11 @@
 use std::io::{BufRead, BufReader};
 use std::process::{Child, ChildStdout, Command, Stdio};
 
+use crate::harness::{PROGRAM, command};
+
 #[test]
 fn the_next_leader_finishes_the_same_plan() {
-    let output = Command::new(env!("CARGO_BIN_EXE_lockstep"))
-        .args(["demo", "--check"])
-        .env_remove("LOCKSTEP_LOG")
-        .output()
-        .expect("the program runs");
+    let output = command(&["demo", "--check"]).output().expect("the program runs");
     let text = String::from_utf8_lossy(&output.stdout);
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{text}{errors}");
@@ -59,7 +57,7 @@ impl Demo {
         let file = folder.path().join("cib.xml");
         std::fs::write(&file, cib).expect("it can be written");
         let mut process = Command::new("timeout")
-            .args(["--signal=INT", "300", env!("CARGO_BIN_EXE_lockstep"), "demo", "--cib"])
+            .args(["--signal=INT", "300", PROGRAM, "demo", "--cib"])
             .arg(file)
             .stdout(Stdio::piped())
             .spawn()
@@ -86,11 +84,8 @@ impl Demo {
     }
 
     fn run(&self, words: &[&str]) -> String {
-        let output = Command::new(env!("CARGO_BIN_EXE_lockstep"))
-            .args(words)
-            .args(["--api", &self.api])
-            .output()
-            .expect("the program runs");
+        let output =
+            command(&[]).args(words).args(["--api", &self.api]).output().expect("the program runs");
         let errors = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success(), "{words:?}: {errors}");
         String::from_utf8_lossy(&output.stdout).into_owned()

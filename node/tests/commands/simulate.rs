@@ -1,7 +1,9 @@
 //! Tests the output of `lockstep simulate` besides the plan.
 
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Output, Stdio};
+
+use crate::harness::command;
 
 /// A resource that failed to start.
 const FAILED: &str = r#"<cib crm_feature_set="3.20.5" validate-with="pacemaker-4.0" epoch="1" num_updates="0" admin_epoch="0" have-quorum="1">
@@ -27,8 +29,7 @@ const FAILED: &str = r#"<cib crm_feature_set="3.20.5" validate-with="pacemaker-4
 "#;
 
 fn simulate(arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_lockstep"))
-        .arg("simulate")
+    command(&["simulate"])
         .args(arguments)
         .env("TZ", "UTC")
         .stdin(Stdio::null())

@@ -9,7 +9,8 @@ use std::process::Stdio;
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::{PROGRAM, ends, has, lockstep};
+use super::{ends, has, lockstep};
+use crate::harness::PROGRAM;
 
 const SHADOW: &str = "shadow . --crm-simulate crm_simulate";
 
@@ -17,7 +18,8 @@ const SHADOW: &str = "shadow . --crm-simulate crm_simulate";
 fn pengine() -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     for entry in
-        fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/drills/pengine")).unwrap()
+        fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/commands/drills/pengine"))
+            .unwrap()
     {
         let entry = entry.unwrap();
         symlink(entry.path(), folder.path().join(entry.file_name())).unwrap();

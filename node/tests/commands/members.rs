@@ -1,44 +1,20 @@
 //! Adds, moves and removes machines with the real program, over real sockets.
-#![expect(clippy::disallowed_types, reason = "a test bounds how long it waits")]
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Output, Stdio};
-use std::time::{Duration, Instant};
+use std::process::{Child, ExitStatus, Output, Stdio};
 
 use lockstep_node::clock::Clock;
 use lockstep_node::http::types::{MemberText, MembersAnswer, NodeStatus, Status};
 use lockstep_node::local_cluster::ports::free;
 use lockstep_node::security::files::Files;
 
+use crate::harness::{command, ensure, run, text, wait_for};
+
 const DAY: i64 = 24 * 3_600;
-
-/// Time limit for things that take a second, on a machine that has much else to do.
-const PATIENCE: Duration = Duration::from_secs(60);
-
-fn lockstep(arguments: &[&str], input: &str) -> Output {
-    let mut child = command(arguments)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .expect("the program runs");
-    let mut stdin = child.stdin.take().expect("it is piped");
-    // One that does not read its input may end before it is written.
-    let _ = stdin.write_all(input.as_bytes());
-    drop(stdin);
-    child.wait_with_output().expect("it ends")
-}
-
-fn command(arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_lockstep"));
-    command.args(arguments).env_remove("LOCKSTEP_API").env_remove("LOCKSTEP_LOG");
-    command
-}
 
 #[track_caller]
 fn good(arguments: &[&str], input: &str) -> String {
-    let output = lockstep(arguments, input);
+    let output = run(arguments, input);
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{arguments:?}: {errors}");
     String::from_utf8(output.stdout).expect("it is text")
@@ -91,7 +67,7 @@ impl Machine {
         let options = self.options();
         let all = ["cluster"].iter().chain(arguments).copied();
         let all: Vec<&str> = all.chain(options.iter().map(String::as_str)).collect();
-        lockstep(&all, input)
+        run(&all, input)
     }
 
     /// Joins with a token that another machine gives out.
@@ -126,45 +102,37 @@ impl Machine {
     }
 
     fn members(&self) -> Option<MembersAnswer> {
-        let output = lockstep(&["cluster", "members", "--json", "--api", &self.api()], "");
+        let output = run(&["cluster", "members", "--json", "--api", &self.api()], "");
         serde_json::from_slice(&output.stdout).ok()
     }
 
     /// Asks until the members are as wanted.
     #[track_caller]
     fn until(&self, what: &str, wanted: impl Fn(&MembersAnswer) -> bool) -> MembersAnswer {
-        let begun = Instant::now();
-        loop {
-            let members = self.members();
-            if let Some(members) = members.as_ref().filter(|members| wanted(members)) {
-                return members.clone();
-            }
-            let log = std::fs::read_to_string(self.path("log")).unwrap_or_default();
-            assert!(begun.elapsed() < PATIENCE, "{what}: {members:?}\n{log}");
-        }
+        wait_for(|| match self.members() {
+            Some(members) if wanted(&members) => Ok(members),
+            members => Err(format!("{what}: {members:?}\n{}", self.log())),
+        })
     }
 
     /// Runs a command against its controller.
     fn ask(&self, arguments: &[&str]) -> Output {
-        lockstep(&[arguments, &["--api", &self.api()]].concat(), "")
+        run(&[arguments, &["--api", &self.api()]].concat(), "")
     }
 
     /// Asks until the cluster has exactly these nodes, and all of them are online.
     #[track_caller]
     fn until_online(&self, names: &[&str]) {
-        let begun = Instant::now();
-        loop {
+        wait_for(|| {
             let status = serde_json::from_slice::<Status>(&self.ask(&["status", "--json"]).stdout);
             let status = status.ok().filter(|status| status.behind.is_none());
             let nodes = status.map(|status| status.nodes).unwrap_or_default();
             let is_there = |node: &NodeStatus| {
                 node.online && node.connected && names.contains(&node.name.as_str())
             };
-            if nodes.len() == names.len() && nodes.iter().all(is_there) {
-                return;
-            }
-            assert!(begun.elapsed() < PATIENCE, "{names:?}: {nodes:?}\n{}", self.log());
-        }
+            let are_there = nodes.len() == names.len() && nodes.iter().all(is_there);
+            ensure(are_there, || format!("{names:?}: {nodes:?}\n{}", self.log()))
+        });
     }
 
     fn log(&self) -> String {
@@ -183,14 +151,7 @@ impl Machine {
     /// tells it to.
     fn until_it_ends(&mut self) -> ExitStatus {
         let mut child = self.child.take().expect("it runs");
-        let begun = Instant::now();
-        loop {
-            if let Some(status) = child.try_wait().expect("it is a child") {
-                return status;
-            }
-            assert!(begun.elapsed() < PATIENCE, "it goes on");
-            std::thread::yield_now();
-        }
+        wait_for(|| child.try_wait().expect("it is a child").ok_or_else(|| self.log()))
     }
 }
 
@@ -223,7 +184,7 @@ fn three_machines_become_a_cluster_and_one_is_replaced_and_one_leaves() {
     let arguments = ["cluster"].iter().chain(&elsewhere).copied();
     let address = ["--node", "n2", "--address", "127.0.0.1:1"];
     let arguments: Vec<&str> = arguments.chain(address).collect();
-    let refused = lockstep(&arguments, &token);
+    let refused = run(&arguments, &token);
     assert_eq!(refused.status.code(), Some(73), "no place for its configuration");
     assert!(two.join(&token).status.success());
     assert_eq!(three.join(&token).status.code(), Some(77), "it was used");
@@ -273,7 +234,7 @@ fn three_machines_become_a_cluster_and_one_is_replaced_and_one_leaves() {
     let listed = good(&["node", "list", "--api", &one.api()], "");
     assert!(!listed.contains("n2"), "{listed}");
     assert!(!Path::new(&two.path("data/tls")).exists(), "it forgot its keys");
-    let started = lockstep(&["node", "--config", &two.config()], "");
+    let started = run(&["node", "--config", &two.config()], "");
     assert_eq!(started.status.code(), Some(78), "it is not a node any more");
 }
 
@@ -287,7 +248,7 @@ fn a_controller_that_was_removed_hears_of_it_and_stops() {
     assert!(two.join(&one.token()).status.success());
     two.start();
     one.until("two vote", |members| vote(members, &[1, 2]));
-    let refused = lockstep(&["cluster", "remove", "n2", "--api", &one.api()], "");
+    let refused = run(&["cluster", "remove", "n2", "--api", &one.api()], "");
     let why = String::from_utf8_lossy(&refused.stderr);
     assert!(!refused.status.success() && why.contains("lockstep cluster leave"), "{why}");
     one.until("both still vote", |members| vote(members, &[1, 2]));
@@ -296,7 +257,7 @@ fn a_controller_that_was_removed_hears_of_it_and_stops() {
     let ended = two.until_it_ends();
     let log = std::fs::read_to_string(two.path("log")).expect("it has one");
     assert!(!ended.success() && log.contains("was removed from the cluster"), "{log}");
-    let last = lockstep(&["cluster", "remove", "n1", "--api", &one.api()], "");
+    let last = run(&["cluster", "remove", "n1", "--api", &one.api()], "");
     let why = String::from_utf8_lossy(&last.stderr);
     assert!(why.contains("last controller"), "{why}");
 }
@@ -322,22 +283,16 @@ fn a_worker_runs_an_executor_with_a_certificate_and_has_no_say() {
         .stderr(Stdio::null())
         .spawn()
         .expect("the program runs");
-    let begun = Instant::now();
-    loop {
-        let output = lockstep(&["status", "--json", "--api", &one.api()], "");
-        let text = String::from_utf8_lossy(&output.stdout).into_owned();
-        if text.contains("\"w1\"") {
-            break;
-        }
-        assert!(begun.elapsed() < PATIENCE, "{text}");
-    }
+    wait_for(|| {
+        let text = text(&run(&["status", "--json", "--api", &one.api()], ""));
+        ensure(text.contains("\"w1\""), || text)
+    });
     // It has its certificate renewed by a controller, and needs no key for that.
     let now = Clock::start().unix_s();
     let files = Files::of(Path::new(&worker.path("data")));
-    while files.good_until().expect("it has one") < now + 80 * DAY {
-        assert!(begun.elapsed() < PATIENCE, "no new certificate came");
-    }
-    let denied = lockstep(&["cluster", "token", "--config", &worker.config()], "");
+    let is_renewed = || files.good_until().expect("it has one") >= now + 80 * DAY;
+    wait_for(|| ensure(is_renewed(), || "no new certificate came".into()));
+    let denied = run(&["cluster", "token", "--config", &worker.config()], "");
     assert_eq!(denied.status.code(), Some(77));
     one.until("one member", |members| vote(members, &[1]));
     executor.kill().expect("it runs");
