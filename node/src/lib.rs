@@ -22,8 +22,10 @@ mod base {
     pub mod exit;
     pub mod hex;
     pub mod lock;
+    pub(crate) mod machine;
     pub mod moment;
     pub mod process;
+    pub(crate) mod text;
     pub(crate) mod timers;
 }
 

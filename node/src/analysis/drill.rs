@@ -180,7 +180,7 @@ pub(crate) fn listed<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> Strin
         let others = names.split_off(MOST - 1);
         names.push(format!("{} more", others.len()));
     }
-    crate::analysis::problems::listed(&names)
+    crate::base::text::listed(&names)
 }
 
 /// A duration for people, not more precise than a prediction is.

@@ -23,6 +23,7 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Decided, Severity};
 
 use crate::api::types::{TroubleText, severity_text};
+use crate::base::text::listed;
 use crate::model::cluster::fencings::FencingRecord;
 use crate::model::cluster::policy::guarded;
 
@@ -225,15 +226,6 @@ impl Overview {
             let is_repeated = problem.command.as_ref().is_some_and(|one| solved.contains(one));
             problem.severity > Severity::Notice || problem.resource.is_none() || !is_repeated
         });
-    }
-}
-
-/// Names in a sentence: `n1, n2 and n3`.
-pub(crate) fn listed(names: &[String]) -> String {
-    match names {
-        [] => String::new(),
-        [only] => only.clone(),
-        [others @ .., last] => format!("{} and {last}", others.join(", ")),
     }
 }
 

@@ -1,5 +1,7 @@
 //! The HTTP client of the command line.
 
+mod requests;
+
 use std::fmt;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};

@@ -9,6 +9,7 @@ use lockstep_engine::spelling::nearest;
 
 use super::{ConfigFile, Failure, Outcome, output, runtime};
 use crate::base::exit::Exit;
+use crate::base::machine::host_name;
 use crate::host::agent::bundled::{self, Context};
 use crate::host::agent::process::{self, Ended};
 use crate::host::agent::{Agents, Callbacks, Metadata, MetadataError, Run, Services, Site, power};
@@ -120,7 +121,7 @@ impl OptionalConfig {
         let folder = state_dir.or(folder);
         let node = match &config {
             Some(config) => config.node.clone(),
-            None => rustix::system::uname().nodename().to_string_lossy().into(),
+            None => host_name(),
         };
         Ok(Site {
             node,

@@ -16,7 +16,8 @@ use super::drill::guard;
 use super::live::{Live, without_status};
 use super::revise::{self, NewErrors};
 use super::{Failure, Outcome, Target, cib_file, output};
-use crate::api::types::{MembersAnswer, NoteText};
+use crate::api::client::Client;
+use crate::api::types::NoteText;
 use crate::base::exit::Exit;
 use crate::model::controller::halves;
 use crate::model::edit::keep::{dropped, keep};
@@ -160,7 +161,7 @@ pub(super) fn run(arguments: Args) -> Outcome {
 fn show(wanted: Option<&str>, target: &Target) -> Outcome {
     let live = Live::new(target)?;
     let Some(wanted) = wanted else {
-        return output::print(&live.text("/v1/cib")?);
+        return output::print(&live.send(Client::cib)?);
     };
     let cib = live.cib()?;
     let found = match wanted {
@@ -246,7 +247,7 @@ fn verify(file: Option<&Path>, json: bool, target: &Target) -> Outcome {
     let (name, cib) = match file {
         Some(file) => (file.display().to_string(), read(file)?),
         None => {
-            let cib = Live::new(target)?.text("/v1/cib")?;
+            let cib = Live::new(target)?.send(Client::cib)?;
             ("the cluster's configuration".to_owned(), cib.into_bytes())
         }
     };
@@ -272,7 +273,7 @@ fn verify(file: Option<&Path>, json: bool, target: &Target) -> Outcome {
 /// controller answers.
 fn half_cannot_go_on(cib: &Document, target: &Target) -> Option<String> {
     let live = Live::new(target).ok()?;
-    let members: MembersAnswer = live.get("/v1/members").ok()?;
+    let members = live.members().ok()?;
     let voters =
         members.members.iter().filter(|member| ["leader", "voter"].contains(&&*member.role));
     let voters: Vec<&str> = voters.map(|member| member.node.as_str()).collect();

@@ -10,6 +10,7 @@ use lockstep_engine::parse::Document;
 use super::live::Live;
 use super::status::{sentence, whereabouts};
 use super::{Failure, Outcome};
+use crate::api::client::Client;
 use crate::api::types::{ResourceStatus, Status, TroubleText};
 use crate::base::exit::Exit;
 use crate::model::edit;
@@ -57,7 +58,7 @@ impl Goal<'_> {
         if !matches!(self, Self::Well(_)) && self.unmet(&cib, &live.status()?).is_none() {
             return Ok(());
         }
-        match self.unmet(&cib, &live.get("/v1/status?amiss=true")?) {
+        match self.unmet(&cib, &live.ask(Client::status_with_problems)?) {
             None => Ok(()),
             Some(why) => Err(Failure::new(Exit::Error, why)),
         }
@@ -121,7 +122,7 @@ impl Goal<'_> {
 
 /// Ends with an error if some resource does not run and never will by itself.
 pub(super) fn check_all(live: &Live) -> Outcome {
-    let status: Status = live.get("/v1/status?amiss=true")?;
+    let status = live.ask(Client::status_with_problems)?;
     match errors(&status) {
         None => Ok(()),
         Some(why) => Err(Failure::new(Exit::Error, why)),

@@ -13,6 +13,7 @@ use serde::Serialize;
 
 use super::live::Live;
 use super::{Failure, Outcome, Target, explain, output};
+use crate::api::client::Client;
 use crate::api::types::{ProgressText, SavedPlanText};
 use crate::base::clock;
 use crate::base::exit::Exit;
@@ -116,8 +117,7 @@ pub(super) fn run(arguments: Args) -> Outcome {
         }
         Command::Input { which } => {
             let (live, entry) = find(&which)?;
-            let path = format!("/v1/history/{}/cib", entry.transition);
-            output::print(&live.text(&path)?)
+            output::print(&live.send(|client| client.plan_input(entry.transition))?)
         }
         Command::Explain { plan, question, target } => {
             let plan = Some(plan);
@@ -133,7 +133,7 @@ pub(super) fn run(arguments: Args) -> Outcome {
 
 /// All saved plans, oldest first.
 fn all(live: &Live) -> Result<Vec<SavedPlanText>, Failure> {
-    live.get("/v1/history")
+    live.ask(Client::history)
 }
 
 fn find(which: &Which) -> Result<(Live, SavedPlanText), Failure> {
@@ -155,7 +155,8 @@ struct Saved {
 
 impl Saved {
     fn read(live: &Live, entry: SavedPlanText) -> Result<Self, Failure> {
-        let cib = live.document(&format!("/v1/history/{}/cib", entry.transition))?;
+        let cib =
+            super::live::parse_cib(&live.send(|client| client.plan_input(entry.transition))?)?;
         Ok(Self { entry, cib })
     }
 

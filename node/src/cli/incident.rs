@@ -15,10 +15,12 @@ use super::{Failure, Outcome, Target, output};
 use crate::analysis::drill::{TimedFault, saved};
 use crate::analysis::incident::{Incident, IncidentError, MAX_PLANS, PastPlan, Timeout, Variation};
 use crate::analysis::redact::Secrets;
-use crate::api::types::{MembersAnswer, PlannedGraph, SavedPlanText};
+use crate::api::client::Client;
+use crate::api::types::{PlannedGraph, SavedPlanText};
+use crate::base::clock;
 use crate::base::exit::Exit;
 use crate::host::agent::secrets::stored_values;
-use crate::{clock, edit};
+use crate::model::edit;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \
@@ -156,7 +158,7 @@ fn save(SaveArgs { plan, name, within, file_only, target }: &SaveArgs) -> Outcom
     }
     let mut conditions = drill::conditions(&live)?;
     // After a take-over, the lost controllers have no vote until they return.
-    let members: MembersAnswer = live.get("/v1/members")?;
+    let members = live.members()?;
     conditions.voters.extend(members.members.into_iter().map(|member| member.node));
     let plans = plans_around(&live, *plan, *within)?;
     let incident = Incident::new(name, conditions, plans, Secrets::with_values(&stored_values()))?;
@@ -197,13 +199,13 @@ fn plans_around(live: &Live, number: u64, within_s: u64) -> Result<Vec<PastPlan>
         let graph: PlannedGraph = live.get(&format!("{path}/plan"))?;
         Ok(PastPlan {
             entry: entry.clone(),
-            cib: live.document(&format!("{path}/cib"))?,
+            cib: super::live::parse_cib(&live.send(|client| client.plan_input(entry.transition))?)?,
             actions: graph.actions,
         })
     };
     let middle = fetch(&live.get(&format!("/v1/history/{number}"))?)?;
     let (wanted, at) = (services(&middle.cib), middle.entry.now);
-    let mut all: Vec<SavedPlanText> = live.get("/v1/history?brief=true")?;
+    let mut all = live.ask(Client::brief_history)?;
     all.retain(|entry| entry.digest.is_some());
     let earlier: Vec<_> = all.iter().rev().filter(|entry| entry.transition < number).collect();
     let later: Vec<_> = all.iter().filter(|entry| entry.transition > number).collect();

@@ -21,7 +21,7 @@ use super::status::waits;
 use super::{Failure, Outcome, Target, runtime};
 use crate::api::client::{Client, ClientError};
 use crate::api::types::{
-    AppliedAnswer, ConfigAnswer, DisableRequest, EventText, Events, NoteText, Status,
+    AppliedAnswer, ConfigAnswer, DisableRequest, EventText, MembersAnswer, NoteText, Status,
 };
 use crate::base::clock::{self, Clock};
 use crate::base::exit::Exit;
@@ -127,6 +127,17 @@ impl Live {
 
     /// Requests JSON.
     pub(super) fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
+        self.ask(|client| client.get(path))
+    }
+
+    /// Makes a request that a signal may interrupt.
+    pub(super) fn ask<'c, T, F>(
+        &'c self,
+        request: impl FnOnce(&'c Client) -> F,
+    ) -> Result<T, Failure>
+    where
+        F: Future<Output = Result<T, ClientError>>,
+    {
         let interrupted = async {
             match self.interrupted.clone() {
                 // Its senders live as long as the runtime.
@@ -136,24 +147,34 @@ impl Live {
         };
         self.runtime.block_on(async {
             tokio::select! {
-                answer = self.client.get(path) => Ok(answer?),
+                answer = request(&self.client) => Ok(answer?),
                 () = interrupted => Err(Failure::new(Exit::Error, "interrupted")),
             }
         })
     }
 
-    /// Requests text.
-    pub(super) fn text(&self, path: &str) -> Result<String, Failure> {
-        Ok(self.runtime.block_on(self.client.get_text(path))?)
+    /// Makes a request, and waits for its answer in spite of signals.
+    pub(super) fn send<'c, T, F>(
+        &'c self,
+        request: impl FnOnce(&'c Client) -> F,
+    ) -> Result<T, Failure>
+    where
+        F: Future<Output = Result<T, ClientError>>,
+    {
+        Ok(self.runtime.block_on(request(&self.client))?)
+    }
+
+    pub(super) fn members(&self) -> Result<MembersAnswer, Failure> {
+        self.ask(Client::members)
     }
 
     pub(super) fn status(&self) -> Result<Status, Failure> {
-        self.get("/v1/status")
+        self.ask(Client::status)
     }
 
     /// The status without nodes, resources and actions. Earlier versions send all of it.
     pub(super) fn brief_status(&self) -> Result<Status, Failure> {
-        self.get("/v1/status?brief=true")
+        self.ask(Client::brief_status)
     }
 
     /// Waits until the controller has applied everything that was committed before this call. Fails without a quorum.
@@ -184,20 +205,13 @@ impl Live {
 
     /// The controller's configuration and status.
     pub(super) fn cib(&self) -> Result<Document, Failure> {
-        self.document("/v1/cib")
+        parse_cib(&self.send(Client::cib)?)
     }
 
     /// The same, with an entry for each operation under way, as in Pacemaker's CIB. Controllers of
     /// version 0.1 leave those out.
     pub(super) fn cib_with_pending(&self) -> Result<Document, Failure> {
-        self.document("/v1/cib?pending=true")
-    }
-
-    /// Fetches a CIB from this controller.
-    pub(super) fn document(&self, path: &str) -> Result<Document, Failure> {
-        let text = self.text(path)?;
-        Document::parse(text.as_bytes(), &Limits::default())
-            .map_err(|error| Failure::new(Exit::Protocol, format!("the controller's CIB: {error}")))
+        parse_cib(&self.send(Client::cib_with_pending)?)
     }
 
     /// Posts a change of something other than the configuration.
@@ -273,8 +287,7 @@ impl Live {
                     last = Some(ClientError::Refused { code: 409, problem });
                     // This controller may not have applied the latest configuration yet.
                     let applied = status.controller.applied;
-                    let path = format!("/v1/events?after={applied}&wait_ms=1000");
-                    let _: Events = self.get(&path)?;
+                    self.ask(|client| client.events(applied, 1000))?;
                 }
                 Err(error) => return Err(error.into()),
             }
@@ -331,8 +344,7 @@ impl Live {
         };
         loop {
             let status = look(self)?;
-            let path = format!("/v1/events?after={seen}");
-            let news: Events = self.get(&path)?;
+            let news = self.ask(|client| client.events(seen, 0))?;
             seen = seen.max(news.next);
             if !quiet {
                 // A closed standard error does not end it.
@@ -353,8 +365,7 @@ impl Live {
             // The events may be newer than the status, which has to be read again then.
             let after = status.controller.applied;
             let wait_ms = WAIT_MS.min(left_ms);
-            let path = format!("/v1/events?after={after}&wait_ms={wait_ms}");
-            let _: Events = self.get(&path)?;
+            self.ask(|client| client.events(after, wait_ms))?;
         }
     }
 
@@ -372,6 +383,12 @@ pub(super) struct Changed<T> {
     pub(super) index: Option<u64>,
     /// Warnings and hints about the new configuration.
     pub(super) notes: Vec<NoteText>,
+}
+
+/// Parses a CIB that a controller sent.
+pub(super) fn parse_cib(text: &str) -> Result<Document, Failure> {
+    Document::parse(text.as_bytes(), &Limits::default())
+        .map_err(|error| Failure::new(Exit::Protocol, format!("the controller's CIB: {error}")))
 }
 
 /// A CIB as XML, with an empty status section. In a large cluster, that section is most of it.

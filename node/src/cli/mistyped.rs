@@ -176,13 +176,8 @@ fn improved(mut error: clap::Error, typed: &[&str]) -> clap::Error {
     error
 }
 
-/// A word as a shell reads it.
+/// A word as a shell reads it, without control characters.
 fn quoted(word: &str) -> String {
-    let is_plain = |c: char| c.is_alphanumeric() || "-_=:.,/@%+…".contains(c);
     let word: String = word.chars().map(|c| if c.is_control() { '\u{FFFD}' } else { c }).collect();
-    if !word.is_empty() && word.chars().all(is_plain) {
-        word
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
-    }
+    lockstep_engine::explain::quoted(&word).into_owned()
 }

@@ -212,7 +212,7 @@ fn change(
             value: value.clone(),
             lifetime: *lifetime,
         };
-        let answer: AppliedAnswer = live.apply("/v1/attribute", &request)?;
+        let answer: AppliedAnswer = live.send(|client| client.set_attribute(&request))?;
         if !answer.events.is_empty() {
             index = Some(answer.index);
         }

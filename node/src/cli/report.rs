@@ -136,7 +136,7 @@ struct Report {
 impl Report {
     fn fill(&mut self) -> std::io::Result<()> {
         let client = Client::new(self.config.api);
-        let members = self.runtime.block_on(client.get("/v1/members"));
+        let members = self.runtime.block_on(client.members());
         let members: Result<MembersAnswer, ClientError> = match self.config.controller() {
             Some(_) => members,
             // Another node's controller may listen there.

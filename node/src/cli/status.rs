@@ -7,11 +7,10 @@ mod tests;
 mod text;
 
 use lockstep_engine::listing::{Asked, Fenced, Sections, status_text, status_xml};
-use lockstep_engine::parse::{Document, Limits};
+use lockstep_engine::parse::Document;
 
 use super::{Failure, Outcome, Target, output, runtime};
-use crate::api::client::Client;
-use crate::api::types::{Events, FencingText, Status};
+use crate::api::types::{FencingText, Status};
 use crate::base::clock::{self, Clock};
 use crate::base::exit::Exit;
 
@@ -63,18 +62,17 @@ pub(super) fn run(arguments: Args) -> Outcome {
         loop {
             // crm_mon's formats have no place for problems, and finding them costs a run of the
             // engine.
-            let path = match arguments.output_as {
-                Some(_) => "/v1/status",
-                None => "/v1/status?amiss=true",
+            let status = match arguments.output_as {
+                Some(_) => client.status().await?,
+                None => client.status_with_problems().await?,
             };
-            let status: Status = client.get(path).await?;
             if arguments.check {
                 return check(&status);
             }
             after = after.max(status.controller.applied);
             let text = match arguments.output_as {
                 Some(form) => {
-                    let cib = cib(&client).await?;
+                    let cib = super::live::parse_cib(&client.cib_with_pending().await?)?;
                     as_crm_mon(&cib, &status, form)?
                 }
                 None if arguments.json => shape(&status, true)?,
@@ -88,17 +86,10 @@ pub(super) fn run(arguments: Args) -> Outcome {
             if !arguments.watch {
                 return Ok(());
             }
-            let path = format!("/v1/events?after={after}&wait_ms={WAIT_MS}");
-            let news: Events = client.get(&path).await?;
+            let news = client.events(after, WAIT_MS).await?;
             after = after.max(news.next);
         }
     })
-}
-
-async fn cib(client: &Client) -> Result<Document, Failure> {
-    let cib = client.get_text("/v1/cib?pending=true").await?;
-    Document::parse(cib.as_bytes(), &Limits::default())
-        .map_err(|error| Failure::new(Exit::Protocol, format!("the controller's CIB: {error}")))
 }
 
 /// The status in the format of `crm_mon`, with the leader as its DC.

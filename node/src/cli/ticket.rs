@@ -129,7 +129,7 @@ pub(super) fn run(arguments: Args) -> Outcome {
     };
     let live = Live::new(&then.target)?;
     let request = TicketRequest { ticket, change };
-    let answer = live.apply("/v1/ticket", &request)?;
+    let answer = live.send(|client| client.change_ticket(&request))?;
     let done = answer.events.first().map_or_else(
         || format!("ticket {} already has that state", request.ticket),
         |event| event.text.clone(),

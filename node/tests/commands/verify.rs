@@ -1,5 +1,6 @@
 //! Tests the output of `lockstep verify`, and that its exit codes are those of `crm_verify`.
 
+use std::io::Write as _;
 use std::process::Output;
 
 use crate::harness::run;

@@ -240,8 +240,8 @@ async fn look(clients: &BTreeMap<usize, Client>, seen: &Mutex<Seen>, chronicle: 
             let (number, client) = (*number, client.clone());
             tokio::spawn(async move {
                 let asked = async {
-                    let status = client.get::<Status>("/v1/status").await.ok()?;
-                    let state = client.get::<StateDigest>("/v1/digest").await.ok()?;
+                    let status = client.status().await.ok()?;
+                    let state = client.digest().await.ok()?;
                     Some((status, state))
                 };
                 (number, tokio::time::timeout(ANSWERS_WITHIN, asked).await.ok().flatten())

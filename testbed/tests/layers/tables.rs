@@ -74,6 +74,8 @@ const NODE: Layers = &[
     ("base/hex", "bytes as text"),
     ("base/codec", "structures as bytes"),
     ("base/process", "which process it is, and whose"),
+    ("base/machine", "the name and the addresses of this machine"),
+    ("base/text", "pieces of sentences"),
     ("base/moment", "the time as an input"),
     ("base/clock", "the clock of the shells"),
     ("base/lock", "one process a folder"),

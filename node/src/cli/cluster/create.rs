@@ -3,7 +3,7 @@
 //! It runs the steps of `init`, `token` and `join`, and starts Lockstep on each machine. Whatever is done already stays,
 //! so after a failure the same command continues.
 
-use std::net::{IpAddr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, SocketAddr};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
@@ -14,6 +14,7 @@ use super::ssh::{Found, Remote};
 use crate::api::types::MembersAnswer;
 use crate::base::clock::Clock;
 use crate::base::exit::Exit;
+use crate::base::machine::{host_name, is_own, source_towards};
 use crate::host::config::Config;
 use crate::host::security::token::Admits;
 use crate::server::enrolment::{Machine, new_token};
@@ -61,7 +62,7 @@ struct Machines {
 pub(super) fn create(arguments: &Create) -> Outcome {
     let Create { machines, name, platform, ssh } = arguments;
     let usage = |message: String| Failure::new(Exit::Usage, message);
-    let own_name = rustix::system::uname().nodename().to_string_lossy().into_owned();
+    let own_name = host_name();
     let machines = Machines::of(machines, &own_name, &Resolver).map_err(usage)?;
     let remotes = machines.others.iter().map(|(host, at)| (Remote::new(ssh, host), *at));
     let remotes: Vec<_> = remotes.collect();
@@ -193,7 +194,7 @@ fn until(target: &Target, wanted: impl Fn(&MembersAnswer) -> bool) -> Option<Mem
     let clock = Clock::start();
     runtime(1).ok()?.block_on(async {
         loop {
-            match client.get::<MembersAnswer>("/v1/members").await {
+            match client.members().await {
                 Ok(answer) if wanted(&answer) => return Some(answer),
                 _ if clock.until_ms(PATIENCE_MS).is_zero() => return None,
                 _ => tokio::time::sleep(AGAIN).await,
@@ -220,18 +221,11 @@ impl Addresses for Resolver {
     }
 
     fn is_own(&self, ip: IpAddr) -> bool {
-        UdpSocket::bind((ip, 0)).is_ok()
+        is_own(ip)
     }
 
     fn towards(&self, other: SocketAddr) -> Option<IpAddr> {
-        let any: IpAddr = match other {
-            SocketAddr::V4(_) => [0; 4].into(),
-            SocketAddr::V6(_) => [0; 16].into(),
-        };
-        let socket = UdpSocket::bind((any, 0)).ok()?;
-        // Only asks the kernel for the route: nothing is sent.
-        socket.connect(other).ok()?;
-        Some(socket.local_addr().ok()?.ip())
+        source_towards(other.ip()).ok()
     }
 }
 

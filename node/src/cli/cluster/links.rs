@@ -6,7 +6,7 @@ use std::path::Path;
 use super::super::live::Live;
 use super::super::{ConfigFile, Failure, Outcome, Target, address, output};
 use crate::api::client::Client;
-use crate::api::types::{ControllerLinks, LinkText, LinksAnswer};
+use crate::api::types::{ControllerLinks, LinkText};
 use crate::base::exit::Exit;
 use crate::host::config::network::{NetworkSettings, check_links};
 use crate::host::founding::described::LinkNumbers;
@@ -38,7 +38,7 @@ pub(super) fn run(Args { add, remove, file }: &Args) -> Outcome {
         ));
     };
     if add.is_empty() && remove.is_empty() {
-        let answer: LinksAnswer = Live::new(&Target { api: config.api })?.get("/v1/links")?;
+        let answer = Live::new(&Target { api: config.api })?.ask(Client::links)?;
         return output::print(&table(&answer.controllers, &file.config));
     }
     if let Ok(Some(Origin { conf, .. })) = Origin::read(&file.config) {
@@ -68,7 +68,7 @@ pub(super) fn run(Args { add, remove, file }: &Args) -> Outcome {
 /// What `lockstep status` says about the network.
 pub(in crate::cli) async fn summary(client: &Client) -> String {
     // An older controller does not know this request.
-    let Ok(answer) = client.get::<LinksAnswer>("/v1/links").await else { return String::new() };
+    let Ok(answer) = client.links().await else { return String::new() };
     let lost_ms = answer.silence_ms.saturating_add(answer.node_lost_ms);
     let mut text = format!(
         "A silent machine counts as lost after {}.{} s\n",

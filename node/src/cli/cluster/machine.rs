@@ -3,9 +3,10 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use lockstep_engine::explain::quoted;
+
 use super::super::{ConfigFile, Failure, Outcome, Target, address, output, runtime};
 use super::platform::Platform;
-use crate::api::types::MembersAnswer;
 use crate::base::clock::Clock;
 use crate::base::exit::Exit;
 use crate::host::config::{Config, Timers};
@@ -106,7 +107,7 @@ fn config_option(file: &ConfigFile) -> String {
     if file.config == ConfigFile::default().config {
         String::new()
     } else {
-        format!(" --config {}", output::shell_word(&file.config.to_string_lossy()))
+        format!(" --config {}", quoted(&file.config.to_string_lossy()))
     }
 }
 
@@ -172,7 +173,7 @@ pub(super) struct Replace {
 pub(super) fn replace(arguments: &Replace) -> Outcome {
     let config = arguments.file.read()?;
     let target = Target { api: config.api };
-    let answer: MembersAnswer = runtime(1)?.block_on(target.client().get("/v1/members"))?;
+    let answer = runtime(1)?.block_on(target.client().members())?;
     let who = &arguments.who;
     let found =
         answer.members.iter().find(|member| member.node == *who || member.id.to_string() == *who);

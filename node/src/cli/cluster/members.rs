@@ -28,7 +28,7 @@ pub(super) struct List {
 
 pub(super) fn list(arguments: &List) -> Outcome {
     let client = arguments.target.client();
-    let answer: MembersAnswer = runtime(1)?.block_on(client.get("/v1/members"))?;
+    let answer = runtime(1)?.block_on(client.members())?;
     if arguments.json {
         let text = serde_json::to_string_pretty(&answer);
         let text = text.map_err(|error| Failure::new(Exit::Software, error))?;
@@ -168,10 +168,7 @@ impl Leaving {
     pub(in crate::cli) fn finish(self) -> Result<u64, Failure> {
         // The daemon bounds how long it takes.
         runtime(1)?.block_on(async {
-            while !matches!(
-                self.client.get::<MembersAnswer>("/v1/members").await,
-                Err(ClientError::Unreachable { .. })
-            ) {
+            while !matches!(self.client.members().await, Err(ClientError::Unreachable { .. })) {
                 tokio::time::sleep(POLL).await;
             }
         });
@@ -186,6 +183,6 @@ impl Leaving {
 /// Whether the cluster has no other controller than this machine's.
 pub(in crate::cli) fn is_last(config: &Config) -> Result<bool, Failure> {
     let client = Target { api: config.api }.client();
-    let answer: MembersAnswer = runtime(1)?.block_on(client.get("/v1/members"))?;
+    let answer = runtime(1)?.block_on(client.members())?;
     Ok(answer.members.len() == 1)
 }

@@ -32,7 +32,7 @@ pub(super) struct Args {
 
 pub(super) fn run(Args { who, force, target }: &Args) -> Outcome {
     let live = Live::new(target)?;
-    let MembersAnswer { members, .. } = live.get("/v1/members")?;
+    let MembersAnswer { members, .. } = live.members()?;
     let who = &live.node_name(who)?;
     let member = members.iter().find(|member| member.node == *who || member.id.to_string() == *who);
     let node = member.map_or(who, |member| &member.node);

@@ -5,6 +5,8 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use lockstep_engine::explain::quoted;
+
 use super::super::{Failure, output};
 use crate::base::exit::Exit;
 
@@ -98,7 +100,7 @@ impl Remote {
             .args(options)
             .arg(host)
             // The login shell there may be of any kind.
-            .arg(format!("sh -c {}", output::shell_word(&script)))
+            .arg(format!("sh -c {}", quoted(&script)))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())

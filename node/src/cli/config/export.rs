@@ -8,6 +8,7 @@ use lockstep_engine::schema::{self, Version, Violation};
 use super::super::live::Live;
 use super::super::{Failure, Outcome, Target, output};
 use super::read;
+use crate::api::client::Client;
 use crate::base::exit::Exit;
 use crate::model::edit::older::{self, to_older};
 
@@ -49,7 +50,7 @@ pub(super) fn run(arguments: &Args) -> Outcome {
     let (name, bytes) = match &arguments.file {
         Some(file) => (file.display().to_string(), read(file)?),
         None => {
-            let text = Live::new(&arguments.target)?.text("/v1/cib")?;
+            let text = Live::new(&arguments.target)?.send(Client::cib)?;
             // Positions refer to the output of `config show`.
             ("the configuration".to_owned(), text.into_bytes())
         }

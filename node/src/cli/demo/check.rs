@@ -10,7 +10,7 @@ use lockstep_engine::parse::{Document, Limits};
 
 use super::live::{Follower, is_played, say};
 use super::printer::Printer;
-use crate::api::types::{ConfigAnswer, EventText, PlanStatus, StateDigest, Status};
+use crate::api::types::{EventText, PlanStatus, Status};
 use crate::base::exit::Exit;
 use crate::cli::local_cluster::LocalCluster;
 use crate::cli::local_cluster::evidence::Evidence;
@@ -205,7 +205,7 @@ impl Story {
                     if !self.local.runs(at) {
                         continue;
                     }
-                    let status = self.local.client(at).get::<Status>("/v1/status").await;
+                    let status = self.local.client(at).status().await;
                     if let Ok(status) = status
                         && status.controller.in_charge
                     {
@@ -224,13 +224,11 @@ impl Story {
     /// Puts a node into standby. Returns the index of that change.
     async fn standby(&mut self, leader: usize, node: &str) -> Result<u64, Failure> {
         let client = self.local.client(leader);
-        let text = client.get_text("/v1/cib").await?;
+        let text = client.cib().await?;
         let mut cib = Document::parse(text.as_bytes(), &Limits::default())
             .map_err(|error| Failure::new(Exit::Software, error))?;
         attributes::set_permanent(&mut cib, node, "standby", Some("on"));
-        let number = |name| status::number(&cib, name);
-        let path = format!("/v1/config?expected={}.{}", number("admin_epoch"), number("epoch"));
-        Ok(client.post::<ConfigAnswer>(&path, cib.to_xml().into_bytes()).await?.index)
+        Ok(client.replace_config(&status::epoch(&cib).to_string(), cib.to_xml()).await?.index)
     }
 
     /// Lets actions through the gate until a good part of the plan for a change is done, an agent is held, and more
@@ -342,8 +340,7 @@ impl Story {
                 self.check_controllers()?;
                 let mut digests = Vec::new();
                 for at in 0..self.local.controllers.len() {
-                    digests
-                        .extend(self.local.client(at).get::<StateDigest>("/v1/digest").await.ok());
+                    digests.extend(self.local.client(at).digest().await.ok());
                 }
                 let all = digests.len() == self.local.controllers.len();
                 if all && digests.windows(2).all(|pair| pair[0] == pair[1]) {
@@ -373,7 +370,7 @@ impl Story {
 
     /// Checks that a monitor notices a service that died, and that it is restarted.
     async fn recovery(&mut self, leader: usize) -> Result<(), Failure> {
-        let status: Status = self.local.client(leader).get("/v1/status").await?;
+        let status = self.local.client(leader).status().await?;
         let mut played = status.resources.iter().filter(|r| is_played(r, false));
         let active = played.find_map(|resource| {
             let active = resource.active.first()?;

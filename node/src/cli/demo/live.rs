@@ -3,11 +3,13 @@
 use std::path::Path;
 use std::time::Duration;
 
+use lockstep_engine::explain::quoted;
+
 use super::printer::Printer;
 use crate::api::types::{EventText, Events, ResourceStatus, Status};
 use crate::base::exit::Exit;
 use crate::cli::local_cluster::{Controller, LocalCluster};
-use crate::cli::output::{print, shell_word};
+use crate::cli::output::print;
 use crate::cli::{Failure, node, status};
 
 /// Pause before the demo restarts a killed controller.
@@ -35,8 +37,7 @@ impl Follower {
             if !local.runs(at) {
                 continue;
             }
-            let path = format!("/v1/events?after={}&wait_ms={WAIT_MS}", self.after);
-            let answer: Result<Events, _> = local.client(at).get(&path).await;
+            let answer = local.client(at).events(self.after, WAIT_MS).await;
             if let Ok(Events { events, next }) = answer {
                 self.asked = at;
                 self.after = self.after.max(next);
@@ -87,9 +88,9 @@ fn introduce(local: &LocalCluster) -> Result<(), Failure> {
 fn addresses(local: &LocalCluster) -> String {
     let api = told_controller(local).api;
     let path = match std::env::current_exe() {
-        Ok(program) if !is_on_path(&program) => program.parent().map(|folder| {
-            format!("  export PATH={}:$PATH\n", shell_word(&folder.to_string_lossy()))
-        }),
+        Ok(program) if !is_on_path(&program) => program
+            .parent()
+            .map(|folder| format!("  export PATH={}:$PATH\n", quoted(&folder.to_string_lossy()))),
         _ => None,
     };
     format!(
@@ -150,7 +151,7 @@ async fn follow(local: &mut LocalCluster) -> Result<(), Failure> {
 async fn show(local: &LocalCluster, explained: &mut bool) -> Result<(), Failure> {
     let mut latest = None;
     for at in 0..local.controllers.len() {
-        if let Ok(status) = local.client(at).get::<Status>("/v1/status").await {
+        if let Ok(status) = local.client(at).status().await {
             latest = Some(status);
             break;
         }

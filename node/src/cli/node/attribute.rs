@@ -124,7 +124,7 @@ fn set(
     let node = live.node_name(node)?;
     guard::attribute(&live, &node, (&name, value.as_deref()), lifetime.into(), force)?;
     let request = AttributeRequest { node, name, value, lifetime: lifetime.into() };
-    live.apply("/v1/attribute", &request).map(drop)
+    live.send(|client| client.set_attribute(&request)).map(drop)
 }
 
 /// Transient attributes before permanent ones, because they take precedence.

@@ -1,7 +1,8 @@
 //! `lockstep node confirm-down`: passes on an operator's confirmation that a node is down.
 
 use super::Then;
-use crate::api::types::{AppliedAnswer, ConfirmFencedRequest, LinksAnswer};
+use crate::api::client::Client;
+use crate::api::types::{AppliedAnswer, ConfirmFencedRequest};
 use crate::base::clock::Clock;
 use crate::cli::confirm::{Unattended, confirm};
 use crate::cli::live::{Live, POLL, is_current};
@@ -32,7 +33,7 @@ pub(in crate::cli) fn send(live: &Live, node: &str) -> Result<AppliedAnswer, Fai
 /// Waits until the cluster would have noticed that the node was switched off a moment ago.
 fn wait_for_loss(live: &Live, node: &str) -> Outcome {
     // An older controller does not know this request.
-    let timers: LinksAnswer = live.get("/v1/links").unwrap_or_default();
+    let timers = live.ask(Client::links).unwrap_or_default();
     let disconnected_ms = timers.silence_ms.saturating_add(MARGIN_MS);
     let lost_ms = disconnected_ms.saturating_add(timers.node_lost_ms);
     let clock = Clock::start();

@@ -207,7 +207,7 @@ impl<'l> Fencing<'l> {
             value: value.map(str::to_owned),
             lifetime: LifetimeText::Reboot,
         };
-        Ok(self.live.apply("/v1/attribute", &request)?.index)
+        Ok(self.live.send(|client| client.set_attribute(&request))?.index)
     }
 
     /// The fencings of the node that have ended since the beginning. Their times do not tell: they come from the leader's

@@ -19,7 +19,7 @@ const AGAIN: Duration = Duration::from_millis(50);
 
 pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
     let live = Live::new(&then.target)?;
-    let members: MembersAnswer = live.get("/v1/members")?;
+    let members = live.members()?;
     let before = live.current_status()?;
     let node = node_name(&before, node);
     // The controller of a node that has just left is about to end.
@@ -46,7 +46,7 @@ pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
         value: Some(Live::now().seconds.to_string()),
         lifetime: LifetimeText::Reboot,
     };
-    let index = live.apply("/v1/attribute", &request)?.index;
+    let index = live.send(|client| client.set_attribute(&request))?.index;
     output::print(&format!(
         "node {node} is shutting down: its resources move elsewhere, then Lockstep stops there\n"
     ))?;
@@ -77,7 +77,7 @@ pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
 
 /// Whether the node has a controller that this one can reach.
 fn is_reached(live: &Live, node: &str) -> bool {
-    let answer: Result<MembersAnswer, Failure> = live.get("/v1/members");
+    let answer: Result<MembersAnswer, Failure> = live.members();
     answer.is_ok_and(|answer| {
         let mut members = answer.members.iter();
         members.any(|member| member.node == node && member.connected == Some(true))

@@ -6,6 +6,8 @@ use std::fmt::Display;
 use lockstep_engine::parse::Document;
 use ring::rand::{SystemRandom, generate};
 
+use lockstep_engine::explain::quoted;
+
 use super::super::live::Live;
 use super::super::{Failure, Outcome, output};
 use super::Then;
@@ -75,7 +77,7 @@ impl DiskArgs {
             }
             Err(error) => return Err(unusable(path, error)),
         };
-        let word = output::shell_word(path);
+        let word = quoted(path);
         let message = format!(
             "{path} {contents}. If no machine needs it, erase it, and try again: \
              blkdiscard --force --zeroout --length 2M {word}"

@@ -10,6 +10,7 @@ use super::super::live::Live;
 use super::super::status::{Look, whereabouts, write_problems};
 use super::super::{Outcome, Target, output};
 use super::find;
+use crate::api::client::Client;
 use crate::api::types::{ActiveOn, ResourceStatus, Status};
 use crate::model::cluster::{attributes, failures, status};
 use crate::model::edit::{self, meta};
@@ -127,7 +128,7 @@ fn row(cib: &Document, resource: ElementId, statuses: &[ResourceStatus]) -> Row 
 
 pub(super) fn show(arguments: &ShowArgs) -> Outcome {
     let live = Live::new(&arguments.target)?;
-    let status: Status = live.get("/v1/status?amiss=true")?;
+    let status = live.ask(Client::status_with_problems)?;
     let cib = live.cib()?;
     let resource = find(&cib, &arguments.resource)?;
     let mut definition = String::new();

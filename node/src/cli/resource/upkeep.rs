@@ -49,7 +49,7 @@ pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
         interval_ms: arguments.interval,
         everything,
     };
-    let answer = live.apply("/v1/cleanup", &request)?;
+    let answer = live.send(|client| client.cleanup(&request))?;
     let cleaned = answer.events.iter().filter(|event| event.kind == "cleaned");
     let cleaned: Vec<_> = cleaned.collect();
     if !then.json {

@@ -36,7 +36,7 @@ impl Incumbent for Release {
     type Input = SavedPlan;
 
     async fn new_inputs(&mut self) -> Result<Vec<SavedPlan>, Failure> {
-        let mut plans: Vec<SavedPlanText> = self.client.get("/v1/history?brief=true").await?;
+        let mut plans = self.client.brief_history().await?;
         plans.retain(|plan| plan.transition > self.latest);
         self.latest = plans.last().map_or(self.latest, |plan| plan.transition);
         Ok(plans.into_iter().map(SavedPlan).collect())

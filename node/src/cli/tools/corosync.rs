@@ -15,7 +15,8 @@ use super::super::live::Live;
 use super::super::{ConfigFile, Failure, Outcome, output};
 use super::call::About;
 use super::place::Place;
-use crate::api::types::{LinksAnswer, MemberText, MembersAnswer, QuorumAnswer};
+use crate::api::client::Client;
+use crate::api::types::{LinksAnswer, MemberText, QuorumAnswer};
 use crate::base::exit::Exit;
 use crate::host::founding::QDEVICE;
 use crate::host::founding::origin::Origin;
@@ -46,7 +47,7 @@ struct Member {
 
 impl Membership {
     pub(super) fn ask(live: &Live) -> Result<Self, Failure> {
-        let answer: MembersAnswer = live.get("/v1/members")?;
+        let answer = live.members()?;
         let present = live.status()?;
         let cib = live.cib()?;
         let is_pair =
@@ -68,7 +69,7 @@ impl Membership {
             device: devices.pop(),
             is_pair,
             // An older controller does not know this request.
-            network: live.get("/v1/links").unwrap_or_default(),
+            network: live.ask(Client::links).unwrap_or_default(),
             own: present.controller.node,
             leader: present.controller.leader_node,
             term: answer.term,

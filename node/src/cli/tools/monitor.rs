@@ -16,7 +16,7 @@ use super::html;
 use super::installed;
 use super::place::Place;
 use super::store::Store;
-use crate::api::types::{Events, Status};
+use crate::api::types::Status;
 use crate::base::clock::{self, Clock};
 use crate::base::exit::Exit;
 use crate::model::cluster::attributes;
@@ -145,8 +145,7 @@ fn watch(arguments: &Args, store: &Store, live: &Live) -> Outcome {
     loop {
         output::print(&format!("{CLEAR}{}", show(arguments, store)?))?;
         after = live.brief_status()?.controller.applied.max(after);
-        let path = format!("/v1/events?after={after}&wait_ms={WAIT_MS}");
-        let _: Events = live.get(&path)?;
+        live.ask(|client| client.events(after, WAIT_MS))?;
     }
 }
 

@@ -11,6 +11,7 @@ use super::super::{Failure, Outcome, Target, address};
 use super::store::{CibFile, Store};
 use crate::api::client::Client;
 use crate::base::exit::Exit;
+use crate::base::machine::host_name;
 use crate::model::acl;
 use crate::model::cluster::status;
 use crate::server::daemon::copies::CIBS;
@@ -251,13 +252,7 @@ impl Place {
             (Some(node), _) => Ok(node.clone()),
             // An operator runs the tool: ask a controller, which knows.
             (None, Store::Cluster(live)) => Ok(live.brief_status()?.controller.node),
-            (None, Store::File(_)) => Ok(host()),
+            (None, Store::File(_)) => Ok(host_name()),
         }
     }
-}
-
-/// The name of this machine.
-pub(super) fn host() -> String {
-    let system = rustix::system::uname();
-    system.nodename().to_string_lossy().into_owned()
 }

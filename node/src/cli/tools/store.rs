@@ -9,9 +9,7 @@ use serde::Serialize;
 use super::super::live::{Changed, Live};
 use super::super::{Failure, Outcome, cib_file};
 use super::installed;
-use crate::api::types::{
-    AppliedAnswer, AttributeRequest, CleanupRequest, HoldRequest, LifetimeText,
-};
+use crate::api::types::{AttributeRequest, CleanupRequest, HoldRequest, LifetimeText};
 use crate::base::exit::Exit;
 use crate::model::acl::{Denied, Person, Rights};
 use crate::model::cluster::{attributes, status};
@@ -178,7 +176,7 @@ impl Store {
             lifetime,
         };
         let request = HeldAttribute { attribute: request, hold };
-        let _: AppliedAnswer = live.apply("/v1/attribute", &request)?;
+        live.apply("/v1/attribute", &request)?;
         Ok(())
     }
 
@@ -190,7 +188,7 @@ impl Store {
             let message = format!("Dry run: skipping clean-up of {what} due to CIB_file");
             return Err(Failure::new(Exit::Ok, message));
         };
-        let answer = live.apply("/v1/cleanup", request)?;
+        let answer = live.send(|client| client.cleanup(request))?;
         let events = answer.events.iter();
         Ok(events.filter(|event| ["cleaned", "admitted"].contains(&event.kind.as_str())).count())
     }

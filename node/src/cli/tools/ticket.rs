@@ -10,7 +10,7 @@ use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
 use super::store::Store;
-use crate::api::types::{AppliedAnswer, TicketChangeText, TicketRequest};
+use crate::api::types::{TicketChangeText, TicketRequest};
 use crate::base::clock;
 use crate::base::exit::Exit;
 use crate::model::cluster::command::TicketChange;
@@ -176,7 +176,7 @@ fn apply(store: &Store, ticket: &str, changes: Vec<TicketChangeText>) -> Outcome
     };
     for change in changes {
         let request = TicketRequest { ticket: ticket.to_owned(), change };
-        let _: AppliedAnswer = live.apply("/v1/ticket", &request)?;
+        live.send(|client| client.change_ticket(&request))?;
     }
     Ok(())
 }

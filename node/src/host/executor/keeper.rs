@@ -1,12 +1,12 @@
 //! Keeps attributes that agents set while there is no leader.
 //!
-//! What a node says of itself for its present life needs no quorum under Pacemaker, and agents set it in the
-//! middle of a stop. So such a change waits a moment for a controller, then it is taken in here, and told as
-//! soon as there is a quorum; until then agents of this node read it here. It ends with the executor, as all
-//! attributes of a node's present life do.
+//! Pacemaker lets a node set its transient attributes without a quorum, and agents do that in the middle of a stop. So
+//! such a change waits a moment for a controller. Then the executor buffers it, and sends it as soon as there is a
+//! quorum. Until then, agents on this node read the buffered value. The buffer ends with the executor, as all transient
+//! attributes do.
 //!
-//! An older value never comes after a newer one: changes go to the controllers one after the other, and none
-//! goes there past one that is kept.
+//! An older value never overwrites a newer one: changes go to the controllers one after the other, and none overtakes a
+//! buffered one.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -132,7 +132,11 @@ impl Keeper {
             return false;
         }
         let (node, name) = (&request.node, &request.name);
-        tracing::warn!(node, name, "no controller takes this attribute in: it is kept");
+        tracing::warn!(
+            node,
+            name,
+            "no controller accepted the attribute; buffering it until there is a quorum"
+        );
         kept.changes += 1;
         let number = kept.changes;
         kept.all.insert(key, (number, request));

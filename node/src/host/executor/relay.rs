@@ -141,7 +141,7 @@ impl Relay {
     }
 }
 
-/// The first way; after one that did not help, the one behind it.
+/// The connection after the one that failed, or else the first.
 fn next_way(
     ways: &Ways,
     tried: Option<ConnectionId>,

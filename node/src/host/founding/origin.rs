@@ -2,7 +2,6 @@
 //! file, and not in the data folder: a machine that lost its data must not found the cluster a second time.
 
 use std::io::ErrorKind;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 use std::path::{Path, PathBuf};
 
 use lockstep_consensus::durable::{self, Access};
@@ -13,6 +12,7 @@ use super::conf::CorosyncConf;
 use super::described::Described;
 use super::members::FirstMembers;
 use super::secret::SharedSecret;
+pub use crate::base::machine::{host_name, is_own, source_towards};
 
 /// The configuration that Pacemaker, or Lockstep for programs that read it, keeps.
 pub const CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
@@ -143,29 +143,4 @@ impl Description {
         let Described { parsed, members, secret, .. } = Described::read(path)?;
         Ok(Self { conf: parsed.conf, members, secret })
     }
-}
-
-/// The name of this machine.
-pub fn host_name() -> String {
-    rustix::system::uname().nodename().to_string_lossy().into_owned()
-}
-
-/// The address from which this machine would send to another one. Nothing is sent.
-///
-/// # Errors
-/// If the other one cannot be reached from here.
-pub fn source_towards(other: IpAddr) -> std::io::Result<IpAddr> {
-    let any: IpAddr = match other {
-        IpAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
-        IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
-    };
-    let socket = UdpSocket::bind((any, 0))?;
-    // Any port will do.
-    socket.connect((other, 9))?;
-    Ok(socket.local_addr()?.ip())
-}
-
-/// Whether an address belongs to this machine: then it is also the source.
-pub fn is_own(address: IpAddr) -> bool {
-    source_towards(address).is_ok_and(|source| source == address)
 }

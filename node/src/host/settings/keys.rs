@@ -17,6 +17,10 @@ pub(crate) struct Group {
 
 /// What Lockstep does with a key. The text says how, or why not.
 #[derive(Clone, Copy)]
+#[cfg_attr(
+    not(test),
+    expect(dead_code, reason = "only the test that writes the manual reads every text")
+)]
 pub(super) enum Support {
     Followed(&'static str),
     /// Followed for the accepted values; others are reported.

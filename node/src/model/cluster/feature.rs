@@ -32,7 +32,7 @@ pub enum Feature {
     PlaysFailures,
     /// The fencing that an operator asks for is carried out whatever the cluster manages, and the request ends with it.
     FencesOnRequest,
-    /// Failures of a node's earlier life say nothing about the present one.
+    /// Failures from before a node's restart are discarded.
     ForgetsEarlierLives,
     /// A degraded service counts as working.
     DegradedSucceeds,

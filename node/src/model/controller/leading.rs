@@ -433,7 +433,7 @@ impl Controller {
             if leading.arrivals.is_waiting(node) {
                 continue;
             }
-            // Without a copy of the name, because every tick gets here for every node.
+            // Avoid cloning the name: this runs for every node on every tick.
             let following = match leading.nodes.get_mut(node) {
                 Some(following) => following,
                 None => leading.nodes.entry(node.clone()).or_default(),

@@ -1,6 +1,6 @@
 //! Files that people's programs read: `corosync.conf` with the members, and copies of the configuration.
 //!
-//! `lockstep tools install` begins them, or any other program that replaces Pacemaker's tools with links to Lockstep, and a
+//! `lockstep tools install` creates these files, or any other program that replaces Pacemaker's tools with links to Lockstep, and a
 //! controller keeps them up to date from then on. A `cib.xml` that another program wrote is dealt with first, in `start_up`.
 
 use std::fs;

@@ -156,7 +156,7 @@ pub(super) struct Milestones {
 /// Whether this controller may propose plans.
 enum Plans {
     /// Not before [`Message::ReleasePlans`]. The controller may have asked for one already.
-    Held(Option<Command>),
+    Held(Option<Box<Command>>),
     Released,
 }
 
@@ -231,7 +231,7 @@ impl Core {
                     if let Plans::Held(Some(plan)) =
                         std::mem::replace(&mut self.plans, Plans::Released)
                     {
-                        self.step(Input::NotProposed(plan))?;
+                        self.step(Input::NotProposed(*plan))?;
                     }
                 }
                 Message::Timers(timers) => {
@@ -431,7 +431,7 @@ impl Core {
 
     fn propose(&mut self, entry: Entry) {
         if let (Plans::Held(held), Command::Plan { .. }) = (&mut self.plans, &entry.command) {
-            *held = Some(entry.command);
+            *held = Some(Box::new(entry.command));
             return;
         }
         let Err(error) = self.proposals.try_send(entry) else {

@@ -13,7 +13,6 @@ use tokio::time::timeout;
 use super::certificates::{self, SERVER_NAME};
 use super::{PROTOCOL, QdeviceError, REQUEST_TIME, Reply, Request, receive, send, status_socket};
 use crate::api::client::Client;
-use crate::api::types::MembersAnswer;
 use crate::host::address;
 use crate::host::config::Config;
 use crate::host::founding::conf::Parsed;
@@ -57,7 +56,7 @@ pub(crate) async fn run(file: &Path) -> Result<(), QdeviceError> {
 /// Takes the next step towards a witness that votes. Returns its state, for operators.
 async fn ensure_witness(file: &Path, credentials: &Credentials) -> Result<String, Box<dyn Error>> {
     let config = Config::read(file)?;
-    let group: MembersAnswer = Client::new(config.api).get("/v1/members").await?;
+    let group = Client::new(config.api).members().await?;
     let witness = group.members.iter().find(|member| member.node == QDEVICE);
     if let Some(witness) = witness.filter(|witness| witness.connected == Some(true)) {
         return Ok(if witness.role == "learner" { "Catching up" } else { "Connected" }.into());

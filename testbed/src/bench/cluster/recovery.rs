@@ -9,7 +9,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use lockstep_node::clock::Clock;
-use lockstep_node::http::types::Status;
 use nix::sys::signal::Signal;
 
 use super::{Figure, median};
@@ -176,7 +175,7 @@ impl MeasuredCluster {
     async fn half_done(&self, asked: usize) -> Told<bool> {
         let client = self.story.client(asked);
         for _ in 0..5000 {
-            if let Ok(status) = client.get::<Status>("/v1/status").await
+            if let Ok(status) = client.status().await
                 && let Some(plan) = status.plan
                 && plan.state == "running"
             {
@@ -195,7 +194,7 @@ impl MeasuredCluster {
         let others: Vec<usize> = self.story.numbers().filter(|n| *n != killed).collect();
         for _ in 0..5000 {
             for &other in &others {
-                let Ok(status) = self.story.client(other).get::<Status>("/v1/status").await else {
+                let Ok(status) = self.story.client(other).status().await else {
                     continue;
                 };
                 let controller = &status.controller;

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use lockstep_node::config::Timers;
 use lockstep_node::http::client::Client;
-use lockstep_node::http::types::{Events, Status};
+use lockstep_node::http::types::Status;
 use lockstep_node::local_cluster::LocalCluster;
 use lockstep_node::local_cluster::cluster::LocalClusterConfig;
 use lockstep_node::lock;
@@ -144,8 +144,7 @@ impl Subject for Lockstep {
         self.executor(node)?.kill();
         let mut after = status.controller.applied;
         loop {
-            let path = format!("/v1/events?after={after}&wait_ms=10000");
-            let news: Events = self.api().get(&path).await.map_err(io::Error::other)?;
+            let news = self.api().events(after, 10000).await.map_err(io::Error::other)?;
             if news.events.iter().any(|event| event.kind == "node_lost") {
                 return Ok(services);
             }

@@ -6,7 +6,6 @@
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_node::cluster::{attributes, status};
 use lockstep_node::http::client::{Client, ClientError};
-use lockstep_node::http::types::ConfigAnswer;
 
 use super::schedule::{NODES, Work};
 
@@ -37,15 +36,14 @@ impl Change {
     /// Asks a controller once.
     pub(super) async fn attempt(&self, client: Client) -> Attempt {
         let sent = async {
-            let text = client.get_text("/v1/cib").await?;
+            let text = client.cib().await?;
             let Ok(mut cib) = Document::parse(text.as_bytes(), &Limits::default()) else {
                 return Ok(None);
             };
             let number = |name| status::number(&cib, name);
             let expected = format!("{}.{}", number("admin_epoch"), number("epoch"));
             self.edit(&mut cib);
-            let path = format!("/v1/config?expected={expected}");
-            let answer: ConfigAnswer = client.post(&path, cib.to_xml().into_bytes()).await?;
+            let answer = client.replace_config(&expected.to_string(), cib.to_xml()).await?;
             let epoch = answer.epoch.rsplit('.').next().map(str::parse);
             Ok::<_, ClientError>(epoch.and_then(Result::ok))
         };

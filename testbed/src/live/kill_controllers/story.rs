@@ -252,7 +252,7 @@ impl<'t> Story<'t> {
     async fn check(&self) -> Result<Evidence, Broken> {
         for (at, controller) in self.local.controllers.iter().enumerate() {
             let nonsense = |how: String| Broken::Nonsense { node: controller.node.clone(), how };
-            let told = self.local.client(at).get_text("/v1/cib").await;
+            let told = self.local.client(at).cib().await;
             let text = told.map_err(|error| nonsense(error.to_string()))?;
             let cib = Document::parse(text.as_bytes(), &Limits::default())
                 .map_err(|error| nonsense(error.to_string()))?;

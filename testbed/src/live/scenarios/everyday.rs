@@ -328,7 +328,7 @@ pub(super) async fn resynchronise(story: &mut Story) -> Told {
     }
     story.start_controller(away)?;
     story.settled().await?;
-    let cib = story.client(away).get_text("/v1/cib").await;
+    let cib = story.client(away).cib().await;
     let has = cib.is_ok_and(|cib| cib.contains("name=\"rack\" value=\"10\""));
     ensure(has, format!("n{away} has not what was changed while it was away"))
 }

@@ -37,7 +37,7 @@ pub(super) async fn levers(story: &mut Story) -> Told {
     }
     story.machines.host(2).freeze()?;
     let answers = hears(story, 1, 2).await?;
-    let api = tokio::time::timeout(FROZEN, story.client(2).get_text("/v1/status")).await;
+    let api = tokio::time::timeout(FROZEN, story.client(2).status()).await;
     story.machines.host(2).thaw()?;
     // The kernel of a frozen host still takes connections; its processes do not answer.
     ensure(answers && api.is_err(), "a frozen host still answers")

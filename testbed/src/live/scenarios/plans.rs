@@ -55,11 +55,10 @@ impl Story {
 /// Inputs of plans that a controller has.
 async fn saved(api: &Client) -> Option<Vec<(SavedPlanText, String)>> {
     let mut saved = Vec::new();
-    for told in api.get::<Vec<SavedPlanText>>("/v1/history").await.ok()? {
+    for told in api.history().await.ok()? {
         if told.digest.is_some() {
-            let path = format!("/v1/history/{}/cib", told.transition);
             // It may just have been forgotten.
-            if let Ok(cib) = api.get_text(&path).await {
+            if let Ok(cib) = api.plan_input(told.transition).await {
                 saved.push((told, cib));
             }
         }

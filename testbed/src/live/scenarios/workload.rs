@@ -14,7 +14,7 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_node::clock::Clock;
 use lockstep_node::cluster::{attributes, status};
 use lockstep_node::http::client::{Client, ClientError};
-use lockstep_node::http::types::{AppliedAnswer, AttributeRequest, ConfigAnswer, LifetimeText};
+use lockstep_node::http::types::{AttributeRequest, ConfigAnswer, LifetimeText};
 
 use crate::base::random::Random;
 use crate::record::checkers::linearizable::{Call, Operation, Value};
@@ -160,7 +160,7 @@ impl Asker {
             value: Some(value.to_string()),
             lifetime: LifetimeText::Forever,
         };
-        match answer(self.api.post_json::<AppliedAnswer>("/v1/attribute", &request)).await {
+        match answer(self.api.set_attribute(&request)).await {
             Answer::Done(_) => Answer::Done(()),
             Answer::Refused => Answer::Refused,
             Answer::Unknown => Answer::Unknown,
@@ -168,7 +168,7 @@ impl Asker {
     }
 
     async fn configuration(&self) -> Option<Document> {
-        let text = tokio::time::timeout(PATIENCE, self.api.get_text("/v1/cib")).await.ok()?.ok()?;
+        let text = tokio::time::timeout(PATIENCE, self.api.cib()).await.ok()?.ok()?;
         Document::parse(text.as_bytes(), &Limits::default()).ok()
     }
 

@@ -1,4 +1,4 @@
-"""Lockstep, driven by the commands of docs/operate.md."""
+"""Lockstep, driven by the commands of the manual."""
 
 from typing import ClassVar
 import json

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::super::super::live::Live;
 use super::super::super::{Failure, Outcome, output};
-use crate::api::types::{MemberAnswer, MemberText, MembersAnswer};
+use crate::api::types::{MemberAnswer, MemberText};
 use crate::base::exit::Exit;
 use crate::host::address::{self, IpVersion};
 use crate::host::founding::QDEVICE;
@@ -81,7 +81,7 @@ pub(super) fn apply(live: &Live, conf: &Path) -> Outcome {
         output::remark(&remark.to_string());
     }
     let Described { parsed: Parsed { conf, ip_version, .. }, members: listed, .. } = described;
-    let mut answer: MembersAnswer = live.get("/v1/members")?;
+    let mut answer = live.members()?;
     for remark in new_addresses(&listed, &answer.members, ip_version) {
         output::remark(&remark);
     }
@@ -93,7 +93,7 @@ pub(super) fn apply(live: &Live, conf: &Path) -> Outcome {
             break;
         }
         live.pause(AGAIN);
-        answer = live.get("/v1/members")?;
+        answer = live.members()?;
     }
     for member in Changes::of(&listed, &answer.members).map_err(wrong)?.removed {
         if member.connected != Some(false) {

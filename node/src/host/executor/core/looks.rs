@@ -59,7 +59,7 @@ impl Executor {
             ResultCode::RUNNING_PROMOTED => ResultCode::FAILED_PROMOTED,
             _ => return answer,
         };
-        let reason = format!("it still runs by {}, which it was before", held.agent);
+        let reason = format!("it is still running under its previous agent, {}", held.agent);
         let told = Outcome::new(code, outcome.status, reason);
         (answer.code, answer.reason) = (told.code, told.reason);
         answer

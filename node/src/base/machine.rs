@@ -1,0 +1,28 @@
+//! The name and the addresses of this machine.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
+
+/// The name of this machine.
+pub fn host_name() -> String {
+    rustix::system::uname().nodename().to_string_lossy().into_owned()
+}
+
+/// The address from which this machine would send to another one. Nothing is sent.
+///
+/// # Errors
+/// If the other one cannot be reached from here.
+pub fn source_towards(other: IpAddr) -> std::io::Result<IpAddr> {
+    let any: IpAddr = match other {
+        IpAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
+        IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
+    };
+    let socket = UdpSocket::bind((any, 0))?;
+    // Any port will do.
+    socket.connect((other, 9))?;
+    Ok(socket.local_addr()?.ip())
+}
+
+/// Whether an address belongs to this machine: then it is also the source.
+pub fn is_own(address: IpAddr) -> bool {
+    source_towards(address).is_ok_and(|source| source == address)
+}
