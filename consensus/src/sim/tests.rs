@@ -76,10 +76,10 @@ fn half_of_a_group_goes_on_and_takes_the_others_back() {
 #[test]
 fn planted_bugs_are_found() {
     let found_by = [
-        (Plant::NotInStep, 15),
-        (Plant::Unconfirmed, 36),
+        (Plant::NotInStep, 12),
+        (Plant::Unconfirmed, 85),
         (Plant::CutOff, 9),
-        (Plant::OldMembers, 12),
+        (Plant::OldMembers, 42),
     ];
     for (plant, seed) in found_by {
         let found = run_halves(seed..seed + 1, Some(plant)).remove(0);
