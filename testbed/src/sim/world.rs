@@ -345,7 +345,9 @@ impl World {
         configuration.shared_disks = shared_disks.as_ref().map(SharedDisks::paths);
         let ambushes = is_aimed.then(|| Ambushes::new(simulation.seed, &mut configuration));
         let checks = Checks::new(scenario.compare_every);
-        let upgrade = Upgrade::of(simulation.seed);
+        // A watchdog resets a machine whose controller is too old to start.
+        let may_upgrade = setup.faults != Faults::Harmless || setup.fencing == Fencing::Devices;
+        let upgrade = Upgrade::of(simulation.seed).filter(|_| may_upgrade);
         if upgrade.is_some() {
             for machine in &mut machines {
                 machine.program = Program::Older;

@@ -71,6 +71,12 @@ impl Cluster {
         })
     }
 
+    /// Whether an event lets a node disarm its watchdog: the node has left in order, and no plan waits for its reset.
+    pub fn releases_watchdog(&self, what: &What, node: &str) -> bool {
+        matches!(what, What::NodeLost { node: left, clean: true } if left == node)
+            && !self.is_to_be_fenced(node)
+    }
+
     /// The leader has waited long enough for a node that resets itself.
     pub(super) fn fenced_itself(
         &mut self,

@@ -417,9 +417,7 @@ impl Core {
         if event.at >= self.began {
             self.fenced = self.fenced.or(self.controller.reaction_to(&event.what));
         }
-        if let What::NodeLost { node, clean: true } = &event.what
-            && *node == self.about.me.node
-        {
+        if self.controller.cluster().releases_watchdog(&event.what, &self.about.me.node) {
             let (cluster, now_ms) = (self.controller.cluster(), self.about.clock.monotonic_ms());
             warn_of_watchdog(self.watchdog.as_mut().map(|watchdog| watchdog.left(cluster, now_ms)));
         }
