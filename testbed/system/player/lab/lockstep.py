@@ -1,8 +1,8 @@
 """Lockstep, driven by the commands of the manual."""
 
-from typing import ClassVar
 import json
 import time
+from typing import ClassVar
 
 from lab.pacemaker import until
 

@@ -1,9 +1,9 @@
 """A real Pacemaker on corosync, driven by the commands that people type."""
 
-from typing import ClassVar
 import os
 import shutil
 import time
+from typing import ClassVar
 
 COROSYNC = """totem {{
   version: 2
@@ -72,7 +72,9 @@ class Pacemaker:
             code, pids = self.lab.run(host, "pidof", daemon)
             if code == 0:
                 self.lab.run(host, "kill", *pids.split())
-                until(lambda daemon=daemon: self.lab.run(host, "pidof", daemon)[0], 120, f"the end of {daemon} on {host}")
+                until(
+                    lambda daemon=daemon: self.lab.run(host, "pidof", daemon)[0], 120, f"the end of {daemon} on {host}"
+                )
 
     def end_unit(self, host):
         """What a service manager does when its machine goes down."""
