@@ -111,10 +111,8 @@ impl World {
             // No node waits for its reset.
             What::NodeLost { node, clean: true } if *node == self.machines[machine].name => {
                 let controller = self.machines[machine].controller.as_mut();
-                let released =
-                    controller.filter(|own| own.core.cluster().releases_watchdog(what, node));
-                if released.is_some_and(|controller| controller.guard.left()) {
-                    self.disarm(machine);
+                if controller.is_some_and(|controller| controller.guard.left()) {
+                    self.machines[machine].reset_at = None;
                 }
             }
             // It was waited for. If anything runs there still it is found when that is started elsewhere.

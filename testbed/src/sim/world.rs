@@ -345,9 +345,7 @@ impl World {
         configuration.shared_disks = shared_disks.as_ref().map(SharedDisks::paths);
         let ambushes = is_aimed.then(|| Ambushes::new(simulation.seed, &mut configuration));
         let checks = Checks::new(scenario.compare_every);
-        // A watchdog resets a machine whose controller is too old to start.
-        let may_upgrade = setup.faults != Faults::Harmless || setup.fencing == Fencing::Devices;
-        let upgrade = Upgrade::of(simulation.seed).filter(|_| may_upgrade);
+        let upgrade = Upgrade::of(simulation.seed);
         if upgrade.is_some() {
             for machine in &mut machines {
                 machine.program = Program::Older;
