@@ -23,7 +23,7 @@ pub(crate) const MAX_VALUE: usize = 64 << 10;
     pattern = r"^[^\u0000-\u001f\u007f-\u009f\ufffe\uffff]+$"
 )]
 #[expect(dead_code, reason = "it only describes")]
-struct Name(String);
+pub(super) struct Name(String);
 
 /// A value: text that may have several lines.
 #[derive(ToSchema)]

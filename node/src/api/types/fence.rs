@@ -3,12 +3,14 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::change::Name;
 use crate::model::cluster::command::PowerAction;
 use crate::model::cluster::fencing_requests::RequestResult;
 
 /// `POST /v1/fence`: fences a node, whatever its state is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FenceRequest {
+    #[schema(value_type = Name)]
     pub node: String,
     /// By default, the option `fencing-action` decides.
     #[serde(default, skip_serializing_if = "Option::is_none")]
