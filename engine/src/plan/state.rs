@@ -118,7 +118,8 @@ impl Builder<'_> {
             // those on offline nodes.
             return options.fencing_enabled
                 || options.shutdown_lock
-                || self.state.node_states[node].online;
+                || self.state.node_states[node].online
+                || self.has_left_in_maintenance(node);
         }
         let is_started = |resource| self.state.resource_states[resource].role == Role::Started;
         let Some(connection) = self.state.nodes[node].connection else {
@@ -128,6 +129,14 @@ impl Builder<'_> {
             Some(launcher) => is_started(connection) && is_started(launcher),
             None => options.shutdown_lock || is_started(connection),
         }
+    }
+
+    /// Whether a node has left its resources running on purpose. Without fencing, Pacemaker takes every offline node
+    /// for empty, and would start them a second time. Only Lockstep's controllers write the attribute.
+    fn has_left_in_maintenance(&self, node: NodeId) -> bool {
+        let state = &self.state.node_states[node];
+        let has_left = |element| self.document.attr_by(element, xml::LEFT_IN_ORDER).is_some();
+        state.maintenance && state.element.is_some_and(has_left)
     }
 
     /// Reads the history of one node.

@@ -281,6 +281,8 @@ pub struct Controller {
     /// This controller's own node, if the controller manages it without a quorum.
     own_node: Option<String>,
     patience: Patience,
+    /// Whether this process has ever known a leader.
+    has_had_quorum: bool,
     /// Its state while there is no quorum.
     quorum_lost: Option<QuorumLost>,
     /// Its state while its node leaves.
@@ -317,6 +319,7 @@ impl Controller {
             version_reported_ms: None,
             own_node: None,
             patience: Patience::default(),
+            has_had_quorum: false,
             quorum_lost: None,
             leaving: None,
             switched_off: Vec::new(),

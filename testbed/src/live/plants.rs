@@ -153,7 +153,7 @@ fn policy_of(bug: Bug, host: &str) -> Arc<dyn Policy> {
     let number: usize = host.trim_start_matches('n').parse().unwrap_or(1);
     let date = SharedClock::default();
     Arc::new(OnHost {
-        policy: policy::of(Some(bug), number.saturating_sub(1), &date),
+        policy: policy::of(Some(bug), number.saturating_sub(1), &date, None),
         clock: Clock::start(),
         date,
     })

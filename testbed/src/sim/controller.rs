@@ -137,7 +137,7 @@ impl World {
             patience_ms: 6_000,
         };
         let clock = SharedClock::default();
-        let policy = super::policy::of(self.bug, machine, &clock);
+        let policy = super::policy::of(self.bug, machine, &clock, self.plans.clone());
         let name = &self.machines[machine].name;
         let core = Controller::new(settings, self.with_decisions(machine, policy));
         let core = core.on_node(name, self.scenario.without_quorum);

@@ -135,6 +135,26 @@ impl World {
         self.executor_joins(to, link, joined);
     }
 
+    /// Ends the executors of removed nodes that a controller no longer admits, as `daemon::listener` has them do.
+    pub(super) fn refuse_removed_executors(&mut self, by: MachineId) {
+        for machine in 0..self.machines.len() {
+            let state = &self.machines[machine];
+            let (Some(controller), Some(executor)) =
+                (&self.machines[by].controller, &state.executor)
+            else {
+                continue;
+            };
+            // No machine joins again under a removed name, so keys do not matter.
+            let restriction = controller.core.cluster().restriction(&state.name);
+            let incarnation = executor.core.identity().incarnation;
+            let is_refused = restriction.is_some_and(|only| !only.admits(&[0; 32], incarnation));
+            if is_refused && executor.links.contains_key(&by) {
+                note!(self, "executor n{} is refused, and ends", machine + 1);
+                self.end_process(machine, Part::Executor, true);
+            }
+        }
+    }
+
     pub(super) fn controller_gone(&mut self, machine: MachineId, link: LinkId) {
         let Some(executor) = self.executor(machine) else {
             return;

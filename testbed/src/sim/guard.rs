@@ -111,8 +111,10 @@ impl World {
             // No node waits for its reset.
             What::NodeLost { node, clean: true } if *node == self.machines[machine].name => {
                 let controller = self.machines[machine].controller.as_mut();
-                if controller.is_some_and(|controller| controller.guard.left()) {
-                    self.machines[machine].reset_at = None;
+                let released =
+                    controller.filter(|own| own.core.cluster().releases_watchdog(what, node));
+                if released.is_some_and(|controller| controller.guard.left()) {
+                    self.disarm(machine);
                 }
             }
             // It was waited for. If anything runs there still it is found when that is started elsewhere.

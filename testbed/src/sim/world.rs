@@ -25,6 +25,7 @@ use super::moments::{Aim, Moment, Target};
 use super::network::{Link, LinkId, Network};
 use super::operations::Client;
 use super::overtaken::Overtaking;
+use super::policy::SharedPlans;
 use super::runbooks::{RunbookEvent, Runbooks, Unit};
 use super::scenario::{Profile, Scenario};
 use super::shared_disks::{DiskEvent, SharedDisks};
@@ -280,6 +281,7 @@ pub(super) struct World {
     pub(super) aim: Option<Aim>,
     pub(super) ambushes: Option<Ambushes>,
     pub(super) shared_disks: Option<SharedDisks>,
+    pub(super) plans: Option<SharedPlans>,
     pub(super) situations: Situations,
     pub(super) configuration: Configuration,
     pub(super) client: Client,
@@ -345,7 +347,9 @@ impl World {
         configuration.shared_disks = shared_disks.as_ref().map(SharedDisks::paths);
         let ambushes = is_aimed.then(|| Ambushes::new(simulation.seed, &mut configuration));
         let checks = Checks::new(scenario.compare_every);
-        let upgrade = Upgrade::of(simulation.seed);
+        // A watchdog resets a machine whose controller is too old to start.
+        let may_upgrade = setup.faults != Faults::Harmless || setup.fencing == Fencing::Devices;
+        let upgrade = Upgrade::of(simulation.seed).filter(|_| may_upgrade);
         if upgrade.is_some() {
             for machine in &mut machines {
                 machine.program = Program::Older;
@@ -381,6 +385,8 @@ impl World {
             failed_syncs: FailedSyncs::of(simulation.seed),
             aim: is_aimed.then(|| Aim::new(simulation.seed)),
             ambushes,
+            // The plans of a huge cluster would fill the memory.
+            plans: SharedPlans::of(simulation.seed).filter(|_| setup.size != Size::Huge),
             situations: Situations::default(),
             shared_disks,
         }

@@ -228,6 +228,7 @@ well_known! {
     SHUTDOWN = "shutdown",
     CLEAR_SHUTDOWN = "clear_shutdown",
     NODE_FENCED = "node_fenced",
+    LEFT_IN_ORDER = "lockstep-left-in-order",
     NODE_IN_MAINTENANCE = "node_in_maintenance",
     REMOTE_NODE = "remote_node",
     CONNECTION_HOST = "connection_host",

@@ -41,8 +41,8 @@ pub(super) fn run(Args { who, force, target }: &Args) -> Outcome {
         Some(_) if members.len() == 1 => None,
         Some(member) => (member.connected != Some(false)).then(|| {
             format!(
-                "the controller of '{node}' is running, and ends before its services have moved. To move them \
-                 first, run `lockstep cluster leave` on {node} instead."
+                "the controller of '{node}' is running, and ends before its services have moved. If its watchdog \
+                 is armed, the machine is reset. To leave in order, run `lockstep cluster leave` on {node} instead."
             )
         }),
         None => {

@@ -4,7 +4,7 @@ use clap::Parser;
 use lockstep_engine::value::duration_ms;
 use regex::Regex;
 
-use super::super::{Failure, Outcome};
+use super::super::{Failure, Outcome, output};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
@@ -88,6 +88,14 @@ impl Args {
 }
 
 pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
+    if arguments.update_delay {
+        output::remark("--update-delay has no effect: give --delay with each new value");
+    }
+    if arguments.utilization {
+        output::remark(
+            "--utilization has no effect: set capacities with `crm_attribute --utilization`",
+        );
+    }
     if (arguments.refresh || arguments.update_delay) && !arguments.query {
         return Ok(());
     }

@@ -68,6 +68,8 @@ pub enum Feature {
     RemembersArrivals,
     /// The result of a shutdown is ignored if its node has come up again since.
     IgnoresLateShutdowns,
+    /// The state tells a node that left in order from one that was fenced, also with fencing disabled.
+    MarksDepartures,
 }
 
 impl Feature {
@@ -103,6 +105,7 @@ impl Feature {
             | Self::RevokesAccess
             | Self::RemembersArrivals
             | Self::IgnoresLateShutdowns
+            | Self::MarksDepartures
             | Self::EndsFencingLoops
             | Self::FencesInAnyState => 5,
         }

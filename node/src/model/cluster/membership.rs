@@ -126,6 +126,9 @@ impl Cluster {
         } else {
             status::node_left(&mut self.cib, &id, node, clean)
         }
+        if clean && Feature::MarksDepartures.is_in(self.versions.level()) {
+            status::mark_departure(&mut self.cib, node);
+        }
         status::bump(&mut self.cib, "num_updates");
         news.push(What::NodeLost { node: node.to_owned(), clean });
         if clean && !looks_again && self.leaves_as_planned(node) {

@@ -4,7 +4,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use lockstep_engine::parse::Document;
+use lockstep_engine::parse::{Document, Limits};
+use lockstep_engine::places;
 use lockstep_engine::time::Timestamp;
 
 use super::testing::Sim;
@@ -12,6 +13,7 @@ use crate::model::cluster::attributes;
 use crate::model::cluster::command::{Command, Lifetime, VERSION};
 use crate::model::cluster::event::What;
 use crate::model::cluster::policy::Policy;
+use crate::model::edit::nvpairs;
 use crate::model::policy::Engine;
 
 const CIB: &str = include_str!("../../cli/local_cluster/cluster.xml");
@@ -231,37 +233,50 @@ fn a_node_that_is_asked_to_leave_is_emptied_first() {
     assert!(sim.events.contains(&What::NodeLost { node: "n1".into(), clean: true }));
 }
 
-/// Operators who manage a service by hand may stop the cluster on that node.
+/// Operators restart Lockstep under running services, for example for an upgrade.
 #[test]
-fn what_runs_on_a_node_in_maintenance_is_not_started_elsewhere_when_the_node_leaves() {
-    let mut sim = converged();
-    sim.upgrade();
-    let before = on(&sim, "n1");
-    assert!(before.len() > 2);
-    let set = |sim: &mut Sim, name: &str, lifetime| {
-        sim.propose(Command::SetAttribute {
-            node: "n1".into(),
-            name: name.into(),
-            value: Some("1".into()),
-            lifetime,
-        });
+fn services_that_a_leaving_node_leaves_running_are_neither_started_elsewhere_nor_restarted() {
+    let with_options = |options: &[(&str, &str)]| {
+        let mut cib = Document::parse(CIB.as_bytes(), &Limits::default()).unwrap();
+        let set = places::option_sets(&cib).next().unwrap();
+        for (name, value) in options {
+            let pair = nvpairs::find_or_new(&mut cib, set, name);
+            cib.set_attr(pair, "id", &format!("option-{name}"));
+            cib.set_attr(pair, "value", value);
+        }
+        cib.to_xml()
+    };
+    let set = |sim: &mut Sim, name: &str, value: Option<&str>, lifetime| {
+        let (node, name, value) = ("n1".into(), name.into(), value.map(str::to_owned));
+        sim.propose(Command::SetAttribute { node, name, value, lifetime });
         sim.play();
     };
-    set(&mut sim, "maintenance", Lifetime::Permanent);
-    set(&mut sim, "shutdown", Lifetime::Transient);
-    sim.power_off("n1");
-    sim.pass_time(2_000);
-    let clean = true;
-    let node = "n1".into();
-    assert!(sim.events.contains(&What::NodeLost { node, clean }));
-    // Something else makes another plan; playing it panics if anything is started a second time.
-    standby(&mut sim, "n3");
-    sim.play();
-    assert_eq!(on(&sim, "n1"), before);
-    // Back again, it has what it had.
-    sim.boot("n1", 2);
-    sim.play();
-    assert_eq!(on(&sim, "n1"), before);
+    for fencing in ["true", "false"] {
+        for (of_node, of_cluster) in [(Some("on"), "false"), (None, "true"), (Some("on"), "true")] {
+            let case = format!("fencing {fencing}, maintenance {of_node:?} and {of_cluster}");
+            let mut sim = converged();
+            sim.upgrade();
+            let before = on(&sim, "n1");
+            assert!(before.len() > 2);
+            let fencing = ("fencing-enabled", fencing);
+            sim.configure_as(&with_options(&[fencing, ("maintenance-mode", of_cluster)]));
+            set(&mut sim, "maintenance", of_node, Lifetime::Permanent);
+            set(&mut sim, "shutdown", Some("1"), Lifetime::Transient);
+            sim.power_off("n1");
+            sim.pass_time(2_000);
+            assert!(sim.events.contains(&What::NodeLost { node: "n1".into(), clean: true }));
+            // Something else makes another plan; playing it panics if anything is started a second time.
+            standby(&mut sim, "n3");
+            sim.play();
+            assert_eq!(on(&sim, "n1"), before, "{case}");
+            sim.boot("n1", 2);
+            sim.play();
+            sim.configure_as(&with_options(&[fencing]));
+            set(&mut sim, "maintenance", None, Lifetime::Permanent);
+            assert_eq!(on(&sim, "n1"), before, "{case}");
+            sim.assert_equal_states();
+        }
+    }
 }
 
 fn have_fenced(sim: &mut Sim, node: &str) {

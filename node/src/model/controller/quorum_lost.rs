@@ -14,7 +14,7 @@
 //! results reach the log as those of an unknown plan, and the resources are probed.
 //!
 //! If a stop fails, or not everything is done in time, resources may still be running here, and the
-//! node has to fence itself.
+//! node has to fence itself. With the policy `fence`, it also does so after its stops.
 
 mod plan;
 mod steps;
@@ -23,12 +23,14 @@ mod tests;
 
 use std::collections::BTreeSet;
 
+use lockstep_engine::value::boolean;
+
 use self::plan::Situation;
 use self::steps::{Attempt, Steps};
 use super::take_over::TakeOver;
 use super::{Controller, Effect, tell};
 use crate::base::moment::Moment;
-use crate::model::cluster::PendingAction;
+use crate::model::cluster::{PendingAction, status};
 use crate::model::orders::{
     ConnectionId, FromExecutor, Inventory, Order, OrderKey, OrderRefusal, REMAINS, ToExecutor, Work,
 };
@@ -129,6 +131,7 @@ impl Controller {
     /// Records whether a leader is known, which means that there is a quorum as far as this
     /// controller can tell.
     pub(super) fn quorum(&mut self, now: Moment, has: bool, out: &mut Vec<Effect>) {
+        self.has_had_quorum |= has;
         match (has, &self.quorum_lost) {
             (true, Some(lost)) => {
                 if lost.plans > 0 {
@@ -237,9 +240,27 @@ impl Controller {
         out.push(Effect::WithoutQuorum(fate));
     }
 
+    /// Whether `no-quorum-policy` has this node reset. It spares a node that has had no quorum since its start, which
+    /// would be reset after every boot, and the last nodes of a cluster that is stopped in order.
+    fn does_policy_fence(&self) -> bool {
+        let cib = self.cluster.cib();
+        let policy = status::option(cib, "no-quorum-policy").unwrap_or_default();
+        let is_missing = |node: &String| {
+            self.own_node.as_ref() != Some(node)
+                && !self.is_connected(node)
+                && status::is_expected(cib, node)
+        };
+        ["fence", "suicide"].iter().any(|word| policy.eq_ignore_ascii_case(word))
+            && status::option(cib, "fencing-enabled").and_then(boolean) != Some(false)
+            && self.has_had_quorum
+            && self.cluster.nodes().keys().any(is_missing)
+    }
+
     /// The orders to send now. Reports the end of the steps.
     fn next_orders(&mut self, now: Moment, out: &mut Vec<Effect>) -> Vec<Order> {
         let (goal, patience) = (self.goal(), self.patience);
+        let is_open = self.quorum_lost.as_ref().is_some_and(|lost| !lost.has_ended);
+        let is_doomed = is_open && goal == Goal::Policy && self.does_policy_fence();
         let Some(lost) = &mut self.quorum_lost else {
             return Vec::new();
         };
@@ -249,6 +270,12 @@ impl Controller {
         if !lost.has_ended {
             let limit_ms = patience.lost_ms.saturating_add(patience.stop_ms);
             if let Some(end) = ended(steps, goal, lost.for_ms(now, patience) >= limit_ms) {
+                let end = match end {
+                    WithoutQuorum::Done if is_doomed => {
+                        WithoutQuorum::FenceSelf("no-quorum-policy is fence".into())
+                    }
+                    end => end,
+                };
                 let monitors = steps.monitor_orders(&self.cluster);
                 out.push(Effect::WithoutQuorum(lost.end(end)));
                 return monitors;

@@ -245,6 +245,9 @@ impl Controller {
         {
             return false;
         }
+        if self.has_half_left_in_order() {
+            return false;
+        }
         let lost_for_ms = now.monotonic_ms.saturating_sub(lost.since_ms);
         let is_lost = |node: &String| {
             let since = self.absent_since_ms.get(node);
@@ -257,6 +260,20 @@ impl Controller {
             || nodes.any(|(node, record)| {
                 record.online && !self.cluster.is_remote(node) && is_lost(node)
             })
+    }
+
+    /// Whether operators have stopped half of the voters, and have confirmed none of them to be down. A take-over would
+    /// restart these machines in the middle of their maintenance. One of two gives its vote back instead.
+    fn has_half_left_in_order(&self) -> bool {
+        let said = self.quorum_lost.as_ref().map(|lost| &lost.take_over.said);
+        let has_left = |node: &&String| {
+            status::has_left_in_order(self.cluster.cib(), node)
+                && self.own_node.as_ref() != Some(*node)
+                && !self.is_connected(node)
+                && !said.is_some_and(|said| said.is_down(node))
+        };
+        let voters = &self.voting_nodes;
+        voters.len() > 2 && voters.iter().filter(has_left).count() * 2 >= voters.len()
     }
 
     /// Handles the group's answer.

@@ -60,7 +60,7 @@ impl Watchdog {
             WithoutQuorum::Acts(_) => self.device.arm(),
             WithoutQuorum::FenceSelf(_) => {
                 self.let_go = true;
-                // With the policy `fence`, there is nothing to stop first.
+                // There may have been nothing to stop first.
                 self.device.arm()
             }
             WithoutQuorum::Done | WithoutQuorum::Regained => self.disarm(),

@@ -36,6 +36,7 @@ impl World {
         self.take_vote_if_due(machine);
         self.pump_core(machine);
         self.release_executors(machine);
+        self.refuse_removed_executors(machine);
         self.guard(machine);
         self.watch_departure(machine);
     }

@@ -11,6 +11,9 @@ use lockstep_engine::places::{self, forget_life, remove_children};
 use super::node_id;
 use crate::model::edit::nvpairs;
 
+/// The attribute of a node that has left in order, and has not joined since. The engine reads it, too.
+const LEFT_IN_ORDER: &str = "lockstep-left-in-order";
+
 /// Every `node_state`, with the name of its node.
 pub(in crate::model::cluster) fn states(cib: &Document) -> impl Iterator<Item = (&str, ElementId)> {
     places::node_states(cib).filter_map(|state| Some((cib.attr(state, "uname")?, state)))
@@ -116,6 +119,9 @@ pub fn node_joined(cib: &mut Document, id: &str, name: &str, since: i64, fresh: 
     ] {
         cib.set_attr(state, attribute, value);
     }
+    if let Some(left) = cib.find_name(LEFT_IN_ORDER) {
+        cib.remove_attr(state, left);
+    }
     if fresh {
         forget_life(cib, state);
     }
@@ -154,6 +160,18 @@ pub fn node_is_gone(cib: &mut Document, id: &str, name: &str, clean: bool) {
     }
     // Transient attributes end when the node leaves.
     remove_children(cib, state, "transient_attributes");
+}
+
+/// Records that a node has left in order, so that its history still says what runs there.
+pub(in crate::model::cluster) fn mark_departure(cib: &mut Document, name: &str) {
+    if let Some(state) = find_state(cib, name) {
+        cib.set_attr(state, LEFT_IN_ORDER, "true");
+    }
+}
+
+/// Whether a node has left in order, and has not joined since.
+pub(crate) fn has_left_in_order(cib: &Document, name: &str) -> bool {
+    find_state(cib, name).is_some_and(|state| cib.attr(state, LEFT_IN_ORDER).is_some())
 }
 
 /// Whether a node is expected: it did not leave in order, and has not been fenced since.

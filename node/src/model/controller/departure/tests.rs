@@ -73,6 +73,20 @@ fn a_whole_cluster_stops_in_every_order_under_every_policy() {
 }
 
 #[test]
+fn half_of_four_nodes_are_fenced_only_if_one_of_them_was_lost() {
+    for (stopped, lost) in [(&[2, 3][..], &[][..]), (&[2], &[3]), (&[], &[2, 3])] {
+        let mut machines = Machines::running(4, "stop");
+        for at in stopped {
+            machines.stop(*at);
+            machines.pass(7_000);
+        }
+        machines.cut_power(lost);
+        machines.pass(20_000);
+        assert_eq!(machines.fencings.is_empty(), lost.is_empty(), "{stopped:?} {lost:?}");
+    }
+}
+
+#[test]
 fn a_node_without_quorum_stops_its_services_in_their_order() {
     for policy in POLICIES {
         let mut machines = Machines::running(3, policy);

@@ -62,10 +62,7 @@ impl Situation<'_> {
         // A reset for a failure from before the boot would repeat itself after each boot.
         let is_idle = trusted.is_some_and(|inventory| inventory.running.is_empty());
         if has(Task::Fence) && !is_idle {
-            return Err(match goal {
-                Goal::Policy => "the policy for lost quorum is to fence".into(),
-                Goal::Leave => "a failure on this node can only be recovered by fencing".into(),
-            });
+            return Err("a failure on this node can only be recovered by fencing".into());
         }
         let again = Again::of(&graph);
         let mut steps = Steps::of(&graph, attempt, node, |action| again.is_less(action));

@@ -28,7 +28,7 @@ impl Controller {
         let is_waiting = matches!(take_over.stage, Stage::Waits | Stage::Asks);
         if take_over.failures > 0 {
             Outlook::NeedsConfirmation
-        } else if is_waiting && take_over.problem.is_some() {
+        } else if is_waiting && (take_over.problem.is_some() || self.has_half_left_in_order()) {
             Outlook::NeedsOthers
         } else {
             Outlook::TakesOver

@@ -360,3 +360,26 @@ fn by_force_nobody_is_asked_and_a_machine_that_runs_is_not_taken_for_fenced() {
         assert_eq!(effects.iter().any(is_off), !runs);
     }
 }
+
+#[test]
+fn the_policy_to_fence_resets_only_a_node_that_has_had_a_quorum() {
+    for (policy, had_quorum, is_reset) in [
+        ("fence", true, true),
+        ("Suicide", true, true),
+        ("fence", false, false),
+        ("stop", true, false),
+    ] {
+        let option = format!(r#"<nvpair id="q" name="no-quorum-policy" value="{policy}"/>"#);
+        let mut rig = Rig::new(&cib(&option, "fence_ipmilan"));
+        rig.input(Input::Quorum { has: had_quorum });
+        rig.lose_other();
+        rig.pass(1_000);
+        let order = fencing_order(&rig.prepared(1));
+        let mut effects = rig.ends(&order, 1);
+        effects.extend(rig.pass(6_000));
+        let fences =
+            |effect: &Effect| matches!(effect, Effect::WithoutQuorum(WithoutQuorum::FenceSelf(_)));
+        assert!(acts(&effects), "{policy}");
+        assert_eq!(effects.iter().any(fences), is_reset, "{policy} {had_quorum}");
+    }
+}

@@ -115,6 +115,10 @@ impl Machines {
         executor.after_boot();
         machine.controller = Some(controller.on_node(&name(at), Patience::default()));
         (machine.executor, machine.applied) = (Some(executor), 0);
+        if self.all.len() > 2 {
+            let nodes = (0..self.all.len()).map(name).collect();
+            self.mail.push_back(Parcel::Controller(at, Input::VotingNodes { nodes }));
+        }
         for other in 0..self.all.len() {
             self.connect(other, at);
             if other != at {
@@ -311,7 +315,7 @@ impl Machines {
                     self.mail.push_back(Parcel::Executor(from.0 as usize % 10, input));
                 }
                 Effect::WithoutQuorum(WithoutQuorum::FenceSelf(why)) => self.fencings.push(why),
-                Effect::PrepareTakeOver { .. } if self.all.len() == 2 => {
+                Effect::PrepareTakeOver { .. } if self.is_half(at) => {
                     self.fencings.push("a take-over".into());
                 }
                 Effect::PrepareTakeOver { .. } => {
@@ -321,6 +325,12 @@ impl Machines {
                 _ => {}
             }
         }
+    }
+
+    /// Whether exactly half of the voters run, and this one is among them.
+    fn is_half(&self, at: usize) -> bool {
+        let running = self.voters.iter().filter(|at| self.all[**at].controller.is_some());
+        self.voters.contains(&at) && running.count() * 2 == self.voters.len()
     }
 
     fn step_executor(&mut self, at: usize, input: ExecutorInput) {
