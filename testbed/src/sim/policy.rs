@@ -30,8 +30,7 @@ impl SharedClock {
 const SHARING: u64 = 900;
 
 /// The plans of a run by the digests of their inputs, so that each is computed once.
-/// That saves a third of the run's time. In the other runs, every
-/// controller plans with its own kept results, and their digests have to agree.
+/// In the other runs, every controller plans with its own kept results, and their digests have to agree.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SharedPlans(Arc<Mutex<BTreeMap<Digest, Result<Planned, String>>>>);
 

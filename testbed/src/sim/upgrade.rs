@@ -85,7 +85,8 @@ impl World {
         for machine in 0..self.scenario.controllers {
             at += upgrade.random.below(self.scenario.trouble_us / 5);
             installs.push((at, machine, Program::Newer));
-            if upgrade.random.per_mille(PUT_BACK) {
+            // A controller that is too old stays out, which is not a harmless fault.
+            if upgrade.random.per_mille(PUT_BACK) && self.harmless.is_none() {
                 let later = at + upgrade.random.below(10_000_000);
                 installs.push((later, machine, Program::Older));
             }

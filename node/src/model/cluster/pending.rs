@@ -19,6 +19,8 @@ use crate::model::orders::OrderKey;
 const PENDING: i32 = -1;
 /// The result code of an operation under way.
 const UNKNOWN: i32 = 193;
+/// Number of failures after which a leaving node no longer waits for a fencing.
+const HOPELESS_FROM: u32 = 3;
 
 /// An action that has to end before a node can shut down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,10 +38,20 @@ impl PendingAction {
 }
 
 impl Cluster {
-    /// All actions that are under way.
+    /// All actions that are under way, except fencings that keep failing: those are repeated without end.
     pub(crate) fn actions_under_way(&self) -> Vec<PendingAction> {
-        let transition = self.transition.iter();
-        transition.flat_map(|plan| plan.under_way().map(|at| pending(plan, at))).collect()
+        let Some(plan) = &self.transition else {
+            return Vec::new();
+        };
+        let is_hopeless = |action: &GraphAction| {
+            let failures =
+                action.node.as_ref().and_then(|node| self.fencing_failures.get(&node.name));
+            action.to_task() == Task::Fence && failures.is_some_and(|count| *count >= HOPELESS_FROM)
+        };
+        plan.under_way()
+            .filter(|at| !is_hopeless(plan.action(*at)))
+            .map(|at| pending(plan, at))
+            .collect()
     }
 
     /// The actions under way that delay the shutdown of a node: those on the node itself, and those elsewhere that
@@ -104,6 +116,17 @@ fn leaves_entry(action: &GraphAction) -> bool {
 mod tests {
     use crate::model::cluster::testing::{Rig, Scripted, cluster_step, graph, step};
     use crate::model::orders::OrderKey;
+
+    #[test]
+    fn a_shutdown_does_not_wait_for_a_fencing_that_keeps_failing() {
+        let policy = Scripted::new(vec![graph(&[cluster_step("stonith", "n1", &[])]); 4]);
+        let mut rig = Rig::ready(&policy);
+        for (transition, awaited) in (1..).zip([1, 1, 1, 0]) {
+            rig.plan();
+            assert_eq!(rig.cluster().actions_under_way().len(), awaited, "plan {transition}");
+            rig.report("n2", (transition, 1), 1).unwrap();
+        }
+    }
 
     #[test]
     fn a_shutdown_waits_for_stops_there_and_for_those_that_come_before_them() {

@@ -103,8 +103,8 @@ impl Cluster {
             node: node.to_owned(),
         };
         let remains = Remains { task: "start".to_owned(), ..remains.clone() };
-        let uuid = self.nodes.get(node).map(|record| record.id.clone());
-        let on = NodeRef { name: node.to_owned(), uuid: uuid.unwrap_or_default() };
+        let uuid = status::node_id(cib, node).unwrap_or_default();
+        let on = NodeRef { name: node.to_owned(), uuid };
         self.policy.record(cib, &action(resource, &remains, on, key), &result);
     }
 

@@ -15,7 +15,7 @@ use crate::model::cluster::action::{is_on, resource};
 use crate::model::cluster::attributes::{self, SHUTDOWN};
 use crate::model::cluster::policy::Policy;
 use crate::model::cluster::{Cluster, status};
-use crate::model::edit::nvpairs;
+use crate::model::edit::{nvpairs, option};
 use crate::model::orders::Inventory;
 
 /// What a controller without a quorum knows about its node.
@@ -38,18 +38,23 @@ impl Situation<'_> {
         now: Moment,
     ) -> Result<Steps, String> {
         let Self { cluster, node, inventory, is_log_outdated } = *self;
-        if !cluster.is_configured() && goal == Goal::Leave
+        // A controller may have missed the first configuration, under which its executor has started services.
+        let runs_nothing = inventory.is_none_or(|inventory| inventory.running.is_empty());
+        if !cluster.is_configured() && runs_nothing && goal == Goal::Leave
             || lets_services_run_on(cluster.cib()) && goal == Goal::Policy
         {
             return Ok(Steps::none(attempt));
         }
         let mut cib = seen_from(cluster, node, now);
+        if goal == Goal::Leave {
+            // First, because the state may not know this node yet.
+            shut_down_as_last_node(&mut cib, cluster, node, now);
+        }
         for (resource, remains) in inventory.iter().flat_map(|inventory| &inventory.running) {
             cluster.assume_running(&mut cib, node, resource, remains);
         }
-        match goal {
-            Goal::Policy => cib.set_attr(cib.root(), "have-quorum", "0"),
-            Goal::Leave => shut_down_as_last_node(&mut cib, cluster, node, now),
+        if goal == Goal::Policy {
+            cib.set_attr(cib.root(), "have-quorum", "0");
         }
         let time = Timestamp { seconds: now.at, offset: now.utc_offset };
         let graph = policy.plan(&cib, cluster.planned(), time, cluster.versions().level())?.graph;
@@ -89,6 +94,10 @@ pub(super) fn seen_from(cluster: &Cluster, node: &str, now: Moment) -> Document 
 /// Makes `node` the last node of its cluster, and asks it to shut down. Its stops then depend neither on other nodes
 /// nor on `no-quorum-policy`.
 fn shut_down_as_last_node(cib: &mut Document, cluster: &Cluster, node: &str, now: Moment) {
+    if !cluster.is_configured() {
+        // The engine manages nothing in a cluster that lacks a fence device.
+        option::set(cib, "fencing-enabled", "false");
+    }
     let (id, _) = status::ensure_node(cib, node);
     status::node_joined(cib, &id, node, now.at, false);
     attributes::set_transient(cib, node, SHUTDOWN, Some(&now.at.max(1).to_string()));

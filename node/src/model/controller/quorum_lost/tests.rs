@@ -235,7 +235,7 @@ fn a_node_that_cannot_stop_in_time_has_to_fence_itself() {
     fences(rig.end(1, 1), "web_stop_0 failed");
 
     let mut rig = Rig::new(&[cluster_step("stonith", "n1", &[])]);
-    fences(rig.lose_quorum(), "policy");
+    fences(rig.lose_quorum(), "recovered by fencing");
 }
 
 #[test]
