@@ -38,7 +38,6 @@ mod tools;
 mod unit;
 mod verify;
 
-use std::io::Write;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -322,8 +321,7 @@ pub fn main_with(policy: Arc<dyn Policy>) -> ExitCode {
         Ok(()) => Exit::Ok.into(),
         Err(Failure { exit, message }) => {
             if !message.is_empty() {
-                // If standard error is closed, the exit code still reports the failure.
-                let _ = writeln!(std::io::stderr(), "lockstep: {message}");
+                output::remark(&message);
             }
             exit.into()
         }

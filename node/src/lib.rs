@@ -24,6 +24,7 @@ mod base {
     pub mod lock;
     pub(crate) mod machine;
     pub mod moment;
+    pub(crate) mod private;
     pub mod process;
     pub(crate) mod text;
     pub(crate) mod timers;

@@ -33,17 +33,22 @@ const SECRET_NAMES: [&str; 11] = [
     "authkey",
     "cookie",
 ];
+/// Words that mark a parameter as secret only if they stand alone, as in `db_pass`.
+const SECRET_WORDS: [&str; 3] = ["key", "pass", "pw"];
 /// Attributes of the CIB that contain free text. All others contain names and numbers.
 const TEXTS: [&str; 3] = ["value", "exit-reason", "description"];
 
 /// Assignments such as `password=…`, `"token": …` and `--passwd …` in commands and logs.
 static ASSIGNMENT: LazyLock<Regex> = LazyLock::new(|| {
-    let names = SECRET_NAMES.join("|");
+    let words = SECRET_WORDS.map(|word| format!(r"_{word}\b")).join("|");
+    let names = format!("{}|{words}", SECRET_NAMES.join("|"));
     let value = r#""[^"]*"|'[^']*'|[^\s,;&<>"']+"#;
     pattern(&format!(
         r#"((?:[\w.-]*(?:{names}|_key)[\w.-]*["']?\s*[=:]|--?[\w-]*(?:{names}|_key)[\w-]*\s)\s*)(?:{value})"#
     ))
 });
+/// The password in a URL.
+static IN_URL: LazyLock<Regex> = LazyLock::new(|| pattern(r"(://[^\s/:@]*:)([^\s/]+)@"));
 /// Private keys in PEM format, and join tokens.
 static KEYS: LazyLock<[Regex; 2]> = LazyLock::new(|| {
     [
@@ -61,7 +66,7 @@ fn pattern(text: &str) -> Regex {
 fn is_secret(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     SECRET_NAMES.iter().any(|part| name.contains(part))
-        || name.split(['_', '-']).any(|word| word == "key")
+        || name.split(['_', '-']).any(|word| SECRET_WORDS.contains(&word))
 }
 
 /// The secrets found so far.
@@ -78,6 +83,24 @@ impl Secrets {
         let mut secrets = Self::default();
         values.iter().for_each(|value| secrets.learn(value));
         secrets
+    }
+
+    /// Begins with the secrets among an agent's parameters.
+    pub(crate) fn of_parameters(parameters: &[(String, String)]) -> Self {
+        let mut secrets = Self::default();
+        for (name, value) in parameters {
+            if is_secret(name) {
+                secrets.learn(value);
+            }
+            secrets.learn_from_urls(value);
+        }
+        secrets
+    }
+
+    fn learn_from_urls(&mut self, text: &str) {
+        for found in IN_URL.captures_iter(text.as_bytes()) {
+            self.learn(&String::from_utf8_lossy(&found[2]));
+        }
     }
 
     fn learn(&mut self, value: &str) {
@@ -100,6 +123,7 @@ impl Secrets {
         let root = cib.root();
         let all: Vec<_> = cib.descendants(root).collect();
         for element in &all {
+            self.learn_from_urls(cib.attr(*element, "value").unwrap_or_default());
             let name = cib.attr(*element, "name").filter(|name| is_secret(name));
             let value = cib.attr(*element, "value").filter(|value| !value.is_empty());
             let (Some(name), Some(value)) = (name, value) else {
@@ -164,11 +188,14 @@ impl Secrets {
                 text = replaced(key, &text, TAKEN_OUT);
             }
         }
+        if text.contains("://") {
+            text = replaced(&IN_URL, &text, &format!("${{1}}{TAKEN_OUT}@"));
+        }
         // Line by line, because the pattern is slow and few lines need it.
         let lines = text.split_inclusive('\n').map(|line| {
             let small = line.to_ascii_lowercase();
             let may_have = SECRET_NAMES.iter().any(|name| small.contains(name));
-            if may_have || small.contains("_key") {
+            if may_have || SECRET_WORDS.iter().any(|word| small.contains(&format!("_{word}"))) {
                 replaced(&ASSIGNMENT, line, &format!("${{1}}{TAKEN_OUT}"))
             } else {
                 line.to_owned()
@@ -209,6 +236,30 @@ mod tests {
 <nvpair id="a-4" name="login_token" value="lrm://"/><nvpair id="a-5" name="options" value="-P Tr0ub4&amp;dor -v"/>
 <nvpair id="a-6" name="monkey" value="business"/></instance_attributes></primitive></resources></configuration>
 <status><node_state id="1"><lrm_rsc_op id="x" exit-reason="no login with Tr0ub4&amp;dor"/></node_state></status></cib>"#;
+
+    #[test]
+    fn passwords_are_found_in_urls_and_under_short_names() {
+        for (name, value) in [
+            ("url", "postgres://u:Sesame123@db/x"),
+            ("url", "amqp://:Sesame123@mq"),
+            ("options", "--source mysql://u:Sesame123@x@db --fast"),
+            ("db_pass", "Sesame123"),
+            ("PW", "Sesame123"),
+            ("admin-pw", "Sesame123"),
+        ] {
+            let pair = format!(r#"<cib><nvpair name="{name}" value="{value}"/></cib>"#);
+            let mut secrets = Secrets::default();
+            let texts = [
+                secrets.take_out_of_cib(&pair),
+                secrets.take_out(&format!("cannot log in with {value}")),
+                Secrets::of_parameters(&[(name.into(), value.into())]).take_out(value),
+            ];
+            assert!(!texts.concat().contains("Sesame"), "{texts:?}");
+        }
+        let harmless = "bypass=yes passive: no http://db:5432/x root@db";
+        assert_eq!(Secrets::default().take_out(harmless), harmless);
+        assert_eq!(Secrets::default().take_out("db_pass=x1"), "db_pass=(taken out)");
+    }
 
     #[test]
     fn no_password_of_the_configuration_is_left_anywhere() {

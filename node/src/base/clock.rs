@@ -121,7 +121,11 @@ mod tests {
     #[test]
     fn a_zone_has_a_name() {
         let Some(zone) = named("America/New_York") else {
-            eprintln!("SKIPPED: this machine has no time zones (tzdata)");
+            std::io::Write::write_all(
+                &mut std::io::stdout(),
+                b"SKIPPED: this machine has no time zones (tzdata)\n",
+            )
+            .expect("the output is open");
             return;
         };
         let zone = Zone::new(zone);

@@ -3,9 +3,8 @@
 mod plain;
 
 use std::fmt;
-use std::fs::{self, OpenOptions};
-use std::io::{self, IsTerminal as _, Read as _, Write as _};
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs;
+use std::io::{self, IsTerminal as _, Read as _};
 use std::path::{Path, PathBuf};
 
 use lockstep_engine::parse::{Document, Limits, ParseError};
@@ -99,10 +98,8 @@ pub(super) fn asks_cluster_by_default() -> bool {
     io::stdin().is_terminal()
 }
 
-/// Writes a CIB, or what was made from one, to a file. A new file is for its owner alone, because it may have
-/// passwords in it; one that exists keeps its permissions.
+/// Writes a CIB, or what was made from one, to a file.
 pub(super) fn write(path: &Path, text: &str) -> Result<(), Failure> {
-    let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path);
-    file.and_then(|mut file| file.write_all(text.as_bytes()))
+    crate::base::private::write(path, text)
         .map_err(|error| Failure::new(Exit::Io, format!("{}: {error}", path.display())))
 }

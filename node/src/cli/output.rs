@@ -1,12 +1,13 @@
 //! Prints answers: JSON, aligned tables, text. A closed pipe ends the command quietly.
 
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Write};
 use std::path::Path;
 
 use serde::Serialize;
 
 use super::{Failure, Outcome};
 use crate::base::exit::Exit;
+use crate::base::text::for_terminal;
 
 /// Prints a value as JSON.
 pub(crate) fn json(value: &impl Serialize) -> Result<(), Failure> {
@@ -33,9 +34,26 @@ pub(crate) fn table(rows: &[Vec<String>]) -> String {
     text
 }
 
-/// Prints to standard output. If the reader has closed the pipe (`| head`), the command ends with
-/// code 0 and prints nothing.
+/// Prints to standard output, without characters that a terminal would obey.
 pub(crate) fn print(text: &str) -> Result<(), Failure> {
+    if text.starts_with(['<', '{', '[']) {
+        print_data(text)
+    } else {
+        print_raw(&for_terminal(text))
+    }
+}
+
+/// Prints an answer that a program may read. The program gets all characters that a CIB can contain as they are.
+fn print_data(text: &str) -> Result<(), Failure> {
+    if io::stdout().is_terminal() || text.contains('\x1b') {
+        print_raw(&for_terminal(text))
+    } else {
+        print_raw(text)
+    }
+}
+
+/// Prints exactly this. If the reader has closed the pipe (`| head`), the command ends with code 0 and prints nothing.
+pub(crate) fn print_raw(text: &str) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Ok(()) => Ok(()),
@@ -47,15 +65,14 @@ pub(crate) fn print(text: &str) -> Result<(), Failure> {
 /// Prints a remark to standard error, because programs may read standard output.
 pub(super) fn remark(text: &str) {
     // If standard error is closed, the answer itself is still valid.
-    let _ = writeln!(io::stderr(), "lockstep: {text}");
+    let _ = writeln!(io::stderr(), "lockstep: {}", for_terminal(text));
 }
 
 /// Writes an answer to a file, or to standard output if there is no file or it is `-`.
 pub(super) fn print_to(file: Option<&Path>, text: &str) -> Outcome {
     match file {
-        Some(path) if path.as_os_str() != "-" => std::fs::write(path, text)
-            .map_err(|error| Failure::new(Exit::Io, format!("{}: {error}", path.display()))),
-        _ => print(text),
+        Some(path) if path.as_os_str() != "-" => super::cib_file::write(path, text),
+        _ => print_data(text),
     }
 }
 

@@ -16,6 +16,7 @@ use super::{Insist, not_admitted};
 use crate::api::client::ClientError;
 use crate::api::types::NoteText;
 use crate::base::exit::Exit;
+use crate::base::private;
 use crate::model::policy;
 
 pub(super) fn run(insist: Insist, target: &Target) -> Outcome {
@@ -27,10 +28,9 @@ pub(super) fn run(insist: Insist, target: &Target) -> Outcome {
     places::remove_children(&mut cib, root, "status");
     let before = cib.to_xml();
     let failed = |error: std::io::Error| Failure::new(Exit::CannotCreate, error);
-    let folder = tempfile::Builder::new().prefix("lockstep-").tempdir();
-    let folder = folder.map_err(failed)?;
+    let folder = private::folder().map_err(failed)?;
     let path = folder.path().join("cib.xml");
-    std::fs::write(&path, &before).map_err(failed)?;
+    private::write(&path, &before).map_err(failed)?;
     loop {
         let text = edited(&path)?;
         if text == before.as_bytes() {

@@ -34,7 +34,7 @@ impl<'c> NodeFiles<'c> {
         let first_cib = folder.join("cluster.xml");
         let mut place = String::new();
         escape_attribute(&folder.to_string_lossy(), &mut place);
-        std::fs::write(&first_cib, cluster.cib.replace(FOLDER, &place))?;
+        crate::base::private::write(&first_cib, cluster.cib.replace(FOLDER, &place))?;
         let authority =
             security::files::found(&cluster.name, now).map_err(std::io::Error::other)?;
         Ok(Self { folder, cluster, controllers, first_cib, authority, now })

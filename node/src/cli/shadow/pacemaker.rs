@@ -79,7 +79,7 @@ impl Pacemaker {
 
     /// Has `crm_simulate` plan for a file. With a file, it does not connect to the cluster.
     async fn simulate(&self, input: &Path) -> Result<Vec<PlannedAction>, String> {
-        let folder = tempfile::tempdir()
+        let folder = crate::base::private::folder()
             .map_err(|error| format!("cannot create a temporary folder: {error}"))?;
         let graph = folder.path().join("graph.xml");
         let running = Command::new(&self.crm_simulate)

@@ -13,6 +13,7 @@ use super::log::Log;
 use super::process::{self, Ended, Finished, Invocation};
 use super::reload::{self, Reload, Reloads};
 use super::{Agent, Callbacks, Pending, Run, Site};
+use crate::analysis::redact::Secrets;
 use crate::model::orders::{Operation, Outcome, ResultCode, Status};
 
 /// The provider whose agents are part of this binary.
@@ -202,6 +203,7 @@ impl Agent for Ocf {
                 let logged = log.lines(&stderr).into_bytes();
                 outcome = outcome.with_output(&[logged, stderr].concat());
             }
+            complete_reason(&mut outcome, &operation);
             if reload::is_compared(&operation, &outcome) {
                 outcome.restart_for = self.reload(&operation).await.restart_for;
             }
@@ -244,6 +246,25 @@ pub fn read_result(operation: &Operation, finished: Finished) -> Outcome {
     if outcome.is_no_failure() { outcome } else { outcome.with_output(&finished.stderr) }
 }
 
+/// Gives a failure without a reason the agent's last error line. Every user sees reasons, so secrets are taken out.
+fn complete_reason(outcome: &mut Outcome, operation: &Operation) {
+    if outcome.is_no_failure() {
+        return;
+    }
+    let reason = match outcome.reason.as_str() {
+        "" => last_error(&outcome.output),
+        given => given,
+    };
+    let reason = Secrets::of_parameters(&operation.parameters).take_out(reason);
+    outcome.reason = Outcome::new(outcome.code, outcome.status, reason).reason;
+}
+
+/// The last line of an agent's output that is marked as an error, without the mark.
+fn last_error(output: &str) -> &str {
+    let errors = output.lines().filter_map(|line| Some(line.split_once("ERROR:")?.1.trim()));
+    errors.rev().find(|error| !error.is_empty()).unwrap_or_default().trim_end_matches(':')
+}
+
 /// The agent's reason for its failure: the last line after `ocf-exit-reason:` in its standard error
 /// (OCF 1.1).
 fn exit_reason(stderr: &[u8]) -> String {
@@ -254,4 +275,34 @@ fn exit_reason(stderr: &[u8]) -> String {
     };
     let reason = text[at + PREFIX.len()..].lines().next().unwrap_or("").trim();
     reason.to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failure_has_the_exit_reason_or_the_last_error_and_no_password() {
+        let agent = "ocf:heartbeat:nginx".parse().expect("it is an agent");
+        let mut operation = Operation::alone(agent, "start");
+        operation.parameters.push(("db_pass".into(), "Sesame123".into()));
+        for (code, given, output, reason) in [
+            (
+                1,
+                "",
+                "ERROR: first\nMay 4 ERROR: unknown directive\nINFO: done\nERROR:",
+                "unknown directive",
+            ),
+            (1, "", "ERROR: cannot open:", "cannot open"),
+            (1, "", "ERROR: Sesame123 is refused", "(taken out) is refused"),
+            (1, "Sesame123 is refused", "ERROR: other", "(taken out) is refused"),
+            (1, "", "INFO: starting", ""),
+            (7, "", "ERROR: not running", ""),
+        ] {
+            let mut outcome =
+                Outcome::new(ResultCode(code), Status::Done, given).with_output(output.as_bytes());
+            complete_reason(&mut outcome, &operation);
+            assert_eq!(outcome.reason, reason, "{output}");
+        }
+    }
 }

@@ -123,13 +123,17 @@ const OUT_OF_MEMORY: &str = "/proc/self/oom_score_adj";
 /// Starts a program. That this one is to be ended last is not for what it starts: else the cluster's
 /// services would outlive everything on the machine but nothing would be left to end.
 fn spawn_unprotected(command: &mut Command) -> std::io::Result<Child> {
+    without_protection(OUT_OF_MEMORY.as_ref(), || command.spawn())
+}
+
+fn without_protection<T>(score: &Path, spawn: impl FnOnce() -> T) -> T {
     // A program inherits what holds for the whole process at this moment.
     static SPAWNS: Mutex<()> = Mutex::new(());
     let _alone = SPAWNS.lock().unwrap_or_else(PoisonError::into_inner);
-    let own = std::fs::read_to_string(OUT_OF_MEMORY).unwrap_or_default();
-    let is_protected = own.starts_with('-') && std::fs::write(OUT_OF_MEMORY, "0").is_ok();
-    let child = command.spawn();
-    if is_protected && let Err(error) = std::fs::write(OUT_OF_MEMORY, own.trim()) {
+    let own = std::fs::read_to_string(score).unwrap_or_default();
+    let is_protected = own.starts_with('-') && std::fs::write(score, "0").is_ok();
+    let child = spawn();
+    if is_protected && let Err(error) = std::fs::write(score, own.trim()) {
         tracing::warn!(%error, "this process is not protected any more when memory runs out");
     }
     child
@@ -240,5 +244,22 @@ impl<R: AsyncRead + AsFd + Unpin> Tail<R> {
         self.kept.extend_from_slice(&self.buffer[..count]);
         let excess = self.kept.len().saturating_sub(self.keep);
         self.kept.drain(..excess);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A file stands in for the kernel's, because even root may not lower that score in a container.
+    #[test]
+    fn the_protection_against_lack_of_memory_does_not_reach_services() {
+        let score = tempfile::NamedTempFile::new().unwrap();
+        let read = || std::fs::read_to_string(score.path()).unwrap();
+        for (own, inherited) in [("-900", "0"), ("0", "0"), ("300", "300")] {
+            std::fs::write(score.path(), own).unwrap();
+            assert_eq!(without_protection(score.path(), read), inherited);
+            assert_eq!(read(), own);
+        }
     }
 }

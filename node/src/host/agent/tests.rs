@@ -110,22 +110,6 @@ async fn what_an_agent_logs_is_told_with_its_failure() {
     assert_eq!(started.output, said, "each thing once, and nothing older");
 }
 
-/// Only root may give that protection.
-#[tokio::test]
-async fn what_protects_this_process_does_not_reach_services() {
-    let own = "/proc/self/oom_score_adj";
-    let before = std::fs::read_to_string(own).unwrap();
-    if std::fs::write(own, "-5").is_err() {
-        eprintln!("SKIPPED: this is for root");
-        return;
-    }
-    let script = r#"[ "$(cat /proc/self/oom_score_adj)" = 0 ]"#;
-    let outcome = run_script(script, operation("start", &[])).await;
-    assert_eq!(outcome.code, ResultCode::OK);
-    assert_eq!(std::fs::read_to_string(own).unwrap().trim(), "-5");
-    std::fs::write(own, before.trim()).unwrap();
-}
-
 #[tokio::test]
 async fn an_agent_that_did_not_describe_itself_once_is_asked_again() {
     let folder = tempfile::tempdir().unwrap();

@@ -1,6 +1,7 @@
 //! Log lines about events, quorum and the watchdog.
 
 use crate::api::types::EventText;
+use crate::base::text::for_log;
 use crate::model::cluster::event::Event;
 use crate::model::controller::WithoutQuorum;
 
@@ -46,6 +47,7 @@ pub(super) fn log(event: &Event) {
         node = node.as_deref(),
         controller,
         code,
-        "{text}"
+        "{}",
+        for_log(&text)
     );
 }

@@ -1,7 +1,6 @@
 //! Reads the certificates of a quorum device from the NSS databases in which Corosync's scripts keep them.
 
 use std::io;
-use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
@@ -41,7 +40,7 @@ fn read(
 
 fn export(database: &Path, nickname: &str) -> io::Result<Credentials> {
     // pk12util opens a database for writing, which the server's user must not do.
-    let copy = tempfile::Builder::new().permissions(PermissionsExt::from_mode(0o700)).tempdir()?;
+    let copy = crate::base::private::folder()?;
     for file in ["cert9.db", "key4.db"] {
         std::fs::write(copy.path().join(file), std::fs::read(database.join(file))?)?;
     }
