@@ -16,7 +16,7 @@ mod scenario;
 mod services;
 mod timeline;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use lockstep_engine::config::{NodeKind, ResolveError};
@@ -31,6 +31,7 @@ use crate::api::types::{Drill, DrillConditions};
 use crate::model::cluster::policy::guarded;
 use crate::model::cluster::sandbox::Sandbox;
 use crate::model::cluster::status;
+use crate::model::controller::forecast::obstacle_to_fencing;
 use crate::model::policy::Engine;
 use play::Play;
 use services::Services;
@@ -125,6 +126,20 @@ impl Baseline {
     /// If the engine cannot plan for a state on the way.
     pub fn play(&self, scenario: &Scenario) -> Result<Drill, DrillError> {
         catching(|| Play::new(self).run(scenario))
+    }
+
+    /// The online cluster nodes that could not be fenced, each with the reason. Without any device nothing runs, which
+    /// is a problem of its own.
+    pub(crate) fn unfenceable(&self) -> BTreeMap<String, String> {
+        let (options, state) = (&self.observed.config.options, &self.observed.state);
+        let members: Vec<&str> = status::members(self.cib()).collect();
+        if !options.fencing_enabled || !state.have_fencing || members.len() < 2 {
+            return BTreeMap::new();
+        }
+        let obstacle = |node: &str| {
+            Some((node.to_owned(), obstacle_to_fencing(self.sandbox.cluster(), node)?))
+        };
+        members.into_iter().filter_map(obstacle).collect()
     }
 
     fn cib(&self) -> &Document {

@@ -157,7 +157,9 @@ fn check(status: &Status) -> Outcome {
         _ => severe.join("; ").replace('|', "/"),
     };
     let line = match &status.reserve {
-        Some(reserve) if severe.is_empty() => format!("{line}; {}", reserve.text),
+        Some(reserve) if severe.is_empty() && !reserve.outdated => {
+            format!("{line}; {}", reserve.text)
+        }
         _ => line,
     };
     output::print(&format!("{word}: {line}\n"))?;

@@ -193,6 +193,14 @@ fn no_change_succeeds_without_a_quorum() {
     }
     cluster.until("lockstep status | grep 'NO QUORUM'");
 
+    // Pacemaker's tools describe this node's partition.
+    cluster.until(
+        "crm_mon -1 -r | grep 'partition WITHOUT quorum' && ! crm_mon -1 | grep 'Started n1'",
+    );
+    cluster.until("test \"$(crm_node -p)\" = 'n1'");
+    cluster.prints("crm_mon -1", "Node n2: UNCLEAN (offline)");
+    cluster.prints("cibadmin -Q", "have-quorum=\"0\"");
+
     // Most of them wait for some time, so they run together.
     let start = |line: &&'static str| (*line, cluster.command(line).spawn().unwrap());
     let running: Vec<_> = CHANGES.iter().chain(REFUSED).map(start).collect();

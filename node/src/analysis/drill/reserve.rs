@@ -1,6 +1,6 @@
 //! The reserve of a cluster: whether it survives the loss of any one machine, and what a change does to that.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use lockstep_engine::Severity;
@@ -66,14 +66,19 @@ impl Drill {
     }
 }
 
-/// Sums up the drills of single machines. A cluster of one machine has no reserve to speak of.
-pub(crate) fn summary(drills: &[Drill], at: i64) -> Option<Reserve> {
+/// Sums up the drills of single machines. A cluster of one machine has no reserve to speak of. The loss of a node that
+/// cannot be fenced is not survived, because nothing that follows it is recovered.
+pub(crate) fn summary(
+    drills: &[Drill],
+    unfenceable: &BTreeMap<String, String>,
+    at: i64,
+) -> Option<Reserve> {
     let machines: Vec<_> = drills
         .iter()
         .filter(|drill| drill.kind == DrillKind::Machine)
         .map(|drill| MachineReserve {
             node: drill.what.clone(),
-            survived: drill.is_survived(),
+            survived: drill.is_survived() && !unfenceable.contains_key(&drill.what),
             recovery_ms: drill.interrupted.last().map_or(0, |outage| outage.back_after_ms),
         })
         .collect();
@@ -127,6 +132,14 @@ pub(crate) fn problems(drills: &[Drill], onset: impl Fn(&Drill) -> Option<Onset>
         described(Problem::new(Severity::Notice, "A saved incident is not survived"), drill)
     });
     of_machines.into_iter().chain(of_incidents).collect()
+}
+
+/// The warning about a node that could not be fenced.
+pub(crate) fn cannot_be_fenced(node: &str, why: &str) -> Problem {
+    Problem::new(Severity::Warning, format!("{node} cannot be fenced"))
+        .because(&format!("{why}. If it is lost, recovery waits for an operator"))
+        .at(node)
+        .advised("repair its fence device, or add one with `lockstep fence create`")
 }
 
 /// Whether stopping a resource may reduce the reserve. Stopped services need none, so that takes a fence device or a

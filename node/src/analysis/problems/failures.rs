@@ -56,20 +56,24 @@ fn described(seen: &Seen<'_>, past: &Past, name: &str, all: &[Failure]) -> Probl
         return Problem::new(Severity::Warning, format!("{name} failed")).of(name);
     };
     let mut nodes: Vec<String> = Vec::new();
-    for failure in all {
+    // The sentence names one operation, so it names only the nodes on which that one failed.
+    let is_probe = |failure: &Failure| failure.key.ends_with("_monitor_0");
+    let alike =
+        all.iter().filter(|one| one.task == latest.task && is_probe(one) == is_probe(latest));
+    for failure in alike.clone() {
         if !nodes.contains(&failure.node) {
             nodes.push(failure.node.clone());
         }
     }
     let blocked = all.iter().any(|one| seen.cluster.state.resource_states[one.of].blocked);
-    let count = counted(seen, name, &nodes).max(all.len() as u64);
+    let count = counted(seen, name, &nodes).max(alike.count() as u64);
     let times = match count {
         INFINITY.. | 0 | 1 => String::new(),
         _ => format!(" {count} times"),
     };
     let on = listed(&nodes);
     let what = match latest.task.as_str() {
-        "monitor" if latest.key.ends_with("_monitor_0") => format!("could not be checked on {on}"),
+        "monitor" if is_probe(latest) => format!("could not be checked on {on}"),
         task => format!("{}{times} on {on}", failed(task)),
     };
     let running = running(seen, name);

@@ -1,6 +1,7 @@
 //! Problems of things that go round in circles: nodes that are fenced whenever they return, and repeated actions.
 
 use lockstep_engine::Severity;
+use lockstep_engine::explain::quoted;
 
 use super::past::FencingLoop;
 use super::{Past, Problem, Seen, failed};
@@ -31,7 +32,7 @@ pub(super) fn fenced_repeatedly(seen: &Seen<'_>, node: &str, past: &Past) -> Opt
         None => String::new(),
     };
     let fenced = format!("was fenced {count} times in {}", duration(latest_at - first_at));
-    let cleanup = format!("lockstep resource cleanup --node {node}");
+    let cleanup = format!("lockstep resource cleanup --node {}", quoted(node));
     let problem = if is_held {
         Problem::new(Severity::Error, format!("{node} is held out of the cluster"))
             .because(&format!("it {fenced}{why}"))

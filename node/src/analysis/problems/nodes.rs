@@ -1,7 +1,7 @@
 //! Problems of nodes: lost and fenced ones, and ones that run no resources.
 
 use lockstep_engine::Severity;
-use lockstep_engine::explain::{NodeExplanation, NodeFact, Why};
+use lockstep_engine::explain::{NodeExplanation, NodeFact, Why, quoted};
 
 use super::{Overview, Past, Problem, Seen, failed, loops};
 use crate::model::cluster::fencing_cause::FencingCause;
@@ -36,23 +36,34 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
     let name = &node.node;
     // A remote node or a guest is missing if its connection does not run, and that is a resource.
     let is_member = node.kind == "cluster node";
+    // A node that is away does not return by the end of its standby.
+    if is_member && facts().any(|fact| matches!(fact, NodeFact::Offline)) {
+        let is_standby = facts().any(|fact| matches!(fact, NodeFact::Standby));
+        let is_maintained = facts().any(|fact| matches!(fact, NodeFact::Maintenance));
+        let states =
+            [(is_standby, "; it is in standby"), (is_maintained, "; it is in maintenance")];
+        let states = states.into_iter().filter(|(holds, _)| *holds);
+        return Some(
+            states.fold(absent(seen, name, past), |problem, (_, state)| problem.continued(state)),
+        );
+    }
+    let word = quoted(name);
     facts().find_map(|fact| match fact {
         NodeFact::StandbyAfter { .. } => Some(
             Problem::new(Severity::Warning, format!("{name} runs nothing"))
                 .because("a service failed there (on-fail=standby)")
-                .helped_by(format!("lockstep resource cleanup --node {name}"))
+                .helped_by(format!("lockstep resource cleanup --node {word}"))
                 .advised("fix the cause, then:"),
         ),
         NodeFact::Standby => Some(
             Problem::new(Severity::Notice, format!("{name} is in standby"))
-                .helped_by(format!("lockstep node online {name}")),
+                .helped_by(format!("lockstep node online {word}")),
         ),
         NodeFact::Maintenance => Some(
             Problem::new(Severity::Notice, format!("{name} is in maintenance"))
                 .because("nothing is started, stopped or watched there")
-                .helped_by(format!("lockstep node ready {name}")),
+                .helped_by(format!("lockstep node ready {word}")),
         ),
-        NodeFact::Offline if is_member => Some(absent(seen, name, past)),
         NodeFact::NeverSeen if is_member => Some(
             Problem::new(Severity::Warning, format!("{name} has never joined the cluster"))
                 .helped_by("lockstep cluster token")
@@ -92,6 +103,9 @@ fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
         None => format!("{name} was fenced{by}, and has not come back"),
     };
     let mut problem = start(Problem::new(Severity::Warning, text));
+    if fencing.action == "off" {
+        problem = problem.advised(format!("to bring it back, switch {name} on. Then, there:"));
+    }
     if let Some(resource) = past.promoted_before(fencing) {
         problem = problem.advised(format!(
             "{resource} was promoted there, so its data may need a repair first. To bring the node back, on {name}:"
@@ -124,12 +138,13 @@ fn unfenced(node: &NodeExplanation, reason: &str, past: &Past) -> Problem {
     let problem = Problem::new(Severity::Error, format!("{name} may still run services"));
     let text = match (cannot, failed) {
         (Some(why), _) => format!("{reason}; {}", why.text()),
+        (None, Some(failed)) if failed.detail.is_empty() => format!("{reason}; fencing failed"),
         (None, Some(failed)) => format!("{reason}; fencing failed: {}", failed.detail),
         (None, None) => return problem.because(&format!("{reason}; it is being fenced")),
     };
     let problem = problem
         .because(&text)
-        .helped_by(format!("lockstep node confirm-down {name}"))
+        .helped_by(format!("lockstep node confirm-down {}", quoted(name)))
         .advised(format!("repair its fence device; or, if {name} is certainly off:"));
     // They are not recovered before it is fenced.
     let affects = node.running.clone();

@@ -342,3 +342,16 @@ fn a_device_that_only_fences_the_last_node_may_be_stopped() {
         assert!(is_down(n2, "n2") && is_down(n2, "n1 n2"), "n1 cannot fence n2: {n2:?}");
     }
 }
+
+#[test]
+fn a_node_that_is_away_is_not_told_to_leave_standby() {
+    let standby =
+        format!(r#"<instance_attributes id="a">{}</instance_attributes>"#, pair("standby", "on"));
+    let left = r#"in_ccm="0" crmd="0" join="down" expected="down""#;
+    assert_eq!(
+        Told { n2: (&standby, left), ..Told::default() }.lines(&[]),
+        [
+            "Notice: n2 is shut down; it is in standby → to bring it back, on n2: systemctl start lockstep"
+        ]
+    );
+}

@@ -1,6 +1,6 @@
 //! The results of drills as text for people, the worst first.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::analysis::drill::{duration_text, listed, reserve};
 use crate::api::types::{Drill, DrillKind, Outage};
@@ -15,7 +15,7 @@ const SHORTEST_MS: u64 = 50;
 
 /// An overview of all drills.
 pub(super) fn all(drills: &[Drill]) -> String {
-    let mut text = match reserve::summary(drills, 0) {
+    let mut text = match reserve::summary(drills, &BTreeMap::new(), 0) {
         Some(reserve) => format!("The cluster {}.\n", reserve.text),
         None => "The cluster has no second machine that could take over.\n".to_owned(),
     };

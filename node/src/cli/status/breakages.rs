@@ -1,4 +1,4 @@
-//! Tests ten typical outages: the first line of the status names the cause, and a command helps.
+//! Tests typical outages: the first line of the status names the cause, and a command helps.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::text::{Look, text};
 use crate::analysis::problems::{self, Past};
-use crate::api::types::{ResourceStatus, Status};
+use crate::api::types::{Reserve, ResourceStatus, Status};
 use crate::model::cluster::fencings::FencingRecord;
 use crate::model::cluster::view;
 use crate::server::driver::{OwnFacts, Voters};
@@ -16,6 +16,8 @@ use crate::server::http::problems::Known;
 
 /// 2026-05-04 12:00:00 UTC.
 const NOW: i64 = 1_777_896_000;
+
+const SURVIVES: &str = "survives the loss of any one machine";
 
 const FENCED: &str = r#"in_ccm="false" crmd="offline" join="down" expected="down""#;
 const UP: &str = r#"in_ccm="1" crmd="1" join="member" expected="member""#;
@@ -38,8 +40,8 @@ struct Breakage {
     n2: &'static str,
     fencings: Vec<(i64, String)>,
     silent: &'static [&'static str],
-    /// The node of another controller whose disk is full.
-    full: Option<&'static str>,
+    /// What the controller of n3 knows.
+    facts: Option<OwnFacts>,
     no_quorum: Option<&'static str>,
     disk_full: bool,
     first_line: &'static str,
@@ -68,7 +70,7 @@ impl Default for Breakage {
             n2: UP,
             fencings: Vec::new(),
             silent: &[],
-            full: None,
+            facts: None,
             no_quorum: None,
             disk_full: false,
             first_line: "",
@@ -125,8 +127,8 @@ fn before_fencing(n2: &str, history: &str) -> String {
     )
 }
 
-fn full_disk(node: &str) -> OwnFacts {
-    OwnFacts { node: node.to_owned(), disk_full: true, ..OwnFacts::default() }
+fn n3() -> OwnFacts {
+    OwnFacts { node: "n3".to_owned(), ..OwnFacts::default() }
 }
 
 impl Breakage {
@@ -181,10 +183,15 @@ impl Breakage {
         });
         let silent: BTreeMap<String, i64> =
             self.silent.iter().map(|node| ((*node).to_owned(), NOW - 30)).collect();
+        let error = || ("10.0.0.2:4748".to_owned(), "No route to host".to_owned());
+        let errors = silent.keys().map(|node| (node.clone(), error())).collect();
+        let reserve =
+            Reserve { text: SURVIVES.into(), at: NOW, outdated: false, machines: Vec::new() };
         let known = Known {
             overview: problems::overview(&cib, now, &Past::told(fencings, NOW)),
-            voters: Voters { count: 3, silent },
-            facts: self.full.map(full_disk).into_iter().collect(),
+            voters: Voters { count: 3, silent, errors },
+            facts: self.facts.iter().cloned().collect(),
+            reserve: Some((reserve, Vec::new())),
             ..Known::default()
         };
         known.judge(&mut status);
@@ -241,7 +248,10 @@ fn the_first_line_names_what_is_wrong() {
             what: "a controller hangs",
             silent: &["n2"],
             first_line: "The controller of n2 does not answer",
-            says: &["2 of 3 controllers answer, and one more failure stops the cluster"],
+            says: &[
+                "2 of 3 controllers answer, and one more failure stops the cluster",
+                "n2 at 10.0.0.2:4748: No route to host",
+            ],
             ..whole()
         },
         Breakage {
@@ -249,7 +259,11 @@ fn the_first_line_names_what_is_wrong() {
             silent: &["n2", "n3"],
             no_quorum: Some("2 of 3 controllers are needed, but only 1 answers"),
             first_line: "NO QUORUM",
-            says: &["2 of 3 controllers are needed", "Resources on n1 (elsewhere: unknown)"],
+            says: &[
+                "2 of 3 controllers are needed",
+                "Resources on n1 (elsewhere: unknown)",
+                "open that TCP port",
+            ],
             ..whole()
         },
         Breakage {
@@ -290,6 +304,31 @@ fn the_first_line_names_what_is_wrong() {
             ..whole()
         },
         Breakage {
+            what: "a disk fills up",
+            facts: Some(OwnFacts {
+                free_space: Some(("/var/lib/my cluster".into(), 3 << 20)),
+                ..n3()
+            }),
+            first_line: "The disk of n3 is nearly full",
+            says: &["3 MiB are left", "df -h '/var/lib/my cluster'"],
+            ..whole()
+        },
+        Breakage {
+            what: "a node with services is missing after a power failure",
+            facts: Some(OwnFacts { awaited: [("n1".into(), 20)].into(), ..n3() }),
+            first_line: "The cluster waits for n1",
+            says: &["ERROR", "lost in 20 s", "down because of it: web", "started on n1 (unknown)"],
+            ..whole()
+        },
+        Breakage {
+            what: "a service waits for a missing node",
+            web: History::None,
+            facts: Some(OwnFacts { awaited: [("n2".into(), 20)].into(), ..n3() }),
+            first_line: "The cluster waits for n2",
+            says: &["ERROR", "down because of it: web"],
+            ..whole()
+        },
+        Breakage {
             what: "the disk is full",
             disk_full: true,
             first_line: "The disk of n1 is full",
@@ -298,7 +337,7 @@ fn the_first_line_names_what_is_wrong() {
         },
         Breakage {
             what: "the disk of another controller is full",
-            full: Some("n3"),
+            facts: Some(OwnFacts { disk_full: true, ..n3() }),
             first_line: "The disk of n3 is full",
             says: &["free some space on n3"],
             ..whole()
@@ -308,6 +347,7 @@ fn the_first_line_names_what_is_wrong() {
         let text = text(&case.status(), &Look { width: 500, colour: false });
         let first = text.lines().next().unwrap_or_default();
         assert_eq!(first, case.first_line, "{}:\n{text}", case.what);
+        assert_ne!(text.contains(SURVIVES), text.contains("ERROR"), "{}:\n{text}", case.what);
         for said in case.says {
             assert!(text.contains(said), "{}: no {said:?} in\n{text}", case.what);
         }

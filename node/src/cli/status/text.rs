@@ -203,9 +203,8 @@ fn write_text(out: &mut String, status: &Status, look: Look) -> std::fmt::Result
         controller.id, controller.node, controller.role, controller.applied, controller.commit
     );
     write_after(out, "", 0, &this, look)?;
-    if let Some(reserve) = &status.reserve {
-        let outdated = if reserve.outdated { " (checking the latest change)" } else { "" };
-        write_after(out, "", 0, &format!("The cluster {}{outdated}", reserve.text), look)?;
+    if let Some(reserve) = status.reserve.as_ref().filter(|reserve| !reserve.outdated) {
+        write_after(out, "", 0, &format!("The cluster {}", reserve.text), look)?;
     }
     writeln!(out, "\nNodes")?;
     for node in &status.nodes {
@@ -259,7 +258,8 @@ fn fencing_text(record: &FencingText) -> String {
     let FencingText { target, action, by, succeeded, detail, device, .. } = record;
     let requested = by.as_ref().map_or_else(String::new, |by| format!(", requested by {by}"));
     if !succeeded {
-        return format!("{action} of {target} FAILED{requested}: {detail}");
+        let why = if detail.is_empty() { String::new() } else { format!(": {detail}") };
+        return format!("{action} of {target} FAILED{requested}{why}");
     }
     let done = match action.as_str() {
         "off" => "switched off",
@@ -298,10 +298,6 @@ pub(in crate::cli) fn node_state(node: &NodeStatus) -> String {
 /// Where a resource runs: `promoted on n1, started on n2, n3`. On a lost node it may run until that
 /// is fenced, and is marked as unclean, as in `crm_mon`.
 pub(in crate::cli) fn whereabouts(resource: &ResourceStatus, status: &Status) -> String {
-    let is_lost = |name: &str| {
-        let mut nodes = status.nodes.iter();
-        nodes.any(|node| node.name == name && !node.online)
-    };
     // An action under way says more than the last known state.
     let mut changing: Vec<(&str, &str)> = Vec::new();
     for action in status.plan.iter().flat_map(under_way) {
@@ -320,7 +316,11 @@ pub(in crate::cli) fn whereabouts(resource: &ResourceStatus, status: &Status) ->
             continue;
         }
         let failed = if active.failed { " FAILED" } else { "" };
-        let lost = if is_lost(&active.node) { " (UNCLEAN)" } else { "" };
+        let lost = match status.nodes.iter().find(|node| node.name == active.node) {
+            Some(node) if !node.online => " (UNCLEAN)",
+            Some(node) if node.states.iter().any(|state| state == UNKNOWN) => " (unknown)",
+            _ => "",
+        };
         add(&active.role, format!("{}{failed}{lost}", active.node));
     }
     for (node, word) in &changing {

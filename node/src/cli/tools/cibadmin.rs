@@ -435,7 +435,11 @@ fn erase(cib: &mut Document, is_file: bool) {
 }
 
 fn query(arguments: &Args, answer: &mut Answer) -> Outcome {
-    let cib = arguments.place.store()?.cib_with_pending()?;
+    let store = arguments.place.store()?;
+    let mut cib = store.cib_with_pending()?;
+    if matches!(store, super::store::Store::Cluster(_)) {
+        super::installed::word_node_states(&mut cib);
+    }
     if let Some(form) = &arguments.show_access {
         let user = arguments.user.as_deref();
         let user = user.ok_or_else(|| Failure::new(Exit::Usage, "--show-access needs --user"))?;

@@ -2,6 +2,7 @@
 //! the one for answers.
 
 use lockstep_engine::parse::Document;
+use lockstep_engine::places;
 use lockstep_engine::schema::{self, Version};
 
 use crate::host::schemas::{answer_schema, cib_schema};
@@ -88,6 +89,24 @@ fn trim_tickets(answer: &mut Document) {
     }
 }
 
+/// Writes the states of nodes in the words of Pacemaker before 2.1.7, if its schemas are installed. Programs of that
+/// time, such as DRBD's fence handlers, take a node whose state is a time for a lost one.
+pub(super) fn word_node_states(cib: &mut Document) {
+    if knows_older_names_only() {
+        without_times(cib);
+    }
+}
+
+fn without_times(cib: &mut Document) {
+    for state in places::node_states(cib).collect::<Vec<_>>() {
+        for (name, up, down) in [("in_ccm", "true", "false"), ("crmd", "online", "offline")] {
+            if let Some(since) = cib.attr(state, name).and_then(|text| text.parse::<i64>().ok()) {
+                cib.set_attr(state, name, if since > 0 { up } else { down });
+            }
+        }
+    }
+}
+
 /// Has a CIB name a schema that is installed, if it is valid in it.
 pub(super) fn declare(cib: &mut Document) {
     if let Some(newest) = cib_schema() {
@@ -122,6 +141,19 @@ mod tests {
         let fitted = answer.to_xml();
         assert!(fitted.contains("2.28") && !fitted.contains("removed"), "{fitted}");
         assert!(fitted.contains("<group maintenance"), "{fitted}");
+    }
+
+    #[test]
+    fn older_programs_get_the_states_of_nodes_in_words() {
+        let mut cib = parse(
+            r#"<cib><status><node_state in_ccm="17" crmd="17"/><node_state in_ccm="0" crmd="0"/>
+            <node_state in_ccm="true"/></status></cib>"#,
+        );
+        without_times(&mut cib);
+        let states: Vec<_> = places::node_states(&cib)
+            .map(|state| ["in_ccm", "crmd"].map(|name| cib.attr(state, name).unwrap_or("-")))
+            .collect();
+        assert_eq!(states, [["true", "online"], ["false", "offline"], ["true", "-"]]);
     }
 
     #[test]

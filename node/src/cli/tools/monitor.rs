@@ -143,7 +143,8 @@ pub(super) fn run(mut arguments: Args, answer: &mut Answer) -> Outcome {
 fn watch(arguments: &Args, store: &Store, live: &Live) -> Outcome {
     let mut after = 0;
     loop {
-        output::print(&format!("{CLEAR}{}", show(arguments, store)?))?;
+        let page = show(arguments, store)?;
+        output::print_raw(&format!("{CLEAR}{}", crate::base::text::for_terminal(&page)))?;
         after = live.brief_status()?.controller.applied.max(after);
         live.ask(|client| client.events(after, WAIT_MS))?;
     }
@@ -170,6 +171,10 @@ fn show(arguments: &Args, store: &Store) -> Result<String, Failure> {
     let request = output::request();
     let fenced = status.as_ref().map_or_else(Vec::new, fenced);
     let leader = match &status {
+        // As under Pacemaker, a partition without quorum has a DC of its own. Monitoring looks for that line.
+        Some(status) if cib.attr(cib.root(), "have-quorum") == Some("0") => {
+            Some(status.controller.node.clone())
+        }
         Some(status) => status.controller.leader_node.clone(),
         None => dc(&cib),
     };

@@ -4,10 +4,12 @@ use lockstep_engine::graph::GraphAction;
 
 use super::assignment::Assignment;
 use super::fencing::{self, resets};
-use crate::model::cluster::{Cluster, action};
-use crate::model::orders::{Device, TARGET, Work};
+use crate::base::text::listed;
+use crate::model::cluster::{Cluster, action, attributes, view};
+use crate::model::orders::{Attempt, Device, Operation, TARGET, Work};
+use crate::model::sbd::{self, Pill};
 
-/// How a node is fenced if the first attempt succeeds.
+/// How a node is fenced if the first device works that is not known to fail.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum FenceMethod {
     /// With this device, after a delay of this mean length.
@@ -23,20 +25,64 @@ pub(crate) fn fence_method(action: &GraphAction, cluster: &Cluster) -> Result<Fe
     }
     let first = match fencing::assign(action, cluster, |_| true) {
         Assignment::Impossible(reason) => return Err(reason),
-        Assignment::Executor { work: Work::Operate(operation), .. } => Some(operation),
-        Assignment::Executor { work: Work::Fence(fencing), .. } => {
-            fencing.attempts().next().map(|attempt| attempt.operation.clone())
-        }
-        Assignment::Executor { .. } => None,
+        Assignment::Executor { work, .. } => first_that_works(work, cluster)?,
     };
-    let first = first.ok_or("there is no fence device to try")?;
     let target = first.parameter(TARGET).unwrap_or_default();
     let (least_ms, most_ms) = Device::new(&first.parameters).delay_ms(target);
     let delay_ms = least_ms.midpoint(most_ms).saturating_add(first.start_delay_ms);
     Ok(FenceMethod::Device { id: first.resource, delay_ms })
 }
 
+/// Why a node could not be fenced if it were lost now.
+pub(crate) fn obstacle_to_fencing(cluster: &Cluster, target: &str) -> Option<String> {
+    fence_method(&action::fencing(cluster.cib(), target), cluster).err()
+}
+
 /// Whether the controller on `survivor` can switch a node off, as it must before it takes over without a majority.
 pub(crate) fn can_switch_off(cluster: &Cluster, survivor: &str, target: &str) -> bool {
-    fencing::switch_off(&action::fencing(cluster.cib(), target), cluster, survivor).is_ok()
+    let work = fencing::switch_off(&action::fencing(cluster.cib(), target), cluster, survivor);
+    work.and_then(|work| first_that_works(work, cluster)).is_ok()
+}
+
+/// The first device of the first level in which no device is known to fail. The error has the reason of each level.
+fn first_that_works(work: Work, cluster: &Cluster) -> Result<Operation, String> {
+    let levels = match work {
+        Work::Operate(operation) => vec![vec![Attempt { operation, required: true }]],
+        Work::Fence(fencing) => fencing.levels,
+        _ => Vec::new(),
+    };
+    let mut reasons = Vec::new();
+    for level in levels {
+        let mut required = level.iter().filter(|attempt| attempt.required);
+        match required.find_map(|attempt| known_fault(&attempt.operation, cluster)) {
+            Some(reason) => reasons.push(reason),
+            None => {
+                if let Some(first) = level.into_iter().next() {
+                    return Ok(first.operation);
+                }
+            }
+        }
+    }
+    Err(if reasons.is_empty() {
+        "there is no fence device to try".into()
+    } else {
+        reasons.join("; ")
+    })
+}
+
+/// Why a device would fail: its target reads no pills, or the device's start has failed and it runs nowhere.
+fn known_fault(operation: &Operation, cluster: &Cluster) -> Option<String> {
+    if operation.agent.kind == sbd::BUILT_IN {
+        return Pill::for_order(operation, "").err().map(|error| error.to_string());
+    }
+    let (cib, device) = (cluster.cib(), &operation.resource);
+    let count = format!("fail-count-{device}#start_0");
+    let failed =
+        cluster.nodes().keys().filter(|node| attributes::transient(cib, node, &count).is_some());
+    let failed: Vec<String> = failed.cloned().collect();
+    let works = || {
+        let resources = view::resources(cib).into_iter().filter(|resource| resource.id == *device);
+        resources.flat_map(|resource| resource.active).any(|activity| !activity.failed)
+    };
+    (!failed.is_empty() && !works()).then(|| format!("{device} fails on {}", listed(&failed)))
 }

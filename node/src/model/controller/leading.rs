@@ -475,29 +475,49 @@ impl Controller {
         }
     }
 
-    /// Declares nodes lost that have been absent for too long.
-    fn watch_absent_nodes(&mut self, now: Moment, out: &mut Vec<Effect>) {
-        let Some(leading) = &mut self.leading else {
-            return;
+    /// The online nodes whose executors are not connected to this leader, each with the time at which it counts as lost.
+    fn absent_nodes(&self) -> Vec<(String, u64)> {
+        let Some(leading) = &self.leading else {
+            return Vec::new();
         };
         let appears_within_ms =
             appears_within_ms(self.followed.saw_cluster_at_work(), &self.settings);
         let appears_until_ms =
             (self.started_ms.unwrap_or_default()).saturating_add(appears_within_ms);
-        for (node, record) in self.cluster.nodes() {
-            if !record.online || self.peers.contains_key(node) {
-                continue;
-            }
-            let patience_ms = self.settings.node_lost_ms;
-            let gone_since_ms = self.absent_since_ms.get(node);
+        let patience_ms = self.settings.node_lost_ms;
+        let absent = self
+            .cluster
+            .nodes()
+            .iter()
+            .filter(|(node, record)| record.online && !self.peers.contains_key(*node));
+        let with_deadlines = absent.map(|(node, _)| {
             // While another controller was leader, its absence here did no harm, and there was no need to reconnect.
-            let lost_at_ms = gone_since_ms
+            let lost_at_ms = (self.absent_since_ms.get(node))
                 .map_or(appears_until_ms, |since| since.saturating_add(patience_ms))
                 .max(leading.since_ms.saturating_add(patience_ms / 2));
+            (node.clone(), lost_at_ms)
+        });
+        with_deadlines.collect()
+    }
+
+    /// The nodes without which this leader makes no plan, each with the seconds until it counts as lost.
+    pub(crate) fn awaited_nodes(&self, now: Moment) -> BTreeMap<String, u64> {
+        let left_s = |at_ms: u64| at_ms.saturating_sub(now.monotonic_ms).div_ceil(1_000);
+        self.absent_nodes().into_iter().map(|(node, at_ms)| (node, left_s(at_ms))).collect()
+    }
+
+    /// Declares nodes lost that have been absent for too long.
+    fn watch_absent_nodes(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let absent = self.absent_nodes();
+        let Some(leading) = &mut self.leading else {
+            return;
+        };
+        for (node, lost_at_ms) in absent {
+            let incarnation = self.cluster.nodes()[&node].incarnation;
             let following = leading.nodes.entry(node.clone()).or_default();
             if now.monotonic_ms >= lost_at_ms && !following.proposed_change {
                 following.proposed_change = true;
-                out.push(propose(now, lost(node, record.incarnation, false)));
+                out.push(propose(now, lost(&node, incarnation, false)));
             }
         }
     }

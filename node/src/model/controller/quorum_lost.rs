@@ -16,6 +16,7 @@
 //! If a stop fails, or not everything is done in time, resources may still be running here, and the
 //! node has to fence itself. With the policy `fence`, it also does so after its stops.
 
+mod partition;
 mod plan;
 mod steps;
 #[cfg(test)]

@@ -40,7 +40,8 @@ struct Version {
     epoch: Epoch,
     updates: u64,
     plan: u64,
-    voters: Voters,
+    /// The number of voters, and the nodes of the silent ones.
+    voters: (usize, Vec<String>),
     leads: bool,
     is_busy: bool,
 }
@@ -52,7 +53,7 @@ impl Version {
             epoch: cluster.epoch(),
             updates: status::number(cluster.cib(), "num_updates"),
             plan: cluster.planned(),
-            voters,
+            voters: (voters.count, voters.silent.into_keys().collect()),
             leads: view.leads(),
             is_busy: cluster.wanted().is_some()
                 || cluster.transition().is_none_or(|plan| !plan.is_over()),
@@ -78,6 +79,8 @@ struct Results {
     played: Option<(Version, i64)>,
     /// The drills that every controller plays, all for that state.
     shown: Vec<Drill>,
+    /// The nodes that could not be fenced in that state, each with the reason.
+    unfenceable: BTreeMap<String, String>,
     /// The other drills by their names, each with its round.
     others: BTreeMap<String, (u64, Drill)>,
     /// When alarming drills became so, if this process saw that.
@@ -150,9 +153,9 @@ impl CoreHandle {
         let conditions = self.drill_conditions().await?;
         let prepare = move || {
             let baseline = Baseline::new(cib, now, conditions)?;
-            Ok((baseline.scenarios(), Arc::new(baseline)))
+            Ok((baseline.scenarios(), baseline.unfenceable(), Arc::new(baseline)))
         };
-        let (scenarios, baseline) = pace.run(prepare).await?;
+        let (scenarios, unfenceable, baseline) = pace.run(prepare).await?;
         let (first, mut others): (Vec<_>, Vec<_>) =
             scenarios.into_iter().partition(|one| one.kind <= DrillKind::Group);
         // These are finished in spite of further changes. Otherwise a restless cluster would never have a result.
@@ -160,7 +163,11 @@ impl CoreHandle {
         for scenario in first {
             shown.push(pace.play(&baseline, scenario).await?);
         }
-        self.drills.lock().begin_round(version.clone(), now.seconds, shown, onset.as_ref());
+        {
+            let mut results = self.drills.lock();
+            results.begin_round(version.clone(), now.seconds, shown, onset.as_ref());
+            results.unfenceable = unfenceable;
+        }
         if version.leads {
             others.clear();
         }
@@ -235,12 +242,15 @@ impl CoreHandle {
         let (_, at) = results.played.as_ref()?;
         let summary = Reserve {
             outdated: !results.is_for(&version),
-            ..reserve::summary(&results.shown, *at)?
+            ..reserve::summary(&results.shown, &results.unfenceable, *at)?
         };
-        Some((
-            summary,
-            reserve::problems(&results.shown, |drill| results.onsets.get(&drill.what).cloned()),
-        ))
+        let unfenceable = results.unfenceable.iter();
+        let mut problems: Vec<_> =
+            unfenceable.map(|(node, why)| reserve::cannot_be_fenced(node, why)).collect();
+        problems.extend(reserve::problems(&results.shown, |drill| {
+            results.onsets.get(&drill.what).cloned()
+        }));
+        Some((summary, problems))
     }
 }
 

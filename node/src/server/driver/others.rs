@@ -4,6 +4,7 @@
 //! an action back. Each controller asks the others for that, so that it makes no difference which one an operator asks.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -30,6 +31,10 @@ const ANSWER_TIME: Duration = Duration::from_millis(500);
 pub(crate) struct OwnFacts {
     pub(crate) node: String,
     pub(crate) disk_full: bool,
+    /// The data folder, with the bytes that are free there.
+    pub(crate) free_space: Option<(String, u64)>,
+    /// The nodes that it waits for as the leader, each with the seconds until it counts as lost.
+    pub(crate) awaited: BTreeMap<String, u64>,
     /// The lifetime that is left to this node's certificate, in seconds.
     pub(crate) certificate_left: Option<i64>,
     /// Controllers that refuse connections, with their reasons.
@@ -76,19 +81,23 @@ impl CoreHandle {
     }
 
     async fn own_facts(&self) -> OwnFacts {
-        let known = self
-            .ask(|view| (view.config(), view.time().seconds, view.held(), view.repeated()))
-            .await;
-        let Some((config, now, held, repeated)) = known else {
+        let known = self.ask(|view| {
+            (view.config(), view.time().seconds, view.held(), view.repeated(), view.awaited())
+        });
+        let Some((config, now, held, repeated, awaited)) = known.await else {
             return OwnFacts::default();
         };
         let node = config.node.clone();
-        let until = tokio::task::spawn_blocking(move || Files::of_config(&config).good_until());
-        let until = until.await.ok().and_then(Result::ok).filter(|until| *until > 0);
+        let read =
+            move || (Files::of_config(&config).good_until().ok(), free_space(&config.data_dir));
+        let (until, free_space) = tokio::task::spawn_blocking(read).await.unwrap_or_default();
+        let until = until.filter(|until| *until > 0);
         let Findings { remarks, link_numbers, blocked, .. } = self.board.borrow().clone();
         OwnFacts {
             node,
             disk_full: self.is_disk_full(),
+            free_space,
+            awaited,
             certificate_left: until.map(|until| until - now),
             refused: self.refused_connections(),
             links: self.link_states(),
@@ -110,4 +119,9 @@ impl CoreHandle {
         let body = serde_json::to_vec(&self.own_facts().await).unwrap_or_default();
         Answer { code: 200, body }
     }
+}
+
+fn free_space(folder: &Path) -> Option<(String, u64)> {
+    let system = rustix::fs::statvfs(folder).ok()?;
+    Some((folder.display().to_string(), system.f_bavail.saturating_mul(system.f_frsize)))
 }

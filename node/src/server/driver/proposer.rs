@@ -355,7 +355,14 @@ async fn keep(id: NodeId, address: String, line: Arc<Mutex<Line>>, dialling: Arc
     let clock = Clock::start();
     loop {
         let stream = dialling.links.others.routes.connect(&address);
-        if let Ok(link) = connect(id, stream, dialling.heartbeat, &dialling).await {
+        let link = connect(id, stream, dialling.heartbeat, &dialling).await.inspect_err(|error| {
+            let why = match error {
+                fabric::GreetingError::Slow => "no answer".to_owned(),
+                error => error.to_string(),
+            };
+            dialling.silence.cannot_connect(id, clock.unix_s(), &address, why);
+        });
+        if let Ok(link) = link {
             dialling.silence.ends(id);
             let Link { send, mut receive } = link;
             lock(&line).send = Some(send);

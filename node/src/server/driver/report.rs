@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::graph::GraphActionKind;
+use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
 use super::core::Core;
@@ -81,6 +82,16 @@ impl<'c> View<'c> {
     /// The actions that this leader repeats with pauses.
     pub(super) fn repeated(&self) -> Vec<crate::model::controller::Repeated> {
         self.core.controller.repeated()
+    }
+
+    /// Configuration and status of this node's partition; `None` while there is a leader.
+    pub(crate) fn partition(&self) -> Option<Document> {
+        self.core.controller.partition(self.now())
+    }
+
+    /// The nodes that this leader waits for, each with the seconds until it counts as lost.
+    pub(super) fn awaited(&self) -> BTreeMap<String, u64> {
+        self.core.controller.awaited_nodes(self.now())
     }
 
     /// The present time.

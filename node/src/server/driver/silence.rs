@@ -20,16 +20,40 @@ pub(crate) struct Voters {
     pub(crate) count: usize,
     /// The nodes of those that do not answer, and since when, in seconds since the epoch.
     pub(crate) silent: BTreeMap<String, i64>,
+    /// For those of them that cannot be connected to: the address, and the error.
+    pub(crate) errors: BTreeMap<String, (String, String)>,
 }
 
-/// Since when each silent controller has not answered, in seconds since the epoch.
+/// A controller that does not answer.
+#[derive(Clone, Debug)]
+struct Silent {
+    /// In seconds since the epoch.
+    since: i64,
+    /// The address and the error of the latest attempt to connect.
+    error: Option<(String, String)>,
+}
+
+/// The silent controllers.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Silence(Arc<Mutex<BTreeMap<NodeId, i64>>>);
+pub(crate) struct Silence(Arc<Mutex<BTreeMap<NodeId, Silent>>>);
 
 impl Silence {
     /// A connection ended, or could not be established.
     pub(super) fn begins(&self, id: NodeId, now: i64) {
-        self.lock().entry(id).or_insert(now);
+        self.lock().entry(id).or_insert(Silent { since: now, error: None });
+    }
+
+    /// Records why a connection could not be established, and logs that unless the controller is merely restarting.
+    pub(super) fn cannot_connect(&self, id: NodeId, now: i64, address: &str, error: String) {
+        let mut all = self.lock();
+        let silent = all.entry(id).or_insert(Silent { since: now, error: None });
+        if now - silent.since < SILENT_S {
+            return;
+        }
+        if silent.error.is_none() {
+            tracing::warn!(controller = id, address, error, "cannot connect to a controller");
+        }
+        silent.error = Some((address.to_owned(), error));
     }
 
     /// The controller answers, or is none any more.
@@ -38,13 +62,13 @@ impl Silence {
     }
 
     /// The controllers that have not answered for some seconds.
-    fn at(&self, now: i64) -> BTreeMap<NodeId, i64> {
+    fn at(&self, now: i64) -> BTreeMap<NodeId, Silent> {
         let all = self.lock();
-        let long = all.iter().filter(|(_, since)| now - **since >= SILENT_S);
-        long.map(|(id, since)| (*id, *since)).collect()
+        let long = all.iter().filter(|(_, silent)| now - silent.since >= SILENT_S);
+        long.map(|(id, silent)| (*id, silent.clone())).collect()
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, i64>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, Silent>> {
         // No code panics while it holds the lock.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -67,9 +91,11 @@ impl CoreHandle {
         let silent = self.silence.at(self.freshness.clock.unix_s()).into_iter();
         let silent = silent.filter(|(id, _)| members.voters.contains(id));
         let name = |id| members.names.get(&id).cloned().unwrap_or_default();
-        Voters {
-            count: members.voters.len(),
-            silent: silent.map(|(id, since)| (name(id), since)).collect(),
+        let mut voters = Voters { count: members.voters.len(), ..Voters::default() };
+        for (id, Silent { since, error }) in silent {
+            voters.silent.insert(name(id), since);
+            voters.errors.extend(error.map(|error| (name(id), error)));
         }
+        voters
     }
 }

@@ -3,16 +3,21 @@
 mod remarks;
 
 use lockstep_engine::Severity;
+use lockstep_engine::explain::quoted;
 use lockstep_engine::parse::Document;
 
 use crate::analysis::problems::{self, Overview, Past, Problem};
-use crate::api::types::{Headline, Reserve, ResourceStatus, Status, TroubleText, severity_text};
+use crate::api::types::{
+    Headline, Reserve, ResourceStatus, Status, TroubleText, UNKNOWN, severity_text,
+};
 use crate::model::controller::Outlook;
 use crate::server::driver::{CoreHandle, OwnFacts, Voters};
 
 /// A certificate is renewed when a third of its lifetime is left. With as little as this left,
 /// renewal must have failed for a long time.
 const CERTIFICATE_SHORT_S: i64 = 14 * 24 * 60 * 60;
+/// Less free space than this in a data folder is a warning, in bytes.
+const LITTLE_SPACE: u64 = 100 << 20;
 
 /// A status with all problems; if a CIB is given, only as far as that shows them.
 pub(super) async fn with_problems(
@@ -69,15 +74,25 @@ impl Known {
         let mut all = of_controller(status);
         let is_full = facts.iter().any(|facts| facts.disk_full);
         all.extend(status.no_quorum.as_ref().map(|why| {
-            let since = voters.silent.values().min().copied();
+            let since = lost_majority_at(&voters);
             let nodes = voters.silent.keys().cloned().collect();
             let problem = Problem::new(Severity::Error, "NO QUORUM").because(why);
+            let problem = voters.errors.iter().fold(problem, |problem, (node, error)| {
+                problem.continued(&format!("; {}", unreachable(node, error)))
+            });
             with_way_to_quorum(Problem { since, nodes, ..problem }, outlook, is_full)
         }));
         for facts in &facts {
             // Its own disk is part of the status.
             if facts.disk_full && facts.node != status.controller.node {
                 all.push(disk_full(&facts.node));
+            }
+            let free_space = facts.free_space.as_ref().filter(|_| !facts.disk_full);
+            all.extend(
+                free_space.and_then(|(folder, bytes)| little_space(&facts.node, folder, *bytes)),
+            );
+            for (node, left_s) in &facts.awaited {
+                all.push(awaited(node, *left_s, &starting, status));
             }
             all.extend(facts.certificate_left.and_then(|left| certificate(&facts.node, left)));
             for (node, why) in &facts.refused {
@@ -90,9 +105,14 @@ impl Known {
             add_reasons(status, facts);
         }
         all.extend(problems);
-        add_silent(&mut all, &voters);
+        if status.no_quorum.is_none() {
+            add_silent(&mut all, &voters);
+        }
         if let Some((reserve, problems)) = reserve {
-            status.reserve = Some(reserve);
+            // Drills begin with a cluster that works. Their good news does not hold for one that does not.
+            let is_failing = all.iter().any(|problem| problem.severity == Severity::Error);
+            let is_survived = reserve.machines.iter().all(|machine| machine.survived);
+            status.reserve = (!(is_failing && is_survived)).then_some(reserve);
             all.extend(problems);
         }
         all.extend(super::links::problems(&facts));
@@ -134,6 +154,13 @@ fn headline(problems: &[Problem], starting: &[String], status: &Status) -> Headl
     Headline { severity: severity.to_owned(), text }
 }
 
+/// When the controller fell silent whose vote the majority needed; `None` if a majority still seems to answer.
+fn lost_majority_at(voters: &Voters) -> Option<i64> {
+    let mut times: Vec<i64> = voters.silent.values().copied().collect();
+    times.sort_unstable();
+    times.get(voters.count.saturating_sub(voters.count / 2 + 1)).copied()
+}
+
 /// Adds the remedy to the problem of a lost quorum. Controllers whose disks are full confirm nothing, so they count as
 /// missing.
 fn with_way_to_quorum(problem: Problem, outlook: Outlook, is_disk_full: bool) -> Problem {
@@ -143,13 +170,49 @@ fn with_way_to_quorum(problem: Problem, outlook: Outlook, is_disk_full: bool) ->
             problem.advised("wait: the cluster continues by itself once the missing machines are fenced")
         }
         (Outlook::NeedsConfirmation, Some(node)) => problem
-            .helped_by(format!("lockstep node confirm-down {node}"))
+            .helped_by(format!("lockstep node confirm-down {}", quoted(&node)))
             .advised(format!("start Lockstep on {node}, or repair its fencing; or, if {node} is certainly off:")),
         _ => problem.helped_by("systemctl start lockstep").advised(
             "if the missing machines are lost for good, `lockstep cluster take-over --force` continues without them. \
              What they decided last is lost, and if one still runs, services run twice. Otherwise, on the missing machines:",
         ),
     }
+}
+
+/// `n2 at 10.0.0.2:4748: No route to host (is that TCP port open?)`.
+fn unreachable(node: &str, (address, error): &(String, String)) -> String {
+    format!("{node} at {address}: {error} (if Lockstep runs there, open that TCP port)")
+}
+
+/// The problem of a node that the leader waits for. Marks the node's state as unknown.
+fn awaited(node: &str, left_s: u64, starting: &[String], status: &mut Status) -> Problem {
+    for known in status.nodes.iter_mut().filter(|known| known.name == node) {
+        known.states.push(UNKNOWN.to_owned());
+    }
+    let is_only_there = |one: &&ResourceStatus| {
+        let has_promoted = one.active.iter().any(|active| active.role == "promoted");
+        let mut serving =
+            one.active.iter().filter(|active| !has_promoted || active.role == "promoted");
+        !one.active.is_empty() && serving.all(|active| active.node == node)
+    };
+    let there = status.resources.iter().filter(is_only_there).map(|one| one.id.clone());
+    let affects: Vec<String> = there.chain(starting.iter().cloned()).collect();
+    let severity = if affects.is_empty() { Severity::Warning } else { Severity::Error };
+    let problem = Problem::new(severity, format!("The cluster waits for {node}"))
+        .because(&format!("its executor does not answer, and nothing is started until it does, or counts as lost in {left_s} s"))
+        .at(node)
+        .advised("wait: the cluster then continues by itself");
+    Problem { affects, ..problem }
+}
+
+fn little_space(node: &str, folder: &str, bytes: u64) -> Option<Problem> {
+    (bytes < LITTLE_SPACE).then(|| {
+        Problem::new(Severity::Warning, format!("The disk of {node} is nearly full"))
+            .because(&format!("{} MiB are left for {folder}", bytes >> 20))
+            .at(node)
+            .helped_by(format!("df -h {}", quoted(folder)))
+            .advised(format!("free some space on {node}. This shows the file system:"))
+    })
 }
 
 fn no_connection(node: &str, why: &str) -> Problem {
@@ -239,8 +302,10 @@ fn add_silent(problems: &mut Vec<Problem>, voters: &Voters) {
             }
             None => {
                 let text = format!("The controller of {node} does not answer");
+                let error = voters.errors.get(node).map(|error| unreachable(node, error));
                 let problem = Problem::new(Severity::Warning, text)
                     .because(&consequence)
+                    .continued(&error.map_or_else(String::new, |error| format!("; {error}")))
                     .at(node)
                     .helped_by("systemctl restart lockstep")
                     .advised(format!("on {node}:"));
@@ -320,10 +385,25 @@ mod tests {
         ] {
             let mut status =
                 Status { no_quorum: Some("n2 is missing".into()), ..status(json!({})) };
-            let voters = Voters { count: 2, silent: [("n2".to_owned(), 0)].into() };
+            let voters =
+                Voters { count: 2, silent: [("n2".to_owned(), 0)].into(), ..Voters::default() };
             Known { voters, outlook, ..Known::default() }.judge(&mut status);
             let help = status.amiss.and_then(|all| all.first()?.help.clone()).unwrap_or_default();
             assert!(help.contains(remedy), "{outlook:?}: {help}");
+        }
+    }
+
+    #[test]
+    fn a_lost_quorum_is_told_once_and_since_the_majority_ended() {
+        for (silent, since) in [(&[("n2", 6)][..], None), (&[("n2", 19), ("n3", 6)], Some(19))] {
+            let mut status =
+                Status { no_quorum: Some("only 1 answers".into()), ..status(json!({})) };
+            let silent = silent.iter().map(|(node, at)| ((*node).to_owned(), *at)).collect();
+            let voters = Voters { count: 3, silent, ..Voters::default() };
+            Known { voters, ..Known::default() }.judge(&mut status);
+            let told: Vec<_> =
+                status.amiss.into_iter().flatten().map(|one| (one.text, one.since)).collect();
+            assert_eq!(told, [("NO QUORUM: only 1 answers".to_owned(), since)]);
         }
     }
 

@@ -12,6 +12,7 @@ use axum::{Json, Router};
 use lockstep_engine::encode::graph_xml;
 use serde::Deserialize;
 use tokio::net::TcpListener;
+use tokio::sync::Semaphore;
 use tower_service::Service;
 use utoipa::IntoParams;
 use utoipa_axum::router::OpenApiRouter;
@@ -40,6 +41,10 @@ pub(crate) const MAX_CIB: usize = 15 << 20;
 const MAX_PASSED_ON: usize = 32 << 20;
 /// Upper limit for the time that a request may wait for events.
 const MAX_WAIT: Duration = Duration::from_secs(25);
+/// Number of requests that may wait that long at once. The other connections stay free for other requests.
+const MAX_WAITING: usize = MAX_CONNECTIONS / 2;
+/// Upper limit for the time that further requests wait.
+const CROWDED_WAIT: Duration = Duration::from_millis(100);
 /// Maximum number of events in an answer, unless a single index has more.
 const MAX_EVENTS: usize = 1000;
 
@@ -286,14 +291,7 @@ struct Detail {
 #[utoipa::path(get, path = "/v1/cib", params(Detail),
     responses((status = 200, body = String, content_type = "application/xml")))]
 async fn cib(State(core): State<CoreHandle>, Parameters(detail): Parameters<Detail>) -> Response {
-    let copy = core.ask(move |view| {
-        if detail.pending {
-            view.cluster().cib_with_pending()
-        } else {
-            view.cluster().cib().clone()
-        }
-    });
-    let Some(copy) = copy.await else {
+    let Some(copy) = super::quorum::present_cib(&core, detail.pending).await else {
         return stopping();
     };
     // Writing takes much longer than copying, and no order waits for it here.
@@ -335,7 +333,10 @@ struct Since {
 /// List events after an index
 #[utoipa::path(get, path = "/v1/events", extensions(("x-open" = json!(true))), params(Since), responses((status = 200, body = Events)))]
 async fn events(State(core): State<CoreHandle>, Parameters(since): Parameters<Since>) -> Response {
-    let wait = Duration::from_millis(since.wait_ms).min(MAX_WAIT);
+    static WAITING: Semaphore = Semaphore::const_new(MAX_WAITING);
+    let place = WAITING.try_acquire();
+    let limit = if place.is_ok() { MAX_WAIT } else { CROWDED_WAIT };
+    let wait = Duration::from_millis(since.wait_ms).min(limit);
     let mut news = core.news();
     let there = news.wait_for(|index| *index > since.after);
     // Without new events, the answer is empty.

@@ -89,9 +89,24 @@ fn until_reserve(cluster: &TestCluster, text: &str) -> Status {
 }
 
 #[test]
+fn a_node_whose_fence_device_fails_or_is_missing_is_not_said_to_be_spared() {
+    let cluster = start();
+    cluster.ok("lockstep resource update power pcmk_host_list='n1 n2' --force --wait");
+    until_reserve(&cluster, "does not survive the loss of n3");
+    has(&typed(&cluster, 1, "status --check"), "n3 cannot be fenced: no fence device");
+
+    cluster.ok("lockstep resource update power pcmk_host_list='n1 n2 n3' folder=/nowhere --force");
+    cluster.until(
+        "lockstep status --check | grep 'n2 cannot be fenced: power fails on n1, n2 and n3'",
+    );
+    cluster.omits("lockstep status", SURVIVES);
+    has(&typed(&cluster, 1, "drill --check"), "power fails on");
+}
+
+#[test]
 fn a_lost_reserve_is_announced_reported_and_on_request_refused() {
     let cluster = start();
-    has(&typed(&cluster, 0, "status --check"), SURVIVES);
+    cluster.until(&format!("lockstep status --check | grep '{SURVIVES}'"));
     has(&typed(&cluster, 0, "drill --check"), "if n2 dies\n    db is back on");
     // Three machines, three pairs and one service.
     until(&cluster, &[0, 1, 2], "/v1/drills", |drills: &Drills| drills.current.len() == 7);

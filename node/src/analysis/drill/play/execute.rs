@@ -79,6 +79,7 @@ impl Play<'_> {
             match fence_method(&action, self.sandbox.cluster()) {
                 Ok(method) => (self.baseline.conditions.fencing(node(&action), method), None),
                 Err(why) => {
+                    self.assumptions.insert(format!("{} is not fenced: {why}", node(&action)));
                     self.obstacle = Some(why);
                     return None;
                 }

@@ -11,6 +11,7 @@ use crate::api::types::MemberAnswer;
 use crate::base::exit::Exit;
 use crate::cli::live::Live;
 use crate::cli::{Failure, Outcome, output};
+use crate::host::settings::syntax::{self, Entry};
 use crate::server::daemon::copies::{self, Voter};
 
 /// Where Corosync 3 and 2 keep their members. crmsh 4 reads the latter.
@@ -86,23 +87,6 @@ fn unblock(live: &Live) -> Outcome {
     live.catch_up()
 }
 
-/// The settings of a `corosync.conf` outside of its list of nodes, with keys such as `totem.token`.
-fn settings(conf: &str) -> Vec<(String, &str)> {
-    let (mut sections, mut found) = (Vec::new(), Vec::new());
-    for line in conf.lines().map(str::trim).filter(|line| !line.starts_with('#')) {
-        if let Some(section) = line.strip_suffix('{') {
-            sections.push(section.trim());
-        } else if line == "}" {
-            sections.pop();
-        } else if let Some((key, value)) = line.split_once(':')
-            && sections.first() != Some(&"nodelist")
-        {
-            found.push((format!("{}.{}", sections.join("."), key.trim()), value.trim()));
-        }
-    }
-    found
-}
-
 impl Keys {
     fn add(&mut self, key: impl Into<String>, kind: &'static str, value: impl ToString) {
         self.0.insert(key.into(), (kind, value.to_string()));
@@ -110,7 +94,7 @@ impl Keys {
 
     /// Adds the settings of a `corosync.conf`, except its secret.
     fn add_settings(&mut self, conf: &str) {
-        for (key, value) in settings(conf) {
+        for Entry { key, value, .. } in syntax::sections(conf).unwrap_or_default().entries {
             let is_number = value.parse::<u32>().is_ok();
             let is_flag = ["two_node", "wait_for_all", "auto_tie_breaker", "last_man_standing"];
             let kind = match key.strip_prefix("quorum.") {

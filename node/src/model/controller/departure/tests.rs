@@ -99,6 +99,19 @@ fn a_node_without_quorum_stops_its_services_in_their_order() {
 }
 
 #[test]
+fn a_node_without_quorum_stops_its_services_however_much_of_the_log_it_has_missed() {
+    for entries in 0..Machines::running(3, "ignore").log_length() {
+        let mut machines = Machines::running(3, "ignore");
+        machines.cut_power(&[1, 2]);
+        machines.restart_behind(0, entries);
+        machines.stop(0);
+        machines.pass(8_000);
+        assert_eq!(machines.end_of(0), Some((Departure::Done, true)), "{entries}");
+        assert!(machines.is_quiet(0), "{entries}: {:?}", machines.ran(0));
+    }
+}
+
+#[test]
 fn a_former_leader_does_not_keep_another_node_from_stopping() {
     // n5 leads.
     let mut machines = Machines::running(5, "freeze");
@@ -188,4 +201,23 @@ fn an_instance_that_was_demoted_without_quorum_is_monitored() {
     machines.cut_power(&[1, 2]);
     machines.pass(45_000);
     assert_eq!(machines.ran(0), ["stop web", "demote db", "monitor db", "monitor db"]);
+}
+
+#[test]
+fn a_node_without_quorum_shows_only_what_runs_in_its_partition() {
+    for (policy, boots, shown) in [
+        ("stop", false, "n1:"),
+        ("demote", false, "n1: db Started"),
+        ("freeze", false, "n1: web Started db Promoted"),
+        ("stop", true, "n1:"),
+        ("freeze", true, "n1:"),
+    ] {
+        let mut machines = Machines::running(3, policy);
+        machines.cut_power(if boots { &[0, 1, 2] } else { &[1, 2] });
+        if boots {
+            machines.boot(0);
+        }
+        machines.pass(10_000);
+        assert_eq!(machines.partition(0), [shown], "{policy} {boots}");
+    }
 }

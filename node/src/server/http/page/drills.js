@@ -56,7 +56,7 @@ function chosen(all, most) {
 export function showDrills({ reserve }) {
   at("what-if").hidden = !reserve;
   if (!reserve) return;
-  at("reserve").textContent = `The cluster ${reserve.text}.${reserve.outdated ? " Checking the latest change …" : ""}`;
+  at("reserve").textContent = reserve.outdated ? "Checking the latest change …" : `The cluster ${reserve.text}.`;
   const weights = new Map();
   const failures = drills.map((drill) => {
     const column = { name: drill.what, event: drill.event, outcomes: outcomesOf(drill), weight: 0 };

@@ -3,9 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
+use lockstep_engine::time::Timestamp;
+
 use super::super::*;
 use crate::host::executor::{Executor, Identity, Input as ExecutorInput, Record, StartRun};
 use crate::model::cluster::command::{Entry, VERSION};
+use crate::model::cluster::view;
 use crate::model::controller::testing::settings;
 use crate::model::controller::{
     Changed, Input, Joined, Patience, Settings, TakeOverAnswer, WithoutQuorum,
@@ -137,6 +140,22 @@ impl Machines {
         self.elect();
     }
 
+    /// Restarts a controller without its executor. It has only this part of the log, and no quorum to learn the rest.
+    pub(super) fn restart_behind(&mut self, at: usize, entries: usize) {
+        self.log.truncate(entries);
+        self.end_controller(at);
+        let settings = Settings { voters: self.all.len(), ..settings(at as u64 + 1) };
+        let controller = Controller::new(settings, Arc::new(Engine)).of_versions(VERSION, VERSION);
+        self.all[at].controller = Some(controller.on_node(&name(at), Patience::default()));
+        self.all[at].applied = 0;
+        self.connect(at, at);
+        self.elect();
+    }
+
+    pub(super) fn log_length(&self) -> usize {
+        self.log.len()
+    }
+
     /// Tells a node to stop.
     pub(super) fn stop(&mut self, at: usize) {
         let now = self.now();
@@ -175,6 +194,21 @@ impl Machines {
 
     pub(super) fn ran(&self, at: usize) -> Vec<&str> {
         self.all[at].ran.iter().map(String::as_str).collect()
+    }
+
+    /// The online nodes as a machine's tools show them, each with its services.
+    pub(super) fn partition(&self, at: usize) -> Vec<String> {
+        let cib = self.all[at].controller.as_ref().unwrap().partition(self.now()).unwrap();
+        let (resources, nodes) = view::present(&cib, Timestamp::utc(self.now().at));
+        let online = nodes.iter().filter(|node| node.online);
+        let described = online.map(|node| {
+            let here = resources.iter().filter_map(|resource| {
+                let activity = resource.active.iter().find(|on| on.node == node.name)?;
+                Some(format!(" {} {:?}", resource.id, activity.role))
+            });
+            format!("{}:{}", node.name, here.collect::<String>())
+        });
+        described.collect()
     }
 
     pub(super) fn changed(&self, at: usize) -> Changed {
