@@ -60,10 +60,20 @@ pub(in crate::cli) struct CreateArgs {
 /// Parses `NAME=VALUE` arguments.
 pub(in crate::cli) fn pairs(texts: &[String]) -> Result<BTreeMap<String, String>, Failure> {
     let pair = |(at, text): (usize, &String)| match text.split_once('=') {
+        Some((name, _)) if !text.chars().all(is_storable) => {
+            let message =
+                format!("{name:?} has a control character, which the configuration cannot store");
+            Err(Failure::new(Exit::Usage, message))
+        }
         Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
         _ => Err(Failure::new(Exit::Usage, not_a_pair(text, &texts[at + 1..]))),
     };
     texts.iter().enumerate().map(pair).collect()
+}
+
+/// Whether XML allows a character.
+fn is_storable(c: char) -> bool {
+    matches!(c, '\t' | '\n' | '\r') || c >= ' ' && !matches!(c, '\u{FFFE}' | '\u{FFFF}')
 }
 
 /// Says how to write what was typed in the way of another program.
@@ -119,20 +129,12 @@ pub(super) fn run(arguments: &CreateArgs) -> Outcome {
     check_options(&options, arguments.force.force)?;
     let metadata = (!arguments.unchecked).then(|| agent::checked(agent)).transpose()?;
     let live = Live::new(&then.target)?;
+    let metadata = metadata.as_ref();
+    let new = New { id, agent, metadata, parameters: &parameters, options: &options, place };
     let mut outermost = String::new();
     let mut lacks_fencing = false;
     let changed = revise(&live, arguments.force.into(), |cib| {
-        outermost = create(
-            cib,
-            &New {
-                id,
-                agent,
-                metadata: metadata.as_ref(),
-                parameters: &parameters,
-                options: &options,
-                place,
-            },
-        )?;
+        outermost = create(cib, &new)?;
         set_operations(cib, id, &arguments.operations)?;
         lacks_fencing = policy::lacks_fencing(cib, Live::now());
         Ok(())
@@ -142,6 +144,9 @@ pub(super) fn run(arguments: &CreateArgs) -> Outcome {
     } else {
         format!("{id} is configured, as {outermost}")
     };
+    if new.gets_notifications() {
+        done += ", with notify=true because its agent takes notifications";
+    }
     if lacks_fencing {
         done += &format!(", but {}", policy::LACKS_FENCING);
     }

@@ -36,6 +36,17 @@ pub struct New<'n> {
     pub place: Place<'n>,
 }
 
+impl New<'_> {
+    /// Whether it gets `notify=true` without being asked. Instances of such agents find each other by notifications:
+    /// without them, Redis does not replicate.
+    pub(crate) fn gets_notifications(&self) -> bool {
+        let actions = self.metadata.map_or(&[][..], |metadata| &metadata.actions);
+        matches!(self.place, Place::Clone | Place::Promotable)
+            && actions.iter().any(|action| action.name == "notify")
+            && !self.options.contains_key("notify")
+    }
+}
+
 /// Where a new resource goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Place<'n> {
@@ -128,6 +139,9 @@ pub fn create(cib: &mut Document, new: &New<'_>) -> Result<String, CannotCreate>
         Place::Clone | Place::Promotable => parent,
         _ => primitive,
     };
+    if new.gets_notifications() {
+        meta::set(cib, holder, "notify", "true");
+    }
     for (name, value) in new.options {
         meta::set(cib, holder, name, value);
     }
@@ -256,8 +270,13 @@ fn add_operations(cib: &mut Document, primitive: ElementId, new: &New<'_>) {
         .iter()
         .all(|wanted| monitors().any(|action| role_of(action) == Some(wanted)));
     let mut intervals: Vec<u32> = Vec::new();
-    for action in monitors() {
+    // Deeper checks need a check level, and are for the operator to add.
+    let mut by_depth: Vec<&Action> = monitors().collect();
+    by_depth.sort_by_key(|action| action.depth.as_deref().is_some_and(|depth| depth != "0"));
+    let mut roles = Vec::new();
+    for action in by_depth {
         let is_wanted = match role_of(action) {
+            role if roles.contains(&role) => false,
             Some(_) => is_promotable,
             None => !(is_promotable && has_both),
         };
@@ -271,6 +290,7 @@ fn add_operations(cib: &mut Document, primitive: ElementId, new: &New<'_>) {
             text = format!("{}s", interval(&text).ms / 1_000 + 1);
         }
         intervals.push(interval(&text).ms);
+        roles.push(role_of(action));
         add("monitor", &text, Some(action), role_of(action));
     }
     if intervals.is_empty() {

@@ -190,3 +190,33 @@ fn a_promoted_instance_is_monitored_whatever_intervals_its_agent_advises() {
     assert_eq!(made(Place::Promotable), ["15 Promoted", "16s Unpromoted"]);
     assert_eq!(made(Place::Clone), ["15 -"]);
 }
+
+#[test]
+fn a_resource_gets_one_monitor_for_each_role_and_the_notifications_that_its_agent_takes() {
+    let text = r#"<resource-agent name="db"><actions><action name="notify"/>
+        <action name="monitor" interval="30s" depth="10"/><action name="monitor" interval="10s" depth="0"/>
+        <action name="monitor" interval="10s" depth="20"/><action name="monitor" interval="5s" role="Master"/>
+        <action name="monitor" interval="6s" role="Promoted"/></actions></resource-agent>"#;
+    let metadata = Metadata::parse(text.as_bytes()).expect("it is meta-data");
+    let agent = "ocf:test:db".parse().expect("it is an agent");
+    for (place, given, intervals, notify) in [
+        (Place::Alone, None, &["10s"][..], None),
+        (Place::Clone, None, &["10s"], Some("true")),
+        (Place::Promotable, None, &["10s", "5s"], Some("true")),
+        (Place::Promotable, Some("false"), &["10s", "5s"], Some("false")),
+    ] {
+        let (mut cib, parameters) = (empty(), &BTreeMap::new());
+        let options =
+            &given.map(|value| ("notify".to_owned(), value.to_owned())).into_iter().collect();
+        let new =
+            New { id: "db", agent: &agent, metadata: Some(&metadata), parameters, options, place };
+        let outermost = create(&mut cib, &new).expect("it is valid");
+        let outermost = resource(&cib, &outermost).expect("it was made");
+        let operations = cib.descendants(outermost).filter(|e| cib.name(*e) == "op");
+        assert_eq!(
+            operations.filter_map(|op| cib.attr(op, "interval")).collect::<Vec<_>>(),
+            intervals
+        );
+        assert_eq!(meta::get(&cib, outermost, "notify"), notify, "{place:?}");
+    }
+}
