@@ -126,6 +126,11 @@ impl Rights {
         !access.is_empty() && access.values().all(|access| access.read)
     }
 
+    /// Whether the user has any permission to write.
+    pub(crate) fn write_anything(&self) -> bool {
+        self.permissions.iter().any(|permission| permission.kind == AccessKind::Write)
+    }
+
     /// Whether the user may write the whole status section.
     #[must_use]
     pub fn write_status(&self, cib: &Document) -> bool {
@@ -228,7 +233,7 @@ impl Rights {
         let old = self.protected(before);
         let places: BTreeSet<&str> = old.iter().map(|one| one.place.as_str()).collect();
         let mut new = self.protected(after);
-        // Elements that only hold others may be added.
+        // Elements may be added that only hold what the user may write. An empty one can have a meaning.
         new.retain(|one| !one.is_scaffolding || places.contains(one.place.as_str()));
         let is_same = |(one, other): &(&Protected, &Protected)| {
             one.place == other.place && one.attributes == other.attributes
@@ -254,6 +259,11 @@ impl Rights {
     fn protected(&self, cib: &Document) -> Vec<Protected> {
         let access = self.access(cib);
         let mut places: BTreeMap<ElementId, String> = BTreeMap::new();
+        let mut holders = BTreeSet::new();
+        for (e, _) in access.iter().filter(|(_, access)| access.write) {
+            let mut above = std::iter::successors(cib.parent(*e), |e| cib.parent(*e));
+            while above.next().is_some_and(|holder| holders.insert(holder)) {}
+        }
         let mut found = Vec::new();
         for e in cib.descendants(cib.root()) {
             let above = cib.parent(e).and_then(|parent| places.get(&parent));
@@ -271,6 +281,7 @@ impl Rights {
                 let attributes = attributes.into_iter();
                 found.push(Protected {
                     is_scaffolding: only_id
+                        && holders.contains(&e)
                         && !REFERENCES.contains(&cib.name(e))
                         && !place.contains("/acls/"),
                     place: place.clone(),
@@ -322,7 +333,7 @@ impl Rights {
 struct Protected {
     place: String,
     attributes: Vec<(String, String)>,
-    /// The element has no attribute but its id, so only its content matters.
+    /// The element has no attribute but its id, and holds something that the user may write.
     is_scaffolding: bool,
 }
 

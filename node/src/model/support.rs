@@ -173,6 +173,22 @@ impl Search<'_> {
         let owner = cib.parent(pair).and_then(|set| cib.parent(set));
         let owner_name = owner.map_or("", |owner| cib.name(owner));
         let is_device = || owner.is_some_and(|owner| cib.attr(owner, "class") == Some("stonith"));
+        let value = cib.attr(pair, "value").unwrap_or_default();
+        // A fence agent reads one parameter from each line.
+        if set == "instance_attributes"
+            && is_device()
+            && value.contains('\n')
+            && !name.starts_with("pcmk_")
+        {
+            let device = self.owner(pair).unwrap_or_default();
+            self.found.push(Missing {
+                place: cib.nearest_position(pair),
+                text: format!(
+                    "parameter '{name}' of '{device}' is ignored: its value has a line break"
+                ),
+                is_harmful: true,
+            });
+        }
         let kind = match (set, owner_name) {
             ("cluster_property_set", _) => Kind::ClusterOption,
             ("meta_attributes", "op" | "op_defaults") => Kind::OperationOption,
@@ -183,7 +199,6 @@ impl Search<'_> {
             }
             _ => return,
         };
-        let value = cib.attr(pair, "value").unwrap_or_default();
         self.look(kind, pair, name, value);
     }
 

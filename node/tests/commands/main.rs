@@ -10,6 +10,7 @@ mod drills;
 mod explain;
 mod fencing;
 mod full_disk;
+mod guards;
 mod harness;
 mod linking;
 mod members;

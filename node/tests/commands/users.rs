@@ -83,6 +83,9 @@ fn acls_say_what_other_users_see_and_change() {
     // Tools have the exit codes of Pacemaker's.
     let refusal = |line: &str| if line.starts_with("lockstep") { 77 } else { 4 };
     let restricted = |line: &str| as_user(65534, None, line);
+    cluster.ok(
+        "attrd_updater -N n1 -n position --private -U 7 && attrd_updater -N n1 -n ping -U 1000",
+    );
     let (code, shown) = restricted("lockstep config show resources").unwrap();
     assert_eq!(code, Some(0), "{shown}");
     assert!(shown.contains("power-params") && !shown.contains("power-folder"), "{shown}");
@@ -96,6 +99,9 @@ fn acls_say_what_other_users_see_and_change() {
         "lockstep history input",
         "crm_attribute -n maintenance-mode -v true",
         "crm_attribute -N n1 -l reboot -n shutdown -v 1",
+        // These change no value that the engine sees.
+        "attrd_updater -N n1 -n position --private -D",
+        "attrd_updater -N n1 -n ping -U 1000 --delay 5s",
         "crm_resource -C -r db",
     ] {
         let (code, said) = restricted(line).unwrap();

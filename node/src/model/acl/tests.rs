@@ -112,6 +112,14 @@ fn holders_may_be_added_but_no_references_and_no_roles() {
     let inside = "<instance_attributes id=\"db-i\">";
     add(&pair("target-role"), inside).expect("that is what she may do");
     add(&pair("is-managed"), inside).expect_err("another option");
+    for empty in [
+        "<meta_attributes id='m'/>",
+        "<operations/>",
+        "<utilization id='u'><rule id='x'/></utilization>",
+    ] {
+        add(empty, inside).expect_err("it holds nothing of hers");
+    }
+    add("<alerts><alert id='a'><select/></alert></alerts>", "<acls>").expect_err("nor does this");
     let refused = add("<role id=\"admin\"/>", "<role id=\"r\"/>");
     assert!(refused.expect_err("a role").contains("add /configuration/acls/"));
 }

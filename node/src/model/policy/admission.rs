@@ -3,11 +3,14 @@
 //! The checks concern only the configuration: they say nothing about the present state of nodes and
 //! resources.
 
+use std::collections::BTreeSet;
+
 use lockstep_engine::config::{NO_FENCING, ResolveError, resolve};
 use lockstep_engine::explain::{Explainer, OrderLoop};
 use lockstep_engine::parse::{Document, Limits, Position};
 use lockstep_engine::places;
 use lockstep_engine::schema::{self, Version, Violation};
+use lockstep_engine::spelling::nearest;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Diagnostic, Severity, Subject, verify};
 
@@ -193,7 +196,29 @@ fn findings(configured: &Document, now: Timestamp) -> Result<Vec<Note>, ResolveE
     // Without a status, every node looks lost. What the other passes find follows from that.
     let found = cluster.config.diagnostics.iter().chain(&plan.decided.constraints.diagnostics);
     let without_effect = verify::without_effect(configured, &cluster);
-    Ok(found.chain(&without_effect).map(|found| note(configured, &cluster, found)).collect())
+    let notes = found.chain(&without_effect).map(|found| note(configured, &cluster, found));
+    Ok(notes.chain(unknown_nodes(configured, &cluster)).collect())
+}
+
+/// Warnings about locations for nodes that do not exist, which the engine ignores. A configuration without any nodes is
+/// written before they join.
+fn unknown_nodes(cib: &Document, cluster: &Cluster) -> Vec<Note> {
+    let known: BTreeSet<String> =
+        cluster.state.nodes.iter().map(|node| node.name.to_ascii_lowercase()).collect();
+    let constraints = edit::section(cib, "constraints").filter(|_| !known.is_empty());
+    let locations = constraints.into_iter().flat_map(|e| cib.children_named(e, "rsc_location"));
+    let notes = locations.filter_map(|location| {
+        let node = cib
+            .attr(location, "node")
+            .filter(|node| !known.contains(&node.to_ascii_lowercase()))?;
+        let meant = nearest(node, cluster.state.nodes.iter().map(|node| node.name.as_str()));
+        let meant = meant.map_or_else(String::new, |meant| format!(": did you mean '{meant}'?"));
+        let id = cib.id(location).unwrap_or_default();
+        let text =
+            format!("location '{id}' has no effect, because there is no node '{node}'{meant}");
+        Some(Note { severity: Severity::Warning, place: cib.position(location), text })
+    });
+    notes.collect()
 }
 
 fn note(cib: &Document, cluster: &Cluster, found: &Diagnostic) -> Note {

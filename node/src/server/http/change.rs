@@ -1,6 +1,8 @@
 //! Requests that change something. Each becomes one command, and is answered when this controller
 //! has applied it. Invalid requests are refused before anything is proposed.
 
+use std::collections::BTreeMap;
+
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Extension, State};
@@ -9,7 +11,7 @@ use axum::response::{IntoResponse, Response};
 use lockstep_engine::parse::Document;
 use lockstep_engine::places;
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use utoipa::IntoParams;
 
 use super::author::Changed;
@@ -50,8 +52,14 @@ pub(super) struct Expectation {
 pub(super) async fn config(
     State(core): State<CoreHandle>,
     Parameters(expectation): Parameters<Expectation>,
+    Parameters(all): Parameters<BTreeMap<String, String>>,
     body: Bytes,
 ) -> Response {
+    if expectation.expected.is_none()
+        && let Err(refused) = only_known_of(all.keys(), &["expected", "force", "as"])
+    {
+        return *refused;
+    }
     let expected = match expectation.expected.as_deref().map(parse_epoch) {
         None => None,
         Some(Some(epoch)) => Some(epoch),
@@ -177,6 +185,12 @@ pub(super) async fn attribute(State(core): State<CoreHandle>, body: Bytes) -> Re
     if let Err(refused) = check(&names, request.value.as_deref()) {
         return *refused;
     }
+    if request.value.is_none()
+        && let Err(refused) =
+            only_known(&body, &["node", "name", "value", "lifetime", "private", "delay_ms"])
+    {
+        return *refused;
+    }
     let hold = match read::<HoldRequest>(&body) {
         Ok(hold) => hold,
         Err(refused) => return *refused,
@@ -241,6 +255,11 @@ pub(super) async fn cleanup(State(core): State<CoreHandle>, body: Bytes) -> Resp
         Ok(request) => request,
         Err(refused) => return *refused,
     };
+    if let Err(refused) =
+        only_known(&body, &["resource", "node", "task", "interval_ms", "everything"])
+    {
+        return *refused;
+    }
     let CleanupRequest { resource, node, task, interval_ms, everything } = request;
     let names = [&resource, &node, &task].map(|name| name.as_deref().unwrap_or("-"));
     if let Err(refused) = check(&names, None) {
@@ -278,6 +297,11 @@ pub(super) async fn ticket(State(core): State<CoreHandle>, body: Bytes) -> Respo
         _ => ("-", None),
     };
     if let Err(refused) = check(&[&ticket, name], value) {
+        return *refused;
+    }
+    if matches!(change, TicketChangeText::Attribute { value: None, .. })
+        && let Err(refused) = only_known(&body, &["ticket", "change", "name", "value"])
+    {
         return *refused;
     }
     let change = TicketChange::from(change);
@@ -321,6 +345,23 @@ pub(super) fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Box<Response>>
         let text = format!("invalid request: {error}");
         Box::new(problem(StatusCode::BAD_REQUEST, text, None))
     })
+}
+
+/// Refuses a body with an unknown field. This is for requests that do more without a field, which may be misspelt.
+fn only_known(body: &[u8], known: &[&str]) -> Result<(), Box<Response>> {
+    only_known_of(read::<BTreeMap<String, IgnoredAny>>(body)?.keys(), known)
+}
+
+fn only_known_of<'n>(
+    mut names: impl Iterator<Item = &'n String>,
+    known: &[&str],
+) -> Result<(), Box<Response>> {
+    let Some(unknown) = names.find(|name| !known.contains(&name.as_str())) else {
+        return Ok(());
+    };
+    let text = format!("invalid request: {unknown:?} is unknown");
+    let hint = format!("Nothing was changed. This request has {}.", known.join(", "));
+    Err(Box::new(problem(StatusCode::BAD_REQUEST, text, Some(&hint))))
 }
 
 /// Checks that names and a value can be stored in the CIB.

@@ -4,20 +4,40 @@
 //! change of that part. Everything else, for example the members and the fencing history, requires the right to read
 //! the whole CIB.
 
+use std::collections::BTreeSet;
+
 use axum::Json;
 use axum::body::{Body, Bytes};
 use axum::extract::{Query, Request};
+use axum::http::request::Parts;
 use axum::http::{Method, StatusCode, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use lockstep_engine::parse::{Document, Limits};
+use tokio::sync::Semaphore;
 
+use super::change;
 use super::problems::with_problems;
+use super::quorum::present_cib;
 use super::server::{Judged, MAX_CIB, problem, stopping, xml};
 use crate::api::types::{AttributeRequest, LifetimeText, Status};
 use crate::model::acl::{Denied, Person, Rights};
 use crate::model::cluster::{attributes, status};
 use crate::server::driver::{Asker, CoreHandle};
+
+/// Number of restricted requests whose rights are checked at once. Each costs work in proportion to the CIB.
+const CHECKS_AT_ONCE: usize = 1;
+
+/// Checks rights on a thread of its own, because the threads of requests also carry the cluster's heartbeats.
+async fn aside<T: Send + 'static>(check: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+    static TURNS: Semaphore = Semaphore::const_new(CHECKS_AT_ONCE);
+    let turn = TURNS.acquire().await.ok()?;
+    let checked = tokio::task::spawn_blocking(move || {
+        let _turn = turn;
+        check()
+    });
+    checked.await.ok()
+}
 
 /// Answers a user whom ACLs restrict.
 pub(super) async fn answer(
@@ -26,7 +46,7 @@ pub(super) async fn answer(
     request: Request,
     next: Next,
 ) -> Response {
-    let Some(cib) = core.ask(|view| view.cluster().cib().clone()).await else {
+    let Some(cib) = present_cib(core, false).await else {
         return stopping();
     };
     let Some(rights) = Rights::of(&cib, person) else {
@@ -34,38 +54,56 @@ pub(super) async fn answer(
         return problem(StatusCode::SERVICE_UNAVAILABLE, text, None);
     };
     let (path, method) = (request.uri().path().to_owned(), request.method().clone());
+    let denied = rights.denied(&format!("request {method} {path}"));
     let reads = matches!(method, Method::GET | Method::HEAD);
-    match (reads, path.as_str()) {
-        (true, "/v1/cib") => match rights.view(&cib) {
-            Some(view) => xml(view.to_xml()),
-            None => refused(&rights.denied("read the configuration")),
-        },
-        (true, "/v1/status") => match marked_status(core).await {
-            Some(status) => match rights.view(&cib) {
-                Some(view) => {
-                    let status = shown(status, &view, rights.see_all(&cib));
-                    let judged = Query::<Judged>::try_from_uri(request.uri());
-                    Json(match judged {
-                        Ok(Query(Judged { amiss: true, .. })) => {
-                            with_problems(core, status, Some(view)).await
-                        }
-                        _ => status,
-                    })
-                    .into_response()
-                }
-                None => refused(&rights.denied("see the state of the cluster")),
-            },
-            None => stopping(),
-        },
-        (true, _) if rights.see_all(&cib) => next.run(request).await,
-        (false, "/v1/config" | "/v1/attribute" | "/v1/cleanup" | "/v1/ticket") => {
-            match permitted(&rights, &cib, request).await {
-                Ok(request) => next.run(request).await,
-                Err(response) => *response,
-            }
+    let permitted = match (reads, path.as_str()) {
+        (true, "/v1/cib") => {
+            let shown = aside(move || match rights.view(&cib) {
+                Some(view) => xml(view.to_xml()),
+                None => refused(&rights.denied("read the configuration")),
+            });
+            return shown.await.unwrap_or_else(stopping);
         }
-        _ => refused(&rights.denied(&format!("request {method} {path}"))),
+        (true, "/v1/status") => {
+            let judged = Query::<Judged>::try_from_uri(request.uri());
+            let amiss = judged.is_ok_and(|Query(judged)| judged.amiss);
+            return status(core, rights, cib, amiss).await.unwrap_or_else(stopping);
+        }
+        (true, _) => {
+            let sees_all = aside(move || rights.see_all(&cib)).await;
+            sees_all.map(|all| if all { Ok(request) } else { Err(Box::new(refused(&denied))) })
+        }
+        (false, "/v1/config" | "/v1/attribute" | "/v1/cleanup" | "/v1/ticket") => {
+            let (head, body) = request.into_parts();
+            let Ok(body) = axum::body::to_bytes(body, MAX_CIB).await else {
+                let text = "the request is too long or incomplete";
+                return problem(StatusCode::PAYLOAD_TOO_LARGE, text, None);
+            };
+            aside(move || permitted(&rights, &cib, head, body)).await
+        }
+        (false, _) => return refused(&denied),
+    };
+    match permitted {
+        Some(Ok(request)) => next.run(request).await,
+        Some(Err(refusal)) => *refusal,
+        None => stopping(),
     }
+}
+
+/// The part of the status that a user may see; `None` if the core has ended.
+async fn status(core: &CoreHandle, rights: Rights, cib: Document, amiss: bool) -> Option<Response> {
+    let status = marked_status(core).await?;
+    let seen = aside(move || match rights.view(&cib) {
+        Some(view) => Ok((shown(status, &view, rights.see_all(&cib)), view)),
+        None => Err(rights.denied("see the state of the cluster")),
+    });
+    Some(match seen.await? {
+        Ok((status, view)) if amiss => {
+            Json(with_problems(core, status, Some(view)).await).into_response()
+        }
+        Ok((status, _)) => Json(status).into_response(),
+        Err(denied) => refused(&denied),
+    })
 }
 
 /// The status, with the reason why it may be out of date.
@@ -75,34 +113,25 @@ async fn marked_status(core: &CoreHandle) -> Option<Status> {
 }
 
 /// Checks a change, and returns the request to carry out.
-async fn permitted(
+fn permitted(
     rights: &Rights,
     cib: &Document,
-    request: Request,
+    mut head: Parts,
+    body: Bytes,
 ) -> Result<Request, Box<Response>> {
-    let (mut head, body) = request.into_parts();
-    let body = axum::body::to_bytes(body, MAX_CIB).await.map_err(|_| {
-        let text = "the request is too long or incomplete";
-        Box::new(problem(StatusCode::PAYLOAD_TOO_LARGE, text, None))
-    })?;
     let denied = |denied: Denied| Box::new(refused(&denied));
     let body = match head.uri.path() {
         "/v1/config" => {
             let merged = rights.merge(cib, &document(&body)?).map_err(denied)?;
+            // An unchanged configuration gets a new version, too.
+            if !rights.write_anything() {
+                return Err(denied(rights.denied("change the configuration")));
+            }
             head.uri = expecting(&head.uri, cib);
             Bytes::from(merged.to_xml())
         }
         "/v1/attribute" => {
-            // The handler refuses an invalid request.
-            if let Ok(wanted) = serde_json::from_slice::<AttributeRequest>(&body) {
-                let mut after = cib.clone();
-                let set = match wanted.lifetime {
-                    LifetimeText::Forever => attributes::set_permanent,
-                    LifetimeText::Reboot => attributes::set_transient,
-                };
-                set(&mut after, &wanted.node, &wanted.name, wanted.value.as_deref());
-                rights.permit(cib, &after).map_err(denied)?;
-            }
+            permit_attribute(rights, cib, &change::read(&body)?).map_err(denied)?;
             body
         }
         _ if rights.write_status(cib) => body,
@@ -110,6 +139,28 @@ async fn permitted(
     };
     head.headers.remove("content-length");
     Ok(Request::from_parts(head, Body::from(body)))
+}
+
+/// Checks the right to write an attribute, whether or not the request changes its visible value: it may replace a private
+/// or a delayed one.
+fn permit_attribute(
+    rights: &Rights,
+    cib: &Document,
+    wanted: &AttributeRequest,
+) -> Result<(), Denied> {
+    let AttributeRequest { node, name, value, lifetime } = wanted;
+    let set = match lifetime {
+        LifetimeText::Forever => attributes::set_permanent,
+        LifetimeText::Reboot => attributes::set_transient,
+    };
+    let other = format!("not {}", value.as_deref().unwrap_or_default());
+    for value in [value.as_deref(), Some(&other)] {
+        let mut after = cib.clone();
+        if set(&mut after, node, name, value) {
+            return rights.permit(cib, &after);
+        }
+    }
+    Err(rights.denied(&format!("change attributes of '{node}'")))
 }
 
 fn document(body: &[u8]) -> Result<Document, Box<Response>> {
@@ -134,15 +185,15 @@ fn shown(mut status: Status, view: &Document, all: bool) -> Status {
     if all {
         return status;
     }
-    let has = |name: &str, value: &str| {
-        let mut elements = view.subtree(view.root());
-        elements.any(|e| view.attr(e, name) == Some(value))
+    let values = |name| -> BTreeSet<&str> {
+        view.subtree(view.root()).filter_map(|e| view.attr(e, name)).collect()
     };
-    status.resources.retain(|resource| has("id", &resource.id));
-    status.nodes.retain(|node| has("uname", &node.name));
-    status.remote_nodes.retain(|node| has("uname", &node.name));
+    let (ids, nodes) = (values("id"), values("uname"));
+    status.resources.retain(|resource| ids.contains(resource.id.as_str()));
+    status.nodes.retain(|node| nodes.contains(node.name.as_str()));
+    status.remote_nodes.retain(|node| nodes.contains(node.name.as_str()));
     for resource in &mut status.resources {
-        resource.active.retain(|active| has("uname", &active.node));
+        resource.active.retain(|active| nodes.contains(active.node.as_str()));
     }
     status.fencing.clear();
     status.diverged.clear();

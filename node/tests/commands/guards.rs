@@ -1,0 +1,89 @@
+//! Requests and values that are misspelt, too many, or meant to mislead.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::os::unix::fs::PermissionsExt;
+
+use crate::harness::{SHOP, TestCluster};
+
+/// Sends a request, and returns the connection on which the answer comes.
+fn send(cluster: &TestCluster, method: &str, path: &str, body: &str) -> TcpStream {
+    let mut stream = TcpStream::connect(cluster.local.controllers[0].api).unwrap();
+    let length = body.len();
+    write!(
+        stream,
+        "{method} {path} HTTP/1.1\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}"
+    )
+    .unwrap();
+    stream
+}
+
+#[test]
+fn a_misspelt_field_does_not_widen_a_request() {
+    let cluster = TestCluster::shop();
+    for (path, body, code) in [
+        ("/v1/cleanup", r#"{"resourse":"web","everything":true}"#, "400"),
+        ("/v1/cleanup", r#"{"resource":"web","nodes":"n1"}"#, "400"),
+        ("/v1/attribute", r#"{"node":"n2","name":"note","valeu":"7","lifetime":"forever"}"#, "400"),
+        (
+            "/v1/attribute",
+            r#"{"node":"n2","name":"note","value":"7","lifetime":"forever","why":1}"#,
+            "200",
+        ),
+        ("/v1/attribute", r#"{"node":"n2","name":"note","lifetime":"forever"}"#, "200"),
+        ("/v1/ticket", r#"{"ticket":"t","change":"attribute","name":"a","value":"1"}"#, "200"),
+        ("/v1/ticket", r#"{"ticket":"t","change":"attribute","name":"a","valeu":"2"}"#, "400"),
+        ("/v1/ticket", r#"{"ticket":"t","change":"attribute","name":"a"}"#, "200"),
+        ("/v1/config?expect=0.1", SHOP, "400"),
+    ] {
+        let mut answer = String::new();
+        send(&cluster, "POST", path, body).read_to_string(&mut answer).unwrap();
+        assert_eq!(answer.split(' ').nth(1), Some(code), "{path} {body}: {answer}");
+    }
+}
+
+#[test]
+fn long_polls_leave_room_for_other_requests() {
+    let cluster = TestCluster::shop();
+    let poll = || send(&cluster, "GET", "/v1/events?after=999999&wait_ms=25000", "");
+    let first = poll();
+    let _others: Vec<_> = (0..200).map(|_| poll()).collect();
+    cluster.ok("lockstep status");
+    first.set_nonblocking(true).unwrap();
+    assert!(first.peek(&mut [0]).is_err(), "the status had to wait until the first poll ended");
+}
+
+#[test]
+fn copies_of_the_configuration_are_closed_to_other_users() {
+    let cluster = TestCluster::shop();
+    let editor = cluster.path("editor");
+    std::fs::write(&editor, "#!/bin/sh\nstat -c %a \"$1\" \"${1%/*}\"\n").unwrap();
+    std::fs::set_permissions(&editor, PermissionsExt::from_mode(0o755)).unwrap();
+    cluster.prints("umask 022; EDITOR=./editor lockstep config edit", "600\n700\n");
+    cluster
+        .ok("umask 022; crm_resource -r power --query-xml --output-as=xml --output-to answer.xml");
+    assert_eq!(cluster.ok("stat -c %a answer.xml"), "600\n");
+}
+
+#[test]
+fn values_that_would_be_changed_or_ignored_are_refused_or_reported() {
+    let cluster = TestCluster::shop();
+    cluster.ends("lockstep resource update power 'folder=/tmp\n'", 78, "line break");
+    cluster.ends("lockstep resource update db 'state=a\x01b'", 64, "control character");
+    cluster.ok(
+        r#"lockstep config show | sed 's/rsc="shop" node="n1"/rsc="shop" node="n11"/' > typo.xml"#,
+    );
+    cluster.prints(
+        "lockstep config verify typo.xml 2>&1",
+        "there is no node 'n11': did you mean 'n1'?",
+    );
+}
+
+#[test]
+fn a_value_forges_no_line_of_the_log() {
+    let cluster = TestCluster::shop();
+    cluster.ok("lockstep node attribute set n2 note 'one\nERROR forged'");
+    cluster.wait_until("the log has the value", || {
+        cluster.local.log_end(0).contains(r"one\nERROR forged")
+    });
+}
