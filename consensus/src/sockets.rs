@@ -126,7 +126,11 @@ mod tests {
         near.set_nonblocking(true).expect("it is open");
         while near.write(&[1; 1 << 20]).is_ok() {}
         let Some(found) = find((near.local_addr().expect("it is open"), address)) else {
-            eprintln!("SKIPPED: this kernel does not tell of its sockets (inet_diag)");
+            std::io::Write::write_all(
+                &mut std::io::stdout(),
+                b"SKIPPED: this kernel does not tell of its sockets (inet_diag)\n",
+            )
+            .expect("the output is open");
             return;
         };
         let own = rustix::process::geteuid().as_raw();

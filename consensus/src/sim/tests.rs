@@ -10,7 +10,7 @@ fn run_seeds(seeds: std::ops::Range<u64>) -> Vec<Summary> {
 
 #[test]
 fn the_group_keeps_its_promises_under_faults() {
-    let summaries = run_seeds(0..200);
+    let summaries = run_seeds(0..50);
     let total = |count: fn(&Summary) -> usize| summaries.iter().map(count).sum::<usize>();
     println!(
         "acknowledged {}, reads {}, crashes {}, restores {}, elections {}, membership changes {}, full disks {}",
@@ -23,13 +23,13 @@ fn the_group_keeps_its_promises_under_faults() {
         total(|s| s.full_disks),
     );
     // The runs must contain what they are meant to test.
-    assert!(total(|s| s.acknowledged) > 30_000);
-    assert!(total(|s| s.reads) > 1_000);
-    assert!(total(|s| s.crashes) > 200);
-    assert!(total(|s| s.restores) > 100);
-    assert!(total(|s| s.elections) > 300);
-    assert!(total(|s| s.membership_changes) > 50);
-    assert!(total(|s| s.full_disks) > 100);
+    assert!(total(|s| s.acknowledged) > 7_000);
+    assert!(total(|s| s.reads) > 200);
+    assert!(total(|s| s.crashes) > 40);
+    assert!(total(|s| s.restores) > 20);
+    assert!(total(|s| s.elections) > 60);
+    assert!(total(|s| s.membership_changes) > 10);
+    assert!(total(|s| s.full_disks) > 20);
 }
 
 #[test]

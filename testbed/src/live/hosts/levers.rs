@@ -182,7 +182,8 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         std::fs::create_dir_all(folder.path().join("bin")).expect("a folder in it");
         if !make(folder.path()).expect("it compiles") {
-            println!("SKIPPED: there is no C compiler");
+            std::io::Write::write_all(&mut std::io::stdout(), b"SKIPPED: there is no C compiler\n")
+                .expect("the output is open");
             return;
         }
         let page = Page::new(folder.path(), "n1").expect("a page");
