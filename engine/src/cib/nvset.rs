@@ -115,6 +115,12 @@ impl NvSets {
         })
     }
 
+    /// All pairs in order of precedence, each with whether its block has a rule.
+    pub(crate) fn pairs(&self) -> impl Iterator<Item = (ElementId, bool)> {
+        let blocks = self.blocks.iter();
+        blocks.flat_map(|block| block.pairs.iter().map(|&pair| (pair, block.rule.is_some())))
+    }
+
     /// Whether there are no blocks.
     pub fn is_empty(&self) -> bool {
         self.blocks.is_empty()

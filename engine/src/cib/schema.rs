@@ -14,6 +14,7 @@ mod upgrade;
 mod validate;
 mod version;
 
+pub use to_4_0::id_before_upgrade;
 pub use upgrade::{SchemaError, Upgrade, UpgradeNote, upgrade};
 pub use validate::{Problem, Violation};
 pub use version::Version;

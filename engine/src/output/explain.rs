@@ -11,6 +11,7 @@ mod causes;
 mod chain;
 mod demands;
 mod failures;
+mod index;
 mod lookup;
 mod loops;
 mod names;
@@ -25,7 +26,7 @@ mod trail;
 mod types;
 
 pub use lookup::Unknown;
-pub use remedies::quoted;
+pub use remedies::{Measure, Proposal, Weight, quoted};
 pub use text::report;
 pub use types::*;
 
@@ -39,6 +40,8 @@ use crate::plan::graph::Order;
 use crate::plan::state::State;
 use crate::plan::world::World;
 use crate::plan::{Cluster, Decided};
+use chain::Ends;
+use index::Index;
 use trail::Trails;
 
 /// Answers questions about one plan.
@@ -46,6 +49,8 @@ pub struct Explainer<'a> {
     world: World<'a>,
     decided: &'a Decided,
     trails: Trails<'a>,
+    index: Index<'a>,
+    ends: Ends,
     /// The order in which the graph can be executed.
     order: Order,
 }
@@ -62,7 +67,8 @@ impl<'a> Explainer<'a> {
     ) -> Explainer<'a> {
         let world = cluster.world(cib, &decided.constraints, now);
         let trails = Trails::new(world, &decided.placement.ledger);
-        Explainer { world, decided, trails, order: decided.transition.order() }
+        let (index, order) = (Index::new(world, decided), decided.transition.order());
+        Explainer { world, decided, trails, index, ends: Ends::default(), order }
     }
 
     /// Explains a resource, on all nodes or only on one.

@@ -4,6 +4,7 @@
 //! planning must find no fault with the configuration. A document without a status section is only
 //! read, because there is nothing to plan for.
 
+mod overridden;
 mod promotion;
 mod unread;
 
@@ -106,6 +107,7 @@ pub fn verify_thoroughly(cib: &mut Document, now: Timestamp) -> Verification {
 #[must_use]
 pub fn without_effect(cib: &Document, cluster: &Cluster) -> Vec<Diagnostic> {
     let mut found = unread::find(cib);
+    found.extend(overridden::find(cib, cluster));
     found.extend(promotion::find(cib, cluster));
     found
 }

@@ -15,6 +15,14 @@ use references::Copies;
 /// Prefix of the ids of new elements.
 const PREFIX: &str = "pcmk__3_10_upgrade-";
 
+/// The id that a location constraint had before an upgrade split it into one for each of its rules.
+/// Any other id is returned as it is.
+#[must_use]
+pub fn id_before_upgrade(id: &str) -> &str {
+    let parts = id.strip_prefix(PREFIX).and_then(|rest| rest.rsplit_once('-'));
+    parts.filter(|(_, number)| number.parse::<u32>().is_ok()).map_or(id, |(before, _)| before)
+}
+
 /// Rewrites a document that is valid in 3.10.
 pub(super) fn rewrite(document: &mut Document, notes: &mut Vec<UpgradeNote>) -> Result<(), TooBig> {
     let copies = Copies::resolve(document)?;

@@ -8,8 +8,9 @@ use crate::base::id::{NodeId, ResourceId};
 use crate::base::time::{Date, Timestamp};
 use crate::base::value::{self, Score};
 use crate::cib::parse::{ElementId, names};
+use crate::cib::schema;
 use crate::plan::config::{HealthStrategy, MultipleActive, NoQuorumPolicy, OnFail, Role, Variant};
-use crate::plan::constraint::{self, Location};
+use crate::plan::constraint::{Colocation, Location};
 use crate::plan::score::{Cause, Limit};
 use crate::plan::state::fail_count::Scope;
 use crate::plan::state::topology;
@@ -56,14 +57,7 @@ impl Explainer<'_> {
                 None => Why::Need(Demand::LockVoid),
             },
             Cause::NodeKind => Why::Ban(self.wrong_kind_of_node(resource)),
-            Cause::Utilization(index) => {
-                let shortage = self.decided.placement.shortages[index as usize];
-                Why::Ban(Ban::Capacity {
-                    attribute: self.decided.placement.scarce(shortage).to_owned(),
-                    needed: shortage.needed,
-                    left: shortage.left,
-                })
-            }
+            Cause::Utilization(index) => self.shortage(node, index),
             Cause::TargetRole => return self.wanted_stopped(resource),
             Cause::InstanceLimit(limit) => return self.limit(resource, node, limit),
             Cause::Promotion => Why::Score(Influence::Promotion { score }),
@@ -115,32 +109,49 @@ impl Explainer<'_> {
         })
     }
 
-    /// The location constraint that contains a rule, or refers to it.
+    /// The location constraint that contains a rule, or refers to it, by the id that its author gave it.
     pub(super) fn constraint_of_rule(&self, rule: &str) -> Option<String> {
-        let document = self.world.document;
-        let configuration = document.child_by(document.root(), names::CONFIGURATION)?;
-        let section = document.child_by(configuration, names::CONSTRAINTS)?;
-        let mut locations = document.children_by(section, names::RSC_LOCATION);
-        let location = locations.find(|&location| {
-            let mut rules = document.children_by(location, names::RULE);
-            rules.any(|element| {
-                let id_ref = document.attr_by(element, names::ID_REF);
-                document.id(element).or(id_ref) == Some(rule)
-            })
-        })?;
-        document.id(location).map(str::to_owned)
+        self.index.rules.get(rule).map(|id| schema::id_before_upgrade(id).to_owned())
     }
 
     /// The kind of the constraint with this id.
     pub(super) fn kind_of_constraint(&self, id: &str) -> &'static str {
-        let document = self.world.document;
-        let section = document
-            .child_by(document.root(), names::CONFIGURATION)
-            .and_then(|configuration| document.child_by(configuration, names::CONSTRAINTS));
-        let mut elements = section.into_iter().flat_map(|section| document.children(section));
-        let found = elements.find(|&element| document.id(element) == Some(id));
-        let word = found.and_then(|element| constraint::word_for(document.name_of(element)));
-        word.unwrap_or("order")
+        self.index.kinds.get(id).copied().unwrap_or("order")
+    }
+
+    /// Why a node has no room for a resource.
+    fn shortage(&self, node: NodeId, index: u32) -> Why {
+        let shortage = self.decided.placement.shortages[index as usize];
+        let attribute = self.decided.placement.scarce(shortage).to_owned();
+        let capacities = self.state().nodes[node].utilization.iter();
+        let names: Vec<&str> = capacities.map(|(name, _)| name.as_str()).collect();
+        if names.contains(&attribute.as_str()) {
+            return Why::Ban(Ban::Capacity {
+                attribute,
+                needed: shortage.needed,
+                left: shortage.left,
+            });
+        }
+        let others = match names[..] {
+            [] => String::new(),
+            _ => format!(", only {}", names.join(", ")),
+        };
+        Why::Said(format!("the node has no capacity called {attribute}{others}"))
+    }
+
+    /// What becomes of a resource that only the history knows: a surplus instance, or a resource
+    /// that was removed from the configuration.
+    pub(super) fn removed(&self, resource: ResourceId, kept: bool) -> Why {
+        let collective = self.collective_of(resource).map(|id| &self.state().resources[id]);
+        let Some((of, Variant::Clone(clone))) = collective.map(|one| (&one.id, &one.variant))
+        else {
+            return Why::Resource(ResourceFact::Removed { kept });
+        };
+        let fate = if kept { "stay as they are (stop-removed-resources=false)" } else { "stop" };
+        Why::Said(format!(
+            "the instances of {of} beyond clone-max={} or clone-node-max={} {fate}",
+            clone.max, clone.node_max
+        ))
     }
 
     fn ticket_granted(&self, name: &str) -> bool {
@@ -182,7 +193,9 @@ impl Explainer<'_> {
         let on = self.places(colocation.primary, colocation.primary_role);
         let because = match effect {
             Some(score) if score.is_minus_infinite() && on.is_empty() => {
-                self.kept_from(colocation.primary, node, depth)
+                let needs_promoted = colocation.primary_role == Some(Role::Promoted);
+                let why = needs_promoted.then(|| self.unpromoted(colocation.primary, node, depth));
+                why.flatten().unwrap_or_else(|| self.kept_from(colocation.primary, node, depth))
             }
             _ => Vec::new(),
         };
@@ -406,8 +419,37 @@ impl Explainer<'_> {
         let mut notes = notes.map(|note| self.note(note));
         match notes.next() {
             Some(first) => std::iter::once(first).chain(notes).collect(),
-            None => vec![self.target_role(resource, Role::Stopped)],
+            None => vec![self.given_up(resource)],
         }
+    }
+
+    /// Why placement has stopped a resource that nobody disabled: it looked for a node before, and found none.
+    fn given_up(&self, resource: ResourceId) -> Why {
+        let mut mandatory = self.idle_colocations(resource).filter(|one| one.score.is_infinite());
+        let Some(one) = mandatory.next() else {
+            return Why::Said("an earlier round of the placement found no node for it".to_owned());
+        };
+        Why::Score(Influence::Colocation(Colocated {
+            id: one.id.clone(),
+            with: self.name(one.primary),
+            role: one.primary_role,
+            score: one.score,
+            on: Vec::new(),
+            effect: Some(Score::MINUS_INFINITY),
+            attribute: None,
+            because: Vec::new(),
+        }))
+    }
+
+    /// The configured colocations that draw a resource to another one which is nowhere.
+    pub(super) fn idle_colocations(&self, id: ResourceId) -> impl Iterator<Item = &Colocation> {
+        let numbers = self.containers(id).flat_map(|id| &self.index.colocations[id]);
+        let all = numbers.map(|&number| &self.decided.placement.colocations[number as usize]);
+        all.filter(|one| {
+            one.explicit
+                && one.score.value() > 0
+                && self.places(one.primary, one.primary_role).is_empty()
+        })
     }
 
     /// The `target-role`, with the outermost resource that has the same.
@@ -500,7 +542,7 @@ impl Explainer<'_> {
     pub(super) fn banned_by_status(&self, resource: ResourceId, node: NodeId) -> Vec<Why> {
         let configured = &self.state().resources[resource];
         if configured.removed {
-            return vec![Why::Resource(ResourceFact::Removed { kept: false })];
+            return vec![self.removed(resource, false)];
         }
         let bans = |note: &&Note| match note.effect {
             state::Effect::Banned | state::Effect::Reaction(OnFail::Ban) => note.node == node,

@@ -32,23 +32,21 @@ impl Explainer<'_> {
     /// # Errors
     /// If there is none.
     pub fn find_resource(&self, name: &str) -> Result<ResourceId, Unknown> {
+        self.named(name).ok_or_else(|| {
+            unknown("resource", name, self.state().resources.iter().map(|one| one.id.as_str()))
+        })
+    }
+
+    /// The same without suggestions.
+    pub(super) fn named(&self, name: &str) -> Option<ResourceId> {
+        if let Some(&id) = self.index.resources.get(name) {
+            return Some(id);
+        }
         let state = self.state();
-        let with_id = state.resources.enumerate().find(|(_, one)| one.id == name);
-        if let Some((id, _)) = with_id {
-            return Ok(id);
-        }
-        let mut known = state.resources.enumerate();
-        let found = known.find(|(id, one)| {
+        let (id, one) = state.resources.enumerate().find(|(id, one)| {
             one.config_id == name || state.resource_states[*id].history_id.as_deref() == Some(name)
-        });
-        match found {
-            Some((id, one)) if one.config_id == name => Ok(self.collective_above(id)),
-            Some((id, _)) => Ok(id),
-            None => {
-                let names = state.resources.iter().map(|one| one.id.as_str());
-                Err(unknown("resource", name, names))
-            }
-        }
+        })?;
+        Some(if one.config_id == name { self.collective_above(id) } else { id })
     }
 
     /// The outermost clone that has several instances of a resource.

@@ -146,7 +146,7 @@ impl Explainer<'_> {
     }
 
     /// A resource and those that contain it, from the inside out.
-    fn containers(&self, id: ResourceId) -> impl Iterator<Item = ResourceId> + '_ {
+    pub(super) fn containers(&self, id: ResourceId) -> impl Iterator<Item = ResourceId> + '_ {
         std::iter::successors(Some(id), |id| self.state().resources[*id].parent)
     }
 

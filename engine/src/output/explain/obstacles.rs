@@ -249,16 +249,18 @@ impl Explainer<'_> {
             return why;
         }
         let mut facts = self.facts(resource);
+        let surplus = self.removed(resource, false);
         facts.retain(|why| {
-            matches!(
-                why,
-                Why::Resource(
-                    ResourceFact::TargetRole { .. }
-                        | ResourceFact::StopAll
-                        | ResourceFact::Removed { .. }
-                        | ResourceFact::OperationBansEverywhere { .. }
+            *why == surplus
+                || matches!(
+                    why,
+                    Why::Resource(
+                        ResourceFact::TargetRole { .. }
+                            | ResourceFact::StopAll
+                            | ResourceFact::Removed { .. }
+                            | ResourceFact::OperationBansEverywhere { .. }
+                    )
                 )
-            )
         });
         let nodes = self.state().nodes_by_name.iter();
         let nodes = match facts[..] {

@@ -139,10 +139,21 @@ impl Explainer<'_> {
         for (cause, effect) in trail.sums() {
             found.extend(self.cause(id, node, cause, effect));
         }
+        found.extend(self.idle_preferences(id));
         if found.is_empty() {
             found.push(Why::Score(Influence::NoPreference));
         }
         found
+    }
+
+    /// The preferences for the node of another resource that add no score, because that is nowhere.
+    fn idle_preferences(&self, id: ResourceId) -> impl Iterator<Item = Why> {
+        let idle = self.idle_colocations(id).filter(|one| !one.score.is_infinite());
+        idle.map(|one| {
+            let is = if one.primary_role == Some(Role::Promoted) { "is promoted" } else { "runs" };
+            let (id, score, with) = (&one.id, one.score, self.name(one.primary));
+            Why::Said(format!("colocation {id} ({score}) adds nothing, as {with} {is} nowhere"))
+        })
     }
 
     /// What decided between two nodes with the same score.
@@ -162,7 +173,7 @@ impl Explainer<'_> {
         if strategy == PlacementStrategy::Balanced {
             return Tie::Capacity;
         }
-        let (here, there) = self.loads(id, chosen, other);
+        let [here, there] = [chosen, other].map(|node| self.index.load(node, id));
         if here < there {
             let (chosen, other) = (here, there);
             Tie::FewerResources { chosen, other }
@@ -175,18 +186,6 @@ impl Explainer<'_> {
 
     fn rank(&self, node: NodeId) -> &[u8] {
         self.state().nodes[node].name.as_bytes()
-    }
-
-    /// Number of primitives that each of two nodes had when a resource was assigned.
-    fn loads(&self, id: ResourceId, chosen: NodeId, other: NodeId) -> (u32, u32) {
-        let assigned = self.decided.placement.assigned.iter();
-        let before = assigned.take_while(|(resource, _)| *resource != id);
-        let mut loads = (0, 0);
-        for (_, node) in before {
-            loads.0 += u32::from(*node == Some(chosen));
-            loads.1 += u32::from(*node == Some(other));
-        }
-        loads
     }
 
     /// The verdict on the first member that is not on the node decides.
@@ -303,8 +302,7 @@ impl Explainer<'_> {
         let configured = &self.state().resources[id];
         let mut found = Vec::new();
         if configured.removed {
-            let kept = !options.stop_removed_resources;
-            found.push(Why::Resource(ResourceFact::Removed { kept }));
+            found.push(self.removed(id, !options.stop_removed_resources));
         }
         if options.stop_all_resources {
             found.push(Why::Resource(ResourceFact::StopAll));
@@ -396,7 +394,7 @@ impl Explainer<'_> {
         }
         if found.is_empty() {
             found.push(if configured.removed {
-                Why::Resource(ResourceFact::Removed { kept: true })
+                self.removed(id, true)
             } else {
                 Why::Resource(ResourceFact::Unmanaged)
             });

@@ -5,24 +5,28 @@ use super::trail::{Effect, Trail};
 use super::{Candidate, Demand, Explainer, Why};
 use crate::base::id::{NodeId, ResourceId};
 use crate::base::value::Score;
+use crate::cib::rule::Lookup as _;
 use crate::plan::config::{Role, Variant};
 use crate::plan::score::Cause;
+use crate::plan::state::topology;
+
+/// The node attribute in which an agent says how well a primitive could be promoted.
+pub(super) struct PromotionScore {
+    pub(super) of: ResourceId,
+    /// The node that has the attribute: the primitive's own, or the host of its container.
+    pub(super) holder: NodeId,
+    pub(super) attribute: String,
+    pub(super) value: Option<Score>,
+}
 
 impl Explainer<'_> {
     /// The instances of a promotable clone with their promotion priorities.
     pub(super) fn promotions(&self, id: ResourceId) -> Option<Why> {
-        let clone = self.clone_around(id)?;
+        let clone = self.promotable_around(id)?;
         let Variant::Clone(settings) = &self.state().resources[clone].variant else {
             return None;
         };
-        if !settings.promotable {
-            return None;
-        }
-        let instances = self.decided.placement.resource[clone].children.iter();
-        let candidates = instances.filter_map(|&instance| {
-            let parts = self.primitives(instance);
-            let node =
-                parts.iter().rev().find_map(|part| self.decided.placement.resource[*part].node)?;
+        let candidates = self.placed_instances(clone).filter_map(|(instance, node)| {
             let is_promoted =
                 |id: &ResourceId| self.draft().resource[*id].next_role == Role::Promoted;
             let priority =
@@ -31,9 +35,9 @@ impl Explainer<'_> {
                 resource: self.name(instance),
                 node: Some(self.places(instance, None).pop()?),
                 priority,
-                promoted: parts.iter().any(is_promoted),
+                promoted: self.primitives(instance).iter().any(is_promoted),
                 barred: if priority.is_negative() {
-                    self.barred(clone, instance, node)
+                    self.barred(clone, instance, node, MAX_COLOCATION_DEPTH)
                 } else {
                     Vec::new()
                 },
@@ -42,6 +46,78 @@ impl Explainer<'_> {
         let of: Vec<Candidate> = candidates.collect();
         let max = settings.promoted_max;
         (!of.is_empty()).then_some(Why::Need(Demand::Promotions { max, of }))
+    }
+
+    /// The promotable clone that a resource is, contains or belongs to.
+    pub(super) fn promotable_around(&self, id: ResourceId) -> Option<ResourceId> {
+        self.clone_around(id).filter(|&clone| {
+            matches!(&self.state().resources[clone].variant, Variant::Clone(one) if one.promotable)
+        })
+    }
+
+    /// The instances of a clone that have a node, in the order of their promotion priorities.
+    pub(super) fn placed_instances(
+        &self,
+        clone: ResourceId,
+    ) -> impl Iterator<Item = (ResourceId, NodeId)> {
+        let placement = &self.decided.placement;
+        placement.resource[clone].children.iter().filter_map(move |&instance| {
+            let mut parts = self.primitives(instance).into_iter().rev();
+            Some((instance, parts.find_map(|part| placement.resource[part].node)?))
+        })
+    }
+
+    /// Why the instance on a node is not promoted; none if no instance runs there. `depth` limits
+    /// how many colocations are followed.
+    pub(super) fn unpromoted(&self, id: ResourceId, node: NodeId, depth: u32) -> Option<Vec<Why>> {
+        let clone = self.promotable_around(id)?;
+        let (instance, _) = self
+            .placed_instances(clone)
+            .find(|&(instance, on)| on == node && !self.places(instance, None).is_empty())?;
+        let mut found = match depth.checked_sub(1) {
+            Some(depth) => self.barred(clone, instance, node, depth),
+            None => Vec::new(),
+        };
+        let scores = self.promotion_scores(instance, node);
+        let meta = |score: &PromotionScore| &self.state().resources[score.of].meta;
+        if let Some(held) = scores.iter().find(|s| meta(s).target_role == Some(Role::Unpromoted)) {
+            found.push(self.target_role(held.of, Role::Unpromoted));
+        }
+        if let Some(first) = scores.first()
+            && found.is_empty()
+            && scores.iter().all(|score| score.value.is_none())
+        {
+            let name = &first.attribute;
+            found.push(Why::Said(format!(
+                "its agent has set no promotion score there (node attribute {name})"
+            )));
+        }
+        Some(found)
+    }
+
+    /// The promotion scores of the primitives in an instance.
+    pub(super) fn promotion_scores(
+        &self,
+        instance: ResourceId,
+        node: NodeId,
+    ) -> Vec<PromotionScore> {
+        let each = self.primitives(instance).into_iter().map(|of| {
+            let configured = &self.state().resources[of];
+            let launcher =
+                topology::guest_launcher(self.state(), node).filter(|_| configured.targets_host());
+            let host = launcher.and_then(|launcher| self.decided.placement.resource[launcher].node);
+            let holder = host.unwrap_or(node);
+            let attributes = &self.state().node_states[holder].attributes;
+            let own =
+                self.state().resource_states[of].history_id.as_ref().unwrap_or(&configured.id);
+            let mut attribute = format!("master-{own}");
+            if !configured.unique && attributes.value(&attribute).is_none() {
+                attribute = format!("master-{}", configured.config_id);
+            }
+            let value = attributes.value(&attribute).and_then(Score::parse);
+            PromotionScore { of, holder, attribute, value }
+        });
+        each.collect()
     }
 
     /// Why an instance of a promotable clone is not promoted although its own promotion score is
@@ -122,12 +198,25 @@ impl Explainer<'_> {
         }
     }
 
-    /// The constraints that prevent the promotion of an instance on a node.
-    fn barred(&self, clone: ResourceId, instance: ResourceId, node: NodeId) -> Vec<Why> {
+    /// What prevents the promotion of an instance on a node: its agent, or constraints.
+    pub(super) fn barred(
+        &self,
+        clone: ResourceId,
+        instance: ResourceId,
+        node: NodeId,
+        depth: u32,
+    ) -> Vec<Why> {
         let is_it = |id: ResourceId| id == clone || id == instance;
         let forbidden = Effect::SetTo(Score::MINUS_INFINITY);
         let constraints = &self.world.constraints;
         let mut found = Vec::new();
+        for PromotionScore { attribute, value, .. } in self.promotion_scores(instance, node) {
+            if let Some(value) = value.filter(|value| value.is_negative()) {
+                found.push(Why::Said(format!(
+                    "its agent forbids the promotion, with the score {value} in node attribute {attribute}"
+                )));
+            }
+        }
         for (index, location) in (0..).zip(&constraints.locations) {
             let score = location.nodes.iter().find(|(at, _)| *at == node);
             if let Some((_, score)) = score
@@ -155,12 +244,7 @@ impl Explainer<'_> {
             if (colocation.score.is_infinite() && !is_there)
                 || (colocation.score.is_minus_infinite() && is_there)
             {
-                found.push(self.colocation(
-                    (instance, node),
-                    index,
-                    forbidden,
-                    MAX_COLOCATION_DEPTH,
-                ));
+                found.push(self.colocation((instance, node), index, forbidden, depth));
             }
         }
         found

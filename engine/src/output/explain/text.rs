@@ -7,6 +7,7 @@ pub(super) mod operations;
 mod promotion;
 mod reasons;
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use super::{
@@ -20,11 +21,11 @@ impl ResourceExplanation {
     /// the same for several nodes or actions is said once.
     #[must_use]
     pub fn text(&self) -> String {
-        self.text_after(&mut Vec::new())
+        self.text_after(&mut BTreeSet::new())
     }
 
     /// The same after other explanations. Root causes that these have stated are shortened.
-    fn text_after(&self, told: &mut Vec<Why>) -> String {
+    fn text_after(&self, told: &mut BTreeSet<String>) -> String {
         let mut text = self.headline() + "\n";
         let mut item = |line: &str| {
             let _ = writeln!(text, "  {}", sentence(line));
@@ -39,15 +40,13 @@ impl ResourceExplanation {
         }
         if !self.actions.is_empty() {
             text.push_str("Actions\n");
-            let known = [&self.facts[..], told].concat();
-            for line in actions::lines(&self.actions, &known) {
+            let is_known = |why: &Why| self.facts.contains(why) || told.contains(&why.text());
+            for line in actions::lines(&self.actions, is_known) {
                 let _ = writeln!(text, "  {}", sentence(&line));
             }
             for step in self.actions.iter().flat_map(|one| one.needed.iter().chain(&one.blocked)) {
-                if let Step::Fact(why) = step
-                    && !told.contains(why)
-                {
-                    told.push(why.clone());
+                if let Step::Fact(why) = step {
+                    told.insert(why.text());
                 }
             }
         }
@@ -64,7 +63,7 @@ impl ResourceExplanation {
 /// Explanations of several resources, separated by empty lines. Each root cause is stated once.
 #[must_use]
 pub fn report<'a>(resources: impl IntoIterator<Item = &'a ResourceExplanation>) -> String {
-    let mut told = Vec::new();
+    let mut told = BTreeSet::new();
     let each = resources.into_iter().map(|resource| resource.text_after(&mut told));
     each.collect::<Vec<_>>().join("\n")
 }
@@ -378,7 +377,7 @@ impl NodeExplanation {
         }
         if !self.actions.is_empty() {
             text.push_str("Actions\n");
-            for line in actions::lines(&self.actions, &self.facts) {
+            for line in actions::lines(&self.actions, |why| self.facts.contains(why)) {
                 let _ = writeln!(text, "  {}", sentence(&line));
             }
         }

@@ -19,8 +19,8 @@ const EDIT: &str = "lockstep config edit";
 pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
     let all = down::all(seen);
     let mut by_cause: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
-    for at in 0..all.len() {
-        by_cause.entry(first_cause(seen, &all, at)).or_default().push(at);
+    for (at, first) in first_causes(&behind(seen, &all)).into_iter().enumerate() {
+        by_cause.entry(first).or_default().push(at);
     }
     for (first, affected) in by_cause {
         let affected: Vec<&Down> = affected.iter().filter_map(|at| all.get(*at)).collect();
@@ -44,37 +44,55 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
     }
 }
 
-/// The position of the resource whose cause takes this one down, too.
-fn first_cause(seen: &Seen<'_>, all: &[Down], at: usize) -> usize {
-    let mut path = vec![at];
-    let mut now = at;
-    loop {
-        let next = match &all[now].cause {
-            Cause::Needs { resource, .. } => find(seen, all, resource),
-            Cause::Loop(one) => {
-                let same = |other: &Down| matches!(&other.cause, Cause::Loop(other) if members(other) == members(one));
-                let begins = |other: &Down| {
-                    one.steps.first().is_some_and(|step| step.resource == other.name)
-                };
-                let first = all.iter().position(|other| same(other) && begins(other));
-                first.or_else(|| all.iter().position(same))
+/// For each resource, the position of the one whose cause takes it down, too.
+fn first_causes(next: &[Option<usize>]) -> Vec<usize> {
+    let mut first: Vec<Option<usize>> = vec![None; next.len()];
+    let mut is_visited = vec![false; next.len()];
+    for start in 0..next.len() {
+        let (mut path, mut now) = (Vec::new(), start);
+        let found = loop {
+            if let Some(known) = first[now] {
+                break known;
             }
-            Cause::NoNode => all.iter().position(|other| matches!(other.cause, Cause::NoNode)),
-            Cause::Own(_) => None,
+            if std::mem::replace(&mut is_visited[now], true) {
+                // Resources that need each other: the first one stands for all.
+                let circle = path.iter().copied().skip_while(|at| *at != now);
+                break circle.min().unwrap_or(now);
+            }
+            path.push(now);
+            match next[now] {
+                Some(behind) => now = behind,
+                None => break now,
+            }
         };
-        match next {
-            // Resources that need each other: the first one stands for all.
-            Some(next) if path.contains(&next) => {
-                let from = path.iter().position(|known| *known == next).unwrap_or(0);
-                return path[from..].iter().copied().min().unwrap_or(next);
+        path.into_iter().for_each(|at| first[at] = Some(found));
+    }
+    first.into_iter().flatten().collect()
+}
+
+/// For each resource, the position of the one that is directly behind its cause, or stands for it.
+fn behind(seen: &Seen<'_>, all: &[Down]) -> Vec<Option<usize>> {
+    let mut by_name: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut by_loop: BTreeMap<BTreeSet<&str>, usize> = BTreeMap::new();
+    for (at, down) in all.iter().enumerate() {
+        for name in std::iter::once(&down.name).chain(&down.primitives) {
+            by_name.entry(name).or_insert(at);
+        }
+        if let Cause::Loop(one) = &down.cause {
+            let first = by_loop.entry(members(one)).or_insert(at);
+            if one.steps.first().is_some_and(|step| step.resource == down.name) {
+                *first = at;
             }
-            Some(next) => {
-                path.push(next);
-                now = next;
-            }
-            None => return now,
         }
     }
+    let without_node = all.iter().position(|down| matches!(down.cause, Cause::NoNode));
+    let next = all.iter().map(|down| match &down.cause {
+        Cause::Needs { resource, .. } => find(seen, &by_name, resource),
+        Cause::Loop(one) => by_loop.get(&members(one)).copied(),
+        Cause::NoNode => without_node,
+        Cause::Own(_) => None,
+    });
+    next.collect()
 }
 
 fn members(one: &OrderLoop) -> BTreeSet<&str> {
@@ -82,14 +100,11 @@ fn members(one: &OrderLoop) -> BTreeSet<&str> {
 }
 
 /// The first resource that is down and is the named one, a part of it, or contains it.
-fn find(seen: &Seen<'_>, all: &[Down], name: &str) -> Option<usize> {
-    let named = all.iter().position(|down| down.name == name || down.primitives.contains(name));
-    named.or_else(|| {
-        let id = seen.explainer.find_resource(name).ok()?;
-        let resources = &seen.cluster.state.resources;
-        let inside: BTreeSet<&str> =
-            down::parts(seen, id).into_iter().map(|id| resources[id].config_id.as_str()).collect();
-        all.iter().position(|down| down.primitives.iter().any(|one| inside.contains(one.as_str())))
+fn find(seen: &Seen<'_>, down: &BTreeMap<&str, usize>, name: &str) -> Option<usize> {
+    down.get(name).copied().or_else(|| {
+        let inside = down::parts(seen, seen.explainer.find_resource(name).ok()?).into_iter();
+        let names = inside.map(|id| seen.cluster.state.resources[id].config_id.as_str());
+        names.filter_map(|name| down.get(name).copied()).min()
     })
 }
 

@@ -129,12 +129,8 @@ fn within(seen: &Seen<'_>, top: ResourceId) -> Vec<Down> {
     let runs = |id: &ResourceId| role_then(seen, *id) != Role::Stopped;
     // Of what there is several times, some may have no place.
     let running: BTreeSet<&str> = wanted.iter().filter(|id| runs(id)).map(|id| name(*id)).collect();
-    let mut stopped: Vec<ResourceId> = Vec::new();
-    for id in &wanted {
-        if !running.contains(name(*id)) && stopped.iter().all(|known| name(*known) != name(*id)) {
-            stopped.push(*id);
-        }
-    }
+    let mut known = running.clone();
+    let stopped: Vec<_> = wanted.iter().copied().filter(|id| known.insert(name(*id))).collect();
     let is_collective = |id: ResourceId| {
         matches!(seen.cluster.state.resources[id].variant, Variant::Clone(_) | Variant::Bundle(_))
     };

@@ -9,7 +9,7 @@ use crate::plan::task::Task;
 
 /// One line for each cause with the actions that follow from it, and one for each other action that
 /// some of them wait for. Facts that were already stated are shortened.
-pub(super) fn lines(actions: &[ActionExplanation], known: &[Why]) -> Vec<String> {
+pub(super) fn lines(actions: &[ActionExplanation], was_told: impl Fn(&Why) -> bool) -> Vec<String> {
     let mut lines: Vec<Line<'_>> = Vec::new();
     for explained in actions {
         add(&mut lines, explained.cause(), &explained.action);
@@ -20,11 +20,11 @@ pub(super) fn lines(actions: &[ActionExplanation], known: &[Why]) -> Vec<String>
         }
     }
     let mut by_actions: Vec<(String, String)> = Vec::new();
-    let mut told: Vec<&Why> = known.iter().collect();
+    let mut told: Vec<&Why> = Vec::new();
     for (at, line) in lines.iter().enumerate() {
         let is_short = |fact: &Why| fact.brief() == fact.text();
         let mut facts = line.clause.facts.iter();
-        let is_known = facts.all(|&fact| told.contains(&fact) || is_short(fact));
+        let is_known = facts.all(|&fact| told.contains(&fact) || is_short(fact) || was_told(fact));
         told.extend(&line.clause.facts);
         let is_told = line.clause.cannot
             && lines[..at].iter().any(|earlier| earlier.clause.general == line.clause.general);

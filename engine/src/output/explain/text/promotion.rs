@@ -7,8 +7,9 @@ use crate::base::value::Score;
 const NO_PRIORITY: i32 = -1;
 
 pub(super) fn promotions(max: i32, candidates: &[Candidate]) -> String {
-    let mut unscored = candidates.iter().map(|one| one.priority.value());
-    if !candidates.is_empty() && unscored.all(|priority| priority == NO_PRIORITY) {
+    let is_unscored =
+        |one: &Candidate| one.priority.value() == NO_PRIORITY && one.barred.is_empty();
+    if !candidates.is_empty() && candidates.iter().all(is_unscored) {
         return "no instance can be promoted, because none has a promotion score: the agent sets it \
                 with `crm_attribute --promotion` once its data is ready"
             .to_owned();

@@ -121,7 +121,10 @@ impl Colocated {
             Some(role) if *role > Role::Started => format!("{with} ({})", role.name()),
             _ => with.clone(),
         };
-        let place = place(on);
+        let place = match (role, &on[..]) {
+            (Some(Role::Promoted), []) => "is promoted nowhere".to_owned(),
+            _ => place(on),
+        };
         let by = match attribute {
             Some(attribute) => format!(", by node attribute {attribute}"),
             None => String::new(),
