@@ -9,6 +9,7 @@ use std::thread;
 use std::time::Duration;
 
 use lockstep_engine::Cluster;
+use lockstep_engine::explain::{Explainer, Step};
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::schema;
 use lockstep_engine::simulate::{self, Settings};
@@ -393,4 +394,37 @@ fn histories_of_nonsense() {
     let state = "expected=\"member\"/>";
     let replaced = format!("expected=\"member\">{history}</node_state>");
     plans(cib.replacen(state, &replaced, 1));
+}
+
+#[test]
+fn more_elements_than_a_cib_of_that_size_has() {
+    is_refused(format!("<cib>{}</cib>", "<a/>".repeat(3_000_000)), "far too many");
+}
+
+/// Otherwise the explanations of all resources in a chain grow with the square of its length.
+#[test]
+fn a_long_chain_is_explained_by_its_beginning_and_its_end() {
+    let order = |at: usize| format!(r#"<rsc_order id="o{at}" first="r{}" then="r{at}"/>"#, at - 1);
+    let first = primitive("first", &meta("first", "target-role", "Stopped"));
+    let resources = first + &primitives(400);
+    let orders: String = (1..400).map(order).collect();
+    let text =
+        cluster(&resources, &format!(r#"<rsc_order id="o" first="first" then="r0"/>{orders}"#));
+    let (cib, now) =
+        (Document::parse(text.as_bytes(), &Limits::default()).unwrap(), Timestamp::utc(NOW));
+    let cluster = Cluster::read(&cib, now).unwrap();
+    let decided = cluster.decide_with_ledger(&cib, now);
+    let explainer = || Explainer::new(&cluster, &cib, &decided, now);
+    let blocked = |explainer: &Explainer<'_>, key: &str| {
+        explainer.action(explainer.find_actions(key, None).unwrap()[0]).blocked
+    };
+    let shared = explainer();
+    for key in ["r100_start_0", "r399_start_0", "r200_start_0"] {
+        let steps = blocked(&shared, key);
+        assert!(steps.len() < 40, "{key} has {} steps", steps.len());
+        assert!(
+            matches!(steps.last(), Some(Step::Fact(why)) if why.text().contains("first is disabled"))
+        );
+        assert_eq!(steps, blocked(&explainer(), key), "earlier questions change nothing");
+    }
 }

@@ -57,6 +57,7 @@ mod analysis {
     pub mod incident;
     pub mod problems;
     pub(crate) mod redact;
+    pub(crate) mod remedies;
 }
 
 /// The machine of a node: its files, keys, connections and agents.

@@ -1,10 +1,13 @@
 //! Reads CIBs from files, standard input or arguments, and writes them to files.
 
+mod instead;
 mod plain;
+mod stored;
 
 use std::fmt;
 use std::fs;
 use std::io::{self, IsTerminal as _, Read as _};
+use std::os::fd::AsFd as _;
 use std::path::{Path, PathBuf};
 
 use lockstep_engine::parse::{Document, Limits, ParseError};
@@ -12,7 +15,12 @@ use lockstep_engine::parse::{Document, Limits, ParseError};
 use super::Failure;
 use crate::base::exit::Exit;
 
-pub(super) use plain::plain;
+pub(super) use instead::{Instead, needs_cluster};
+use plain::{plain, read_stream};
+pub(super) use stored::CibFile;
+
+/// Upper bound on a text whose size is not known before it is read. These commands run beside the services.
+const MAX_STREAM: u64 = 320 << 20;
 
 /// The source of a CIB.
 #[derive(Clone, Debug)]
@@ -65,31 +73,38 @@ pub(super) fn read(source: &Source) -> Result<Document, Unreadable> {
         .map_err(|error| Unreadable::NotXml { name: source.to_string(), error })
 }
 
-fn bytes(source: &Source) -> io::Result<Vec<u8>> {
-    // One byte more than the parser's limit, so that it reports the excess.
-    let limit = Limits::default().bytes as u64 + 1;
-    let mut bytes = Vec::new();
-    match source {
-        Source::File(path) => {
-            let file = fs::File::open(path)?;
-            let size = file.metadata()?.len().min(limit);
-            bytes.reserve(usize::try_from(size).unwrap_or_default());
-            file.take(limit).read_to_end(&mut bytes)?;
-        }
-        Source::StandardInput => bytes = standard_input(limit)?,
-        Source::Text(text) => bytes.extend_from_slice(text.as_bytes()),
-    }
-    plain(bytes, limit)
+/// The XML of a source, in UTF-8.
+pub(super) fn bytes(source: &Source) -> io::Result<Vec<u8>> {
+    let bytes = match source {
+        Source::File(path) => file_bytes(&fs::File::open(path)?)?,
+        Source::StandardInput => standard_input()?,
+        Source::Text(text) => text.as_bytes().to_vec(),
+    };
+    plain(bytes, MAX_STREAM)
 }
 
-/// Reads standard input up to a limit. On a terminal, says that it waits.
-pub(super) fn standard_input(limit: u64) -> io::Result<Vec<u8>> {
+fn file_bytes(file: &fs::File) -> io::Result<Vec<u8>> {
+    let metadata = file.metadata()?;
+    if !metadata.is_file() {
+        return read_stream(file, MAX_STREAM);
+    }
+    let limit = Limits::default().bytes as u64;
+    if metadata.len() > limit {
+        let text = format!("the file is larger than {} GiB, so it is no CIB", limit >> 30);
+        return Err(io::Error::new(io::ErrorKind::FileTooLarge, text));
+    }
+    let mut bytes = Vec::new();
+    bytes.try_reserve_exact(usize::try_from(metadata.len()).unwrap_or_default())?;
+    file.take(limit).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+/// Reads standard input. On a terminal, says that it waits.
+fn standard_input() -> io::Result<Vec<u8>> {
     if io::stdin().is_terminal() {
         super::output::remark("reading from this terminal; Ctrl-D ends the input");
     }
-    let mut bytes = Vec::new();
-    io::stdin().lock().take(limit).read_to_end(&mut bytes)?;
-    Ok(bytes)
+    file_bytes(&io::stdin().as_fd().try_clone_to_owned()?.into())
 }
 
 /// Whether a command that got no file asks the running cluster: there is nothing to read from a

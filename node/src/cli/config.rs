@@ -4,8 +4,6 @@ mod diff;
 mod edit;
 mod export;
 
-use std::fs::File;
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
@@ -192,7 +190,7 @@ fn replace(
     insist: Insist,
     target: &Target,
 ) -> Outcome {
-    let live = Live::new(target)?.insisting(insist.force);
+    let live = Live::unless_file(target)?.insisting(insist.force);
     let mut cib = read(file)?;
     if let Some(epoch) = expected.filter(|epoch| !is_epoch(epoch)) {
         let message = format!("--expected {epoch}: not ADMIN.EPOCH, as in 0.12");
@@ -308,16 +306,8 @@ fn is_epoch(text: &str) -> bool {
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, Failure> {
-    // One byte more than the limit, so that the receiver reports the excess.
-    let limit = Limits::default().bytes as u64 + 1;
-    let read = match path.to_str() {
-        Some("-") => cib_file::standard_input(limit),
-        _ => File::open(path).and_then(|file| {
-            let mut bytes = Vec::new();
-            file.take(limit).read_to_end(&mut bytes).map(|_| bytes)
-        }),
-    };
-    let failed = |exit| move |error| Failure::new(exit, format!("{}: {error}", path.display()));
-    let bytes = read.map_err(failed(Exit::NoInput))?;
-    cib_file::plain(bytes, limit).map_err(failed(Exit::BadData))
+    cib_file::bytes(&cib_file::Source::file(path)).map_err(|error| {
+        let exit = if error.raw_os_error().is_some() { Exit::NoInput } else { Exit::BadData };
+        Failure::new(exit, format!("{}: {error}", path.display()))
+    })
 }

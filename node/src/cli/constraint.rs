@@ -141,7 +141,7 @@ fn make(
     resources: &[&str],
     mut make: impl FnMut(&Live, &mut Document) -> Result<String, Failure>,
 ) -> Outcome {
-    let live = Live::new(&then.target)?;
+    let live = Live::or_file(&then.target)?;
     let mut replaced = Vec::new();
     let changed = revise(&live, force.into(), |cib| {
         for id in resources {
@@ -167,7 +167,7 @@ fn ids(cib: &Document) -> BTreeSet<String> {
 }
 
 fn delete(id: &str, force: Force, then: &Then) -> Outcome {
-    let live = Live::new(&then.target)?;
+    let live = Live::or_file(&then.target)?;
     let changed = revise(&live, force.into(), |cib| {
         if constrain::remove(cib, id) {
             return Ok(());
@@ -185,7 +185,7 @@ fn done_with<T>(live: &Live, then: &Then, done: &str, changed: Changed<T>) -> Ou
 }
 
 fn list(target: &Target, json: bool) -> Outcome {
-    let cib = Live::new(target)?.cib()?;
+    let cib = Live::or_file(target)?.cib()?;
     let rows = constrain::all(&cib).map(|constraint| {
         let id = cib.id(constraint).unwrap_or_default().to_owned();
         (id, constrain::describe(&cib, constraint))

@@ -13,7 +13,7 @@ use lockstep_engine::simulate::execution_date;
 use super::cib_file::{self, Source, Unreadable};
 use super::live::Live;
 use super::{Failure, Outcome, Target, output};
-use crate::analysis::drill::{Baseline, DrillError};
+use crate::analysis::drill::{Baseline, DrillError, Scenario};
 use crate::api::types::{Drill, DrillConditions, DrillKind, Drills};
 use crate::base::clock;
 use crate::base::exit::Exit;
@@ -67,7 +67,12 @@ pub(super) fn run(arguments: &Args) -> Outcome {
     };
     let drills = match what {
         Some(what) => vec![baseline.play(&baseline.scenario(what)?)?],
-        None => play_missing(&baseline, played.current)?,
+        None => {
+            let mut scenarios = baseline.scenarios();
+            // There is a drill for each service, so all of them together take quadratic time.
+            scenarios.retain(|scenario| !check || *json || scenario.kind == DrillKind::Machine);
+            play_missing(&baseline, &scenarios, played.current)?
+        }
     };
     match (what, json) {
         (_, true) => output::json(&drills)?,
@@ -82,16 +87,24 @@ pub(super) fn run(arguments: &Args) -> Outcome {
     Ok(())
 }
 
-/// All drills. Those that the controller has not got to yet are played here.
-fn play_missing(baseline: &Baseline, played: Vec<Drill>) -> Result<Vec<Drill>, DrillError> {
+/// The drills of some scenarios. Those that the controller has not got to yet are played here.
+fn play_missing(
+    baseline: &Baseline,
+    scenarios: &[Scenario],
+    played: Vec<Drill>,
+) -> Result<Vec<Drill>, DrillError> {
     let mut played: BTreeMap<_, _> =
         played.into_iter().map(|drill| (drill.what.clone(), drill)).collect();
-    let scenarios = baseline.scenarios();
-    let results = scenarios.iter().map(|scenario| match played.remove(&scenario.what) {
-        Some(drill) => Ok(drill),
-        None => Ok(Drill { steps: Vec::new(), ..baseline.play(scenario)? }),
+    let results = (1..).zip(scenarios).map(|(number, scenario)| {
+        output::progress(&format!("drill {number} of {}", scenarios.len()));
+        match played.remove(&scenario.what) {
+            Some(drill) => Ok(drill),
+            None => Ok(Drill { steps: Vec::new(), ..baseline.play(scenario)? }),
+        }
     });
-    results.collect()
+    let drills = results.collect();
+    output::progress("");
+    drills
 }
 
 pub(super) fn conditions(live: &Live) -> Result<DrillConditions, Failure> {

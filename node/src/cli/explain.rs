@@ -3,6 +3,7 @@
 mod wire;
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use lockstep_engine::Cluster;
 use lockstep_engine::explain::{Explainer, Unknown, quoted};
@@ -14,9 +15,14 @@ use super::output::print;
 use super::status::{Look, waits, write_problems};
 use super::{Failure, Outcome, Target, cib_file, simulate};
 use crate::analysis::problems::{Problem, Seen};
+use crate::analysis::remedies::prove;
 use crate::api::types::TroubleText;
+use crate::base::clock::thread_time;
 use crate::base::exit::Exit;
 use crate::server::http::happening;
+
+/// Processor time for trying remedies.
+const TIME_FOR_PROOFS: Duration = Duration::from_secs(10);
 
 /// Explain where a resource runs, why not elsewhere, and why an action happens
 #[derive(Clone, Debug, clap::Args)]
@@ -136,7 +142,7 @@ fn explain(
     let cluster = Cluster::read(cib, now).map_err(config)?;
     let decided = cluster.decide_with_ledger(cib, now);
     let explainer = Explainer::new(&cluster, cib, &decided, now);
-    let mut answer = answer(question, &explainer)?;
+    let mut answer = answer(question, &explainer, (cib, now))?;
     if let Some(under_way) = under_way {
         let (initial, rest) = under_way.split_at(1);
         let line = format!("{}{rest}.\n", initial.to_uppercase());
@@ -207,7 +213,11 @@ impl Answer {
     }
 }
 
-fn answer(question: &Question, explainer: &Explainer<'_>) -> Result<Answer, Failure> {
+fn answer(
+    question: &Question,
+    explainer: &Explainer<'_>,
+    (cib, now): (&Document, Timestamp),
+) -> Result<Answer, Failure> {
     let node = question.node.as_deref();
     let node = node.map(|name| explainer.find_node(name)).transpose()?;
     if let Some(key) = &question.action {
@@ -220,8 +230,11 @@ fn answer(question: &Question, explainer: &Explainer<'_>) -> Result<Answer, Fail
     }
     match (&question.resource, node) {
         (Some(name), only) => {
-            let explained = explainer.resource(explainer.find_resource(name)?, only);
-            Ok(Answer { text: explained.text(), json: wire::resource(&explained) })
+            let mut explained = explainer.resource(explainer.find_resource(name)?, only);
+            let until = thread_time() + TIME_FOR_PROOFS;
+            let proof = prove(cib, now, name, &|| thread_time() < until);
+            explained.remedies = proof.remedies(explained.remedies);
+            Ok(Answer { text: explained.text(), json: wire::proved(&explained, &proof) })
         }
         (None, Some(node)) => {
             let explained = explainer.node(node);

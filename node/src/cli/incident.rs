@@ -136,7 +136,7 @@ pub(super) fn run(arguments: Args) -> Outcome {
             output::print(&each.collect::<String>())
         }
         Command::Delete { name, target } => {
-            let changed = Live::new(&target)?.change(|cib| {
+            let changed = Live::unless_file(&target)?.change(|cib| {
                 saved::remove(cib, &name);
                 Ok(())
             })?;

@@ -5,6 +5,11 @@
 //!
 //! A controller without a quorum answers with its last state. A command must not conclude from that state that it has
 //! nothing to do: it either sends its request, or calls [`Live::catch_up`] before it reads the state.
+//!
+//! With `CIB_file` or `CIB_shadow`, a command that changes something works on that file or fails. It never changes
+//! the cluster.
+
+mod on_file;
 
 use std::io::Write;
 use std::time::Duration;
@@ -17,6 +22,7 @@ use serde::de::DeserializeOwned;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
+use super::cib_file::CibFile;
 use super::status::waits;
 use super::{Failure, Outcome, Target, runtime};
 use crate::api::client::{Client, ClientError};
@@ -70,6 +76,8 @@ pub(super) struct Live {
     interrupted: Option<Interrupted>,
     /// Whether to accept configurations in spite of harmful gaps.
     force: bool,
+    /// The file that stands in for the cluster, if there is one.
+    file: Option<CibFile>,
 }
 
 /// Whether a signal asked this command to end.
@@ -82,7 +90,7 @@ impl Live {
 
     /// The cluster behind a client's controller.
     pub(super) fn of(client: Client) -> Result<Self, Failure> {
-        Ok(Self { runtime: runtime(1)?, client, interrupted: None, force: false })
+        Ok(Self { runtime: runtime(1)?, client, interrupted: None, force: false, file: None })
     }
 
     /// Accepts configurations with options that this version ignores, even if that can do damage.
@@ -138,6 +146,7 @@ impl Live {
     where
         F: Future<Output = Result<T, ClientError>>,
     {
+        let client = self.client()?;
         let interrupted = async {
             match self.interrupted.clone() {
                 // Its senders live as long as the runtime.
@@ -147,7 +156,7 @@ impl Live {
         };
         self.runtime.block_on(async {
             tokio::select! {
-                answer = request(&self.client) => Ok(answer?),
+                answer = request(client) => Ok(answer?),
                 () = interrupted => Err(Failure::new(Exit::Error, "interrupted")),
             }
         })
@@ -161,7 +170,7 @@ impl Live {
     where
         F: Future<Output = Result<T, ClientError>>,
     {
-        Ok(self.runtime.block_on(request(&self.client))?)
+        Ok(self.runtime.block_on(request(self.client()?))?)
     }
 
     pub(super) fn members(&self) -> Result<MembersAnswer, Failure> {
@@ -200,18 +209,22 @@ impl Live {
 
     /// The name of a node as the cluster spells it. An unknown name is returned as it is.
     pub(super) fn node_name(&self, given: &str) -> Result<String, Failure> {
-        Ok(node_name(&self.status()?, given))
+        match &self.file {
+            Some(file) => Ok(status::spelled(&file.read()?, given)),
+            None => Ok(node_name(&self.status()?, given)),
+        }
     }
 
     /// The controller's configuration and status.
     pub(super) fn cib(&self) -> Result<Document, Failure> {
-        parse_cib(&self.send(Client::cib)?)
+        self.file.as_ref().map_or_else(|| parse_cib(&self.send(Client::cib)?), CibFile::read)
     }
 
     /// The same, with an entry for each operation under way, as in Pacemaker's CIB. Controllers of
     /// version 0.1 leave those out.
     pub(super) fn cib_with_pending(&self) -> Result<Document, Failure> {
-        parse_cib(&self.send(Client::cib_with_pending)?)
+        let ask = || parse_cib(&self.send(Client::cib_with_pending)?);
+        self.file.as_ref().map_or_else(ask, CibFile::read)
     }
 
     /// Posts a change of something other than the configuration.
@@ -220,12 +233,15 @@ impl Live {
         path: &str,
         request: &impl Serialize,
     ) -> Result<AppliedAnswer, Failure> {
-        Ok(self.runtime.block_on(self.client.post_json(path, request))?)
+        Ok(self.runtime.block_on(self.client()?.post_json(path, request))?)
     }
 
     /// Disables a resource with a single request. `None` if the controller wants a whole configuration instead: it is
     /// older, ACLs are in force, or the change needs checks.
     pub(super) fn disable(&self, resource: &str) -> Result<Option<Changed<()>>, Failure> {
+        if self.is_file() {
+            return Ok(None);
+        }
         let request = DisableRequest { resource: resource.to_owned() };
         match self.runtime.block_on(self.client.post_json("/v1/disable", &request)) {
             Ok(AppliedAnswer { index, events }) => {
@@ -239,10 +255,10 @@ impl Live {
 
     /// Posts a request without content.
     pub(super) fn post<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
-        Ok(self.runtime.block_on(self.client.post(path, Vec::new()))?)
+        Ok(self.runtime.block_on(self.client()?.post(path, Vec::new()))?)
     }
 
-    /// Replaces the configuration if it is still the expected one.
+    /// Replaces the cluster's configuration if it is still the expected one. Not for [`Self::or_file`].
     pub(super) fn replace(
         &self,
         expected: Option<&str>,
@@ -264,6 +280,9 @@ impl Live {
         &self,
         mut edit: impl FnMut(&mut Document) -> Result<T, Failure>,
     ) -> Result<Changed<T>, Failure> {
+        if let Some(file) = &self.file {
+            return on_file::change(file, edit);
+        }
         let mut last = None;
         for _ in 0..ATTEMPTS {
             let status = self.brief_status()?;

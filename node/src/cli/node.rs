@@ -19,7 +19,7 @@ use super::live::{Live, Waiting};
 use super::revise::Force;
 use super::status::node_state;
 use super::{Outcome, Target, output};
-use crate::api::types::{AppliedAnswer, AttributeRequest, LifetimeText, ResourceStatus};
+use crate::api::types::{AttributeRequest, LifetimeText, ResourceStatus};
 use crate::model::cluster::policy::Policy;
 use crate::model::cluster::status;
 
@@ -165,14 +165,14 @@ pub(super) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
     match command {
         Command::List { json, target } => list(&target, json),
         Command::Standby { node, lifetime, force, then } => {
-            let live = Live::new(&then.target)?;
+            let live = Live::or_file(&then.target)?;
             let node = live.node_name(&node)?;
             guard::attribute(&live, &node, ("standby", Some("on")), lifetime.into(), force)?;
             let value = Some("on".to_owned());
             let changes = [("standby", value, lifetime.into())];
             change(&node, &changes, &then, "is standby: everything moves off it")?;
             if then.waiting.wait {
-                Goal::Empty(&node).check(&Live::new(&then.target)?)
+                Goal::Empty(&node).check(&Live::or_file(&then.target)?)
             } else {
                 Ok(())
             }
@@ -202,7 +202,7 @@ fn change(
     then: &Then,
     means: &str,
 ) -> Outcome {
-    let live = Live::new(&then.target)?;
+    let live = Live::or_file(&then.target)?;
     let node = live.node_name(node)?;
     let mut index = None;
     for (name, value, lifetime) in changes {
@@ -212,7 +212,7 @@ fn change(
             value: value.clone(),
             lifetime: *lifetime,
         };
-        let answer: AppliedAnswer = live.send(|client| client.set_attribute(&request))?;
+        let answer = live.set_attribute(&request)?;
         if !answer.events.is_empty() {
             index = Some(answer.index);
         }

@@ -72,7 +72,7 @@ pub(super) fn run(arguments: Args) -> Outcome {
 }
 
 fn list(all: bool, json: bool, target: &Target) -> Outcome {
-    let cib = Live::new(target)?.cib()?;
+    let cib = Live::or_file(target)?.cib()?;
     let set = option::all(&cib);
     if all {
         return output::print(&output::table(&table(&set)));
@@ -113,7 +113,7 @@ fn set(options: &BTreeMap<String, String>, force: bool, then: &Then) -> Outcome 
             check(name, value)?;
         }
     }
-    let live = Live::new(&then.target)?.insisting(force);
+    let live = Live::or_file(&then.target)?.insisting(force);
     let changed = revise(&live, Force { force }.into(), |cib| {
         for (name, value) in options {
             option::set(cib, name, value);
@@ -129,7 +129,7 @@ fn set(options: &BTreeMap<String, String>, force: bool, then: &Then) -> Outcome 
 }
 
 fn unset(name: &str, force: Force, then: &Then) -> Outcome {
-    let live = Live::new(&then.target)?;
+    let live = Live::or_file(&then.target)?;
     let changed = revise(&live, force.into(), |cib| {
         option::unset(cib, name);
         Ok(())

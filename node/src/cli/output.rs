@@ -68,6 +68,13 @@ pub(super) fn remark(text: &str) {
     let _ = writeln!(io::stderr(), "lockstep: {}", for_terminal(text));
 }
 
+/// Shows how far a long command is, in one line on a terminal. An empty text erases the line.
+pub(super) fn progress(text: &str) {
+    if io::IsTerminal::is_terminal(&io::stderr()) {
+        let _ = write!(io::stderr(), "{text:<40}\r");
+    }
+}
+
 /// Writes an answer to a file, or to standard output if there is no file or it is `-`.
 pub(super) fn print_to(file: Option<&Path>, text: &str) -> Outcome {
     match file {

@@ -203,6 +203,9 @@ pub(super) fn find_node_or_member(
     given: &str,
 ) -> Result<String, Failure> {
     find_node(cib, given).or_else(|unknown| {
+        if live.is_file() {
+            return Err(unknown);
+        }
         let MembersAnswer { members, .. } = live.members()?;
         let mut names = members.into_iter().map(|member| member.node);
         names.find(|name| name.eq_ignore_ascii_case(given)).ok_or(unknown)

@@ -106,13 +106,13 @@ pub(super) fn run(arguments: Args) -> Outcome {
         Command::Grant { ticket, force, then } => {
             let danger = "if another site has this ticket, what depends on it will run twice: make sure \
                           that no other site holds it";
-            confirm(danger, force, Unattended::NeedsForce)?;
+            confirm_on_cluster(danger, force, &then)?;
             (ticket, Change::Grant, then)
         }
         Command::Revoke { ticket, force, then } => {
             let danger = "what depends on this ticket will be treated by its loss-policy at once: it may \
                           be fenced (`lockstep ticket standby` stops it in order)";
-            confirm(danger, force, Unattended::NeedsForce)?;
+            confirm_on_cluster(danger, force, &then)?;
             (ticket, Change::Revoke, then)
         }
         Command::Standby { ticket, then } => (ticket, Change::Standby, then),
@@ -127,9 +127,9 @@ pub(super) fn run(arguments: Args) -> Outcome {
         }
         Command::Remove { ticket, then } => (ticket, Change::Remove, then),
     };
-    let live = Live::new(&then.target)?;
+    let live = Live::or_file(&then.target)?;
     let request = TicketRequest { ticket, change };
-    let answer = live.send(|client| client.change_ticket(&request))?;
+    let answer = live.change_ticket(&request)?;
     let done = answer.events.first().map_or_else(
         || format!("ticket {} already has that state", request.ticket),
         |event| event.text.clone(),
@@ -139,6 +139,12 @@ pub(super) fn run(arguments: Args) -> Outcome {
         live.settle(answer.index, &then.waiting.patience, false)?;
     }
     Ok(())
+}
+
+/// A change of a file endangers nothing.
+fn confirm_on_cluster(danger: &str, force: bool, then: &Then) -> Outcome {
+    let is_file = Live::or_file(&then.target)?.is_file();
+    confirm(danger, force || is_file, Unattended::NeedsForce)
 }
 
 /// A ticket, as printed by `ticket list --json`.
@@ -153,7 +159,7 @@ struct Row {
 }
 
 fn list(target: &Target, json: bool) -> Outcome {
-    let rows = rows(&Live::new(target)?.cib()?);
+    let rows = rows(&Live::or_file(target)?.cib()?);
     if json {
         return output::json(&rows);
     }

@@ -178,6 +178,9 @@ pub async fn run(
     let files = Files::of_config(&config);
     files.confirm()?;
     let credentials = Arc::new(files.credentials()?);
+    if let Err(error) = files.authority(&config.cluster) {
+        tracing::warn!(%error, "this controller can neither admit machines nor renew certificates");
+    }
     let joined = identity::check(&config, me.id)?;
     // Otherwise it is one process among others, in a trial.
     let is_machine = !executor.inherit_stdin;

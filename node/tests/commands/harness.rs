@@ -19,7 +19,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The program with these arguments, and without the settings of the shell that runs the tests.
 pub(crate) fn command(arguments: &[&str]) -> Command {
     let mut command = Command::new(PROGRAM);
-    command.args(arguments).env_remove("LOCKSTEP_API").env_remove("LOCKSTEP_LOG");
+    command.args(arguments);
+    for name in ["LOCKSTEP_API", "LOCKSTEP_LOG", "CIB_file", "CIB_shadow"] {
+        command.env_remove(name);
+    }
     command
 }
 

@@ -16,6 +16,7 @@ mod linking;
 mod members;
 mod names;
 mod nodes;
+mod on_file;
 mod pairs;
 mod real_agents;
 mod resources;

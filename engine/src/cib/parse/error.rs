@@ -44,6 +44,8 @@ pub enum ErrorKind {
     MalformedDeclaration,
     #[error("the text is larger than {limit} bytes")]
     TooLarge { limit: usize },
+    #[error("there are more than {elements} elements, far too many for a text of this size")]
+    TooDense { elements: usize },
     #[error("elements are nested more than {limit} deep")]
     TooDeep { limit: usize },
     #[error("element '{element}' has more than {limit} attributes")]
@@ -113,7 +115,7 @@ impl ErrorKind {
             MalformedDeclaration => {
                 "begin the file with <?xml version=\"1.0\"?>, or leave the declaration out"
             }
-            TooLarge { .. } | TooDeep { .. } | TooManyAttributes { .. } => {
+            TooLarge { .. } | TooDense { .. } | TooDeep { .. } | TooManyAttributes { .. } => {
                 "no cluster configuration is this big: check that this is the right file"
             }
             NameTooLong { .. } | ValueTooLong { .. } => {

@@ -20,6 +20,10 @@ use super::{
     Source,
 };
 
+/// Bytes by which the tables of elements and attributes may be larger than the text that they
+/// describe. In a real CIB they are smaller; for `<a/>` they are nine times as large.
+const TABLES_ALLOWED: usize = 64 << 20;
+
 const BYTE_ORDER_MARK: &[u8] = b"\xEF\xBB\xBF";
 
 pub(super) fn parse(mut bytes: Vec<u8>, limits: &Limits) -> Result<Document, ParseError> {
@@ -146,6 +150,10 @@ impl<'t> Scanner<'t> {
         let limit = self.limits.depth;
         if self.depth >= limit {
             return self.fault(ErrorKind::TooDeep { limit });
+        }
+        let tables = size_of_val(&self.elements[..]) + size_of_val(&self.attributes[..]);
+        if tables > self.at + TABLES_ALLOWED {
+            return self.fault(ErrorKind::TooDense { elements: self.elements.len() });
         }
         let offset = self.at as u32;
         self.at += 1;

@@ -186,12 +186,17 @@ impl<'d> Evaluator<'d> {
         if self.visits > MAX_VISITS { Err(XPathError::TooMuchWork) } else { Ok(()) }
     }
 
+    /// Counts a walk through the whole document.
+    pub(super) fn visit_all(&mut self) -> Result<(), XPathError> {
+        self.visit(self.order.len())
+    }
+
     /// The nodes to which a step leads from some others.
     fn step(&mut self, from: &[Node], step: &Step) -> Result<Vec<Node>, XPathError> {
         let mut all = Vec::new();
         for &node in from {
             if matches!(step.axis, Axis::Following | Axis::Preceding) {
-                self.visit(self.order.len())?;
+                self.visit_all()?;
             }
             let mut found = self.along(node, step.axis);
             self.visit(found.len() + 1)?;

@@ -1,5 +1,7 @@
 //! The functions of XPath 1.0.
 
+use std::collections::BTreeSet;
+
 use super::evaluate::{Context, Evaluator};
 use super::read::Expression;
 use super::value::{Node, Value};
@@ -36,6 +38,9 @@ pub(super) fn call(
             None => vec![here.node],
         };
         return Ok(of_nodes(document, name, &nodes));
+    }
+    if name == "id" {
+        evaluator.visit_all()?;
     }
     let mut values = Vec::with_capacity(arguments.len());
     for argument in arguments {
@@ -98,7 +103,8 @@ fn with_ids(document: &Document, value: &Value) -> Vec<Node> {
         other => other.text(document),
     };
     let all = document.subtree(document.root());
-    let is_wanted = |id: &str| ids.split_ascii_whitespace().any(|wanted| wanted == id);
+    let ids: BTreeSet<&str> = ids.split_ascii_whitespace().collect();
+    let is_wanted = |id: &str| ids.contains(id);
     all.filter(|e| document.attr(*e, "xml:id").is_some_and(is_wanted)).map(Node::Element).collect()
 }
 

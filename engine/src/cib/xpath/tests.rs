@@ -135,4 +135,6 @@ fn a_path_that_takes_too_long_is_given_up() {
     let many = format!("<cib>{}</cib>", "<a/>".repeat(2000));
     let many = Document::parse(many.as_bytes(), &Limits::default()).expect("it is XML");
     assert_eq!(select(&many, "//a[//a[//a[//a]]]"), Err(XPathError::TooMuchWork));
+    let ids = format!("//a[{}]", ["id('x')"; 6].join(" or "));
+    assert_eq!(select(&many, &ids), Err(XPathError::TooMuchWork));
 }

@@ -17,7 +17,8 @@ pub fn dot(world: World<'_>, transition: &Transition, all: bool, with_ids: bool)
     let mut drawn = vec![false; count];
     let mut out = String::from(" digraph \"g\" {\n");
     let name = |id: ActionId| {
-        let name = dot_name(world, draft, id);
+        // The name of a node can have any character.
+        let name = dot_name(world, draft, id).replace('\\', r"\\").replace('"', "\\\"");
         if with_ids { format!("{name} ({})", id.0 + 1) } else { name }
     };
     for index in (0..count).rev() {

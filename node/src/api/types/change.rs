@@ -7,7 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
 use super::{EventText, severity_text};
-use crate::model::cluster::command::TicketChange;
+use crate::model::cluster::command::{Cleanup, CleanupOperation, Lifetime, TicketChange};
 use crate::model::policy::Note;
 
 /// Maximum length of names of nodes, attributes and the like, in characters.
@@ -207,6 +207,23 @@ pub enum TicketChangeText {
     },
     /// Delete the ticket.
     Remove,
+}
+
+impl From<LifetimeText> for Lifetime {
+    fn from(lifetime: LifetimeText) -> Self {
+        match lifetime {
+            LifetimeText::Forever => Self::Permanent,
+            LifetimeText::Reboot => Self::Transient,
+        }
+    }
+}
+
+impl From<CleanupRequest> for Cleanup {
+    fn from(request: CleanupRequest) -> Self {
+        let CleanupRequest { resource, node, task, interval_ms, everything } = request;
+        let operation = task.map(|task| CleanupOperation { task, interval_ms });
+        Self { resource, node, operation, everything }
+    }
 }
 
 impl From<TicketChangeText> for TicketChange {

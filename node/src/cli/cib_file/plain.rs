@@ -4,7 +4,7 @@
 //! conversion keeps lines and columns, so that the parser's messages name the right place.
 
 use std::borrow::Cow;
-use std::io::{self, Read, Write};
+use std::io::{self, ErrorKind, Read};
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
@@ -13,11 +13,14 @@ use crate::model::metadata::blank_doctype;
 /// Number of bytes that are searched for a document type.
 const PROLOG: usize = 4096;
 
-/// Converts a file's bytes to XML in UTF-8, and returns at most `limit` bytes.
+/// Upper bound on the memory for unpacking xz. `xz -9` needs half of it.
+const XZ_MEMORY_KIB: u32 = 130 << 10;
+
+/// Converts a file's bytes to XML in UTF-8. `limit` is for what a compressed file unpacks to.
 ///
 /// # Errors
-/// If the file is compressed and damaged, or is a tool's output for people instead of XML.
-pub(in crate::cli) fn plain(bytes: Vec<u8>, limit: u64) -> io::Result<Vec<u8>> {
+/// If the file is compressed and damaged or too large, or is a tool's output for people instead of XML.
+pub(super) fn plain(bytes: Vec<u8>, limit: u64) -> io::Result<Vec<u8>> {
     let mut bytes = decompressed(bytes, limit)?;
     if let Some(text) = decoded(&bytes) {
         bytes = text.into_bytes();
@@ -30,58 +33,46 @@ pub(in crate::cli) fn plain(bytes: Vec<u8>, limit: u64) -> io::Result<Vec<u8>> {
             let text = format!(
                 "this is not XML but the output of a tool for people; `{command}` prints XML"
             );
-            Err(io::Error::new(io::ErrorKind::InvalidData, text))
+            Err(io::Error::new(ErrorKind::InvalidData, text))
         }
     }
 }
 
 fn decompressed(bytes: Vec<u8>, limit: u64) -> io::Result<Vec<u8>> {
-    let mut plain = Vec::new();
+    let packed = bytes.as_slice();
     // Pacemaker compresses its scheduler's inputs with bzip2; backups often use the other formats.
-    if bytes.starts_with(b"BZh") {
-        let decoder = bzip2::read::MultiBzDecoder::new(bytes.as_slice());
-        decoder.take(limit).read_to_end(&mut plain)?;
-    } else if bytes.starts_with(&[0x1F, 0x8B]) {
-        let decoder = flate2::read::MultiGzDecoder::new(bytes.as_slice());
-        decoder.take(limit).read_to_end(&mut plain)?;
-    } else if bytes.starts_with(b"\xFD7zXZ\0") {
-        let mut sink = Sink { plain, limit };
-        match lzma_rs::xz_decompress(&mut bytes.as_slice(), &mut sink) {
-            // Bytes beyond the limit are not wanted.
-            Err(_) if sink.is_full() => {}
-            Err(error) => return Err(io::Error::new(io::ErrorKind::InvalidData, error)),
-            Ok(()) => {}
-        }
-        plain = sink.plain;
+    let unpacked: Box<dyn Read> = if packed.starts_with(b"BZh") {
+        Box::new(bzip2::read::MultiBzDecoder::new(packed))
+    } else if packed.starts_with(&[0x1F, 0x8B]) {
+        Box::new(flate2::read::MultiGzDecoder::new(packed))
+    } else if packed.starts_with(b"\xFD7zXZ\0") {
+        Box::new(lzma_rust2::XzReader::new_mem_limit(packed, true, XZ_MEMORY_KIB))
     } else {
         return Ok(bytes);
-    }
-    Ok(plain)
+    };
+    read_stream(unpacked, limit).map_err(|error| match error.kind() {
+        ErrorKind::FileTooLarge => error,
+        ErrorKind::UnexpectedEof => {
+            io::Error::new(error.kind(), "the compressed file is cut off: copy it again")
+        }
+        kind => io::Error::new(kind, format!("the compressed file cannot be unpacked: {error}")),
+    })
 }
 
-/// Reads at most `limit` bytes.
-struct Sink {
-    plain: Vec<u8>,
-    limit: u64,
-}
-
-impl Sink {
-    fn is_full(&self) -> bool {
-        self.plain.len() as u64 >= self.limit
+/// Reads input whose size is not known in advance, and fails as soon as it exceeds the limit.
+pub(super) fn read_stream(input: impl Read, limit: u64) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    input.take(limit + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > limit {
+        let text = format!(
+            "the text is larger than {} MiB, the limit for compressed files and pipes: if it really is a CIB, \
+             save it to a plain file first",
+            limit >> 20
+        );
+        return Err(io::Error::new(ErrorKind::FileTooLarge, text));
     }
-}
-
-impl Write for Sink {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let room = self.limit.saturating_sub(self.plain.len() as u64);
-        let taken = bytes.len().min(usize::try_from(room).unwrap_or(usize::MAX));
-        self.plain.extend_from_slice(&bytes[..taken]);
-        Ok(taken)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
+    bytes.shrink_to_fit();
+    Ok(bytes)
 }
 
 /// Decodes the text if it declares another encoding than UTF-8.
@@ -143,10 +134,15 @@ fn command_for_xml(bytes: &[u8]) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
+    use std::io::Write as _;
+
     use super::*;
 
     const XML: &str = "<?xml version=\"1.0\" encoding=\"ENC\"?>\n<cib name=\"Zürich\"/>\n";
     const BARE: &str = "<cib name=\"Zürich\"/>";
+
+    const BARE_AS_XZ: &str = "fd377a585a000004e6d6b4460200210116000000742fe5a30100143c636962206e616d653d225ac3\
+        bc72696368222f3e000000009e317538ae9cab5a00012d152f0b716d1fb6f37d010000000004595a";
 
     fn read(bytes: &[u8]) -> String {
         let plain = plain(bytes.to_vec(), 1 << 20).expect("it can be read");
@@ -182,17 +178,28 @@ mod tests {
     }
 
     #[test]
-    fn compressed_files_are_read_up_to_the_limit() {
+    fn compressed_files_are_read_unless_they_are_too_large_or_cut_off() {
         let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
         gzip.write_all(BARE.as_bytes()).expect("it is in memory");
         let gzip = gzip.finish().expect("it is in memory");
-        let mut xz = Vec::new();
-        lzma_rs::xz_compress(&mut BARE.as_bytes(), &mut xz).expect("it is in memory");
-        for bytes in [gzip, xz] {
+        let mut bzip2 = bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::fast());
+        bzip2.write_all(BARE.as_bytes()).expect("it is in memory");
+        let bzip2 = bzip2.finish().expect("it is in memory");
+        let xz = hex::decode(BARE_AS_XZ).expect("it is hexadecimal");
+        for bytes in [gzip, bzip2, xz] {
             assert_eq!(read(&bytes), BARE);
-            assert_eq!(plain(bytes.clone(), 4).expect("the rest is left").len(), 4);
-            assert!(plain(bytes[..bytes.len() / 2].to_vec(), 1 << 20).is_err());
+            assert_eq!(read(&bytes.repeat(2)), BARE.repeat(2), "streams can be joined");
+            let error = plain(bytes.clone(), 4).expect_err("it is too large");
+            assert!(error.to_string().contains("the limit for compressed files"), "{error}");
+            let error = plain(bytes[..bytes.len() / 2].to_vec(), 1 << 20).expect_err("it is half");
+            assert!(error.to_string().contains("is cut off"), "{error}");
         }
+    }
+
+    #[test]
+    fn endless_input_ends_at_the_limit() {
+        let error = read_stream(io::repeat(0), 1 << 20).expect_err("it is too large");
+        assert!(error.to_string().contains("larger than 1 MiB"), "{error}");
     }
 
     #[test]

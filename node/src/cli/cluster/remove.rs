@@ -31,7 +31,7 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(Args { who, force, target }: &Args) -> Outcome {
-    let live = Live::new(target)?;
+    let live = Live::unless_file(target)?;
     let MembersAnswer { members, .. } = live.members()?;
     let who = &live.node_name(who)?;
     let member = members.iter().find(|member| member.node == *who || member.id.to_string() == *who);

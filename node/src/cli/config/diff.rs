@@ -43,7 +43,7 @@ pub(super) fn patch(file: &Path, any_version: bool, insist: Insist, target: &Tar
             file.display()
         );
     }
-    let live = Live::new(target)?.insisting(insist.force);
+    let live = Live::or_file(target)?.insisting(insist.force);
     let changed = revise(&live, insist.into(), |cib| {
         if !any_version {
             check_version(cib, &diff, file)?;
@@ -57,6 +57,7 @@ pub(super) fn patch(file: &Path, any_version: bool, insist: Insist, target: &Tar
     })?;
     revise::tell(&changed.notes);
     match changed.index {
+        Some(_) if live.is_file() => Ok(()),
         Some(_) => {
             output::print(&format!("configuration {} is in force\n", live.brief_status()?.epoch))
         }

@@ -20,7 +20,7 @@ use crate::base::private;
 use crate::model::policy;
 
 pub(super) fn run(insist: Insist, target: &Target) -> Outcome {
-    let live = Live::new(target)?.insisting(insist.force);
+    let live = Live::unless_file(target)?.insisting(insist.force);
     let mut cib = live.cib()?;
     let expected = epoch(&cib);
     // The status is what the cluster observes: editing it makes no sense.

@@ -60,7 +60,7 @@ fn check(
     after: impl FnOnce() -> Option<Document>,
 ) -> Outcome {
     let policy = DrillPolicy::of(before);
-    let Some(after) = (policy != DrillPolicy::Off).then(after).flatten() else {
+    let Some(after) = (policy != DrillPolicy::Off && !live.is_file()).then(after).flatten() else {
         return Ok(());
     };
     let may_refuse = policy == DrillPolicy::Refuse && !force;

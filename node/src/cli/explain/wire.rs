@@ -1,11 +1,13 @@
 //! The JSON form of an explanation: names, numbers, and the clauses of the text.
 
 use lockstep_engine::explain::{
-    ActionExplanation, ActionName, Ban, Colocated, Fate, Influence, Link, NodeExplanation,
+    ActionExplanation, ActionName, Ban, Colocated, Fate, Influence, Link, Measure, NodeExplanation,
     NodeVerdict, Placed, ResourceExplanation, Step, Verdict, Why,
 };
 use lockstep_engine::value::Score;
 use serde_json::{Value, json};
+
+use crate::analysis::remedies::Proof;
 
 pub(super) fn resource(explanation: &ResourceExplanation) -> Value {
     let changes = explanation.changes.iter().map(|change| {
@@ -34,6 +36,19 @@ pub(super) fn resource(explanation: &ResourceExplanation) -> Value {
             .map(|remedy| json!({ "purpose": remedy.purpose, "command": remedy.command }))
             .collect::<Vec<_>>(),
     })
+}
+
+/// The same for remedies that were tried. One that has to be typed on another machine names it.
+pub(super) fn proved(explanation: &ResourceExplanation, proof: &Proof) -> Value {
+    let mut value = resource(explanation);
+    for (at, one) in proof.measures().iter().enumerate() {
+        let remedy = &mut value["remedies"][at];
+        remedy["proved"] = json!(true);
+        if let Measure::Start { node } = &one.measure {
+            remedy["start_node"] = json!(node);
+        }
+    }
+    value
 }
 
 pub(super) fn node(explanation: &NodeExplanation) -> Value {

@@ -120,16 +120,16 @@ fn set(
     lifetime: Lifetime,
     force: Force,
 ) -> Outcome {
-    let live = Live::new(target)?;
+    let live = Live::or_file(target)?;
     let node = live.node_name(node)?;
     guard::attribute(&live, &node, (&name, value.as_deref()), lifetime.into(), force)?;
     let request = AttributeRequest { node, name, value, lifetime: lifetime.into() };
-    live.send(|client| client.set_attribute(&request)).map(drop)
+    live.set_attribute(&request).map(drop)
 }
 
 /// Transient attributes before permanent ones, because they take precedence.
 fn rows(target: &Target, node: Option<&str>) -> Result<Vec<Row>, Failure> {
-    let cib = Live::new(target)?.cib()?;
+    let cib = Live::or_file(target)?.cib()?;
     let mut rows = Vec::new();
     let nodes = status::node_names(&cib);
     let node = node.map(|node| status::spelled(&cib, node));

@@ -17,7 +17,7 @@ pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
          sure that it is off"
     );
     confirm(&danger, force, Unattended::NeedsForce)?;
-    let live = Live::new(&then.target)?;
+    let live = Live::unless_file(&then.target)?;
     let node = live.node_name(node)?;
     let answer = send(&live, &node)?;
     output::print(&format!("node {node} now counts as down\n"))?;

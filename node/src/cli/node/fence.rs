@@ -22,7 +22,7 @@ pub(in crate::cli) const TIMEOUT_S: u64 = 120;
 pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
     let danger = format!("{node} is switched off or restarted at once, whatever runs there");
     confirm(&danger, force, Unattended::Proceeds)?;
-    let live = Live::new(&then.target)?;
+    let live = Live::unless_file(&then.target)?;
     let patience = &then.waiting.patience;
     let fencing = Fencing::new(&live, node)?;
     let request = fencing.request(None, patience.timeout.min(TIMEOUT_S))?;

@@ -13,8 +13,9 @@ use crate::model::cluster::status;
 const BACK_MS: u64 = 60_000;
 
 pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
-    if !force {
-        until_back(&Live::new(&then.target)?, node)?;
+    let live = Live::or_file(&then.target)?;
+    if !force && !live.is_file() {
+        until_back(&live, node)?;
     }
     let changes = [("maintenance", None, LifetimeText::Forever)];
     super::change(node, &changes, then, "is managed")

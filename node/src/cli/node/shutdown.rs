@@ -18,7 +18,7 @@ const ENDS_WITHIN_MS: u64 = 30_000;
 const AGAIN: Duration = Duration::from_millis(50);
 
 pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
-    let live = Live::new(&then.target)?;
+    let live = Live::unless_file(&then.target)?;
     let members = live.members()?;
     let before = live.current_status()?;
     let node = node_name(&before, node);

@@ -128,7 +128,7 @@ pub(super) fn run(arguments: &CreateArgs) -> Outcome {
     let options = pairs(&arguments.options)?;
     check_options(&options, arguments.force.force)?;
     let metadata = (!arguments.unchecked).then(|| agent::checked(agent)).transpose()?;
-    let live = Live::new(&then.target)?;
+    let live = Live::or_file(&then.target)?;
     let metadata = metadata.as_ref();
     let new = New { id, agent, metadata, parameters: &parameters, options: &options, place };
     let mut outermost = String::new();
@@ -228,7 +228,7 @@ impl FenceArgs {
 pub(in crate::cli) fn fence(arguments: &FenceArgs) -> Outcome {
     let FenceArgs { id, shared, then, .. } = arguments;
     let agent = &arguments.agent()?;
-    let live = Live::new(&then.target)?;
+    let live = Live::or_file(&then.target)?;
     let cib = live.cib()?;
     let find = |node| super::find_node_or_member(&live, &cib, node);
     let nodes = match &arguments.nodes {

@@ -25,8 +25,10 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(Args { id, force, then }: &Args) -> Outcome {
-    let live = Live::new(&then.target)?;
+    let live = Live::or_file(&then.target)?;
     let force = Force { force: *force };
+    // Nothing runs in a file, whatever its status says.
+    let runs = |cib: &Document, id| runs(cib, id).map(|runs| runs && !live.is_file());
     if runs(&live.cib()?, id)? {
         let danger = format!(
             "{id} is running, and would be stopped first (`lockstep resource disable {id} --wait` only stops it)"

@@ -93,7 +93,7 @@ fn change(
     done: &str,
     edit: impl Fn(&mut lockstep_engine::parse::Document) -> Result<Vec<String>, CannotGroup>,
 ) -> Outcome {
-    let live = Live::new(&then.target)?;
+    let live = Live::or_file(&then.target)?;
     let mut deleted = Vec::new();
     let changed = revise(&live, force.into(), |cib| {
         deleted = edit(cib)?;

@@ -122,7 +122,7 @@ fn constrain(
     mut make: impl FnMut(&mut Document, &place::Placement<'_>) -> Option<String>,
 ) -> Outcome {
     let until = until(limits.lifetime.as_deref())?;
-    let live = Live::new(&then.target)?;
+    let live = Live::or_file(&then.target)?;
     let changed =
         revise_with(&live, NewErrors::Accept, Force { force }, |cib| -> Result<Made, Failure> {
             let element = find(cib, resource)?;
@@ -183,7 +183,7 @@ pub(in crate::cli) fn only_node(cib: &Document, resource: &str) -> Result<String
 
 pub(super) fn clear(arguments: &ClearArgs) -> Outcome {
     let ClearArgs { resource, node, expired, then } = arguments;
-    let live = Live::new(&then.target)?;
+    let live = Live::or_file(&then.target)?;
     let changed = revise(&live, NewErrors::Accept, |cib| {
         if let Some(resource) = resource {
             find(cib, resource)?;

@@ -56,7 +56,7 @@ impl Stop {
 }
 
 pub(super) fn run(arguments: &Args) -> Outcome {
-    let live = Live::new(&arguments.target)?;
+    let live = Live::unless_file(&arguments.target)?;
     let Args { resource, node, patience, quiet, .. } = arguments;
     restart(live, resource, node.as_deref(), patience, *quiet)
 }

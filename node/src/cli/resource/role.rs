@@ -27,7 +27,7 @@ pub(super) enum Change {
 
 pub(super) fn run(arguments: &Args, change: Change) -> Outcome {
     let Args { resource: id, then } = arguments;
-    let live = Live::new(&then.target)?;
+    let live = Live::or_file(&then.target)?;
     let mut held_by = None;
     let at_once = if matches!(change, Change::Disable) { live.disable(id)? } else { None };
     let changed = match at_once {
@@ -60,13 +60,7 @@ fn apply(cib: &mut Document, resource: ElementId, change: Change) {
     match change {
         Change::Enable => drop(meta::remove(cib, resource, "target-role")),
         Change::Disable => drop(meta::disable(cib, resource)),
-        Change::Manage => {
-            let inside = cib.subtree(resource);
-            let inside: Vec<_> = inside.filter(|e| edit::is_resource(cib, *e)).collect();
-            for e in inside {
-                meta::remove(cib, e, "is-managed");
-            }
-        }
+        Change::Manage => drop(meta::manage(cib, resource)),
         Change::Unmanage => meta::set(cib, resource, "is-managed", "false"),
     }
 }

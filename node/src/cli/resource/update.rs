@@ -56,7 +56,7 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         return Err(Failure::new(Exit::Usage, message));
     }
     check_options(&options, force.force)?;
-    let live = Live::new(&then.target)?;
+    let live = Live::or_file(&then.target)?;
     let cib = live.cib()?;
     find(&cib, id)?;
     let agent = agent_of(&cib, id).filter(|_| !parameters.is_empty() && !arguments.unchecked);

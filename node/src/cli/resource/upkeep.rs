@@ -41,7 +41,7 @@ pub(super) struct WaitArgs {
 /// Clears failures or, with `everything`, the whole known state.
 pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
     let then = arguments.then;
-    let live = Live::new(&then.target)?;
+    let live = Live::or_file(&then.target)?;
     let request = CleanupRequest {
         resource: arguments.resource,
         node: arguments.node.map(|node| live.node_name(&node)).transpose()?,
@@ -49,7 +49,7 @@ pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
         interval_ms: arguments.interval,
         everything,
     };
-    let answer = live.send(|client| client.cleanup(&request))?;
+    let answer = live.clean_up(&request)?;
     let cleaned = answer.events.iter().filter(|event| event.kind == "cleaned");
     let cleaned: Vec<_> = cleaned.collect();
     if !then.json {

@@ -6,15 +6,15 @@ use std::path::PathBuf;
 use rustix::fs::access;
 use rustix::io::Errno;
 
+use super::super::cib_file::{CibFile, Instead, needs_cluster};
 use super::super::live::Live;
 use super::super::{Failure, Outcome, Target, address};
-use super::store::{CibFile, Store};
+use super::store::Store;
 use crate::api::client::Client;
 use crate::base::exit::Exit;
 use crate::base::machine::host_name;
 use crate::model::acl;
 use crate::model::cluster::status;
-use crate::server::daemon::copies::CIBS;
 
 /// The address of the cluster, and what the executor tells an agent about its place.
 #[derive(Clone, Debug, clap::Args)]
@@ -97,49 +97,6 @@ impl Access {
     }
 }
 
-/// A file to use instead of the cluster.
-#[derive(Clone, Debug, clap::Args)]
-pub(super) struct Instead {
-    /// A file.
-    #[arg(long, env = "CIB_file", hide = true)]
-    cib_file: Option<PathBuf>,
-    /// The name of a trial configuration.
-    #[arg(long, env = "CIB_shadow", hide = true)]
-    cib_shadow: Option<String>,
-    /// The folder of trial configurations.
-    #[arg(long, env = "CIB_shadow_dir", hide = true)]
-    shadow_folder: Option<PathBuf>,
-    #[arg(long, env = "HOME", hide = true)]
-    home: Option<PathBuf>,
-}
-
-impl Instead {
-    /// The file to work on, if there is one.
-    pub(super) fn file(&self) -> Option<PathBuf> {
-        let shadow = self.shadow().map(|name| self.shadow_file(name));
-        shadow.or_else(|| {
-            let file = self.cib_file.clone();
-            file.filter(|file| !file.as_os_str().is_empty())
-        })
-    }
-
-    fn shadow(&self) -> Option<&str> {
-        self.cib_shadow.as_deref().filter(|name| !name.is_empty())
-    }
-
-    /// The file of a trial configuration, where crmsh looks for it, too: root's are in Pacemaker's
-    /// folder.
-    fn shadow_file(&self, name: &str) -> PathBuf {
-        let is_root = rustix::process::geteuid().is_root();
-        let folder = match (&self.shadow_folder, &self.home) {
-            (Some(folder), _) if !folder.as_os_str().is_empty() => folder.clone(),
-            (_, Some(home)) if !is_root => home.join(".cib"),
-            _ => CIBS.into(),
-        };
-        folder.join(format!("shadow.{name}"))
-    }
-}
-
 impl Place {
     /// The CIB to work on. With `CIB_shadow` or `CIB_file` that is never the cluster's.
     pub(super) fn store(&self) -> Result<Store, Failure> {
@@ -158,13 +115,7 @@ impl Place {
     pub(super) fn cluster(&self) -> Result<Live, Failure> {
         match self.instead.file() {
             None => self.live(),
-            Some(file) => {
-                let message = format!(
-                    "this needs a cluster, and CIB_file or CIB_shadow says to work on {}",
-                    file.display()
-                );
-                Err(Failure::new(Exit::Usage, message))
-            }
+            Some(file) => Err(needs_cluster(&file)),
         }
     }
 

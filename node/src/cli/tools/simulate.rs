@@ -10,8 +10,9 @@ use super::super::{Failure, Outcome, simulate, verify};
 use super::answer::Answer;
 use super::call::About;
 use super::installed;
-use super::place::{Access, Instead};
+use super::place::Access;
 use super::store::Store;
+use crate::cli::cib_file::Instead;
 
 /// Simulate a Pacemaker cluster's response to events
 #[derive(Debug, Parser)]

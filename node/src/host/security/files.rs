@@ -146,8 +146,15 @@ impl Files {
     pub fn credentials(&self) -> Result<Credentials, SecurityError> {
         let (authority, own) = (self.read("authority.pem")?, self.read("node.pem")?);
         let key = self.read("node.key")?;
-        Credentials::from_pem(&authority, &own, &key)
-            .map_err(|error| self.unusable("node.pem", error))
+        Credentials::from_pem(&authority, &own, &key).map_err(|error| {
+            let is_rest_sound = Credentials::from_pem(&own, &own, &key).is_ok();
+            let damaged = match self.key() {
+                _ if is_rest_sound => "authority.pem",
+                Err(_) => "node.key",
+                Ok(_) => "node.pem",
+            };
+            self.unusable(damaged, error)
+        })
     }
 
     /// The cluster's authority, on a controller.

@@ -232,3 +232,14 @@ async fn a_certificate_that_is_renewed_while_a_process_begins_is_shown() {
     let called = caller.connect(stream, &member_name(2), PEERS).await;
     called.expect("it is good now");
 }
+
+#[test]
+fn a_damaged_file_is_named() {
+    for name in ["authority.pem", "node.key", "node.pem"] {
+        let folder = tempfile::tempdir().expect("a folder");
+        let files = Files::founded(folder.path(), None);
+        std::fs::write(files.folder().join(name), "").expect("it is writable");
+        let error = files.credentials().expect_err("it is damaged").to_string();
+        assert!(error.contains(name), "{error}");
+    }
+}

@@ -12,13 +12,33 @@ use lockstep_engine::time::Timestamp;
 
 use super::action::is_on_connection;
 use super::command::{Command, Lifetime, VERSION};
+use super::event::What;
 use super::policy::{Digest, Policy};
 use super::transition::Transition;
-use super::{Cluster, NodeRecord, status};
+use super::{Cluster, NodeRecord, Refusal, status};
 use crate::model::orders::{OrderKey, Outcome, Report};
+use crate::model::policy::Engine;
 
 /// Plans are numbered from here, so that they count as later than those in the CIB's histories.
 const FIRST_PLAN: u64 = 1_000_000_000;
+
+/// Applies an operator's command to a CIB that belongs to no cluster, at a time in seconds since the epoch.
+pub(crate) fn carry_out(
+    cib: &mut Document,
+    command: Command,
+    at: i64,
+) -> Result<Vec<What>, Refusal> {
+    let mut cluster = Cluster {
+        cib: cib.clone(),
+        configured: true,
+        clock: at,
+        ..Cluster::new("sandbox", 1, Arc::new(Engine)).founded_at(VERSION)
+    };
+    let mut news = Vec::new();
+    cluster.carry_out(command, &mut news)?;
+    *cib = cluster.cib;
+    Ok(news)
+}
 
 /// A cluster that exists only in memory.
 pub(crate) struct Sandbox(Cluster);

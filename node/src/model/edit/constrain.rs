@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
+use lockstep_engine::schema::id_before_upgrade;
 
 use super::id::as_id;
 use super::section_or_new;
@@ -112,13 +113,12 @@ pub fn all(cib: &Document) -> impl Iterator<Item = ElementId> {
     section.flat_map(|section| cib.children(section))
 }
 
-/// Removes a constraint; returns whether there was one.
+/// Removes a constraint, or the parts into which an upgrade of the schema has split it. Returns whether there was one.
 pub fn remove(cib: &mut Document, id: &str) -> bool {
-    let found = all(cib).find(|constraint| cib.id(*constraint) == Some(id));
-    if let Some(found) = found {
-        cib.remove(found);
-    }
-    found.is_some()
+    let is_meant = |known: &str| known == id || id_before_upgrade(known) == id;
+    let found: Vec<_> = all(cib).filter(|e| cib.id(*e).is_some_and(is_meant)).collect();
+    found.iter().for_each(|constraint| cib.remove(*constraint));
+    !found.is_empty()
 }
 
 /// Describes a constraint.

@@ -33,3 +33,9 @@ pub fn disable(cib: &mut Document, resource: ElementId) -> bool {
     }
     changes
 }
+
+/// Lets the cluster manage a resource and all that it contains. Returns whether that changed anything.
+pub(crate) fn manage(cib: &mut Document, resource: ElementId) -> bool {
+    let inside: Vec<_> = cib.subtree(resource).filter(|e| super::is_resource(cib, *e)).collect();
+    inside.into_iter().filter(|e| remove(cib, *e, "is-managed")).count() > 0
+}

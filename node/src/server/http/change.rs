@@ -24,9 +24,7 @@ use crate::api::types::{
     MAX_NAME, MAX_VALUE, TicketChangeText, TicketRequest,
 };
 use crate::base::clock;
-use crate::model::cluster::command::{
-    Cleanup, CleanupOperation, Command, Epoch, Lifetime, TicketChange,
-};
+use crate::model::cluster::command::{Command, Epoch, TicketChange};
 use crate::model::cluster::feature::Feature;
 use crate::model::cluster::{Refusal, as_patch, attributes};
 use crate::model::policy::{self, NotAdmitted};
@@ -215,10 +213,7 @@ pub(super) async fn attribute(State(core): State<CoreHandle>, body: Bytes) -> Re
         node: request.node,
         name: request.name,
         value: request.value,
-        lifetime: match request.lifetime {
-            LifetimeText::Forever => Lifetime::Permanent,
-            LifetimeText::Reboot => Lifetime::Transient,
-        },
+        lifetime: request.lifetime.into(),
     };
     apply(&core, command).await
 }
@@ -260,14 +255,12 @@ pub(super) async fn cleanup(State(core): State<CoreHandle>, body: Bytes) -> Resp
     {
         return *refused;
     }
-    let CleanupRequest { resource, node, task, interval_ms, everything } = request;
-    let names = [&resource, &node, &task].map(|name| name.as_deref().unwrap_or("-"));
+    let names = [&request.resource, &request.node, &request.task]
+        .map(|name| name.as_deref().unwrap_or("-"));
     if let Err(refused) = check(&names, None) {
         return *refused;
     }
-    let operation = task.map(|task| CleanupOperation { task, interval_ms });
-    let what = Cleanup { resource, node, operation, everything };
-    apply(&core, Command::Cleanup { what }).await
+    apply(&core, Command::Cleanup { what: request.into() }).await
 }
 
 /// Treats a resource as failed on a node

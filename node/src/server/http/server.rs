@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::extract::{ConnectInfo, DefaultBodyLimit, Extension, Request, State};
 use axum::http::{HeaderValue, Method, StatusCode};
-use axum::middleware::{Next, from_fn_with_state};
+use axum::middleware::{Next, from_fn_with_state, map_response};
 use axum::response::{IntoResponse, Response};
 use axum::{Json, Router};
 use lockstep_engine::encode::graph_xml;
@@ -94,7 +94,24 @@ fn routes(core: CoreHandle, membership: Membership, more: Router) -> Router {
             problem(StatusCode::METHOD_NOT_ALLOWED, text, None)
         })
         .layer(DefaultBodyLimit::max(MAX_CIB))
+        .layer(map_response(name_limit))
         .layer(from_fn_with_state(Some(core), caller::admit))
+}
+
+/// Replaces the library's refusal of a long body, which is plain text and does not name the limit.
+async fn name_limit(response: Response) -> Response {
+    if response.status() != StatusCode::PAYLOAD_TOO_LARGE {
+        return response;
+    }
+    let text = format!(
+        "the request is larger than {} MiB, the most that a controller takes",
+        MAX_CIB >> 20
+    );
+    problem(
+        StatusCode::PAYLOAD_TOO_LARGE,
+        text,
+        Some("a configuration needs no status section: leave it out"),
+    )
 }
 
 /// Marks every answer of a controller that is behind. It is a header, because some answers are XML.

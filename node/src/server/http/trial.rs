@@ -17,6 +17,7 @@ use super::query::Parameters;
 use super::server::{problem, stopping};
 use crate::analysis::drill::reserve::{DrillPolicy, Impact, PATIENCE, impact};
 use crate::analysis::problems::{Problem, problems};
+use crate::analysis::remedies::prove;
 use crate::api::types::{
     ConfigText, DrillConditions, Explained, PlannedGraph, Supposed, TroubleText,
 };
@@ -160,10 +161,14 @@ fn explained(cib: &Document, now: Timestamp, about: &About) -> Result<String, St
     let node = about.node.as_deref().map(|name| explainer.find_node(name));
     let node = node.transpose().map_err(|error| error.to_string())?;
     match (&about.resource, node) {
-        (Some(name), only) => explainer
-            .find_resource(name)
-            .map(|id| explainer.resource(id, only).text())
-            .map_err(|error| error.to_string()),
+        (Some(name), only) => {
+            let id = explainer.find_resource(name).map_err(|error| error.to_string())?;
+            let mut explained = explainer.resource(id, only);
+            let until = thread_time() + PATIENCE;
+            let proof = prove(cib, now, name, &|| thread_time() < until);
+            explained.remedies = proof.remedies(explained.remedies);
+            Ok(explained.text())
+        }
         (None, Some(node)) => Ok(explainer.node(node).text()),
         (None, None) => {
             let nodes = explainer.all_nodes().map(|node| explainer.node(node));

@@ -109,8 +109,11 @@ fn nothing_comes_back_from_a_machine_that_cannot_be_fenced() {
 fn machines_that_share_an_attribute_are_lost_together_and_may_take_the_quorum() {
     let cib = insert(&roomy(), &set("instance", "a2", "rack", "7"), r#"<utilization id="n2-has""#);
     let cib = insert(&cib, &set("instance", "a3", "rack", "7"), r#"<utilization id="n3-has""#);
+    assert!(!drill(0, &cib, "").contains("rack=7"), "--check plays only what it judges");
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("cib.xml"), &cib).unwrap();
     has(
-        &drill(0, &cib, ""),
+        &ends(0, lockstep(folder.path(), "drill --cib cib.xml")),
         "if n2 and n3 die (rack=7)\n    db and web stay down: there is no quorum with 1 of 3",
     );
     has(

@@ -1,0 +1,102 @@
+//! Requests that go to a file instead of the cluster, if `CIB_file` or `CIB_shadow` names one.
+
+use lockstep_engine::parse::Document;
+
+use super::{Changed, Live};
+use crate::api::client::Client;
+use crate::api::types::{AppliedAnswer, AttributeRequest, CleanupRequest, TicketRequest};
+use crate::base::exit::Exit;
+use crate::cli::cib_file::{CibFile, Instead, needs_cluster};
+use crate::cli::{Failure, Target};
+use crate::model::cluster::command::Command;
+use crate::model::cluster::event::Event;
+use crate::model::cluster::{Refusal, sandbox};
+
+/// A file has no log.
+const NO_INDEX: u64 = 0;
+
+impl Live {
+    /// The cluster, or the file that stands in for it.
+    pub(in crate::cli) fn or_file(target: &Target) -> Result<Self, Failure> {
+        let file = Instead::from_environment()?.file().map(|path| CibFile::new(path, None));
+        Ok(Self { file, ..Self::new(target)? })
+    }
+
+    /// The cluster, for a change that makes no sense in a file. Fails if a file stands in for it.
+    pub(in crate::cli) fn unless_file(target: &Target) -> Result<Self, Failure> {
+        let live = Self::or_file(target)?;
+        live.client()?;
+        Ok(live)
+    }
+
+    pub(in crate::cli) fn is_file(&self) -> bool {
+        self.file.is_some()
+    }
+
+    pub(super) fn client(&self) -> Result<&Client, Failure> {
+        self.file.as_ref().map_or(Ok(&self.client), |file| Err(needs_cluster(&file.path)))
+    }
+
+    pub(in crate::cli) fn set_attribute(
+        &self,
+        request: &AttributeRequest,
+    ) -> Result<AppliedAnswer, Failure> {
+        let Some(file) = &self.file else {
+            return self.send(|client| client.set_attribute(request));
+        };
+        let AttributeRequest { node, name, value, lifetime } = request.clone();
+        carry_out(file, Command::SetAttribute { node, name, value, lifetime: lifetime.into() })
+    }
+
+    pub(in crate::cli) fn clean_up(
+        &self,
+        request: &CleanupRequest,
+    ) -> Result<AppliedAnswer, Failure> {
+        match &self.file {
+            Some(file) => carry_out(file, Command::Cleanup { what: request.clone().into() }),
+            None => self.send(|client| client.cleanup(request)),
+        }
+    }
+
+    pub(in crate::cli) fn change_ticket(
+        &self,
+        request: &TicketRequest,
+    ) -> Result<AppliedAnswer, Failure> {
+        let Some(file) = &self.file else {
+            return self.send(|client| client.change_ticket(request));
+        };
+        let TicketRequest { ticket, change } = request.clone();
+        carry_out(file, Command::Ticket { ticket, change: change.into() })
+    }
+}
+
+pub(super) fn change<T>(
+    file: &CibFile,
+    edit: impl FnOnce(&mut Document) -> Result<T, Failure>,
+) -> Result<Changed<T>, Failure> {
+    file.change(|cib| {
+        let before = cib.to_xml();
+        let result = edit(cib)?;
+        Ok(Changed {
+            result,
+            index: (cib.to_xml() != before).then_some(NO_INDEX),
+            notes: Vec::new(),
+        })
+    })
+}
+
+fn carry_out(file: &CibFile, command: Command) -> Result<AppliedAnswer, Failure> {
+    let at = Live::now().seconds;
+    let refused = |refusal: Refusal| {
+        let exit = match refusal {
+            Refusal::UnknownNode(_) | Refusal::UnknownResource(_) | Refusal::UnknownTicket(_) => {
+                Exit::NoSuch
+            }
+            _ => Exit::BadData,
+        };
+        Failure::new(exit, refusal)
+    };
+    let news = file.change(|cib| sandbox::carry_out(cib, command, at).map_err(refused))?;
+    let events = news.into_iter().map(|what| (&Event { index: NO_INDEX, at, what }).into());
+    Ok(AppliedAnswer { index: NO_INDEX, events: events.collect() })
+}
