@@ -90,7 +90,7 @@ fn file_bytes(file: &fs::File) -> io::Result<Vec<u8>> {
     }
     let limit = Limits::default().bytes as u64;
     if metadata.len() > limit {
-        let text = format!("the file is larger than {} GiB, so it is no CIB", limit >> 30);
+        let text = format!("the file is larger than {} GiB, so it is not a CIB", limit >> 30);
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, text));
     }
     let mut bytes = Vec::new();

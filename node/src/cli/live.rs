@@ -331,7 +331,13 @@ impl Live {
         quiet: bool,
     ) -> Result<Status, Failure> {
         self.watch(since, patience, quiet, Self::brief_status, |status| is_settled(status, since))?;
-        self.status()
+        let status = self.status()?;
+        if !awaits_silent_node(&status) {
+            return Ok(status);
+        }
+        self.until(0, patience, quiet, |status| {
+            is_settled(status, since) && !awaits_silent_node(status)
+        })
     }
 
     /// Waits until `is_done` accepts the status, and reports progress.
@@ -452,6 +458,13 @@ pub(super) fn is_settled(status: &Status, since: u64) -> bool {
     status.controller.applied >= since && is_current(status) && status.wanted.is_none() && over
 }
 
+/// Whether the leader has no connection to a node that still counts as online. What the status says about that node is
+/// uncertain until it reconnects or is declared lost. A follower cannot tell: only its own connection may be broken.
+fn awaits_silent_node(status: &Status) -> bool {
+    let is_leader = status.controller.leader == Some(status.controller.id);
+    is_leader && status.nodes.iter().any(|node| node.online && !node.connected)
+}
+
 /// Describes the work that the cluster has left to do.
 fn pending(status: &Status) -> String {
     let under_way = status.plan.as_ref().and_then(waits);
@@ -460,6 +473,7 @@ fn pending(status: &Status) -> String {
         (Some(reason), Some(plan)) => format!("{plan}; a new plan follows ({reason})"),
         (Some(reason), None) => format!("a new plan is due ({reason})"),
         (None, Some(plan)) => plan,
+        (None, None) if awaits_silent_node(status) => "a node does not answer".to_owned(),
         (None, None) => "this controller has not applied the change yet".to_owned(),
     }
 }

@@ -97,6 +97,7 @@ const NODE: Layers = &[
     ("api/connections", "serving HTTP within limits"),
     ("api/client", "asking it"),
     ("analysis/problems", "problems of a cluster, and the command that helps with each"),
+    ("analysis/remedies", "remedies for a resource that is down, tried on a copy"),
     ("analysis/redact", "removal of secrets"),
     ("analysis/drill", "failures, played through before they happen"),
     ("analysis/decisions", "comparison of two plans"),

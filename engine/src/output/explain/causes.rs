@@ -423,7 +423,8 @@ impl Explainer<'_> {
         }
     }
 
-    /// Why placement has stopped a resource that nobody disabled: it looked for a node before, and found none.
+    /// Why placement has stopped a resource that is not disabled: it has already
+    /// looked for a node, and found none.
     fn given_up(&self, resource: ResourceId) -> Why {
         let mut mandatory = self.idle_colocations(resource).filter(|one| one.score.is_infinite());
         let Some(one) = mandatory.next() else {

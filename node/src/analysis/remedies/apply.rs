@@ -1,6 +1,7 @@
 //! Takes a measure on a copy of the CIB, with the functions that its command uses.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use lockstep_engine::explain::Measure;
 use lockstep_engine::parse::Document;
@@ -12,6 +13,7 @@ use crate::model::cluster::command::{Cleanup, Command, Lifetime, TicketChange};
 use crate::model::cluster::sandbox::carry_out;
 use crate::model::edit::update::{Update, update};
 use crate::model::edit::{self, constrain, meta, option, place};
+use crate::model::policy::Engine;
 
 /// Returns whether the command would be accepted. What happens to machines is added to `events`.
 pub(super) fn apply(
@@ -20,7 +22,7 @@ pub(super) fn apply(
     now: Timestamp,
     events: &mut Injections,
 ) -> bool {
-    let mut send = |command| carry_out(cib, command, now.seconds).is_ok();
+    let mut send = |command| carry_out(cib, command, now.seconds, Arc::new(Engine)).is_ok();
     let attribute = |node: &str, name: &str, value: Option<&String>, lifetime| {
         let (node, name) = (node.to_owned(), name.to_owned());
         Command::SetAttribute { node, name, value: value.cloned(), lifetime }

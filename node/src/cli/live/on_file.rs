@@ -1,5 +1,7 @@
 //! Requests that go to a file instead of the cluster, if `CIB_file` or `CIB_shadow` names one.
 
+use std::sync::Arc;
+
 use lockstep_engine::parse::Document;
 
 use super::{Changed, Live};
@@ -11,6 +13,7 @@ use crate::cli::{Failure, Target};
 use crate::model::cluster::command::Command;
 use crate::model::cluster::event::Event;
 use crate::model::cluster::{Refusal, sandbox};
+use crate::model::policy::Engine;
 
 /// A file has no log.
 const NO_INDEX: u64 = 0;
@@ -96,7 +99,8 @@ fn carry_out(file: &CibFile, command: Command) -> Result<AppliedAnswer, Failure>
         };
         Failure::new(exit, refusal)
     };
-    let news = file.change(|cib| sandbox::carry_out(cib, command, at).map_err(refused))?;
+    let news =
+        file.change(|cib| sandbox::carry_out(cib, command, at, Arc::new(Engine)).map_err(refused))?;
     let events = news.into_iter().map(|what| (&Event { index: NO_INDEX, at, what }).into());
     Ok(AppliedAnswer { index: NO_INDEX, events: events.collect() })
 }

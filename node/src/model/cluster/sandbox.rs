@@ -17,7 +17,6 @@ use super::policy::{Digest, Policy};
 use super::transition::Transition;
 use super::{Cluster, NodeRecord, Refusal, status};
 use crate::model::orders::{OrderKey, Outcome, Report};
-use crate::model::policy::Engine;
 
 /// Plans are numbered from here, so that they count as later than those in the CIB's histories.
 const FIRST_PLAN: u64 = 1_000_000_000;
@@ -27,12 +26,13 @@ pub(crate) fn carry_out(
     cib: &mut Document,
     command: Command,
     at: i64,
+    policy: Arc<dyn Policy>,
 ) -> Result<Vec<What>, Refusal> {
     let mut cluster = Cluster {
         cib: cib.clone(),
         configured: true,
         clock: at,
-        ..Cluster::new("sandbox", 1, Arc::new(Engine)).founded_at(VERSION)
+        ..Cluster::new("sandbox", 1, policy).founded_at(VERSION)
     };
     let mut news = Vec::new();
     cluster.carry_out(command, &mut news)?;

@@ -55,6 +55,7 @@ impl Situation<'_> {
         }
         if goal == Goal::Policy {
             cib.set_attr(cib.root(), "have-quorum", "0");
+            forget_lost_nodes(&mut cib, cluster);
         }
         let time = Timestamp { seconds: now.at, offset: now.utc_offset };
         let graph = policy.plan(&cib, cluster.planned(), time, cluster.versions().level())?.graph;
@@ -89,6 +90,17 @@ pub(super) fn seen_from(cluster: &Cluster, node: &str, now: Moment) -> Document 
     }
     cluster.assume_arrived(&mut cib, node);
     cib
+}
+
+/// Without a quorum, a lost node cannot be fenced. The stops of its resources would never happen, and would hold back
+/// those that are ordered after them here.
+fn forget_lost_nodes(cib: &mut Document, cluster: &Cluster) {
+    for (name, record) in cluster.nodes() {
+        let is_lost = status::member_since(cib, name).is_none() && status::is_expected(cib, name);
+        if is_lost && !cluster.is_remote(name) {
+            status::node_left(cib, &record.id, name, true);
+        }
+    }
 }
 
 /// Makes `node` the last node of its cluster, and asks it to shut down. Its stops then depend neither on other nodes

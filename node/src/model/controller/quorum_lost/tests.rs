@@ -402,3 +402,25 @@ fn what_only_the_executor_knows_to_run_is_stopped() {
     let key = lost.work.as_ref().unwrap().all[0].key;
     assert_eq!(key.transition, 9, "the executor refuses orders of earlier plans");
 }
+
+#[test]
+fn a_stop_does_not_wait_for_a_lost_node_that_cannot_be_fenced() {
+    const CIB: &str = r#"<cib epoch="1" num_updates="0" admin_epoch="0" validate-with="pacemaker-4.0"><configuration>
+        <crm_config/><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes><resources>
+        <primitive id="db" class="ocf" provider="p" type="T"/><primitive id="web" class="ocf" provider="p" type="T"/>
+        <primitive id="power" class="stonith" type="fence_ipmilan"/></resources><constraints>
+        <rsc_location id="a" rsc="db" node="n2" score="-INFINITY"/><rsc_location id="b" rsc="web" node="n1" score="-INFINITY"/>
+        <rsc_location id="c" rsc="power" node="n1" score="-INFINITY"/><rsc_order id="o" first="db" then="web"/>
+        </constraints></configuration></cib>"#;
+    let mut rig = Rig::with(1, Arc::new(Engine));
+    rig.commit(Command::ReplaceConfig { expected: None, cib: CIB.into() });
+    rig.commit(Command::Lead { controller: 1, term: 1 });
+    for (node, journal) in [("n1", 1), ("n2", 2)] {
+        let node = node.into();
+        rig.commit(Command::NodeUp { node, journal, incarnation: 1, acknowledged: 0 });
+    }
+    rig.plan();
+    rig.play_until("");
+    rig.commit(Command::NodeLost { node: "n2".into(), incarnation: 1, clean: false });
+    assert_eq!(rig.lose_quorum().0, ["stop db"]);
+}
