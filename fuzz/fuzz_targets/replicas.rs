@@ -1,5 +1,5 @@
-//! One log, two replicas, one of which starts again from a snapshot wherever the input wants it: at
-//! each index both have the same state, the same plan, and said the same.
+//! One log of any level, two replicas, one of which starts again from a snapshot wherever the input
+//! wants it: at each index both have the same state, the same plan, and said the same.
 #![no_main]
 
 use std::sync::Arc;
@@ -10,7 +10,8 @@ use lockstep_fuzz::commands::AnyCommand;
 use lockstep_fuzz::draft::Draft;
 use lockstep_fuzz::few;
 use lockstep_node::cluster::Cluster;
-use lockstep_node::cluster::command::{Command, Entry};
+use lockstep_node::cluster::command::{Command, Entry, VERSION};
+use lockstep_node::cluster::snapshot::compress;
 use lockstep_node::policy::Engine;
 
 #[derive(Debug, Arbitrary)]
@@ -18,6 +19,9 @@ struct Story {
     first: Draft,
     #[arbitrary(with = few::<Step, 24>)]
     steps: Vec<Step>,
+    /// How far the group's level is below the latest one.
+    older: u8,
+    compressed: bool,
 }
 
 #[derive(Debug, Arbitrary)]
@@ -29,7 +33,9 @@ struct Step {
 }
 
 fuzz_target!(|story: Story| {
-    let mut replicas = [(), ()].map(|()| Cluster::new("fuzz", 3, Arc::new(Engine)));
+    let level = VERSION - u16::from(story.older) % (VERSION - 1);
+    let mut replicas =
+        [(), ()].map(|()| Cluster::new("fuzz", 3, Arc::new(Engine)).founded_at(level));
     let (mut at, mut index) = (1_700_000_000, 1);
     let cib = story.first.document().to_xml().into_bytes();
     apply(&mut replicas, index, at, Command::ReplaceConfig { expected: None, cib });
@@ -37,12 +43,15 @@ fuzz_target!(|story: Story| {
         index += 1;
         at += i64::from(step.later);
         if step.restart {
-            restart(&mut replicas[1]);
+            restart(&mut replicas[1], story.compressed);
         }
         let command = step.command.command(&replicas[0]);
-        apply(&mut replicas, index, at, command);
+        // Controllers propose nothing else.
+        if replicas[0].versions().permit(&command).is_ok() {
+            apply(&mut replicas, index, at, command);
+        }
     }
-    restart(&mut replicas[1]);
+    restart(&mut replicas[1], story.compressed);
     let [one, other] = &replicas;
     assert_eq!(one.snapshot(), other.snapshot(), "two states");
 });
@@ -61,9 +70,10 @@ fn apply(replicas: &mut [Cluster; 2], index: u64, at: i64, command: Command) {
 
 /// Replaces a replica by one that is restored from its snapshot, as when a controller starts again
 /// or joins.
-fn restart(replica: &mut Cluster) {
+fn restart(replica: &mut Cluster, compressed: bool) {
     let bytes = replica.snapshot();
-    let restored = Cluster::restore("fuzz", &bytes, Arc::new(Engine))
+    let stored = if compressed { compress(&bytes) } else { bytes.clone() };
+    let restored = Cluster::restore("fuzz", &stored, Arc::new(Engine))
         .unwrap_or_else(|error| panic!("what was saved cannot be taken up: {error}"));
     assert!(bytes == restored.snapshot(), "the same state has the same bytes");
     *replica = restored;

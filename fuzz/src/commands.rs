@@ -2,13 +2,14 @@
 
 use arbitrary::Arbitrary;
 use lockstep_node::agent::{Outcome, ResultCode, Status};
-use lockstep_node::cluster::Cluster;
 use lockstep_node::cluster::command::{
-    Cleanup, CleanupOperation, Command, Epoch, Lifetime, TicketChange,
+    Cleanup, CleanupOperation, Command, Epoch, Lifetime, PowerAction, TicketChange, VERSION,
 };
+use lockstep_node::cluster::{Cluster, as_patch};
 use lockstep_node::executor::{OrderKey, Report};
 
-use crate::draft::Draft;
+use crate::draft::{self, Draft, Edit};
+use crate::few;
 
 /// A command; names and numbers are mostly those that mean something in the present state.
 #[derive(Clone, Debug, Arbitrary)]
@@ -85,7 +86,84 @@ pub enum AnyCommand {
         node: Name,
         resource: Name,
     },
+    Understands {
+        controller: u8,
+        version: u8,
+    },
+    /// The end of an action on a connection; mostly of an action that is ready.
+    Connection {
+        action: u8,
+        result: Answer,
+    },
+    SwitchedOff {
+        node: Name,
+        incarnation: u8,
+        detail: String,
+    },
+    FencedItself {
+        action: u8,
+    },
+    Hold {
+        node: Name,
+        name: Name,
+        value: Option<String>,
+        delay_ms: Option<u16>,
+    },
+    Release {
+        name: Name,
+    },
+    Sign {
+        back: u8,
+        user: String,
+        node: Name,
+    },
+    /// The difference between the present configuration and an edited one.
+    Patch(#[arbitrary(with = few::<Edit, 4>)] Vec<Edit>),
+    PatchBytes(Vec<u8>),
+    Disable {
+        resource: Name,
+    },
+    Fence {
+        node: Name,
+        reboot: Option<bool>,
+    },
+    Remove {
+        node: Name,
+    },
+    Admit {
+        node: Name,
+        key: u8,
+    },
 }
+
+/// A new replicated command does not compile until it is listed here. Give [`AnyCommand`] a variant for it first.
+const _: fn(&Command) = |command| match command {
+    Command::Lead { .. }
+    | Command::ReplaceConfig { .. }
+    | Command::NodeUp { .. }
+    | Command::NodeLost { .. }
+    | Command::Report { .. }
+    | Command::GiveUp { .. }
+    | Command::SetAttribute { .. }
+    | Command::Plan { .. }
+    | Command::Digest { .. }
+    | Command::Cleanup { .. }
+    | Command::Ticket { .. }
+    | Command::ConfirmFenced { .. }
+    | Command::Understands { .. }
+    | Command::Connection { .. }
+    | Command::SwitchedOff { .. }
+    | Command::FencedItself { .. }
+    | Command::HoldAttribute { .. }
+    | Command::ReleaseAttribute { .. }
+    | Command::Fail { .. }
+    | Command::Sign { .. }
+    | Command::PatchConfig { .. }
+    | Command::Disable { .. }
+    | Command::Fence { .. }
+    | Command::RemoveNode { .. }
+    | Command::AdmitNode { .. } => {}
+};
 
 /// The result of an operation.
 #[derive(Clone, Debug, Arbitrary)]
@@ -260,8 +338,66 @@ impl AnyCommand {
             AnyCommand::Fail { node, resource } => {
                 Command::Fail { node: node.text(), resource: resource.text() }
             }
+            AnyCommand::Understands { controller, version } => Command::Understands {
+                controller: (controller % 4).into(),
+                version: u16::from(*version) % (VERSION + 1),
+            },
+            AnyCommand::Connection { action, result } => {
+                Command::Connection { key: key_of(state, *action), outcome: result.outcome() }
+            }
+            AnyCommand::SwitchedOff { node, incarnation, detail } => Command::SwitchedOff {
+                node: node.text(),
+                incarnation: (*incarnation).into(),
+                action: "off".into(),
+                by: "n1".into(),
+                detail: detail.clone(),
+            },
+            AnyCommand::FencedItself { action } => {
+                Command::FencedItself { key: key_of(state, *action) }
+            }
+            AnyCommand::Hold { node, name, value, delay_ms } => Command::HoldAttribute {
+                node: node.text(),
+                name: name.text(),
+                value: value.clone(),
+                delay_ms: delay_ms.map(u64::from),
+            },
+            AnyCommand::Release { name } => Command::ReleaseAttribute { name: name.text() },
+            AnyCommand::Sign { back, user, node } => Command::Sign {
+                index: state.index().saturating_sub((back % 8).into()),
+                user: user.clone(),
+                node: node.text(),
+            },
+            AnyCommand::Patch(edits) => {
+                let mut wanted = state.cib().clone();
+                draft::apply(&mut wanted, edits);
+                let whole =
+                    || Command::ReplaceConfig { expected: None, cib: wanted.to_xml().into_bytes() };
+                as_patch(state.cib().clone(), &wanted).unwrap_or_else(whole)
+            }
+            AnyCommand::PatchBytes(patch) => {
+                Command::PatchConfig { expected: state.epoch(), patch: patch.clone() }
+            }
+            AnyCommand::Disable { resource } => Command::Disable { resource: resource.text() },
+            AnyCommand::Fence { node, reboot } => Command::Fence {
+                node: node.text(),
+                action: reboot
+                    .map(|reboot| if reboot { PowerAction::Reboot } else { PowerAction::Off }),
+            },
+            AnyCommand::Remove { node } => Command::RemoveNode { node: node.text() },
+            AnyCommand::Admit { node, key } => {
+                Command::AdmitNode { node: node.text(), key: [*key; 32] }
+            }
         }
     }
+}
+
+/// The key of one of the plan's actions that are ready; any key if none is.
+fn key_of(state: &Cluster, which: u8) -> OrderKey {
+    let ready = state.transition().and_then(|transition| {
+        let ready: Vec<u32> = transition.ready().collect();
+        Some(transition.action(ready[usize::from(which).checked_rem(ready.len())?]).id)
+    });
+    OrderKey { transition: state.planned(), action: ready.unwrap_or(which.into()) }
 }
 
 /// The report about one of the plan's actions that are ready, from the executor that it is for.
