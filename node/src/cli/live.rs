@@ -27,7 +27,8 @@ use super::status::waits;
 use super::{Failure, Outcome, Target, runtime};
 use crate::api::client::{Client, ClientError};
 use crate::api::types::{
-    AppliedAnswer, ConfigAnswer, DisableRequest, EventText, MembersAnswer, NoteText, Status,
+    AppliedAnswer, ConfigAnswer, DisableRequest, EventText, MembersAnswer, NoteText, Problem,
+    Status,
 };
 use crate::base::clock::{self, Clock};
 use crate::base::exit::Exit;
@@ -271,7 +272,19 @@ impl Live {
         // Otherwise the text stays as it is, because errors name places in it.
         let long = (cib.len() > MAX_CIB).then(|| Document::parse(&cib, &Limits::default()));
         let short = long.and_then(Result::ok).map(|long| without_status(&long).into_bytes());
-        self.runtime.block_on(self.client.post(&path, short.unwrap_or(cib)))
+        let cib = short.unwrap_or(cib);
+        // The controller would close the connection while it is being sent, and its answer might be lost.
+        if cib.len() > MAX_CIB {
+            let problem = format!(
+                "it is larger than {} MiB, the most that a controller takes",
+                MAX_CIB >> 20
+            );
+            return Err(ClientError::Refused {
+                code: 413,
+                problem: Problem { problem, hint: None },
+            });
+        }
+        self.runtime.block_on(self.client.post(&path, cib))
     }
 
     /// Changes the configuration. Calls `edit` again if the configuration has changed in the

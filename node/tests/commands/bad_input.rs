@@ -251,9 +251,9 @@ fn something_else_at_the_api_is_76() {
 fn a_cib_that_is_wrong_is_named_with_its_place_and_changes_nothing() {
     let mut node = Node::new();
     node.start();
-    assert!(node.replace_config(CIB.as_bytes()).status.success());
-    let epoch = |status: &str| status.lines().find(|l| l.contains("\"epoch\"")).unwrap().to_owned();
-    let before = epoch(&node.until("", |_| true));
+    // The epoch would not show a change: the controller raises it when it adds its node.
+    let mark = r#"<crm_config><cluster_property_set id="kept"/></crm_config>"#;
+    assert!(node.replace_config(CIB.replace("<crm_config/>", mark).as_bytes()).status.success());
     let deep = format!("<cib>{}", "<a>".repeat(100_000));
     let truncated = &CIB[..CIB.len() / 2];
     let cases: [(&[u8], i32, &[&str]); 7] = [
@@ -269,9 +269,10 @@ fn a_cib_that_is_wrong_is_named_with_its_place_and_changes_nothing() {
         expect(&node.replace_config(cib), code, says);
     }
     let huge = vec![b' '; 17 << 20];
-    expect(&node.replace_config(&huge), 65, &["given.xml"]);
+    expect(&node.replace_config(&huge), 65, &["given.xml", "15 MiB"]);
     expect(&lockstep(&["config", "replace", "/nonexistent.xml"]), 66, &["/nonexistent.xml"]);
-    assert_eq!(epoch(&node.until("", |_| true)), before);
+    let shown = lockstep(&["config", "show", "--api", &node.api()]);
+    assert!(String::from_utf8_lossy(&shown.stdout).contains(r#"id="kept""#));
 }
 
 #[test]

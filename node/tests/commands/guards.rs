@@ -91,8 +91,8 @@ fn a_value_forges_no_line_of_the_log() {
 #[test]
 fn a_request_that_is_too_large_is_told_the_limit() {
     let cluster = TestCluster::shop();
-    let comment = format!("<!--{}--><configuration>", "x".repeat(16 << 20));
-    let large = SHOP.replacen("<configuration>", &comment, 1);
+    // With more, the controller would close the connection before all is sent.
+    let large = " ".repeat((15 << 20) + 1);
     let mut answer = String::new();
     send(&cluster, "POST", "/v1/config", &large).read_to_string(&mut answer).unwrap();
     assert!(answer.contains(r#"{"problem":"the request is larger than 15 MiB"#), "{answer}");
