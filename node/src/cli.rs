@@ -1,6 +1,7 @@
 //! The command line: one module per command, and the table that dispatches to them.
 
 mod agent;
+mod check;
 mod cib_file;
 mod cluster;
 mod config;
@@ -94,6 +95,8 @@ enum Command {
     Ticket(ticket::Args),
     /// Show past plans and their reasons, and replay them
     History(history::Args),
+    /// Ask the machines whether they could take over, without starting or stopping anything
+    Check(check::Args),
     /// Predict what would happen if machines or services failed, and how long recovery would take
     Drill(drill::Args),
     /// Save an outage as a file, and replay it with other settings
@@ -304,6 +307,7 @@ pub fn main_with(policy: Arc<dyn Policy>) -> ExitCode {
         Command::Node(arguments) => node::run(arguments, policy),
         Command::Ticket(arguments) => ticket::run(arguments),
         Command::History(arguments) => history::run(arguments),
+        Command::Check(arguments) => check::run(&arguments),
         Command::Drill(arguments) => drill::run(&arguments),
         Command::Incident(arguments) => incident::run(arguments),
         Command::Shadow(arguments) => shadow::run(&arguments),

@@ -33,6 +33,7 @@ mod base {
 /// The replicated state, and the decisions that follow from it. No I/O.
 mod model {
     pub mod acl;
+    pub mod checks;
     pub mod cluster;
     pub mod controller;
     pub mod edit;
@@ -52,6 +53,8 @@ mod api {
 
 /// Conclusions about a cluster: problems, drills, incidents. No I/O.
 mod analysis {
+    pub mod assessment;
+    pub(crate) mod checklist;
     pub mod decisions;
     pub mod drill;
     pub mod incident;
@@ -90,11 +93,11 @@ mod server {
 pub mod cli;
 
 // Other crates use the modules without their folders. This crate uses the real paths.
-pub use analysis::{decisions, drill, incident, problems};
+pub use analysis::{assessment, decisions, drill, incident, problems};
 pub use base::{clock, codec, exit, hex, lock, moment, process};
 pub use cli::local_cluster;
 pub use host::{agent, config, executor, fabric, founding, security};
-pub use model::{acl, cluster, controller, edit, orders, policy, sbd, support};
+pub use model::{acl, checks, cluster, controller, edit, orders, policy, sbd, support};
 pub use server::daemon;
 
 /// The HTTP API of a controller: its types, a client and the server.

@@ -13,6 +13,7 @@
 //! `node::cluster` with the real engine, `node::executor` on its journal. The simulator is what the
 //! shells are in a running cluster: clocks, disks, connections, processes, agents.
 
+mod aftermath;
 mod agents;
 mod ambushes;
 mod bugs;
@@ -44,6 +45,7 @@ pub mod selection;
 mod settings;
 mod shared_disks;
 mod situations;
+mod status;
 mod supplies;
 mod trace;
 mod upgrade;

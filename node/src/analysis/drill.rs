@@ -2,8 +2,8 @@
 //!
 //! A [`Baseline`] is a cluster with nothing left to do. [`Baseline::play`] copies it, lets the faults of a [`Scenario`]
 //! strike, and carries out the engine's plans in virtual time, until no further plan is due. The engine, the replicated
-//! state and the choice of fence devices are the real ones. Only the agents are modelled: they succeed, and take as
-//! long as they did last time.
+//! state and the choice of fence devices are the real ones. Only the agents are modelled: they succeed unless a
+//! check has found a defect, and take as long as they did last time.
 //!
 //! Nothing here does I/O or reads a clock.
 
@@ -28,6 +28,7 @@ pub use scenario::Scenario;
 pub(crate) use scenario::{AgentFailure, Fault, TimedFault};
 
 use crate::api::types::{Drill, DrillConditions};
+use crate::model::checks;
 use crate::model::cluster::policy::guarded;
 use crate::model::cluster::sandbox::Sandbox;
 use crate::model::cluster::status;
@@ -58,6 +59,8 @@ pub struct Baseline {
     /// The engine's view of the sandbox.
     observed: lockstep_engine::Cluster,
     services: Services,
+    /// What checks have found, by node and service.
+    defects: BTreeMap<(String, String), checks::Verdict>,
     conditions: DrillConditions,
     now: Timestamp,
 }
@@ -114,9 +117,10 @@ impl Baseline {
             let nodes = nodes.iter().map(|(node, online)| {
                 (node.name.as_str(), *online || node.kind != NodeKind::Cluster)
             });
+            let defects = checks::of_services(&cib);
             let mut sandbox = Sandbox::new(cib, nodes, conditions.voters.len(), Arc::new(Engine));
             sandbox.set_clock(now.seconds);
-            Ok(Self { services: Services::of(state), sandbox, observed, conditions, now })
+            Ok(Self { services: Services::of(state), defects, sandbox, observed, conditions, now })
         })
     }
 

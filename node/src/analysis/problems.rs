@@ -5,6 +5,7 @@
 //! because of it.
 
 mod causes;
+mod checks;
 pub(crate) mod disks;
 mod down;
 mod failures;
@@ -27,6 +28,8 @@ use crate::base::text::listed;
 use crate::model::cluster::fencings::FencingRecord;
 use crate::model::cluster::policy::guarded;
 
+pub(crate) use causes::as_advice;
+pub(crate) use checks::little_space;
 pub(crate) use loops::repeated;
 pub(crate) use past::Past;
 
@@ -57,6 +60,10 @@ pub struct Problem {
     pub latest: Option<i64>,
     /// Length of the beginning of `text` that is enough for a headline.
     pub(crate) headline: usize,
+    /// The problem of a node as the cause of an outage: `n3 is not fenced`.
+    pub(crate) cause: Option<String>,
+    /// Whether the command is meant to start `resource`, and nothing has shown yet that it does.
+    pub(crate) has_untried_remedy: bool,
 }
 
 impl From<Problem> for TroubleText {
@@ -92,6 +99,8 @@ impl Problem {
             nodes: Vec::new(),
             since: None,
             latest: None,
+            cause: None,
+            has_untried_remedy: false,
         }
     }
 
@@ -210,6 +219,7 @@ impl Seen<'_> {
         causes::add(self, &mut overview);
         failures::add(self, past, &mut overview);
         settings::add(self, &mut overview);
+        checks::add(self, &mut overview);
         overview.problems.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
         overview.drop_repetitions();
         overview

@@ -503,3 +503,21 @@ pub struct MemberAnswer {
     /// The controller concerned.
     pub controller: u64,
 }
+
+#[cfg(test)]
+impl Status {
+    /// The status of a follower without nodes and resources, with new values at these JSON pointers.
+    pub(crate) fn example(changed: serde_json::Value) -> Self {
+        let mut status = serde_json::json!({
+            "cluster": "c", "controller": {"id": 1, "node": "n1", "pid": 1, "role": "follower", "leader": 2,
+                "leader_node": "n2", "term": 1, "commit": 1, "applied": 1, "in_charge": false, "disk_full": false,
+                "peers": {"2": false}, "leads_since_us": null, "in_charge_since_us": null, "first_order_us": null,
+                "strangers": 0},
+            "epoch": "0.1", "configured": true, "nodes": [], "resources": [], "plan": null, "wanted": null,
+            "diverged": {}});
+        for (path, value) in changed.as_object().into_iter().flatten() {
+            *status.pointer_mut(path).expect("it has that") = value.clone();
+        }
+        serde_json::from_value(status).expect("it is a status")
+    }
+}

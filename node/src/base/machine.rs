@@ -1,4 +1,4 @@
-//! The name and the addresses of this machine.
+//! The name, the addresses and the free space of this machine.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 
@@ -25,4 +25,10 @@ pub fn source_towards(other: IpAddr) -> std::io::Result<IpAddr> {
 /// Whether an address belongs to this machine: then it is also the source.
 pub fn is_own(address: IpAddr) -> bool {
     source_towards(address).is_ok_and(|source| source == address)
+}
+
+/// The bytes that are free on the file system of a folder.
+pub(crate) fn free_space(folder: &std::path::Path) -> Option<u64> {
+    let system = rustix::fs::statvfs(folder).ok()?;
+    Some(system.f_bavail.saturating_mul(system.f_frsize))
 }

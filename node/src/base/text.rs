@@ -11,6 +11,11 @@ pub(crate) fn listed(names: &[String]) -> String {
     }
 }
 
+/// `1 node`, `2 nodes`.
+pub(crate) fn counted(count: usize, what: &str) -> String {
+    format!("{count} {what}{}", if count == 1 { "" } else { "s" })
+}
+
 /// Text for a terminal: characters that it would obey are written out. Line breaks, tabs and colours stay.
 pub(crate) fn for_terminal(text: &str) -> Cow<'_, str> {
     escaped(text, |c, rest| match c {

@@ -21,6 +21,7 @@
 //! | `process.rs` | what both kinds of program need: a group, a deadline, bounded output |
 
 pub mod bundled;
+mod check;
 mod environment;
 pub mod fence;
 pub(crate) mod gate;

@@ -29,6 +29,7 @@ mod boot;
 mod callbacks;
 mod cancellation;
 mod capacity;
+mod checker;
 mod container;
 mod core;
 mod departure;

@@ -9,60 +9,18 @@ pub(crate) mod sysconfig;
 #[cfg(test)]
 mod tests;
 
-use std::fmt;
 use std::path::Path;
 
 use lockstep_engine::spelling::misspelt;
-use serde::{Deserialize, Serialize};
 
 pub(crate) use keys::{COROSYNC, Votes};
 use keys::{Group, Support};
 use syntax::Entry;
 
+pub(crate) use crate::analysis::assessment::{Remark, Weight};
+
 /// Upper bound on the remarks about one file.
 const MAX_REMARKS: usize = 20;
-
-/// A difference between the files of a machine and what Lockstep does.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Remark {
-    pub(crate) weight: Weight,
-    /// The difference, in a few words.
-    pub(crate) headline: String,
-    pub(crate) reason: String,
-    /// The remedy, or the introduction of `command`.
-    pub(crate) advice: String,
-    pub(crate) command: Option<String>,
-}
-
-/// The severity of a remark in `lockstep status`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Weight {
-    Notice,
-    Warning,
-    Error,
-}
-
-impl Remark {
-    pub(crate) fn warning(
-        headline: impl Into<String>,
-        reason: impl Into<String>,
-        advice: impl Into<String>,
-    ) -> Self {
-        let (headline, reason, advice) = (headline.into(), reason.into(), advice.into());
-        Self { weight: Weight::Warning, headline, reason, advice, command: None }
-    }
-
-    pub(crate) fn with_command(self, command: impl Into<String>) -> Self {
-        Self { command: Some(command.into()), ..self }
-    }
-}
-
-impl fmt::Display for Remark {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}; {}", self.headline, self.reason, self.advice)?;
-        self.command.as_ref().map_or(Ok(()), |command| write!(f, " {command}"))
-    }
-}
 
 /// A setting that has no effect.
 #[derive(Clone, Debug, PartialEq, Eq)]

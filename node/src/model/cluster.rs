@@ -10,6 +10,7 @@ pub mod agreement;
 mod arrivals;
 pub mod command;
 mod configuration;
+pub(crate) mod duplicates;
 pub mod event;
 mod expiry;
 pub mod feature;
@@ -488,6 +489,7 @@ impl Cluster {
         }
         self.planned = number;
         let reason = self.wanted.take().unwrap_or_else(|| "periodic recheck".into());
+        self.suspect_removed_arrivals();
         if self.cib.stale_bytes() > PACK_FROM {
             self.cib.compact();
         }
@@ -516,6 +518,9 @@ impl Cluster {
         match planned {
             Ok(planned) => {
                 let digest = planned.digest;
+                if feature::Feature::MarksDuplicates.is_in(level) {
+                    duplicates::mark(&mut self.cib, &planned.graph);
+                }
                 let transition = Transition::new(number, index, now, planned.graph, digest);
                 let transition = transition.at_level(level);
                 let synapses = &transition.graph.synapses;

@@ -378,6 +378,7 @@ impl Running {
             core: core.clone(),
             rejected: sockets.rejected.clone(),
             forwarded: Forwarded::default(),
+            checks: http::Checks::default(),
         };
         let mut tasks = JoinSet::new();
         let source = report::wire::Source {

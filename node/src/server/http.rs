@@ -13,14 +13,16 @@
 //! An answer reflects everything that was committed when the request arrived. If a controller
 //! cannot guarantee that, because it has no contact with a leader or has not caught up, the header
 //! `lockstep-behind` says why, and since when. Agents send requests to their node's executor, which
-//! forwards those that `server::answer` permits over its own connection.
+//! forwards them over its own connection (`agents.rs`).
 //!
 //! A failed request is answered with a [`Problem`](crate::api::types::Problem) and a status code.
 
+mod agents;
 mod author;
 mod behalf;
 mod caller;
 mod change;
+mod checks;
 mod description;
 mod drill;
 mod fence;
@@ -32,7 +34,6 @@ mod metrics;
 mod owner;
 mod page;
 mod plan;
-pub(crate) mod problems;
 mod query;
 mod quorum;
 mod restricted;
@@ -40,9 +41,12 @@ mod server;
 mod stream;
 mod trial;
 
+pub use agents::answer;
+pub(crate) use agents::answer_node;
+pub(crate) use checks::Checks;
 pub(crate) use history::described;
 pub use login::Login;
 pub use metrics::serve_metrics;
 pub(crate) use server::{MAX_CIB, told};
-pub use server::{answer, serve, serve_with_page};
+pub use server::{serve, serve_with_page};
 pub(crate) use trial::happening;

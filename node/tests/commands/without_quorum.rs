@@ -55,6 +55,7 @@ const CHANGES: &[&str] = &[
     "crm_ticket --ticket site --set-attr a --attr-value 1",
     "crm_ticket --ticket site --standby",
     "EDITOR='sed -i s/Stopped/Started/' lockstep config edit",
+    "lockstep check",
     "lockstep config patch patch.xml --any-version",
     "lockstep config replace cib.xml",
     "lockstep constraint colocation db off",

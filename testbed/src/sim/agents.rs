@@ -180,6 +180,9 @@ impl World {
             milliseconds => milliseconds * 1_000,
         };
         let takes = self.duration(operation);
+        if self.is_damaged(machine, operation) {
+            return (None, takes, Ending::Says(failure()));
+        }
         let Some(wrong) = self.goes_wrong(operation) else {
             return (Some(takes / 2), takes, Ending::Honest);
         };

@@ -84,6 +84,14 @@ pub enum Bug {
     CountAbsentMembers,
     /// The fencing of a node that has left in order reports success, and switches nothing.
     SpareStoppedNode,
+    /// A controller without a leader shows the last status that it had with one.
+    StaleStatus,
+    /// A service that has failed once is shown as down.
+    FailedMeansDown,
+    /// The status shows drills that were played before something broke.
+    StaleReserve,
+    /// The status recommends `resource clear` for failures.
+    WrongRemedy,
 }
 
 /// All bugs, with the names by which they are called and what they stand for.
@@ -205,6 +213,10 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
         "spare-stopped-node",
         "a node that has left in order counts as fenced, and no device is called",
     ),
+    (Bug::StaleStatus, "stale-status", "a controller without a leader shows its last status"),
+    (Bug::FailedMeansDown, "failed-means-down", "a service that has failed once is shown as down"),
+    (Bug::StaleReserve, "stale-reserve", "the status shows drills from before something broke"),
+    (Bug::WrongRemedy, "wrong-remedy", "the status recommends a command that does not help"),
 ];
 
 impl Bug {

@@ -12,6 +12,7 @@
 //! | 8: who is there follows the leader that there is | `returned`, when the faults are over |
 //! | 9: no part contradicts itself | each part, after each input: `contradiction()` of executors, controllers and groups |
 //! | 10: what a command has acknowledged has happened | `commands`: at each answer, and after each entry |
+//! | 11: what `status` says is true | `status`: on every controller, every few seconds; its promises and remedies: [`super::aftermath`] |
 
 mod commands;
 mod log;
@@ -19,16 +20,19 @@ mod orders;
 mod returned;
 mod services;
 mod settled;
+mod status;
 
 pub(super) use commands::CommandChecks;
 pub(super) use log::LogChecks;
 pub(super) use orders::OrderChecks;
+pub(super) use status::{RULE as STATUS_RULE, StatusChecks};
 
 /// Notes of the checks, for comparisons later in the run.
 pub(super) struct Checks {
     pub(super) commands: CommandChecks,
     pub(super) log: LogChecks,
     pub(super) orders: OrderChecks,
+    pub(super) status: StatusChecks,
 }
 
 impl Checks {
@@ -37,6 +41,7 @@ impl Checks {
             commands: CommandChecks::default(),
             log: LogChecks::new(compare_every),
             orders: OrderChecks::default(),
+            status: StatusChecks::default(),
         }
     }
 }

@@ -52,7 +52,7 @@ pub(super) struct ControllerProcess {
     /// Batches for the disk; the first `writing` of them are being written.
     writes: VecDeque<Persist>,
     writing: usize,
-    disk_full: bool,
+    pub(super) disk_full: bool,
     eligible: bool,
     pub(super) core: Controller,
     clock: SharedClock,

@@ -42,6 +42,11 @@ impl World {
         self.after(50, Event::GroupInput(process, GroupInput::ReadIndex { id }));
         self.guard_disks(machine);
         match act {
+            Some(GuardAct::Arm { .. }) if self.lacks_watchdog(machine) => {
+                if let Some(controller) = self.machines[machine].controller.as_mut() {
+                    controller.guard.not_armed(asked_ms);
+                }
+            }
             Some(GuardAct::Arm { timeout_ms }) => {
                 note!(self, "the watchdog of n{} is armed", machine + 1);
                 if let Some(controller) = self.machines[machine].controller.as_mut() {

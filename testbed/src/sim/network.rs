@@ -64,6 +64,11 @@ impl Network {
         if only_controllers { &mut self.cut_between_controllers } else { &mut self.cut }
     }
 
+    /// Whether two machines can ask each other.
+    pub(super) fn connects(&self, a: MachineId, b: MachineId) -> bool {
+        self.is_open(a, b, true) && self.is_open(b, a, true)
+    }
+
     fn is_open(&self, from: MachineId, to: MachineId, between_controllers: bool) -> bool {
         from == to
             || !(self.cut.contains_key(&(from, to))

@@ -8,6 +8,7 @@ use lockstep_consensus::group;
 use lockstep_consensus::message::Message;
 use lockstep_consensus::random::Random;
 
+use super::aftermath::Aftermath;
 use super::agents::{AgentRun, RunNumber};
 use super::ambushes::{Ambush, Ambushes};
 use super::bugs::Bug;
@@ -253,6 +254,8 @@ pub(super) enum Phase {
     Trouble,
     /// No more faults strike; the cluster must be well by `until`.
     Healed { until: u64 },
+    /// The cluster was well in time, and the promises of its status are being tested.
+    Aftermath,
     /// The cluster was well in time.
     Done,
 }
@@ -279,6 +282,7 @@ pub(super) struct World {
     pub(super) overtaking: Option<Overtaking>,
     pub(super) failed_syncs: Option<FailedSyncs>,
     pub(super) aim: Option<Aim>,
+    pub(super) aftermath: Option<Aftermath>,
     pub(super) ambushes: Option<Ambushes>,
     pub(super) shared_disks: Option<SharedDisks>,
     pub(super) plans: Option<SharedPlans>,
@@ -356,6 +360,7 @@ impl World {
             }
         }
         Self {
+            aftermath: Aftermath::of(simulation, setup, &scenario),
             network: Network::default(),
             links: BTreeMap::new(),
             half_open: HalfOpen::new(),
@@ -602,7 +607,7 @@ impl World {
 
     /// Whether nothing new is to happen any more.
     pub(super) fn is_over(&self) -> bool {
-        matches!(self.phase, Phase::Healed { .. } | Phase::Done)
+        matches!(self.phase, Phase::Healed { .. } | Phase::Aftermath | Phase::Done)
     }
 
     pub(super) fn is_trouble(&self) -> bool {

@@ -32,6 +32,7 @@ metadata | -o)
         <parameter name="username"/><parameter name="password"/></parameters><actions><action name="off"/><action name="on"/>
         <action name="reboot"/><action name="monitor"/><action name="status"/><action name="metadata"/></actions></resource-agent>'
     ;;
+status) [ ! -e "/var/lib/power/${given[ip]##*.}.broken" ] ;;
 off | reboot)
     board=${given[ip]##*.}
     rm -f "/var/lib/power/$board.off"

@@ -18,5 +18,6 @@ ip link set vb-n1 master switch
 await says n1 'leader: 10.77.0.102' booth list
 on n2 booth revoke -w shop
 await says n2 'db.*Stopped' crm_mon -1r
-on n1 booth grant -w shop
+# booth refuses while the election lasts that it began when it was alone.
+await on n1 booth grant -w shop
 await runs_db n1

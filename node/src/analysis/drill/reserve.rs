@@ -66,6 +66,42 @@ impl Drill {
     }
 }
 
+/// The reserve of a cluster, with its problems.
+#[derive(Clone, Debug)]
+pub struct Drilled {
+    pub reserve: Reserve,
+    pub problems: Vec<Problem>,
+}
+
+impl Drilled {
+    /// Plays the loss of each machine; `None` if there is only one.
+    ///
+    /// # Errors
+    /// If the engine cannot plan for a state on the way.
+    pub fn play(
+        cib: Document,
+        now: Timestamp,
+        conditions: DrillConditions,
+    ) -> Result<Option<Self>, DrillError> {
+        let baseline = Baseline::new(cib, now, conditions)?;
+        let scenarios = baseline.reserve_scenarios();
+        let drills: Result<Vec<_>, _> = scenarios.iter().map(|one| baseline.play(one)).collect();
+        Ok(Self::of(&drills?, &baseline.unfenceable(), now.seconds, |_| None))
+    }
+
+    /// Sums up drills that were played at this time.
+    pub(crate) fn of(
+        drills: &[Drill],
+        unfenceable: &BTreeMap<String, String>,
+        at: i64,
+        onset: impl Fn(&Drill) -> Option<Onset>,
+    ) -> Option<Self> {
+        let reserve = summary(drills, unfenceable, at)?;
+        let of_fencing = unfenceable.iter().map(|(node, why)| cannot_be_fenced(node, why));
+        Some(Self { reserve, problems: of_fencing.chain(problems(drills, onset)).collect() })
+    }
+}
+
 /// Sums up the drills of single machines. A cluster of one machine has no reserve to speak of. The loss of a node that
 /// cannot be fenced is not survived, because nothing that follows it is recovered.
 pub(crate) fn summary(

@@ -28,6 +28,8 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
             continue;
         };
         let mut problem = described(seen, one);
+        // After a failure, the advice to fix its cause matters more than the command.
+        problem.has_untried_remedy = one.how == How::Stopped && !is_failure(&one.cause);
         let stopped = affected.iter().filter(|down| down.how == How::Stopped);
         problem.affects = stopped.map(|down| down.name.clone()).collect();
         for down in &affected {
@@ -42,6 +44,19 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
         }
         overview.problems.push(problem);
     }
+}
+
+/// Whether a resource has not been stopped yet, and works on a node that is there.
+fn still_runs(seen: &Seen<'_>, down: &Down) -> bool {
+    let state = &seen.cluster.state;
+    let parts =
+        seen.explainer.find_resource(&down.name).into_iter().flat_map(|id| down::parts(seen, id));
+    let working = parts.map(|id| &state.resource_states[id]).filter(|one| !one.failed);
+    working.flat_map(|one| &one.active_on).any(|node| state.node_states[*node].online)
+}
+
+fn is_failure(cause: &Cause) -> bool {
+    matches!(cause, Cause::Own(reasons) if reasons.iter().any(|one| one.kind == CauseKind::Failure))
 }
 
 /// For each resource, the position of the one whose cause takes it down, too.
@@ -112,6 +127,7 @@ fn find(seen: &Seen<'_>, down: &BTreeMap<&str, usize>, name: &str) -> Option<usi
 fn described(seen: &Seen<'_>, down: &Down) -> Problem {
     let name = &down.name;
     let headline = match down.how {
+        How::Stopped if still_runs(seen, down) => format!("{name} is going down"),
         How::Stopped => format!("{name} is down"),
         How::NotPromoted => format!("{name} has nothing promoted"),
     };
@@ -170,11 +186,16 @@ fn undone(seen: &Seen<'_>, name: &str, problem: Problem) -> Problem {
     let remedies = found.map(|id| seen.explainer.resource(id, None).remedies);
     match remedies.into_iter().flatten().find(|remedy| remedy.command != EDIT) {
         Some(Remedy { purpose, command }) => {
-            let (first, rest) = purpose.split_at(purpose.chars().next().map_or(0, char::len_utf8));
-            problem.helped_by(command).advised(format!("{}{rest}:", first.to_lowercase()))
+            problem.helped_by(command).advised(as_advice(&purpose))
         }
         None => problem.helped_by(explains(name)),
     }
+}
+
+/// The purpose of a command as its introduction: `lift the ban:`.
+pub(crate) fn as_advice(purpose: &str) -> String {
+    let (first, rest) = purpose.split_at(purpose.chars().next().map_or(0, char::len_utf8));
+    format!("{}{rest}:", first.to_lowercase())
 }
 
 fn constraints_of(one: &OrderLoop) -> String {

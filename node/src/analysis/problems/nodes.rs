@@ -1,6 +1,9 @@
 //! Problems of nodes: lost and fenced ones, and ones that run no resources.
 
+use std::collections::BTreeMap;
+
 use lockstep_engine::Severity;
+use lockstep_engine::config::Role;
 use lockstep_engine::explain::{NodeExplanation, NodeFact, Why, quoted};
 
 use super::{Overview, Past, Problem, Seen, failed, loops};
@@ -11,6 +14,9 @@ pub(super) fn add(seen: &Seen<'_>, past: &Past, overview: &mut Overview) {
     for id in seen.explainer.all_nodes() {
         let node = seen.explainer.node(id);
         if let Some(problem) = about(seen, &node, past) {
+            if let Some(cause) = &problem.cause {
+                overview.down.extend(problem.affects.iter().map(|id| (id.clone(), cause.clone())));
+            }
             overview.problems.push(problem.at(&node.node));
         }
     }
@@ -28,7 +34,7 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
         _ => None,
     });
     if let Some(reason) = unclean {
-        return Some(unfenced(node, &why_unclean(seen, node, reason), past));
+        return Some(unfenced(seen, node, &why_unclean(seen, node, reason), past));
     }
     if let Some(problem) = loops::fenced_repeatedly(seen, &node.node, past) {
         return Some(problem);
@@ -129,12 +135,11 @@ fn why_unclean(seen: &Seen<'_>, node: &NodeExplanation, reason: &str) -> String 
 }
 
 /// A lost node on which services may still run.
-fn unfenced(node: &NodeExplanation, reason: &str, past: &Past) -> Problem {
+fn unfenced(seen: &Seen<'_>, node: &NodeExplanation, reason: &str, past: &Past) -> Problem {
     let name = &node.node;
     let cannot =
         node.facts.iter().find(|why| matches!(why, Why::Node(NodeFact::CannotFence { .. })));
-    let latest = past.fencings_of(name).next_back();
-    let failed = latest.filter(|fencing| !fencing.succeeded);
+    let failed = past.failed_fencing(name);
     let problem = Problem::new(Severity::Error, format!("{name} may still run services"));
     let text = match (cannot, failed) {
         (Some(why), _) => format!("{reason}; {}", why.text()),
@@ -146,7 +151,27 @@ fn unfenced(node: &NodeExplanation, reason: &str, past: &Past) -> Problem {
         .because(&text)
         .helped_by(format!("lockstep node confirm-down {}", quoted(name)))
         .advised(format!("repair its fence device; or, if {name} is certainly off:"));
-    // They are not recovered before it is fenced.
-    let affects = node.running.clone();
-    Problem { affects, latest: failed.map(|failed| failed.at), ..problem }
+    let problem = Problem { latest: failed.map(|failed| failed.at), ..problem };
+    // A node that is still a member may go on serving.
+    if status::member_since(seen.cib, name).is_some() {
+        return problem;
+    }
+    let cause = Some(format!("{name} is not fenced"));
+    Problem { affects: served_only_by(seen, name), cause, ..problem }
+}
+
+/// The services that a node has, and no other: the promoted instance, or else the only one.
+fn served_only_by(seen: &Seen<'_>, node: &str) -> Vec<String> {
+    let state = &seen.cluster.state;
+    // For each service: whether its best instance is promoted, and whether one as good is elsewhere.
+    let mut best: BTreeMap<&str, (bool, bool)> = BTreeMap::new();
+    for (id, resource) in state.resources.enumerate().filter(|(_, one)| one.agent().is_some()) {
+        let observed = &state.resource_states[id];
+        for on in &observed.active_on {
+            let instance = (observed.role == Role::Promoted, state.nodes[*on].name != node);
+            let known = best.entry(&resource.config_id).or_insert(instance);
+            *known = instance.max(*known);
+        }
+    }
+    best.into_iter().filter(|(_, (_, elsewhere))| !elsewhere).map(|(id, _)| id.to_owned()).collect()
 }

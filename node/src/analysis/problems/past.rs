@@ -1,6 +1,6 @@
 //! Earlier events that the CIB no longer contains.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::cluster::Cluster;
 use crate::model::cluster::event::{Event, What};
@@ -15,6 +15,8 @@ pub(crate) struct Past {
     pub(super) now: i64,
     /// The latest fencings, oldest first.
     fencings: Vec<(FencingRecord, BeforeFencing)>,
+    /// The nodes that no fencing has failed for since they last joined.
+    untried: BTreeSet<String>,
     /// Failed operations, oldest first.
     failures: Vec<FailedOperation>,
     /// Repeated fencings by node, if the cluster counts them.
@@ -55,17 +57,22 @@ impl Past {
         Self {
             now,
             fencings: fencings.map(|record| (record.clone(), cluster.before(record))).collect(),
+            untried: cluster
+                .nodes()
+                .keys()
+                .filter(|node| !cluster.failed_fencings().contains_key(*node))
+                .cloned()
+                .collect(),
             failures: events.filter_map(FailedOperation::of).collect(),
             loops: loops_of(cluster),
         }
     }
 
-    /// The same, without the reasons.
-    pub(crate) fn without_reasons(cluster: &Cluster, now: i64) -> Self {
-        let fencings: Vec<_> = cluster.fencings().iter().cloned().collect();
-        let mut loops = loops_of(cluster);
-        loops.iter_mut().flat_map(BTreeMap::values_mut).for_each(|one| one.cause = None);
-        Self { loops, ..Self::with_fencings(&fencings, now) }
+    /// Forgets why nodes were fenced, and which operations failed.
+    pub(crate) fn forget_reasons(&mut self) {
+        self.fencings.iter_mut().for_each(|(_, before)| *before = BeforeFencing::default());
+        self.failures.clear();
+        self.loops.iter_mut().flat_map(BTreeMap::values_mut).for_each(|one| one.cause = None);
     }
 
     /// Only these fencings, without their reasons.
@@ -89,6 +96,12 @@ impl Past {
     ) -> impl DoubleEndedIterator<Item = &FencingRecord> {
         let all = self.fencings.iter().map(|(record, _)| record);
         all.filter(move |record| record.target == node)
+    }
+
+    /// The latest fencing of a node, if it has failed and belongs to the present loss.
+    pub(super) fn failed_fencing(&self, node: &str) -> Option<&FencingRecord> {
+        let latest = self.fencings_of(node).next_back();
+        latest.filter(|fencing| !fencing.succeeded && !self.untried.contains(node))
     }
 
     /// Why a node was fenced; `None` if that is no longer known.

@@ -7,12 +7,11 @@ use lockstep_engine::time::Timestamp;
 use serde_json::json;
 
 use super::text::{Look, text};
-use crate::analysis::problems::{self, Past};
+use crate::analysis::assessment::{Drilled, Knowledge, OwnFacts, Placement, Voters, of_controller};
+use crate::analysis::problems::Past;
 use crate::api::types::{Reserve, ResourceStatus, Status};
 use crate::model::cluster::fencings::FencingRecord;
 use crate::model::cluster::view;
-use crate::server::driver::{OwnFacts, Voters};
-use crate::server::http::problems::Known;
 
 /// 2026-05-04 12:00:00 UTC.
 const NOW: i64 = 1_777_896_000;
@@ -187,14 +186,15 @@ impl Breakage {
         let errors = silent.keys().map(|node| (node.clone(), error())).collect();
         let reserve =
             Reserve { text: SURVIVES.into(), at: NOW, outdated: false, machines: Vec::new() };
-        let known = Known {
-            overview: problems::overview(&cib, now, &Past::told(fencings, NOW)),
+        let known = Knowledge {
+            own: of_controller(&status),
+            no_quorum: status.no_quorum.clone(),
             voters: Voters { count: 3, silent, errors },
             facts: self.facts.iter().cloned().collect(),
-            reserve: Some((reserve, Vec::new())),
-            ..Known::default()
+            drilled: Some(Drilled { reserve, problems: Vec::new() }),
+            ..Knowledge::of_cib(cib, now, Past::told(fencings, NOW))
         };
-        known.judge(&mut status);
+        known.assess(Placement::take_from(&mut status)).write_into(&mut status);
         status
     }
 }
@@ -347,7 +347,8 @@ fn the_first_line_names_what_is_wrong() {
         let text = text(&case.status(), &Look { width: 500, colour: false });
         let first = text.lines().next().unwrap_or_default();
         assert_eq!(first, case.first_line, "{}:\n{text}", case.what);
-        assert_ne!(text.contains(SURVIVES), text.contains("ERROR"), "{}:\n{text}", case.what);
+        let is_in_danger = text.contains("ERROR") || text.contains("nearly full");
+        assert_ne!(text.contains(SURVIVES), is_in_danger, "{}:\n{text}", case.what);
         for said in case.says {
             assert!(text.contains(said), "{}: no {said:?} in\n{text}", case.what);
         }

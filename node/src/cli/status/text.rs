@@ -7,12 +7,12 @@ use std::io::IsTerminal;
 use clap::builder::styling::AnsiColor;
 use lockstep_engine::time::Date;
 
+use crate::analysis::assessment::of_controller;
 use crate::api::types::{
     ActionStatus, FencingText, Headline, NodeStatus, PlanStatus, ResourceStatus, Status,
     TroubleText, UNKNOWN, task_of,
 };
 use crate::base::clock;
-use crate::server::http::problems;
 
 /// Number of recent fencings to show.
 const FENCINGS_SHOWN: usize = 5;
@@ -66,7 +66,7 @@ pub(in crate::cli) fn text(status: &Status, look: &Look) -> String {
 pub(super) fn problems(status: &Status) -> Vec<TroubleText> {
     match &status.amiss {
         Some(problems) => problems.clone(),
-        None => problems::of_controller(status).into_iter().map(TroubleText::from).collect(),
+        None => of_controller(status).into_iter().map(TroubleText::from).collect(),
     }
 }
 

@@ -103,6 +103,12 @@ pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
     let store = arguments.place.store()?;
     let node = arguments.place.attribute_node(&store, arguments.node.as_deref())?;
     let changes = value.is_some() || arguments.delete;
+    // Only a sum needs the present value. A restricted node may set its attributes, but not read the CIB.
+    if let Some(name) =
+        arguments.name.as_ref().filter(|_| changes && value.is_none_or(|text| !text.contains('+')))
+    {
+        return store.hold_attribute(&node, name, value, LifetimeText::Reboot, arguments.hold()?);
+    }
     // A pattern that matches nothing leads to no request.
     if changes && arguments.pattern.is_some() {
         arguments.place.catch_up_on_transient(&store)?;

@@ -8,12 +8,14 @@
 //!
 //! | file | question |
 //! |---|---|
+//! | `check.rs` | whether a device would fence a node |
 //! | `disks.rs` | how shared disks replace an agent |
 //! | `glue.rs` | how plug-ins of cluster-glue are called |
 //! | `input.rs` | what the agent reads |
 //! | `reach.rs` | whether a device can fence a node |
 //! | `switch.rs` | when a node is fenced |
 
+mod check;
 mod disks;
 pub(crate) mod glue;
 mod input;

@@ -5,6 +5,7 @@
 //! it has arrived, or the operation's time is over. While the cluster manages a unit it adds an
 //! override to it, see [`unit::Override`].
 
+mod check;
 #[cfg(test)]
 mod double;
 mod manager;

@@ -15,6 +15,7 @@ use lockstep_consensus::tls::Credentials;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::cancellation::{Cancel, Cancellable};
+use super::checker::Checker;
 use super::container::Containers;
 use super::core::{Effects, Executor, Identity, Input, Orphan, RunId, StartRun};
 use super::departure::Departure;
@@ -140,7 +141,10 @@ pub async fn run_worker(
     let _callbacks = callbacks::serve(&settings.site, keeper).map(AbortOnDrop);
     let departed = departed(settings.site.node.clone(), relay.clone(), leave);
     tokio::pin!(departed);
-    let mut shell = Shell::new(settings, core, journal, clock, relay, credentials, events);
+    let folder = settings.folder.clone();
+    let mut shell = Shell::new(settings, core, journal, clock, relay.clone(), credentials, events);
+    let checker = Checker::new(shell.agents.clone(), relay, folder);
+    let _checks = AbortOnDrop(tokio::spawn(checker.run()).abort_handle());
     let mut looks = tokio::time::interval(LOOK_AT_LOAD);
     let mut searches = tokio::time::interval(LOOK_AT_LIST);
     searches.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);

@@ -12,6 +12,7 @@ use super::conf::{CorosyncConf, KeySource, LAST_LINK, ListedNode, Parsed};
 use super::members::{FirstMember, FirstMembers, KnownNames, likely_host_name, names_of};
 use super::origin::{CIB, Origin, host_name, is_own, source_towards};
 use super::secret::SharedSecret;
+pub(crate) use crate::analysis::assessment::LinkNumbers;
 use crate::host::address;
 use crate::host::config::Config;
 use crate::host::settings::{Remark, syntax};
@@ -140,10 +141,6 @@ impl Described {
     }
 }
 
-/// The numbers that `corosync.conf` gives the links of a controller. Without that file, links are counted from 0.
-#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub(crate) struct LinkNumbers(pub(crate) Vec<u8>);
-
 impl LinkNumbers {
     /// The numbers on the machine with this configuration file.
     pub(crate) fn read(config: &Path) -> Self {
@@ -153,11 +150,6 @@ impl LinkNumbers {
             Some(described.own_links(first).ok()?.numbers)
         };
         Self(read().unwrap_or_default())
-    }
-
-    /// The number of the link at this place in a controller's list.
-    pub(crate) fn at(&self, place: usize) -> usize {
-        self.0.get(place).map_or(place, |number| usize::from(*number))
     }
 }
 

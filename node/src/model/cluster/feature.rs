@@ -70,6 +70,8 @@ pub enum Feature {
     IgnoresLateShutdowns,
     /// The state tells a node that left in order from one that was fenced, also with fencing disabled.
     MarksDepartures,
+    /// The history of a service says if a probe found it running on a second node.
+    MarksDuplicates,
 }
 
 impl Feature {
@@ -106,6 +108,7 @@ impl Feature {
             | Self::RemembersArrivals
             | Self::IgnoresLateShutdowns
             | Self::MarksDepartures
+            | Self::MarksDuplicates
             | Self::EndsFencingLoops
             | Self::FencesInAnyState => 5,
         }

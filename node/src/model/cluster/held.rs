@@ -26,6 +26,17 @@ pub fn latest<'c>(cib: &'c Document, node: &str, name: &str) -> Option<&'c str> 
     }
 }
 
+/// The hidden values of an attribute, each with its node.
+pub(crate) fn of_all_nodes<'c>(
+    cib: &'c Document,
+    name: &str,
+) -> impl Iterator<Item = (&'c str, &'c str)> {
+    status::states(cib).filter_map(move |(node, state)| {
+        let pair = nvpairs::find(cib, cib.child(state, HELD)?, name)?;
+        Some((node, cib.attr(pair, "value")?))
+    })
+}
+
 /// Attributes with a delayed value, and the delay in milliseconds.
 pub fn delayed(cib: &Document) -> impl Iterator<Item = (&str, u64)> {
     let lists = node_states(cib).filter_map(|state| cib.child(state, HELD));

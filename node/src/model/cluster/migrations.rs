@@ -91,13 +91,23 @@ impl Cluster {
     /// A node without quorum cannot know how far such a migration got. The engine would only stop the
     /// resource on the node that it came from.
     pub(crate) fn assume_arrived(&self, cib: &mut Document, node: &str) {
-        for (resource, source) in self.migrations_to(node) {
-            let history = status::resource_history(&self.cib, &source, &resource);
+        self.assume_sent(cib, node, &self.migrations_to(node));
+    }
+
+    /// The same for these resources, each with the node that it may have left.
+    pub(crate) fn assume_sent(
+        &self,
+        cib: &mut Document,
+        node: &str,
+        sent: &BTreeSet<(String, String)>,
+    ) {
+        for (resource, source) in sent {
+            let history = status::resource_history(&self.cib, source, resource);
             let (Some(history), Some(state)) = (history, status::find_state(cib, node)) else {
                 continue;
             };
-            status::forget_resource(cib, &source, &resource);
-            status::forget_resource(cib, node, &resource);
+            status::forget_resource(cib, source, resource);
+            status::forget_resource(cib, node, resource);
             let histories = places::histories_or_new(cib, state);
             let arrived = cib.copy_from(&self.cib, history, histories);
             if let Some((sent, ..)) = sent_from(cib, arrived) {

@@ -75,22 +75,50 @@ impl Cluster {
         for node in self.nodes.keys().cloned().collect::<Vec<_>>() {
             for (resource, agent) in unasked(&self.cib, &node, &configured) {
                 let remains = Remains { task: "monitor".to_owned(), agent, parameters: Vec::new() };
-                let key = OrderKey { transition: self.planned(), action: 0 };
-                let result = ActionResult {
-                    rc: ResultCode::UNKNOWN_ERROR.0,
-                    op_status: 0,
-                    expected_rc: ResultCode::OK.0,
-                    exit_reason: "it was removed before it was probed".to_owned(),
-                    transition_key: self.transition_key(key, ResultCode::OK.0),
-                    last_rc_change: self.clock,
-                    exec_ms: 0,
-                    queue_ms: 0,
-                    restart_for: None,
-                    node: node.clone(),
-                };
-                self.record_remaining(&node, &resource, &remains, key, &result);
+                self.record_failed_probe(&node, &resource, &remains);
             }
         }
+    }
+
+    /// Before a plan: marks removed resources as running where a migration may have brought them. No plan probes them.
+    pub(super) fn suspect_removed_arrivals(&mut self) {
+        if self.additions.arrivals.is_empty() {
+            return;
+        }
+        let (configured, traced) = (upkeep::configured(&self.cib), migrations::origins(&self.cib));
+        for ((node, resource), sent) in self.additions.arrivals.clone() {
+            let history = status::resource_history(&self.cib, &node, &resource);
+            let is_seen = configured.contains(upkeep::base_name(&resource))
+                || history.is_some_and(|history| may_run(&self.cib, history))
+                || traced.contains_key(&(resource.clone(), node.clone()));
+            let is_online = self.nodes.get(&node).is_some_and(|record| record.online);
+            if let (Ok(sent), false, true) = (serde_json::from_str(&sent), is_seen, is_online) {
+                status::forget_resource(&mut self.cib, &node, &resource);
+                self.record_failed_probe(
+                    &node,
+                    &resource,
+                    &Remains { task: "monitor".to_owned(), ..sent },
+                );
+            }
+        }
+    }
+
+    /// Makes the next plan stop a resource that is no longer configured.
+    fn record_failed_probe(&mut self, node: &str, resource: &str, remains: &Remains) {
+        let key = OrderKey { transition: self.planned(), action: 0 };
+        let result = ActionResult {
+            rc: ResultCode::UNKNOWN_ERROR.0,
+            op_status: 0,
+            expected_rc: ResultCode::OK.0,
+            exit_reason: "it was removed before it was probed".to_owned(),
+            transition_key: self.transition_key(key, ResultCode::OK.0),
+            last_rc_change: self.clock,
+            exec_ms: 0,
+            queue_ms: 0,
+            restart_for: None,
+            node: node.to_owned(),
+        };
+        self.record_remaining(node, resource, remains, key, &result);
     }
 }
 

@@ -15,7 +15,7 @@
 //! | `resets.rs` | nodes that no device fences |
 //! | `halves.rs` | the warning where half of the controllers cannot take over |
 
-mod agents;
+pub(super) mod agents;
 mod devices;
 pub(super) mod disks;
 pub(crate) mod halves;
@@ -56,6 +56,40 @@ pub fn assign(
 ) -> Assignment {
     let devices = devices(cluster.cib(), planned_for(cluster));
     assign_with(&devices, action, cluster, available, |_| true)
+}
+
+/// The calls of devices that would fence these nodes, each with a node that may make it; at most `most` nodes for each
+/// target.
+pub(crate) fn possible_calls(
+    cluster: &Cluster,
+    targets: &[&str],
+    most: usize,
+) -> Vec<(String, Operation)> {
+    if is_disabled(cluster.cib()) {
+        return Vec::new();
+    }
+    let devices = devices(cluster.cib(), planned_for(cluster));
+    let mut calls = Vec::new();
+    for target in targets {
+        let fencing = crate::model::cluster::action::fencing(cluster.cib(), target);
+        let mut chosen: Vec<String> = Vec::new();
+        while chosen.len() < most {
+            let is_free = |node: &str| chosen.iter().all(|other| other != node);
+            let Assignment::Executor { node, work } =
+                assign_with(&devices, &fencing, cluster, is_free, |_| true)
+            else {
+                break;
+            };
+            let operations = match work {
+                Work::Operate(operation) => vec![operation],
+                Work::Fence(all) => all.attempts().map(|one| one.operation.clone()).collect(),
+                _ => Vec::new(),
+            };
+            calls.extend(operations.into_iter().map(|operation| (node.clone(), operation)));
+            chosen.push(node);
+        }
+    }
+    calls
 }
 
 /// The fencing by which the node `own` switches the target of this action off, so that nothing runs

@@ -4,7 +4,9 @@ use lockstep_engine::graph::GraphAction;
 
 use super::assignment::Assignment;
 use super::fencing::{self, resets};
+pub(crate) use super::fencing::{agents::controls_access, possible_calls};
 use crate::base::text::listed;
+use crate::model::checks;
 use crate::model::cluster::{Cluster, action, attributes, view};
 use crate::model::orders::{Attempt, Device, Operation, TARGET, Work};
 use crate::model::sbd::{self, Pill};
@@ -70,12 +72,15 @@ fn first_that_works(work: Work, cluster: &Cluster) -> Result<Operation, String> 
     })
 }
 
-/// Why a device would fail: its target reads no pills, or the device's start has failed and it runs nowhere.
+/// Why a device would fail: its target reads no pills, it fails its checks, or its start has failed and it runs nowhere.
 fn known_fault(operation: &Operation, cluster: &Cluster) -> Option<String> {
     if operation.agent.kind == sbd::BUILT_IN {
         return Pill::for_order(operation, "").err().map(|error| error.to_string());
     }
     let (cib, device) = (cluster.cib(), &operation.resource);
+    if let Some(fault) = checks::device_fault(cib, device, operation.parameter(TARGET)?) {
+        return Some(fault);
+    }
     let count = format!("fail-count-{device}#start_0");
     let failed =
         cluster.nodes().keys().filter(|node| attributes::transient(cib, node, &count).is_some());

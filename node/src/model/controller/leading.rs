@@ -506,6 +506,22 @@ impl Controller {
         self.absent_nodes().into_iter().map(|(node, at_ms)| (node, left_s(at_ms))).collect()
     }
 
+    /// The online members whose executors have not been connected to this controller for some time.
+    pub(crate) fn unconnected_nodes(&self, now: Moment) -> Vec<String> {
+        const PATIENCE_MS: u64 = 10_000;
+        let is_unconnected = |node: &&String| {
+            let since_ms = self.absent_since_ms.get(*node).copied().or(self.started_ms);
+            let joined_at = status::member_since(self.cluster.cib(), node);
+            !self.peers.contains_key(*node)
+                && !self.cluster.is_remote(node)
+                && since_ms.is_some_and(|ms| now.monotonic_ms.saturating_sub(ms) >= PATIENCE_MS)
+                && joined_at.is_some_and(|at| {
+                    now.at.saturating_sub(at).saturating_mul(1_000) >= PATIENCE_MS as i64
+                })
+        };
+        self.cluster.nodes().keys().filter(is_unconnected).cloned().collect()
+    }
+
     /// Declares nodes lost that have been absent for too long.
     fn watch_absent_nodes(&mut self, now: Moment, out: &mut Vec<Effect>) {
         let absent = self.absent_nodes();

@@ -53,6 +53,7 @@ pub(super) struct About {
     pub(super) core: CoreHandle,
     pub(super) rejected: Arc<RejectedConnections>,
     pub(super) forwarded: Forwarded,
+    pub(super) checks: http::Checks,
 }
 
 /// Takes connections for as long as the port is open.
@@ -62,6 +63,7 @@ pub(super) async fn serve(mut connections: Connections, about: About) {
     // Aborted when the port is closed.
     let mut following = JoinSet::new();
     following.spawn(restrictions.clone().follow(about.core.clone()));
+    following.spawn(about.checks.clone().follow(about.core.clone()));
     for number in 1.. {
         let Ok(permit) = Arc::clone(&room).acquire_owned().await else {
             return;
@@ -255,7 +257,10 @@ fn answer(
     tokio::spawn(async move {
         let answer = match guest::Request::of(&asked) {
             Some(request) => admit_guest(&node, request, &about).await,
-            None => http::answer(about.core, asked).await,
+            None => match about.checks.answer(&about.core, &node, &asked).await {
+                Some(answer) => answer,
+                None => http::answer_node(about.core, &node, asked).await,
+            },
         };
         // The client may be gone.
         if let Some(send) = queue.upgrade() {
@@ -405,6 +410,7 @@ mod tests {
             core: CoreHandle::played(inbox),
             rejected: Arc::default(),
             forwarded: Forwarded::default(),
+            checks: http::Checks::default(),
         };
         (about, core, events)
     }

@@ -7,19 +7,21 @@
 //! and failures of services are many more: only followers play those.
 
 use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::oneshot;
 
-use super::{CoreHandle, View, Voters};
-use crate::analysis::drill::reserve::{self, DrillPolicy, Onset};
+use super::{CoreHandle, View};
+use crate::analysis::assessment::Voters;
+use crate::analysis::drill::reserve::{DrillPolicy, Drilled, Onset};
 use crate::analysis::drill::{Baseline, DrillError, Scenario};
-use crate::analysis::problems::Problem;
-use crate::api::types::{Drill, DrillConditions, DrillKind, Drills, Reserve};
+use crate::api::types::{Drill, DrillConditions, DrillKind, Drills};
 use crate::base::clock::{Clock, thread_time};
+use crate::model::checks::REPORT;
 use crate::model::cluster::command::Epoch;
-use crate::model::cluster::status;
+use crate::model::cluster::{held, status};
 
 /// Drills use at most one part in this many of a processor.
 const SHARE: u32 = 25;
@@ -40,6 +42,8 @@ struct Version {
     epoch: Epoch,
     updates: u64,
     plan: u64,
+    /// A hash of what the checks of machines have found.
+    findings: u64,
     /// The number of voters, and the nodes of the silent ones.
     voters: (usize, Vec<String>),
     leads: bool,
@@ -49,7 +53,10 @@ struct Version {
 impl Version {
     fn of(view: &View<'_>, voters: Voters) -> Self {
         let cluster = view.cluster();
+        let mut findings = DefaultHasher::new();
+        held::of_all_nodes(cluster.cib(), REPORT).for_each(|report| report.hash(&mut findings));
         Self {
+            findings: findings.finish(),
             epoch: cluster.epoch(),
             updates: status::number(cluster.cib(), "num_updates"),
             plan: cluster.planned(),
@@ -236,21 +243,14 @@ impl CoreHandle {
     }
 
     /// The reserve according to the latest drills, with its problems.
-    pub(crate) async fn reserve(&self) -> Option<(Reserve, Vec<Problem>)> {
+    pub(super) async fn drilled(&self) -> Option<Drilled> {
         let version = self.version().await?;
         let results = self.drills.lock();
         let (_, at) = results.played.as_ref()?;
-        let summary = Reserve {
-            outdated: !results.is_for(&version),
-            ..reserve::summary(&results.shown, &results.unfenceable, *at)?
-        };
-        let unfenceable = results.unfenceable.iter();
-        let mut problems: Vec<_> =
-            unfenceable.map(|(node, why)| reserve::cannot_be_fenced(node, why)).collect();
-        problems.extend(reserve::problems(&results.shown, |drill| {
-            results.onsets.get(&drill.what).cloned()
-        }));
-        Some((summary, problems))
+        let onset = |drill: &Drill| results.onsets.get(&drill.what).cloned();
+        let mut drilled = Drilled::of(&results.shown, &results.unfenceable, *at, onset)?;
+        drilled.reserve.outdated = !results.is_for(&version);
+        Some(drilled)
     }
 }
 

@@ -9,8 +9,8 @@ use lockstep_engine::time::Timestamp;
 
 use super::core::Core;
 use super::metrics::Metrics;
-use super::status::{Draft, Whereabouts};
-use crate::analysis::problems::Past;
+use super::status::Draft;
+use crate::analysis::assessment::{Knowledge, Observation, OwnFacts, Whereabouts};
 use crate::api::types::{ActionStatus, ControllerStatus, PlanStatus, StateDigest, Status};
 use crate::base::hex::hex;
 use crate::base::moment::Moment;
@@ -79,19 +79,18 @@ impl<'c> View<'c> {
         self.core.controller.voter_to_be_fenced().map(str::to_owned)
     }
 
-    /// The actions that this leader repeats with pauses.
-    pub(super) fn repeated(&self) -> Vec<crate::model::controller::Repeated> {
-        self.core.controller.repeated()
-    }
-
     /// Configuration and status of this node's partition; `None` while there is a leader.
     pub(crate) fn partition(&self) -> Option<Document> {
         self.core.controller.partition(self.now())
     }
 
-    /// The nodes that this leader waits for, each with the seconds until it counts as lost.
-    pub(super) fn awaited(&self) -> BTreeMap<String, u64> {
-        self.core.controller.awaited_nodes(self.now())
+    /// The facts that the core has. A witness has no executors.
+    pub(super) fn own_facts(&self) -> OwnFacts {
+        let mut facts = OwnFacts::of(&self.core.controller, &self.core.about.me.node, self.now());
+        if !self.cluster().nodes().contains_key(&facts.node) {
+            facts.unconnected.clear();
+        }
+        facts
     }
 
     /// The present time.
@@ -115,10 +114,10 @@ impl<'c> View<'c> {
         Timestamp { seconds: at, offset: utc_offset }
     }
 
-    /// Earlier events that explain the present state.
-    pub(crate) fn past(&self) -> Past {
-        let now = self.time().seconds;
-        self.core.events.read(|events| Past::of(self.cluster(), events.iter(), now))
+    /// What an assessment needs from the core.
+    pub(super) fn knowledge(&self) -> Knowledge {
+        let now = self.now();
+        self.core.events.read(|events| Knowledge::of(&self.core.controller, events.iter(), now))
     }
 
     /// The digest of the whole state.
@@ -144,19 +143,12 @@ impl<'c> View<'c> {
         if let Some((plan, transition)) = status.plan.as_mut().zip(cluster.transition()) {
             plan.actions = self.actions(transition);
         }
-        let online = cluster
-            .nodes()
-            .iter()
-            .map(|(name, record)| (name.clone(), record.online && !cluster.is_former_remote(name)));
-        let read = || Whereabouts::later(cluster.cib().clone(), self.time());
-        Draft {
-            whereabouts: self.core.cached.whereabouts.get(cluster.index(), read),
-            online: online.collect(),
-            connected: controller.connected().map(str::to_owned).collect(),
-            held: cluster.nodes().keys().filter(|node| cluster.is_held(node)).cloned().collect(),
-            alone: status.no_quorum.is_some().then(|| controller.changed_without_quorum()),
-            status,
-        }
+        let now = self.now();
+        let read = || Whereabouts::later(cluster.cib().clone(), now);
+        let cached = || self.core.cached.whereabouts.get(cluster.index(), read);
+        let observation =
+            Observation::with_cache(controller, &self.core.about.me.node, now, cached);
+        Draft { status, observation }
     }
 
     /// The status without nodes, resources and actions. Its cost does not grow with the cluster.
@@ -292,7 +284,7 @@ impl<'c> View<'c> {
     }
 
     /// The actions that the leader holds back, by their orders, with the reasons; on other controllers, none.
-    pub(super) fn held(&self) -> BTreeMap<String, String> {
+    fn held(&self) -> BTreeMap<String, String> {
         let waiting = self.core.controller.waiting(self.now()).into_iter();
         waiting.map(|(order, why)| (order.to_string(), why.to_string())).collect()
     }

@@ -9,20 +9,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use lockstep_consensus::types::NodeId;
 
 use super::handle::CoreHandle;
+use crate::analysis::assessment::Voters;
 
 /// A controller that restarts answers again within this time, in seconds.
 const SILENT_S: i64 = 3;
-
-/// The controllers that decide together.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Voters {
-    /// Their number.
-    pub(crate) count: usize,
-    /// The nodes of those that do not answer, and since when, in seconds since the epoch.
-    pub(crate) silent: BTreeMap<String, i64>,
-    /// For those of them that cannot be connected to: the address, and the error.
-    pub(crate) errors: BTreeMap<String, (String, String)>,
-}
 
 /// A controller that does not answer.
 #[derive(Clone, Debug)]

@@ -11,16 +11,25 @@ use crate::server::driver::CoreHandle;
 
 /// The user who sent a request.
 #[derive(Clone, Debug)]
-pub(super) struct Author(String);
+pub(super) struct Author {
+    user: String,
+    /// The node that it came from, unless that is this one.
+    node: Option<String>,
+}
 
 impl Author {
     /// The user on whose behalf a request was made, or the one with this id.
     pub(super) async fn find(behalf: Option<String>, uid: Option<u32>) -> Option<Self> {
-        match (behalf, uid) {
-            (Some(user), _) => Some(Self(user)),
-            (None, Some(uid)) => spawn_blocking(move || Person::name_of(uid)).await.ok()?.map(Self),
-            (None, None) => None,
-        }
+        let user = match (behalf, uid) {
+            (Some(user), _) => user,
+            (None, Some(uid)) => spawn_blocking(move || Person::name_of(uid)).await.ok()??,
+            (None, None) => return None,
+        };
+        Some(Self { user, node: None })
+    }
+
+    pub(super) fn on(user: &str, node: &str) -> Self {
+        Self { user: user.to_owned(), node: Some(node.to_owned()) }
     }
 }
 
@@ -37,9 +46,10 @@ pub(super) async fn sign(
     let author = request.extensions_mut().remove::<Author>();
     let response = next.run(request).await;
     let changed = response.extensions().get::<Changed>().copied();
-    if let (Some(Author(user)), Some(Changed(index))) = (author, changed) {
+    if let (Some(Author { user, node }), Some(Changed(index))) = (author, changed) {
         tokio::spawn(async move {
-            let Some(node) = core.ask(|view| view.config().node).await else {
+            let Some(node) = core.ask(|view| node.unwrap_or_else(|| view.config().node)).await
+            else {
                 return;
             };
             if let Err(error) = core.submit(Command::Sign { index, user, node }).await {

@@ -4,7 +4,7 @@
 //! controller's own user may act as another user: from other users it is ignored, as under Pacemaker. ACLs then decide
 //! as if that user had asked.
 
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
 
@@ -44,14 +44,4 @@ pub(super) async fn answer(
         return next.run(request).await;
     }
     restricted::answer(core, &person, request, next).await
-}
-
-/// The same as a layer of routes whose callers are all trusted.
-pub(super) async fn layer(
-    State(core): State<CoreHandle>,
-    mut request: Request,
-    next: Next,
-) -> Response {
-    let user = take(&mut request);
-    answer(&core, user, request, next).await
 }

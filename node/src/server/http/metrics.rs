@@ -12,12 +12,11 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::members::describe;
-use super::problems::with_problems;
 use super::server::stopping;
 use crate::api::connections::{self, Admitted, MAX_CONNECTIONS};
 use crate::api::types::{MembersAnswer, Status};
 use crate::server::driver::metrics::Metrics;
-use crate::server::driver::{CoreHandle, Membership};
+use crate::server::driver::{CoreHandle, Membership, Remedies, assessed};
 use page::Page;
 
 /// The sources of the metrics.
@@ -46,16 +45,17 @@ pub async fn serve_metrics(listener: TcpListener, core: CoreHandle, membership: 
 #[utoipa::path(get, path = "/metrics", extensions(("x-open" = json!(true))), responses((status = 200, body = String, content_type = "text/plain")))]
 async fn answer(State((core, membership)): State<(CoreHandle, Membership)>) -> Response {
     let asked = core.ask(|view| {
-        let cib = view.cluster().cib_with_pending();
-        (view.status_draft(), view.metrics(), cib, view.config(), view.time())
+        let cib = view.partition().unwrap_or_else(|| view.cluster().cib_with_pending());
+        (view.metrics(), cib, view.config(), view.time())
     });
-    let Some((draft, metrics, cib, config, now)) = asked.await else {
+    let (Some((metrics, cib, config, now)), Some((status, known))) =
+        tokio::join!(asked, core.knowledge())
+    else {
         return stopping();
     };
-    let Some(status) = draft.complete_aside().await else {
+    let Some(status) = assessed(status, known, Remedies::Untried).await else {
         return stopping();
     };
-    let status = with_problems(&core, status, None).await;
     let members = describe(&membership);
     // On a thread of its own, because a large cluster takes some time.
     let written = tokio::task::spawn_blocking(move || {

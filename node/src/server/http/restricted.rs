@@ -17,13 +17,12 @@ use lockstep_engine::parse::{Document, Limits};
 use tokio::sync::Semaphore;
 
 use super::change;
-use super::problems::with_problems;
 use super::quorum::present_cib;
 use super::server::{Judged, MAX_CIB, problem, stopping, xml};
 use crate::api::types::{AttributeRequest, LifetimeText, Status};
 use crate::model::acl::{Denied, Person, Rights};
 use crate::model::cluster::{attributes, status};
-use crate::server::driver::{Asker, CoreHandle};
+use crate::server::driver::{Asker, CoreHandle, Remedies, assessed};
 
 /// Number of restricted requests whose rights are checked at once. Each costs work in proportion to the CIB.
 const CHECKS_AT_ONCE: usize = 1;
@@ -92,24 +91,25 @@ pub(super) async fn answer(
 
 /// The part of the status that a user may see; `None` if the core has ended.
 async fn status(core: &CoreHandle, rights: Rights, cib: Document, amiss: bool) -> Option<Response> {
-    let status = marked_status(core).await?;
+    let behind = core.behind(Asker::Operator).await.map(|behind| behind.why);
+    let (status, known) = if amiss {
+        core.knowledge().await.map(|(status, known)| (status, Some(known)))?
+    } else {
+        (core.status().await?, None)
+    };
+    let status = Status { behind, ..status };
     let seen = aside(move || match rights.view(&cib) {
         Some(view) => Ok((shown(status, &view, rights.see_all(&cib)), view)),
         None => Err(rights.denied("see the state of the cluster")),
     });
-    Some(match seen.await? {
-        Ok((status, view)) if amiss => {
-            Json(with_problems(core, status, Some(view)).await).into_response()
+    Some(match (seen.await?, known) {
+        (Ok((status, view)), Some(mut known)) => {
+            known.restrict(view);
+            Json(assessed(status, known, Remedies::Untried).await?).into_response()
         }
-        Ok((status, _)) => Json(status).into_response(),
-        Err(denied) => refused(&denied),
+        (Ok((status, _)), None) => Json(status).into_response(),
+        (Err(denied), _) => refused(&denied),
     })
-}
-
-/// The status, with the reason why it may be out of date.
-async fn marked_status(core: &CoreHandle) -> Option<Status> {
-    let behind = core.behind(Asker::Operator).await.map(|behind| behind.why);
-    Some(Status { behind, ..core.status().await? })
 }
 
 /// Checks a change, and returns the request to carry out.

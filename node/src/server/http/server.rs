@@ -1,6 +1,5 @@
 //! The handlers of the API.
 
-use std::sync::LazyLock;
 use std::time::Duration;
 
 use axum::body::Body;
@@ -19,20 +18,19 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::caller::Caller;
-use super::problems::with_problems;
 use super::query::Parameters;
 use super::{
-    Login, author, behalf, caller, change, description, drill, history, login, members, metrics,
-    page, plan, stream, trial,
+    Login, author, caller, change, description, drill, history, login, members, metrics, page,
+    plan, stream, trial,
 };
 use crate::api::connections::{self, Admitted, MAX_CONNECTIONS};
 use crate::api::types::{
     BEHIND, BEHIND_SINCE, EventText, Events, FailureText, Failures, Problem, StateDigest, Status,
     natural,
 };
-use crate::host::fabric::{Answer, Asked};
+use crate::host::fabric::Answer;
 use crate::model::cluster::event::Event;
-use crate::server::driver::{Asker, Behind, CoreHandle, Membership};
+use crate::server::driver::{Asker, Behind, CoreHandle, Membership, Remedies, assessed};
 
 /// Maximum length of a CIB in a request, in bytes: it must fit into one log entry.
 pub(crate) const MAX_CIB: usize = 15 << 20;
@@ -182,30 +180,6 @@ fn asked_here(core: &CoreHandle, membership: &Membership) -> Router {
     of_core.merge(of_members).into()
 }
 
-/// Answers an agent's request, forwarded by its node's executor.
-pub async fn answer(core: CoreHandle, asked: Asked) -> Answer {
-    if !asked.change && asked.path.split('?').next() == Some("/v1/members") {
-        return members::for_agent(&core.group());
-    }
-    // Generating the description takes longer than an answer.
-    static ROUTES: LazyLock<Router<CoreHandle>> =
-        LazyLock::new(|| Router::from(shared()).layer(DefaultBodyLimit::max(MAX_CIB)));
-    let behind = if asked.change { None } else { core.behind(Asker::Agent).await };
-    let method = if asked.change { Method::POST } else { Method::GET };
-    let request = Request::builder().method(method).uri(&asked.path).body(Body::from(asked.body));
-    let Ok(mut request) = request else {
-        return Answer::problem(StatusCode::BAD_REQUEST.as_u16(), "malformed request");
-    };
-    // Headers are not forwarded, so only the status tells an agent's tools.
-    if let Some(behind) = behind {
-        request.extensions_mut().insert(behind);
-    }
-    // Its executor asks another controller then, or this one again.
-    let core = core.without_waiting();
-    let routes = ROUTES.clone().with_state(core.clone());
-    call(routes.layer(from_fn_with_state(core, behalf::layer)), request).await
-}
-
 /// The API's answer for a path, for a report.
 ///
 /// # Errors
@@ -224,7 +198,7 @@ pub(crate) async fn told(
     }
 }
 
-async fn call(mut routes: Router, request: Request) -> Answer {
+pub(super) async fn call(mut routes: Router, request: Request) -> Answer {
     // The router is always ready, and never fails.
     let response = match routes.call(request).await {
         Ok(response) => response,
@@ -268,17 +242,20 @@ async fn status(
     Parameters(judged): Parameters<Judged>,
     behind: Option<Extension<Behind>>,
 ) -> Response {
-    let is_brief = judged.brief && !judged.amiss;
-    let status =
-        if is_brief { core.ask(|view| view.brief_status()).await } else { core.status().await };
-    let Some(mut status) = status else {
-        return stopping();
+    let behind = behind.map(|Extension(behind)| behind.why);
+    let status = async {
+        if judged.amiss {
+            let (status, known) = core.knowledge().await?;
+            return assessed(Status { behind, ..status }, known, Remedies::Proved).await;
+        }
+        let status = if judged.brief {
+            core.ask(|view| view.brief_status()).await
+        } else {
+            core.status().await
+        };
+        Some(Status { behind, ..status? })
     };
-    if judged.amiss {
-        status = with_problems(&core, status, None).await;
-    }
-    status.behind = behind.map(|Extension(behind)| behind.why);
-    Json(status).into_response()
+    status.await.map_or_else(stopping, |status| Json(status).into_response())
 }
 
 /// Get the digest of the replicated state

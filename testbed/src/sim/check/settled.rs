@@ -23,7 +23,9 @@ impl World {
     /// Looks from time to time.
     pub(crate) fn look(&mut self) {
         self.check_returned();
+        self.check_status();
         match self.phase {
+            Phase::Aftermath => self.follow_aftermath(),
             Phase::Trouble | Phase::Done => {}
             Phase::Settling => {
                 if self.unsettled().is_none() {
@@ -50,6 +52,9 @@ impl World {
                     self.phase = Phase::Done;
                     note!(self, "all is well");
                     self.check_end();
+                    if !self.has_no_rest() {
+                        self.begin_aftermath();
+                    }
                 } else if self.now > until {
                     self.not_settled();
                 }

@@ -9,6 +9,7 @@ use super::Play;
 use crate::analysis::drill::services::Instance;
 use crate::analysis::drill::{AgentFailure, Fault};
 use crate::api::types::{DrillStep, OutagePhase};
+use crate::model::checks::Verdict;
 use crate::model::cluster::action::{
     expected_code, interval_ms, is_on_connection, is_probe, meta, resource,
 };
@@ -107,6 +108,8 @@ impl Play<'_> {
             // If it has more time now, it needs at least as long as it ran then.
             (phase.ms, phase.guessed) = (recorded.after_ms.into(), true);
             self.with_timeout(recorded, timeout_ms, &action.task, id)
+        } else if let Some(code) = self.known_defect(action) {
+            Some(AgentFailure { code, timed_out: false, after_ms: 0 })
         } else {
             let connects = is_on_connection(action) && action.to_task() == Task::Start;
             let needs_ms = if connects && self.gone.contains(id) {
@@ -125,6 +128,18 @@ impl Play<'_> {
             phase.ms = phase.ms.saturating_add(milliseconds("start_delay").unwrap_or(0));
         }
         (phase, failure)
+    }
+
+    /// The code with which an action fails, according to the check of its node.
+    fn known_defect(&self, action: &GraphAction) -> Option<i32> {
+        let place = (node(action).to_owned(), resource(action)?.to_owned());
+        match (self.baseline.defects.get(&place)?, action.to_task()) {
+            (Verdict::Fails { code, .. }, Task::Start | Task::MigrateFrom) => Some(*code),
+            (Verdict::NoAgent { .. }, Task::Start | Task::MigrateFrom | Task::Stop) => {
+                Some(ResultCode::NOT_INSTALLED.0)
+            }
+            _ => None,
+        }
     }
 
     /// The failure that the scenario has for this action. It strikes once.

@@ -53,7 +53,12 @@ impl Fence {
     }
 
     /// Whether the device lists a node, with all of its plugs; `None` if it never listed any.
-    async fn is_listed(&self, operation: &Operation, target: &str, run: &Run) -> Option<bool> {
+    pub(super) async fn is_listed(
+        &self,
+        operation: &Operation,
+        target: &str,
+        run: &Run,
+    ) -> Option<bool> {
         let device = Device::new(&operation.parameters);
         let has_all = |listed: &Listed| {
             let mut plugs = device.plugs(target).into_iter();

@@ -17,6 +17,7 @@ const NAME: &str = "org.freedesktop.systemd1";
 const PATH: &str = "/org/freedesktop/systemd1";
 const MANAGER: &str = "org.freedesktop.systemd1.Manager";
 const UNIT: &str = "org.freedesktop.systemd1.Unit";
+const SERVICE: &str = "org.freedesktop.systemd1.Service";
 const JOB: &str = "org.freedesktop.systemd1.Job";
 const PROPERTIES: &str = "org.freedesktop.DBus.Properties";
 const JOB_REMOVED: &str = "JobRemoved";
@@ -98,6 +99,29 @@ impl Manager {
         let body = reply.body();
         let value: OwnedVariant = body.deserialize().map_err(ManagerError::Refused)?;
         String::try_from(value).map_err(ManagerError::Refused)
+    }
+
+    /// The programs that a service has to run at its start. Those in a root of its own are not paths of this machine.
+    pub(super) async fn programs(&self, service: &OwnedObjectPath) -> zbus::Result<Vec<String>> {
+        /// Program, arguments, whether it may fail, four times, process, exit code, exit status.
+        type Command = (String, Vec<String>, bool, u64, u64, u64, u64, u32, i32, i32);
+        let Ok(connection) = self.connection().await else {
+            return Ok(Vec::new());
+        };
+        let get = async |name: &str| {
+            connection
+                .call_method(Some(NAME), service, Some(PROPERTIES), "Get", &(SERVICE, name))
+                .await
+        };
+        for root in ["RootDirectory", "RootImage"] {
+            if !String::try_from(get(root).await?.body().deserialize::<OwnedVariant>()?)?.is_empty()
+            {
+                return Ok(Vec::new());
+            }
+        }
+        let body = get("ExecStart").await?.body();
+        let commands: zbus::as_variant::Deserialize<'_, Vec<Command>> = body.deserialize()?;
+        Ok(commands.0.into_iter().filter(|command| !command.2).map(|command| command.0).collect())
     }
 
     /// Has it read all unit files again; returns when it has.

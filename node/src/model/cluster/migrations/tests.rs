@@ -197,3 +197,14 @@ fn where_a_resource_was_sent_from_is_told_until_it_is_known_to_have_arrived() {
     rig.ends("n2", 2, 0);
     assert_eq!(origins(rig.cluster.cib()), Origins::new());
 }
+
+#[test]
+fn a_resource_that_is_deleted_after_it_may_have_arrived_counts_as_running_on_the_target() {
+    let mut rig = Rig::new();
+    rig.up("n1", 3);
+    let cib = CIB.replace(r#"<primitive id="vm" class="ocf" provider="p" type="T"/>"#, "").into();
+    rig.apply(Command::ReplaceConfig { expected: None, cib }).unwrap();
+    status::forget_resource(&mut rig.cluster.cib, "n2", "vm");
+    rig.plan();
+    assert!(rig.is_known("n2"));
+}

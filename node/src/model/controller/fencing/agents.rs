@@ -124,6 +124,6 @@ pub(super) fn cuts_power(kind: &str, parameters: &[(String, String)]) -> bool {
 }
 
 /// Whether an agent has to let its targets in before they may run anything.
-pub(super) fn controls_access(kind: &str) -> bool {
+pub(crate) fn controls_access(kind: &str) -> bool {
     ACCESS_AGENTS.contains(&kind)
 }

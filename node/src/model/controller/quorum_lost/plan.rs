@@ -13,7 +13,7 @@ use super::steps::{Attempt, Steps};
 use crate::base::moment::Moment;
 use crate::model::cluster::action::{is_on, resource};
 use crate::model::cluster::attributes::{self, SHUTDOWN};
-use crate::model::cluster::policy::Policy;
+use crate::model::cluster::policy::{Policy, guarded};
 use crate::model::cluster::{Cluster, status};
 use crate::model::edit::{nvpairs, option};
 use crate::model::orders::Inventory;
@@ -46,7 +46,12 @@ impl Situation<'_> {
             return Ok(Steps::none(attempt));
         }
         let mut cib = seen_from(cluster, node, now);
+        let time = Timestamp { seconds: now.at, offset: now.utc_offset };
+        let mut may_have_arrived = BTreeSet::new();
         if goal == Goal::Leave {
+            // A plan that this controller has missed may have sent them here, without an order for this executor.
+            may_have_arrived = migratable_elsewhere(&cib, node, time);
+            cluster.assume_sent(&mut cib, node, &may_have_arrived);
             // First, because the state may not know this node yet.
             shut_down_as_last_node(&mut cib, cluster, node, now);
         }
@@ -57,7 +62,6 @@ impl Situation<'_> {
             cib.set_attr(cib.root(), "have-quorum", "0");
             forget_lost_nodes(&mut cib, cluster);
         }
-        let time = Timestamp { seconds: now.at, offset: now.utc_offset };
         let graph = policy.plan(&cib, cluster.planned(), time, cluster.versions().level())?.graph;
         let has = |task| {
             let mut actions = graph.synapses.iter().map(|synapse| &synapse.action);
@@ -72,9 +76,10 @@ impl Situation<'_> {
         }
         let again = Again::of(&graph);
         let mut steps = Steps::of(&graph, attempt, node, |action| again.is_less(action));
-        if let Some(inventory) = trusted {
-            steps.probe_first(|resource| !inventory.running.contains_key(resource));
-        }
+        steps.probe_first(|resource| {
+            trusted.is_some_and(|inventory| !inventory.running.contains_key(resource))
+                || may_have_arrived.iter().any(|(sent, _)| sent == resource)
+        });
         steps.is_blocked = goal == Goal::Leave && !has(Task::Shutdown) && !is_idle;
         Ok(steps)
     }
@@ -90,6 +95,23 @@ pub(super) fn seen_from(cluster: &Cluster, node: &str, now: Moment) -> Document 
     }
     cluster.assume_arrived(&mut cib, node);
     cib
+}
+
+/// The services that a plan could migrate to this node, each with the node on which it runs.
+fn migratable_elsewhere(cib: &Document, node: &str, now: Timestamp) -> BTreeSet<(String, String)> {
+    let Some(Ok(read)) = guarded(|| lockstep_engine::Cluster::read(cib, now)) else {
+        return BTreeSet::new();
+    };
+    let state = &read.state;
+    let movable = state.resources.enumerate().filter_map(|(id, resource)| {
+        let seen = &state.resource_states[id];
+        let [source] = seen.active_on[..] else { return None };
+        let may_migrate = resource.meta.allow_migrate && resource.connection_to.is_none();
+        (may_migrate && seen.managed && !seen.failed)
+            .then(|| (resource.config_id.clone(), state.nodes[source].name.clone()))
+    });
+    let (here, elsewhere): (BTreeSet<_>, _) = movable.partition(|(_, source)| source == node);
+    elsewhere.into_iter().filter(|(id, _)| here.iter().all(|(other, _)| other != id)).collect()
 }
 
 /// Without a quorum, a lost node cannot be fenced. The stops of its resources would never happen, and would hold back

@@ -8,10 +8,10 @@ export const runs = ({ active }) => active.some(({ role }) => role !== "stopped"
  * about it, for example in maintenance mode), or `unknown` without a quorum.
  */
 function stateOf(resource, { no_quorum: isLost, ...status }) {
+  if (resource.down) return "down";
   if (resource.active.some(({ failed }) => failed)) return "failed";
   if (runs(resource)) return "running";
   if (isLost) return "unknown";
-  if (resource.down) return "down";
   if (resource.disabled || resource.unmanaged) return "disabled";
   return isBusy(status) ? "waiting" : "stopped";
 }

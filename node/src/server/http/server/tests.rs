@@ -2,9 +2,11 @@ use tokio::sync::mpsc;
 
 use super::*;
 use crate::api::types::{AttributeRequest, LifetimeText};
+use crate::host::fabric::Asked;
 use crate::model::cluster::event::What;
 use crate::server::driver::SubmitError;
 use crate::server::driver::handle::Message;
+use crate::server::http::answer;
 
 /// Events: for each index, this many.
 fn events(counts: &[(u64, usize)]) -> Vec<Event> {

@@ -2,9 +2,8 @@
 
 use lockstep_engine::Severity;
 
+use super::{OwnFacts, Remark, Weight};
 use crate::analysis::problems::Problem;
-use crate::host::settings::{Remark, Weight};
-use crate::server::driver::OwnFacts;
 
 /// One problem for each remark, with all nodes that have it.
 pub(super) fn problems(facts: &[OwnFacts]) -> Vec<Problem> {

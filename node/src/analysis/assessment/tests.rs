@@ -1,0 +1,87 @@
+//! Tests the problems of controllers.
+
+use lockstep_engine::parse::Limits;
+use serde_json::json;
+
+use super::controllers::certificate;
+use super::*;
+
+fn told(changed: serde_json::Value) -> Vec<(Severity, String)> {
+    let found = of_controller(&Status::example(changed)).into_iter();
+    found.map(|one| (one.severity, one.text)).collect()
+}
+
+fn knowledge() -> Knowledge {
+    let cib = Document::parse(b"<cib/>", &Limits::default()).unwrap();
+    Knowledge::of_cib(cib, Timestamp::utc(0), Past::default())
+}
+
+fn without_quorum(voters: Voters, outlook: Outlook) -> Vec<Problem> {
+    let no_quorum = Some("only 1 answers".to_owned());
+    Knowledge { no_quorum, voters, outlook, ..knowledge() }.assess(Placement::default()).problems
+}
+
+#[test]
+fn a_controller_in_trouble_says_so() {
+    assert_eq!(told(json!({})), []);
+    for (changed, severity, text) in [
+        (json!({"/controller/disk_full": true}), Severity::Error, "The disk of n1 is full"),
+        (
+            json!({"/diverged": {"3": "plan 7: computed a, the others b"}}),
+            Severity::Error,
+            "controller 3 has diverged",
+        ),
+        (json!({"/configured": false}), Severity::Notice, "The cluster is new"),
+    ] {
+        let told = told(changed);
+        let [(how_bad, said)] = &told[..] else {
+            panic!("not one problem: {told:?}");
+        };
+        assert!(*how_bad == severity && said.starts_with(text), "{told:?}");
+    }
+}
+
+#[test]
+fn without_a_quorum_the_command_that_helps_is_named() {
+    for (outlook, remedy) in [
+        (Outlook::TakesOver, "continues by itself"),
+        (Outlook::NeedsConfirmation, "certainly off: lockstep node confirm-down n2"),
+        (Outlook::NeedsOthers, "`lockstep cluster take-over --force`"),
+        (Outlook::NeedsOthers, "services run twice"),
+    ] {
+        let voters =
+            Voters { count: 2, silent: [("n2".to_owned(), 0)].into(), ..Voters::default() };
+        let help = without_quorum(voters, outlook).remove(0).help.unwrap_or_default();
+        assert!(help.contains(remedy), "{outlook:?}: {help}");
+    }
+}
+
+#[test]
+fn a_lost_quorum_is_told_once_and_since_the_majority_ended() {
+    for (silent, since) in [(&[("n2", 6)][..], None), (&[("n2", 19), ("n3", 6)], Some(19))] {
+        let silent = silent.iter().map(|(node, at)| ((*node).to_owned(), *at)).collect();
+        let found =
+            without_quorum(Voters { count: 3, silent, ..Voters::default() }, Outlook::default());
+        let told: Vec<_> = found.into_iter().map(|one| (one.text, one.since)).collect();
+        assert_eq!(told, [("NO QUORUM: only 1 answers".to_owned(), since)]);
+    }
+}
+
+#[test]
+fn a_controller_that_is_behind_does_not_say_that_all_is_well() {
+    let known = Knowledge { behind: Some("it has not caught up".into()), ..knowledge() };
+    let problems = known.assess(Placement::default()).problems;
+    let told = problems.iter().find(|one| one.text.ends_with("it has not caught up"));
+    assert_eq!(told.map(|one| one.severity), Some(Severity::Warning));
+}
+
+#[test]
+fn a_certificate_that_could_not_be_renewed_is_told_before_it_runs_out() {
+    const DAY: i64 = 24 * 60 * 60;
+    assert_eq!(certificate("n1", 20 * DAY), None);
+    let text = |left| certificate("n1", left).map(|problem| problem.text).unwrap_or_default();
+    assert!(text(3 * DAY).contains("expires in 3 days"), "{}", text(3 * DAY));
+    assert!(text(-1).contains("has expired"), "{}", text(-1));
+    let command = certificate("n1", -1).and_then(|problem| problem.command);
+    assert_eq!(command.as_deref(), Some("lockstep cluster renew"));
+}

@@ -1,0 +1,189 @@
+//! Checks of whether machines could take over: what executors are asked, and what they have found.
+//!
+//! Requests and reports are private node attributes. So every controller has them, they end with their node's
+//! membership, and the engine never sees them.
+
+use std::collections::BTreeMap;
+
+use lockstep_engine::parse::Document;
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster::{base_name, held};
+use crate::model::orders::{AgentName, Operation};
+
+/// The private attribute by which an operator asks a node for a check. Its value identifies the request.
+pub(crate) const REQUEST: &str = "lockstep-check";
+
+/// The private attribute with a node's latest [`Report`], as JSON.
+pub const REPORT: &str = "lockstep-checked";
+
+/// The requests of executors. They are not part of the API.
+pub(crate) const WATCH_PATH: &str = "/v1/checks/watch";
+pub(crate) const LIST_PATH: &str = "/v1/checks/list";
+pub(crate) const REPORT_PATH: &str = "/v1/checks/report";
+
+/// Less free space than this in a data folder is a warning, in bytes.
+pub(crate) const LITTLE_SPACE: u64 = 100 << 20;
+
+/// What makes a node's checks due.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Demand {
+    /// The version of the configuration.
+    pub(crate) epoch: String,
+    /// The latest request of an operator.
+    pub(crate) request: Option<String>,
+    /// Whether the cluster has a report of this node.
+    pub(crate) has_report: bool,
+}
+
+/// The checks of one node.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Checklist {
+    /// The time on the controller's machine, in seconds since the epoch.
+    pub(crate) now: i64,
+    pub(crate) checks: Vec<Check>,
+    /// Number of further checks, for which the list has no room.
+    pub(crate) left_out: usize,
+}
+
+/// A question to one agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Check {
+    pub(crate) subject: Subject,
+    pub(crate) agent: AgentName,
+    pub(crate) timeout_ms: u64,
+    pub(crate) parameters: Vec<(String, String)>,
+    /// A storage resource that the service needs, and that is not active on this node.
+    pub(crate) storage: Option<String>,
+}
+
+/// What was checked.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Subject {
+    Service {
+        resource: String,
+    },
+    Device {
+        device: String,
+        target: String,
+    },
+    /// The node's own clock and disk.
+    Machine,
+}
+
+/// The result of a check.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Verdict {
+    Works,
+    /// A start, or a fencing, would fail with this code.
+    Fails {
+        code: i32,
+        why: String,
+    },
+    /// The agent cannot be run, so the stop after a failed start would fail, too.
+    NoAgent {
+        why: String,
+    },
+    /// The service would start, but systemd also starts its unit at boot.
+    StartsAtBoot {
+        unit: String,
+    },
+    /// The fence device works, but not for this target.
+    OutOfReach,
+    /// The fence device says that its target is off, although that is online.
+    SaysOff,
+    /// The node's clock is ahead of a controller's by this time.
+    ClockDiffers {
+        seconds: i64,
+    },
+    LittleSpace {
+        folder: String,
+        bytes: u64,
+    },
+    /// It cannot be checked here and now.
+    Unchecked {
+        why: String,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Finding {
+    pub subject: Subject,
+    pub verdict: Verdict,
+}
+
+/// What a node has found.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Report {
+    /// The request that it answers.
+    pub request: Option<String>,
+    /// Number of checks that were carried out.
+    pub checked: usize,
+    /// Number of checks and findings for which there was no room.
+    pub left_out: usize,
+    /// Everything but the services that work.
+    pub findings: Vec<Finding>,
+}
+
+impl Check {
+    /// The operation that asks the agent.
+    pub(crate) fn operation(&self, task: &str) -> Operation {
+        let resource = match &self.subject {
+            Subject::Service { resource: id } | Subject::Device { device: id, .. } => id.clone(),
+            Subject::Machine => String::new(),
+        };
+        Operation {
+            resource,
+            timeout_ms: self.timeout_ms,
+            parameters: self.parameters.clone(),
+            ..Operation::alone(self.agent.clone(), task)
+        }
+    }
+}
+
+impl Verdict {
+    /// Whether an operator has to do something.
+    pub(crate) fn is_defect(&self) -> bool {
+        !matches!(self, Self::Works | Self::OutOfReach | Self::Unchecked { .. })
+    }
+}
+
+/// The reports that this version can read, each with its node.
+pub(crate) fn reports(cib: &Document) -> impl Iterator<Item = (&str, Report)> {
+    held::of_all_nodes(cib, REPORT)
+        .filter_map(|(node, text)| Some((node, serde_json::from_str(text).ok()?)))
+}
+
+/// The findings of all nodes, each with its node.
+pub(crate) fn findings(cib: &Document) -> impl Iterator<Item = (&str, Finding)> {
+    reports(cib).flat_map(|(node, report)| report.findings.into_iter().map(move |one| (node, one)))
+}
+
+/// The defects of services, by node and service.
+pub(crate) fn of_services(cib: &Document) -> BTreeMap<(String, String), Verdict> {
+    let defects = findings(cib).filter_map(|(node, Finding { subject, verdict })| match subject {
+        Subject::Service { resource } => {
+            Some(((node.to_owned(), base_name(&resource).to_owned()), verdict))
+        }
+        _ => None,
+    });
+    defects.collect()
+}
+
+/// Why a device cannot fence a node, if no node that asked it had success.
+pub(crate) fn device_fault(cib: &Document, device: &str, target: &str) -> Option<String> {
+    let subject = Subject::Device { device: device.to_owned(), target: target.to_owned() };
+    let mut fault = None;
+    for (_, finding) in findings(cib).filter(|(_, finding)| finding.subject == subject) {
+        match finding.verdict {
+            Verdict::Fails { why, .. } => fault = Some(format!("{device} fails its check: {why}")),
+            Verdict::OutOfReach => fault = Some(format!("{device} does not know {target}")),
+            _ => return None,
+        }
+    }
+    fault
+}

@@ -1,0 +1,155 @@
+//! Tests the promises of `status` on a cluster that has settled.
+//!
+//! Something breaks and stays broken. Then a machine is lost: if `status` said that the cluster survives that, all
+//! services have to come back. At last an operator carries out the remedies of `status`, until all services run.
+
+mod damage;
+mod operator;
+
+use std::collections::BTreeMap;
+
+use lockstep_consensus::random::Random;
+
+use super::Simulation;
+use super::bugs::Bug;
+use super::check::STATUS_RULE;
+use super::mode::{Faults, Mode, Setup};
+use super::scenario::{Profile, Scenario};
+use super::world::{MachineId, Phase, ServiceRole, World, note};
+use damage::Damage;
+use operator::Operator;
+
+/// Runs of the mixed mode that have an aftermath, per thousand.
+const SHARE: u64 = 250;
+
+/// Least and greatest time from the loss of a machine to the verdict, in microseconds.
+const RECOVERY_US: (u64, u64) = (15_000_000, 60_000_000);
+
+/// The state of an aftermath. It has dice of its own, so that a seed's run up to here does not depend on it.
+pub(super) struct Aftermath {
+    random: Random,
+    damage: Option<Damage>,
+    stage: Stage,
+}
+
+enum Stage {
+    /// The cluster has time to notice the damage. It may have promised something before.
+    Damaged {
+        until_us: u64,
+        was_promised: bool,
+    },
+    /// A machine is gone, and these services have to come back.
+    Lost {
+        machine: MachineId,
+        at_us: u64,
+        promised: BTreeMap<String, ServiceRole>,
+    },
+    Repairing(Operator),
+}
+
+impl Aftermath {
+    pub(super) fn of(simulation: &Simulation, setup: Setup, scenario: &Scenario) -> Option<Self> {
+        let mut random = Random::new(simulation.seed ^ 0x0af7_e4a7);
+        let is_drawn = simulation.mode == Mode::Mixed && random.per_mille(SHARE);
+        let is_wanted =
+            is_drawn || matches!(simulation.bug, Some(Bug::StaleReserve | Bug::WrongRemedy));
+        let stage = Stage::Damaged { until_us: 0, was_promised: false };
+        (is_wanted && scenario.profile == Profile::Mixed && setup.faults != Faults::Harmless)
+            .then_some(Self { random, damage: None, stage })
+    }
+}
+
+impl World {
+    /// Continues a run that has settled, if it has an aftermath.
+    pub(super) fn begin_aftermath(&mut self) {
+        // The older program may have left services behind that no status knows.
+        if self.aftermath.is_none() || self.upgrade.is_some() {
+            return;
+        }
+        self.phase = Phase::Aftermath;
+        let was_promised = self.bug == Some(Bug::StaleReserve) && self.promises_survival();
+        let until_us = self.now + self.do_damage();
+        self.enter(Stage::Damaged { until_us, was_promised });
+    }
+
+    pub(super) fn follow_aftermath(&mut self) {
+        let Some(aftermath) = &self.aftermath else { return };
+        match &aftermath.stage {
+            Stage::Damaged { until_us, .. } if self.now < *until_us => {}
+            Stage::Damaged { was_promised, .. } => self.lose_machine(*was_promised),
+            Stage::Lost { at_us, .. } if self.now < at_us + RECOVERY_US.0 => {}
+            Stage::Lost { machine, at_us, promised } => {
+                let roles = self.roles();
+                match promised.iter().find(|(service, role)| roles.get(*service) < Some(role)) {
+                    None => self.enter(Stage::Repairing(Operator::new(self.now))),
+                    Some(_) if self.now < at_us + RECOVERY_US.1 => {}
+                    Some((service, role)) => {
+                        let what = format!(
+                            "the cluster was to survive the loss of n{}, and {service} is not {role:?} again",
+                            machine + 1
+                        );
+                        self.violate(STATUS_RULE, what);
+                    }
+                }
+            }
+            Stage::Repairing(_) => self.follow_remedies(),
+        }
+    }
+
+    fn lose_machine(&mut self, was_promised: bool) {
+        let is_promised = was_promised || self.promises_survival();
+        let promised = if is_promised { self.roles() } else { BTreeMap::new() };
+        let damaged =
+            self.damage().and_then(Damage::victim).filter(|_| self.aftermath_draws(4) > 0);
+        let machine = damaged.unwrap_or_else(|| self.any_in_service());
+        note!(
+            self,
+            "AFTERMATH: n{} is lost for good; survival is promised: {is_promised}",
+            machine + 1
+        );
+        self.machines[machine].unplugged_until = self.now + self.scenario.settle_us;
+        self.power_off(machine);
+        self.enter(Stage::Lost { machine, at_us: self.now, promised });
+    }
+
+    /// Whether any controller says that the cluster survives the loss of any one machine.
+    fn promises_survival(&mut self) -> bool {
+        let asked = self.any_controller().and_then(|machine| self.whole_status(machine));
+        let reserve = asked.and_then(|status| status.reserve);
+        reserve.is_some_and(|reserve| reserve.machines.iter().all(|machine| machine.survived))
+    }
+
+    /// The highest role that each service really has.
+    fn roles(&self) -> BTreeMap<String, ServiceRole> {
+        let mut roles = BTreeMap::new();
+        for (name, role) in self.machines.iter().flat_map(|machine| &machine.services) {
+            let best =
+                roles.entry(name.split(':').next().unwrap_or_default().to_owned()).or_insert(*role);
+            *best = (*best).max(*role);
+        }
+        roles
+    }
+
+    fn any_controller(&mut self) -> Option<MachineId> {
+        let running: Vec<_> =
+            (0..self.machines.len()).filter(|at| self.machines[*at].controller.is_some()).collect();
+        running.get(self.aftermath_draws(running.len())).copied()
+    }
+
+    /// A machine whose executor runs.
+    fn any_in_service(&mut self) -> MachineId {
+        let running: Vec<_> =
+            (0..self.machines.len()).filter(|at| self.machines[*at].executor.is_some()).collect();
+        running.get(self.aftermath_draws(running.len())).copied().unwrap_or_default()
+    }
+
+    fn aftermath_draws(&mut self, below: usize) -> usize {
+        self.aftermath.as_mut().map_or(0, |aftermath| aftermath.random.below(below as u64) as usize)
+    }
+
+    fn enter(&mut self, stage: Stage) {
+        if let Some(aftermath) = &mut self.aftermath {
+            aftermath.stage = stage;
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! Defects that last until an operator repairs them, and the checks that find them.
+
+use lockstep_node::agent::{FENCE, Operation};
+use lockstep_node::checks::{Finding, REPORT, Report, Subject, Verdict};
+use lockstep_node::cluster::command::Command;
+use lockstep_node::orders::TARGET;
+
+use super::super::world::{MachineId, World, note};
+
+/// Time within which the cluster notices a defect, in microseconds: more than the interval of a device's monitor.
+const NOTICE_US: u64 = 25_000_000;
+
+/// Time within which a machine is back, or a report is in the log, in microseconds.
+const SHORT_NOTICE_US: u64 = 3_000_000;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Damage {
+    /// No fence device answers.
+    Devices,
+    /// The devices answer, but cannot switch this machine. Only a check finds that.
+    Plug(MachineId),
+    /// No service starts on this machine. Only a check finds that.
+    Programs(MachineId),
+    /// This machine has booted without its watchdog.
+    Watchdog(MachineId),
+    /// The disk of this machine's controller is full.
+    FullDisk(MachineId),
+}
+
+impl Damage {
+    /// The machine whose loss it matters for most.
+    pub(super) fn victim(self) -> Option<MachineId> {
+        match self {
+            Self::Plug(machine) | Self::Watchdog(machine) => Some(machine),
+            Self::Devices | Self::Programs(_) | Self::FullDisk(_) => None,
+        }
+    }
+}
+
+impl World {
+    pub(super) fn damage(&self) -> Option<Damage> {
+        self.aftermath.as_ref()?.damage
+    }
+
+    /// Breaks something, or nothing. Returns the time that the cluster gets to notice it.
+    pub(super) fn do_damage(&mut self) -> u64 {
+        let (machine, controller) =
+            (self.any_in_service(), self.any_controller().unwrap_or_default());
+        let damage = match self.aftermath_draws(5) {
+            0 if self.has_fence_devices() => Some(Damage::Devices),
+            1 if self.has_fence_devices() => Some(Damage::Plug(machine)),
+            0 | 1 if self.configuration.watchdogs => Some(Damage::Watchdog(controller)),
+            2 => Some(Damage::Programs(machine)),
+            3 => Some(Damage::FullDisk(controller)),
+            _ => None,
+        };
+        note!(self, "AFTERMATH: damage {damage:?}");
+        if let Some(aftermath) = &mut self.aftermath {
+            aftermath.damage = damage;
+        }
+        match damage {
+            Some(Damage::Devices) => return NOTICE_US,
+            Some(Damage::Watchdog(machine)) => {
+                self.lose_power(machine, false);
+                return NOTICE_US;
+            }
+            Some(Damage::FullDisk(machine)) => self.machines[machine].log_disk.set_room(Some(0)),
+            Some(Damage::Plug(_) | Damage::Programs(_)) => self.check_machines(),
+            None => {}
+        }
+        SHORT_NOTICE_US
+    }
+
+    /// Repairs the damage, if an advice with these words is about it.
+    pub(super) fn repair(&mut self, advice: &str) {
+        let words: &[&str] = match self.damage() {
+            Some(Damage::Devices) => &["fence device", "fix the cause"],
+            Some(Damage::Plug(_) | Damage::Watchdog(_)) => &["device"],
+            Some(Damage::Programs(_)) => &["fix that", "fix the cause"],
+            Some(Damage::FullDisk(_)) => &["free some space"],
+            None => &[],
+        };
+        let is_meant = words.iter().any(|word| advice.contains(word));
+        if let Some(damage) =
+            self.aftermath.as_mut().and_then(|one| one.damage.take_if(|_| is_meant))
+        {
+            note!(self, "OPERATOR: repairs {damage:?}");
+            if let Damage::FullDisk(machine) = damage {
+                self.machines[machine].log_disk.set_room(None);
+            }
+        }
+    }
+
+    /// Every executor reports what `lockstep check` would find.
+    pub(super) fn check_machines(&mut self) {
+        for machine in 0..self.machines.len() {
+            if self.machines[machine].executor.is_none() {
+                continue;
+            }
+            let fails = |subject| Finding {
+                subject,
+                verdict: Verdict::Fails { code: 1, why: "broken".into() },
+            };
+            let findings = self.defects_of(machine).into_iter().map(fails).collect();
+            let value = serde_json::to_string(&Report { findings, ..Report::default() }).ok();
+            let (node, name) = (self.machines[machine].name.clone(), REPORT.to_owned());
+            self.submit_soon(Command::HoldAttribute { node, name, value, delay_ms: None });
+        }
+    }
+
+    fn defects_of(&self, machine: MachineId) -> Vec<Subject> {
+        match self.damage() {
+            Some(Damage::Plug(target)) if target != machine => {
+                let target = &self.machines[target].name;
+                let of_device =
+                    |at| Subject::Device { device: format!("fence{at}"), target: target.clone() };
+                (0..self.configuration.fence_devices).map(of_device).collect()
+            }
+            Some(Damage::Programs(damaged)) if damaged == machine => {
+                let services = self.configuration.limits.keys();
+                services.map(|id| Subject::Service { resource: id.clone() }).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// Whether the damage makes an operation on a machine fail.
+    pub(in crate::sim) fn is_damaged(&self, machine: MachineId, operation: &Operation) -> bool {
+        let (task, is_device) = (operation.task.as_str(), operation.agent.class == "stonith");
+        match self.damage() {
+            Some(Damage::Devices) => {
+                is_device && (matches!(task, FENCE | "start") || operation.interval_ms > 0)
+            }
+            Some(Damage::Plug(target)) => {
+                task == FENCE && operation.parameter(TARGET) == Some(&self.machines[target].name)
+            }
+            Some(Damage::Programs(damaged)) => {
+                damaged == machine && !is_device && matches!(task, "start" | "migrate_from")
+            }
+            _ => false,
+        }
+    }
+
+    pub(in crate::sim) fn lacks_watchdog(&self, machine: MachineId) -> bool {
+        self.damage() == Some(Damage::Watchdog(machine))
+    }
+
+    pub(in crate::sim) fn has_full_disk(&self, machine: MachineId) -> bool {
+        self.damage() == Some(Damage::FullDisk(machine))
+    }
+}

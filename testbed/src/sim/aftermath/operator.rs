@@ -1,0 +1,171 @@
+//! An operator who knows nothing, and does what `status` says.
+
+use std::collections::BTreeMap;
+
+use lockstep_engine::Severity;
+use lockstep_engine::parse::Document;
+use lockstep_node::cluster::command::{Cleanup, Command, Lifetime};
+use lockstep_node::controller::{ByHand, Input};
+use lockstep_node::edit::{self, constrain, meta, place};
+use lockstep_node::problems::Problem;
+
+use super::super::check::STATUS_RULE;
+use super::super::world::{Event, MachineId, Phase, World, note};
+use super::Stage;
+
+/// Time between two looks at the status, in microseconds.
+const PAUSE_US: u64 = 3_000_000;
+
+/// Time limit for the whole repair, in microseconds.
+const LIMIT_US: u64 = 180_000_000;
+
+pub(super) struct Operator {
+    next_us: u64,
+    until_us: u64,
+    /// How often each remedy was carried out.
+    tried: BTreeMap<String, u32>,
+}
+
+impl Operator {
+    pub(super) fn new(now: u64) -> Self {
+        Self { next_us: now, until_us: now + LIMIT_US, tried: BTreeMap::new() }
+    }
+
+    /// The worst of the problems whose remedies were tried least.
+    fn choose(&mut self, problems: Vec<Problem>) -> Option<Problem> {
+        let remedy = |problem: &Problem| format!("{:?} {:?}", problem.help, problem.nodes);
+        let helped = problems.into_iter().filter(|problem| problem.help.is_some());
+        let chosen = helped.min_by_key(|problem| self.tried.get(&remedy(problem)).copied())?;
+        *self.tried.entry(remedy(&chosen)).or_default() += 1;
+        Some(chosen)
+    }
+}
+
+impl World {
+    fn operator(&mut self) -> Option<&mut Operator> {
+        match &mut self.aftermath.as_mut()?.stage {
+            Stage::Repairing(operator) => Some(operator),
+            _ => None,
+        }
+    }
+
+    /// Carries out one remedy, or ends the run if nothing is left to repair.
+    pub(super) fn follow_remedies(&mut self) {
+        let now = self.now;
+        let Some(operator) = self.operator().filter(|operator| now >= operator.next_us) else {
+            return;
+        };
+        operator.next_us = now + PAUSE_US;
+        let is_late = now > operator.until_us;
+        let asked = self.any_controller();
+        let Some((asked, status)) =
+            asked.and_then(|asked| Some((asked, self.whole_status(asked)?)))
+        else {
+            if is_late {
+                self.violate(STATUS_RULE, "no controller gives a status".into());
+            }
+            return;
+        };
+        let errors = status.problems.iter().filter(|problem| problem.severity == Severity::Error);
+        let errors = errors.map(|problem| {
+            format!("{} ({})", problem.text, problem.help.as_deref().unwrap_or_default())
+        });
+        let missing =
+            self.missing_services(&status).map(|service| format!("{service} does not run"));
+        let left: Vec<String> = errors.chain(missing).collect();
+        if left.is_empty() {
+            note!(self, "the remedies have helped");
+            self.phase = Phase::Done;
+        } else if is_late {
+            self.violate(STATUS_RULE, format!("the remedies do not help: {}", left.join("; ")));
+        } else if let Some(problem) =
+            self.operator().and_then(|operator| operator.choose(status.problems))
+        {
+            note!(
+                self,
+                "OPERATOR: {}: {}",
+                problem.text,
+                problem.help.as_deref().unwrap_or_default()
+            );
+            self.repair(problem.advice.as_deref().unwrap_or_default());
+            self.type_command(asked, &problem);
+        }
+    }
+
+    fn type_command(&mut self, at: MachineId, problem: &Problem) {
+        let command = problem.command.as_deref().unwrap_or_default();
+        let cleanup = |resource: Option<&str>, node: Option<&str>| {
+            let (resource, node) = (resource.map(str::to_owned), node.map(str::to_owned));
+            Command::Cleanup { what: Cleanup { resource, node, ..Cleanup::default() } }
+        };
+        match command.split(' ').collect::<Vec<_>>()[..] {
+            ["systemctl", "start" | "restart", "lockstep"] => {
+                problem.nodes.iter().for_each(|node| self.bring_back(node));
+            }
+            ["lockstep", "check"] => self.check_machines(),
+            ["lockstep", "node", "confirm-down", node] => self.confirm_if_off(at, node),
+            ["lockstep", "node", "online", node] => {
+                let (node, name) = (node.to_owned(), "standby".to_owned());
+                self.submit_soon(Command::SetAttribute {
+                    node,
+                    name,
+                    value: None,
+                    lifetime: Lifetime::Permanent,
+                });
+            }
+            ["lockstep", "resource", "cleanup", "--node", node] => {
+                self.submit_soon(cleanup(None, Some(node)))
+            }
+            ["lockstep", "resource", "cleanup", id] => self.submit_soon(cleanup(Some(id), None)),
+            ["lockstep", "resource", "enable", id] => self.edit(at, |cib| {
+                edit::resource(cib, id).map(|resource| meta::remove(cib, resource, "target-role"))
+            }),
+            ["lockstep", "resource", "clear", id] => {
+                self.edit(at, |cib| place::clear(cib, id, None))
+            }
+            ["lockstep", "constraint", "delete", id] => {
+                self.edit(at, |cib| constrain::remove(cib, id))
+            }
+            ["lockstep", "constraint", "location", id, node, "--score", score] => {
+                self.edit(at, |cib| {
+                    constrain::locate(cib, &constrain::outermost(cib, id), node, score)
+                });
+            }
+            // These only show something.
+            [""] | ["df" | "wdctl", ..] | ["lockstep", "drill" | "explain", ..] => {}
+            ["lockstep", "node", "list"]
+            | ["lockstep", "cluster", "links" | "members" | "token"] => {}
+            _ => {
+                self.violate(STATUS_RULE, format!("the simulated operator cannot type `{command}`"))
+            }
+        }
+    }
+
+    fn bring_back(&mut self, node: &str) {
+        let Some(machine) = self.machine_of(node) else { return };
+        (self.machines[machine].unplugged_until, self.machines[machine].left) = (0, false);
+        self.after(1_000, Event::PowerOn(machine));
+        self.after(2_000, Event::StartExecutor(machine));
+    }
+
+    fn confirm_if_off(&mut self, at: MachineId, node: &str) {
+        let is_unplugged = |machine: &MachineId| self.machines[*machine].unplugged_until > self.now;
+        let Some(machine) = self.machine_of(node).filter(is_unplugged) else { return };
+        self.machines[machine].died_with.clear();
+        let node = node.to_owned();
+        if self.machines[at].controller.as_ref().is_some_and(|one| one.role.leader.is_none()) {
+            self.core_hears(at, Input::ByHand(ByHand::IsDown { node }));
+        } else {
+            self.submit_soon(Command::ConfirmFenced { node });
+        }
+    }
+
+    /// Changes the configuration that a controller has.
+    fn edit<T>(&mut self, at: MachineId, change: impl FnOnce(&mut Document) -> T) {
+        let Some(controller) = &self.machines[at].controller else { return };
+        let cluster = controller.core.cluster();
+        let (mut cib, expected) = (cluster.cib().clone(), Some(cluster.epoch()));
+        change(&mut cib);
+        self.submit_soon(Command::ReplaceConfig { expected, cib: cib.to_xml().into_bytes() });
+    }
+}

@@ -1,0 +1,87 @@
+//! The status that a controller gives, put together as `driver::status` does.
+
+use lockstep_engine::Severity;
+use lockstep_node::assessment::{Assessment, Drilled, Knowledge, Observation, OwnFacts};
+use lockstep_node::http::types::DrillConditions;
+
+use super::bugs::Bug;
+use super::world::{MachineId, Part, World};
+
+impl World {
+    /// The status without drills and proofs; `None` if the controller does not answer.
+    pub(super) fn quick_status(&self, machine: MachineId) -> Option<(Knowledge, Assessment)> {
+        let known = self.knowledge(machine)?;
+        let assessment = self.assess(machine, &known)?;
+        Some((known, assessment))
+    }
+
+    /// The status as an operator gets it.
+    pub(super) fn whole_status(&self, machine: MachineId) -> Option<Assessment> {
+        let mut known = self.knowledge(machine)?;
+        known.drilled = self.drilled(machine, &known);
+        let mut assessment = self.assess(machine, &known)?;
+        known.prove_remedies(&mut assessment);
+        if self.bug == Some(Bug::WrongRemedy) {
+            for command in assessment.problems.iter_mut().flat_map(|one| &mut one.command) {
+                *command = command.replace("resource cleanup", "resource clear");
+            }
+        }
+        Some(assessment)
+    }
+
+    fn knowledge(&self, machine: MachineId) -> Option<Knowledge> {
+        let controller = self.machines[machine].controller.as_ref()?;
+        let cluster = controller.core.cluster();
+        if self.stands_still(machine, Part::Controller) || !cluster.is_configured() {
+            return None;
+        }
+        let mut known = Knowledge::of(&controller.core, std::iter::empty(), self.moment(machine));
+        known.no_quorum = controller.role.leader.is_none().then(|| "there is no leader".to_owned());
+        known.behind =
+            (cluster.index() < self.checks.log.last()).then(|| "it is behind".to_owned());
+        let voters = &controller.group.members().voters;
+        known.voters.count = voters.len();
+        for other in voters.iter().map(|id| *id as MachineId - 1) {
+            match self.own_facts(other).filter(|_| self.network.connects(machine, other)) {
+                Some(facts) => known.facts.push(facts),
+                None => drop(known.voters.silent.insert(self.machines[other].name.clone(), 0)),
+            }
+        }
+        Some(known)
+    }
+
+    fn own_facts(&self, machine: MachineId) -> Option<OwnFacts> {
+        let state = &self.machines[machine];
+        let controller =
+            state.controller.as_ref().filter(|_| !self.stands_still(machine, Part::Controller))?;
+        let mut facts = OwnFacts::of(&controller.core, &state.name, self.moment(machine));
+        facts.disk_full = controller.disk_full;
+        facts.free_space = self.has_full_disk(machine).then(|| ("/data".to_owned(), 0));
+        Some(facts)
+    }
+
+    fn drilled(&self, machine: MachineId, known: &Knowledge) -> Option<Drilled> {
+        let controller = self.machines[machine].controller.as_ref()?;
+        let members = controller.group.members();
+        let voters = members.voters.iter().map(|id| format!("n{id}")).collect();
+        let silent = known.voters.silent.keys().cloned().collect();
+        let conditions = DrillConditions { voters, silent, ..DrillConditions::default() };
+        let cib = controller.core.cluster().cib().clone();
+        Drilled::play(cib, self.time_at(machine), conditions).ok()?
+    }
+
+    fn assess(&self, machine: MachineId, known: &Knowledge) -> Option<Assessment> {
+        let state = &self.machines[machine];
+        let observation =
+            Observation::of(&state.controller.as_ref()?.core, &state.name, self.moment(machine));
+        let mut assessment = known.assess(observation.placement());
+        if self.bug == Some(Bug::FailedMeansDown) {
+            let warnings = assessment.problems.iter().filter(|one| one.severity > Severity::Notice);
+            let failed: Vec<&String> = warnings.flat_map(|one| &one.resource).collect();
+            for resource in &mut assessment.placement.resources {
+                resource.down |= failed.contains(&&resource.id);
+            }
+        }
+        Some(assessment)
+    }
+}
