@@ -155,7 +155,7 @@ impl Locations {
         for location in of_all_roles {
             for (node, score) in &location.nodes {
                 let sum = sums.entry((location.resource, *node)).or_insert(Score::ZERO);
-                *sum = *sum + *score;
+                *sum += *score;
             }
         }
         Self(sums)

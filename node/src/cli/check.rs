@@ -86,6 +86,7 @@ fn wait_for_reports(
         let cib = live.cib()?;
         let request = |node| crate::model::cluster::held::latest(&cib, node, checks::REQUEST);
         let reports: BTreeMap<String, Report> = checks::reports(&cib)
+            .into_iter()
             .filter(|(node, report)| {
                 report.request.is_some() && report.request.as_deref() == request(node)
             })

@@ -3,12 +3,13 @@
 //! Requests and reports are private node attributes. So every controller has them, they end with their node's
 //! membership, and the engine never sees them.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use lockstep_engine::parse::Document;
 use serde::{Deserialize, Serialize};
 
-use crate::model::cluster::{base_name, held};
+use crate::model::cluster::{base_name, held, view};
 use crate::model::orders::{AgentName, Operation};
 
 /// The private attribute by which an operator asks a node for a check. Its value identifies the request.
@@ -84,6 +85,12 @@ pub enum Verdict {
         code: i32,
         why: String,
     },
+    /// The agent's validation fails with this code. Some agents start what they call invalid, so it only counts if the service
+    /// runs on a node that does not say the same.
+    Invalid {
+        code: i32,
+        why: String,
+    },
     /// The agent cannot be run, so the stop after a failed start would fail, too.
     NoAgent {
         why: String,
@@ -153,14 +160,45 @@ impl Verdict {
 }
 
 /// The reports that this version can read, each with its node.
-pub(crate) fn reports(cib: &Document) -> impl Iterator<Item = (&str, Report)> {
+fn as_sent(cib: &Document) -> impl Iterator<Item = (&str, Report)> {
     held::of_all_nodes(cib, REPORT)
         .filter_map(|(node, text)| Some((node, serde_json::from_str(text).ok()?)))
 }
 
+/// The reports of all nodes. A failed validation becomes a failure if the service runs on a node that does not share it,
+/// and otherwise counts as not checked.
+pub(crate) fn reports(cib: &Document) -> BTreeMap<&str, Report> {
+    let sent: BTreeMap<&str, Report> = as_sent(cib).collect();
+    let resources = LazyCell::new(|| view::resources(cib));
+    let is_confirmed = |finding: &Finding| {
+        let Subject::Service { resource } = &finding.subject else { return false };
+        let named = resources.iter().filter(|one| one.id == base_name(resource));
+        let hosts = named.flat_map(|one| &one.active).filter(|active| !active.failed);
+        let mut of_hosts = hosts.filter_map(|active| sent.get(active.node.as_str()));
+        let is_shared = |other: &Finding| {
+            other.subject == finding.subject && matches!(other.verdict, Verdict::Invalid { .. })
+        };
+        of_hosts.any(|report| !report.findings.iter().any(is_shared))
+    };
+    let mut weighed = sent.clone();
+    for finding in weighed.values_mut().flat_map(|report| &mut report.findings) {
+        if let Verdict::Invalid { code, why } = finding.verdict.clone() {
+            finding.verdict = if is_confirmed(finding) {
+                Verdict::Fails { code, why }
+            } else {
+                Verdict::Unchecked {
+                    why: format!("its agent finds it valid on no node that runs it ({why})"),
+                }
+            };
+        }
+    }
+    weighed
+}
+
 /// The findings of all nodes, each with its node.
 pub(crate) fn findings(cib: &Document) -> impl Iterator<Item = (&str, Finding)> {
-    reports(cib).flat_map(|(node, report)| report.findings.into_iter().map(move |one| (node, one)))
+    let reports = reports(cib).into_iter();
+    reports.flat_map(|(node, report)| report.findings.into_iter().map(move |one| (node, one)))
 }
 
 /// The defects of services, by node and service.
@@ -178,7 +216,8 @@ pub(crate) fn of_services(cib: &Document) -> BTreeMap<(String, String), Verdict>
 pub(crate) fn device_fault(cib: &Document, device: &str, target: &str) -> Option<String> {
     let subject = Subject::Device { device: device.to_owned(), target: target.to_owned() };
     let mut fault = None;
-    for (_, finding) in findings(cib).filter(|(_, finding)| finding.subject == subject) {
+    let findings = as_sent(cib).flat_map(|(_, report)| report.findings);
+    for finding in findings.filter(|finding| finding.subject == subject) {
         match finding.verdict {
             Verdict::Fails { why, .. } => fault = Some(format!("{device} fails its check: {why}")),
             Verdict::OutOfReach => fault = Some(format!("{device} does not know {target}")),

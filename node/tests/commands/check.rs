@@ -38,6 +38,16 @@ fn a_defect_of_the_standby_machine_is_a_warning_until_it_is_fixed_and_moves_noth
     cluster.ends("lockstep drill --check", 1, "db stays down");
     assert_eq!(cluster.ok("lockstep history list"), plans);
 
+    // Some agents start what they call invalid.
+    std::fs::write(defect("n1"), "").unwrap();
+    cluster.ends(
+        "lockstep check",
+        0,
+        "db was not checked on n2: its agent finds it valid on no node",
+    );
+    std::fs::remove_file(defect("n1")).unwrap();
+    cluster.ends("lockstep check --node n1", 1, "db would not start on n2");
+
     std::fs::remove_file(defect("n2")).unwrap();
     cluster.ends("lockstep check --node n2", 0, "survives the loss of any one machine");
     cluster.ends("lockstep check --node n9", 105, "no online node 'n9'");

@@ -80,7 +80,7 @@ compare() {
     local predicted real
     predicted=$(predict)
     real=$(fail_over)
-    [ "$predicted" = "$real" ] && [ "$real" = "$1" ] || fail "predicted: $predicted; real: $real; planted: $1"
+    [[ $predicted == "$real" && $real == "$1" ]] || fail "predicted: $predicted; real: $real; planted: $1"
 }
 
 await_pcsd

@@ -67,8 +67,9 @@ fn of_validation(outcome: Outcome, storage: Option<&str>) -> Verdict {
             Verdict::Unchecked { why: "its agent has no action validate-all".to_owned() }
         }
         _ if outcome.status == Status::NotInstalled => Verdict::NoAgent { why: outcome.reason },
-        Some(storage) if !outcome.reason.contains(NO_PROGRAM) => needs(storage),
-        _ => fails(outcome),
+        _ if outcome.reason.contains(NO_PROGRAM) => fails(outcome),
+        Some(storage) => needs(storage),
+        None => Verdict::Invalid { code: outcome.code.0, why: reason(outcome) },
     }
 }
 
@@ -77,10 +78,12 @@ pub(super) fn needs(storage: &str) -> Verdict {
     Verdict::Unchecked { why: format!("it needs {storage}, which is not active on this node") }
 }
 
-pub(super) fn fails(Outcome { code, reason, .. }: Outcome) -> Verdict {
-    let why =
-        if reason.is_empty() { format!("its agent exited with code {}", code.0) } else { reason };
-    Verdict::Fails { code: code.0, why }
+pub(super) fn fails(outcome: Outcome) -> Verdict {
+    Verdict::Fails { code: outcome.code.0, why: reason(outcome) }
+}
+
+fn reason(Outcome { code, reason, .. }: Outcome) -> String {
+    if reason.is_empty() { format!("its agent exited with code {}", code.0) } else { reason }
 }
 
 #[cfg(test)]
@@ -95,8 +98,8 @@ mod tests {
             (ended(0, ""), "works", "works"),
             (ended(3, ""), "unchecked", "unchecked"),
             (Outcome::new(ResultCode(1), Status::Timeout, "late"), "unchecked", "unchecked"),
-            (ended(5, "/srv/nginx.conf not found"), "fails", "unchecked"),
-            (ended(6, ""), "fails", "unchecked"),
+            (ended(5, "/srv/nginx.conf not found"), "invalid", "unchecked"),
+            (ended(6, ""), "invalid", "unchecked"),
             (ended(5, no_program), "fails", "fails"),
             (Outcome::not_installed("no executable agent"), "no agent", "no agent"),
         ] {
@@ -104,6 +107,7 @@ mod tests {
                 Verdict::Works => "works",
                 Verdict::Fails { .. } => "fails",
                 Verdict::NoAgent { .. } => "no agent",
+                Verdict::Invalid { .. } => "invalid",
                 _ => "unchecked",
             };
             assert_eq!((word(None), word(Some("disk"))), (alone, with_storage), "{outcome:?}");

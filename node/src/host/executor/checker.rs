@@ -27,7 +27,7 @@ use crate::model::checks::{
 /// files, and a machine that boots has more urgent work.
 const QUIET_TIME: Duration = Duration::from_secs(120);
 
-/// Time after which a check that found a defect, or nothing certain, is repeated.
+/// First pause before checks that found a defect are repeated. It doubles while the findings stay the same.
 const DEFECT_AGAIN: Duration = Duration::from_secs(300);
 
 /// Time after which any check is repeated.
@@ -51,11 +51,13 @@ pub(super) struct Checker {
     passed: BTreeMap<Subject, (Check, Instant)>,
     /// The report that the cluster has.
     sent: Option<Report>,
+    /// The pause before the next look at a defect.
+    again: Duration,
 }
 
 impl Checker {
     pub(super) fn new(agents: Agents, relay: Relay, folder: PathBuf) -> Self {
-        Self { agents, relay, folder, passed: BTreeMap::new(), sent: None }
+        Self { agents, relay, folder, passed: BTreeMap::new(), sent: None, again: DEFECT_AGAIN }
     }
 
     /// Never ends.
@@ -117,13 +119,15 @@ impl Checker {
         }
         let has_defect = findings.iter().any(|finding| finding.verdict.is_defect());
         let report = shortened(Report { request, checked, left_out, findings });
+        self.again = (self.again * 2).min(DAY);
         if self.sent.as_ref() != Some(&report) {
+            self.again = DEFECT_AGAIN;
             if ask::<serde::de::IgnoredAny>(&self.relay, REPORT_PATH, &report).await.is_none() {
                 return DEFECT_AGAIN;
             }
             self.sent = Some(report);
         }
-        if has_defect { DEFECT_AGAIN } else { DAY }
+        if has_defect { self.again } else { DAY }
     }
 
     /// The defects of this machine, whose clock is `ahead_s` ahead of a controller's.
@@ -156,12 +160,13 @@ async fn ask<T: DeserializeOwned>(relay: &Relay, path: &str, body: &impl Seriali
 }
 
 /// An agent's reason may have characters that an attribute cannot.
-fn printable(verdict: Verdict) -> Verdict {
-    match verdict {
-        Verdict::Fails { code, why } => Verdict::Fails { code, why: for_log(&why).into_owned() },
-        Verdict::NoAgent { why } => Verdict::NoAgent { why: for_log(&why).into_owned() },
-        verdict => verdict,
+fn printable(mut verdict: Verdict) -> Verdict {
+    if let Verdict::Fails { why, .. } | Verdict::Invalid { why, .. } | Verdict::NoAgent { why } =
+        &mut verdict
+    {
+        *why = for_log(why).into_owned();
     }
+    verdict
 }
 
 /// A report that fits into an attribute. Defects are the last findings to be left out.
