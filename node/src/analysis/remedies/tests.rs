@@ -118,3 +118,22 @@ fn remedies_that_could_not_be_tried_say_so() {
     let proof = prove(&cib, Timestamp::utc(NOW), "web", &|| false);
     assert_eq!(proof.remedies(vec![derived])[0].purpose, "To run (not tried)");
 }
+
+#[test]
+fn a_clone_whose_colocations_contradict_each_other_gets_a_remedy() {
+    let with = |id: &str, score: &str| {
+        format!(r#"<rsc_colocation id="{id}" rsc="all" with-rsc="db" score="{score}"/>"#)
+    };
+    let resources =
+        format!(r#"{}<clone id="all">{}</clone>"#, primitive("db", ""), primitive("web", ""));
+    let cib = cluster(
+        ["", ""],
+        &resources,
+        &(with("apart", "-INFINITY") + &with("together", "INFINITY")),
+    );
+    let remedies = shown(&cib, "all");
+    assert!(
+        remedies.iter().any(|one| one.ends_with("lockstep constraint delete apart")),
+        "{remedies:?}"
+    );
+}
