@@ -155,7 +155,7 @@ fn with_acls_a_remote_node_is_a_user_that_may_set_its_own_attributes() {
     let cluster = TestCluster::with_cib(&cib, &["n1"], &["n2", "far"], None);
     let from = |node: &str, line: &str| {
         let socket = cluster.local.executor_folder(node).join("agents.sock");
-        format!("LOCKSTEP_SOCKET={} {line}", socket.display())
+        format!("LOCKSTEP_NODE={node} LOCKSTEP_SOCKET={} {line}", socket.display())
     };
     let switch_off = "crm_attribute -n enable-acl -v false";
     for line in
