@@ -105,7 +105,8 @@ impl Drop for Demo {
 #[test]
 fn people_see_their_own_services_run_and_recover() {
     let mut demo = Demo::of(OWN);
-    demo.until("started web");
+    // Starts that end together share a line.
+    demo.until(" on box-0");
     demo.run(&["resource", "wait"]);
     let runs = demo.run(&["resource", "list"]);
     for (resource, state) in [

@@ -37,8 +37,12 @@ impl World {
         }
         let mut known = Knowledge::of(&controller.core, std::iter::empty(), self.moment(machine));
         known.no_quorum = controller.role.leader.is_none().then(|| "there is no leader".to_owned());
-        known.behind =
-            (cluster.index() < self.checks.log.last()).then(|| "it is behind".to_owned());
+        // A learner keeps its last leader in mind. The daemon would get no confirmation from that one.
+        let leader = controller.role.leader.map(|id| id as MachineId - 1);
+        let is_confirmed =
+            leader.is_some_and(|at| self.is_leader(at) && self.network.connects(machine, at));
+        let is_current = is_confirmed && cluster.index() >= self.checks.log.last();
+        known.behind = (!is_current).then(|| "it is behind".to_owned());
         let voters = &controller.group.members().voters;
         known.voters.count = voters.len();
         for other in voters.iter().map(|id| *id as MachineId - 1) {

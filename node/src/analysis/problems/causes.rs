@@ -169,6 +169,10 @@ fn described(seen: &Seen<'_>, down: &Down) -> Problem {
                     .advised(format!("see `lockstep resource log {name}`, fix the cause, then:"))
             } else if has(CauseKind::Ban) {
                 problem.helped_by(format!("lockstep resource clear {name}"))
+            } else if has(CauseKind::NoScore) {
+                problem
+                    .helped_by(format!("lockstep resource refresh {name}"))
+                    .advised("if the data is ready, let the agent look again:")
             } else {
                 undone(seen, name, problem)
             }

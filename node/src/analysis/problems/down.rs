@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_engine::action::Task;
 use lockstep_engine::config::{OnFail, Role, Variant};
 use lockstep_engine::explain::{
-    Ban, Colocated, Influence, Link, NodeVerdict, OrderLoop, ResourceExplanation, ResourceFact,
-    Step, Verdict, Why,
+    Ban, Candidate, Colocated, Demand, Influence, Link, NodeVerdict, OrderLoop,
+    ResourceExplanation, ResourceFact, Step, Verdict, Why,
 };
 use lockstep_engine::id::{ActionId, ResourceId};
 
@@ -16,6 +16,9 @@ use crate::model::orders::{Device, Reach};
 
 /// Constraints that `lockstep resource ban` makes begin with this.
 const BAN: &str = "cli-ban-";
+
+/// The promotion priority of an instance without a score.
+const NO_SCORE: i32 = -1;
 
 /// A resource that is down.
 #[derive(Debug)]
@@ -69,6 +72,8 @@ pub(super) enum CauseKind {
     Failure,
     /// An operator banned the resource.
     Ban,
+    /// The agent has given no instance a promotion score.
+    NoScore,
     Other,
 }
 
@@ -163,7 +168,17 @@ fn stopped_one(seen: &Seen<'_>, id: ResourceId) -> Down {
 
 fn not_promoted(seen: &Seen<'_>, clone: ResourceId) -> Down {
     let explained = seen.explainer.resource(clone, None);
-    let why = explained.facts.first().map(|fact| reason(&explained, fact));
+    let of_promotion = explained.facts.iter().find_map(|fact| match fact {
+        Why::Need(Demand::Promotions { of, .. }) => {
+            let is_unscored =
+                |one: &Candidate| one.priority.value() == NO_SCORE && one.barred.is_empty();
+            let kind =
+                if of.iter().all(is_unscored) { CauseKind::NoScore } else { CauseKind::Other };
+            Some(Reason { kind, ..Reason::other(fact.text()) })
+        }
+        _ => None,
+    });
+    let why = of_promotion.or_else(|| explained.facts.first().map(|fact| reason(&explained, fact)));
     Down {
         name: explained.resource,
         primitives: BTreeSet::new(),

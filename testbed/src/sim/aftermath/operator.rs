@@ -117,6 +117,14 @@ impl World {
                 self.submit_soon(cleanup(None, Some(node)))
             }
             ["lockstep", "resource", "cleanup", id] => self.submit_soon(cleanup(Some(id), None)),
+            ["lockstep", "resource", "refresh", id] => {
+                let what = Cleanup {
+                    resource: Some(id.to_owned()),
+                    everything: true,
+                    ..Cleanup::default()
+                };
+                self.submit_soon(Command::Cleanup { what });
+            }
             ["lockstep", "resource", "enable", id] => self.edit(at, |cib| {
                 edit::resource(cib, id).map(|resource| meta::remove(cib, resource, "target-role"))
             }),
