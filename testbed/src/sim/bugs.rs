@@ -90,7 +90,7 @@ pub enum Bug {
     FailedMeansDown,
     /// The status shows drills that were played before something broke.
     StaleReserve,
-    /// The status recommends `resource clear` for failures.
+    /// The status recommends a command that only shows something.
     WrongRemedy,
 }
 

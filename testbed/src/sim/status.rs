@@ -23,7 +23,7 @@ impl World {
         known.prove_remedies(&mut assessment);
         if self.bug == Some(Bug::WrongRemedy) {
             for command in assessment.problems.iter_mut().flat_map(|one| &mut one.command) {
-                *command = command.replace("resource cleanup", "resource clear");
+                "lockstep node list".clone_into(command);
             }
         }
         Some(assessment)

@@ -73,7 +73,9 @@ impl World {
             if known.no_quorum.is_some() {
                 return self.checks.status.remembered.get(&machine).cloned();
             }
-            self.checks.status.remembered.insert(machine, status.clone());
+            if known.behind.is_none() {
+                self.checks.status.remembered.insert(machine, status.clone());
+            }
         }
         (known.no_quorum.is_some() || known.behind.is_none()).then_some(status)
     }
