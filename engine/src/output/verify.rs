@@ -4,6 +4,7 @@
 //! planning must find no fault with the configuration. A document without a status section is only
 //! read, because there is nothing to plan for.
 
+mod missing;
 mod overridden;
 mod promotion;
 mod unread;
@@ -12,10 +13,10 @@ use std::collections::BTreeSet;
 
 use crate::base::time::Timestamp;
 use crate::cib::diagnostic::{Diagnostic, Severity, Subject};
-use crate::cib::parse::{Document, ElementId, Position, names};
+use crate::cib::parse::{Document, ElementId, Name, Position, names};
 use crate::cib::schema::{self, Version, Violation};
 use crate::plan::Cluster;
-use crate::plan::config::ResolveError;
+use crate::plan::config::{self, ResolveError};
 use crate::plan::constraint;
 
 /// The verbosity from which on a message is shown.
@@ -103,11 +104,14 @@ pub fn verify_thoroughly(cib: &mut Document, now: Timestamp) -> Verification {
 }
 
 /// Parts of a configuration that have no effect, for example because of a misspelt name. Pacemaker's
-/// tools do not report them.
+/// tools do not report them. What agents or scripts may read is only a notice.
 #[must_use]
 pub fn without_effect(cib: &Document, cluster: &Cluster) -> Vec<Diagnostic> {
-    let mut found = unread::find(cib);
-    found.extend(overridden::find(cib, cluster));
+    let mut reads = config::reads(cib);
+    overridden::note_sections(cib, cluster, &mut reads);
+    let mut found = unread::find(cib, &reads);
+    found.extend(overridden::find(cib, &reads));
+    found.extend(missing::find(cib, cluster));
     found.extend(promotion::find(cib, cluster));
     found
 }
@@ -133,6 +137,23 @@ pub fn with_configured_names(message: &str, cluster: &Cluster) -> String {
         }
     });
     words.collect()
+}
+
+/// All elements with this name in the configuration.
+fn configured(cib: &Document, name: Name) -> impl Iterator<Item = ElementId> {
+    let configuration = cib.child_by(cib.root(), names::CONFIGURATION);
+    configuration.into_iter().flat_map(move |section| cib.descendants_by(section, name))
+}
+
+/// The element whose set has this `nvpair`.
+fn owner(cib: &Document, pair: ElementId) -> Option<ElementId> {
+    cib.parent(cib.parent(pair)?)
+}
+
+/// ` of 'web'`, for the owner of an `nvpair`; empty for a section.
+fn of_owner(cib: &Document, pair: ElementId) -> String {
+    let name = owner(cib, pair).and_then(|e| cib.attr_by(e, names::UNAME).or_else(|| cib.id(e)));
+    name.map_or_else(String::new, |name| format!(" of '{name}'"))
 }
 
 /// A message about an element that sets a cluster option which no longer exists.

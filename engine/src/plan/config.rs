@@ -24,6 +24,7 @@ pub mod operation;
 mod operation_meta;
 mod options;
 mod primitive;
+mod reads;
 mod resources;
 mod shared_attributes;
 mod tags;
@@ -54,6 +55,7 @@ pub use operation_meta::{OperationContext, OperationMeta, is_probe, operation_me
 pub use primitive::{AgentTraits, traits_of};
 pub use types::*;
 
+pub(crate) use reads::{Fate, Reads};
 pub(crate) use resources::top_below_bundle;
 
 use resources::Resolver;
@@ -84,8 +86,20 @@ pub const FEATURE_SET: &str = "3.20.5";
 /// [`Config::diagnostics`] and ignored.
 pub fn resolve(document: &Document, now: Timestamp) -> Result<(Config, Roster), ResolveError> {
     check_feature_set(document)?;
+    let (config, roster, _) = resolve_with(Evaluation::new(document, now));
+    Ok((config, roster))
+}
+
+/// Resolves a document once more, and notes what is read. The time does not matter: any rule may hold.
+pub(crate) fn reads(document: &Document) -> Reads {
+    let mut evaluation = Evaluation::new(document, Timestamp::utc(0));
+    evaluation.reads = Some(Reads::default());
+    resolve_with(evaluation).2.unwrap_or_default()
+}
+
+fn resolve_with(mut evaluation: Evaluation<'_>) -> (Config, Roster, Option<Reads>) {
+    let document = evaluation.document();
     let ids = IdIndex::new(document);
-    let mut evaluation = Evaluation::new(document, now);
     report_node_rules_of_operations(document, &mut evaluation.messages);
 
     let mut options = options::read(document, &ids, &mut evaluation);
@@ -106,6 +120,7 @@ pub fn resolve(document: &Document, now: Timestamp) -> Result<(Config, Roster), 
         resolver.add_all(section, guests);
     }
     resolver.link();
+    let reads = resolver.evaluation.reads.take();
     let mut resolved = resolver.finish();
 
     options.have_fencing |= resolved.have_fence_device;
@@ -123,7 +138,7 @@ pub fn resolve(document: &Document, now: Timestamp) -> Result<(Config, Roster), 
         diagnostics: resolved.messages,
         ids,
     };
-    Ok((config, resolved.roster))
+    (config, resolved.roster, reads)
 }
 
 /// Warns about rules with node attribute expressions in `op` or `op_defaults`.

@@ -13,6 +13,7 @@ mod history;
 mod random_cluster;
 mod replanning;
 mod shuffle;
+mod without_effect;
 mod words;
 
 // Included as a file, because the testbed depends on the engine.
@@ -28,6 +29,7 @@ use std::process::ExitCode;
 use golden::Outcome;
 use libtest_mimic::{Arguments, Failed, Trial};
 use lockstep_engine::parse::{Document, Limits};
+use lockstep_engine::time::Timestamp;
 
 /// Number of clusters of each family, and number of random events in each.
 const SEEDS: u64 = 4;
@@ -123,6 +125,7 @@ fn run(name: &str, path: &Path, settings: &Settings) -> Result<(), String> {
     check_determinism(&fixture, &outcome)?;
     let cib = Document::parse(outcome.cib.as_bytes(), &Limits::default());
     let cib = cib.map_err(|error| error.message().to_string())?;
+    without_effect::check(&cib, Timestamp::utc(fixture.now))?;
     let life = (Life::Wild, EVENTS_OF_CASE);
     replanning::live(cib, fixture.now, life, name.len() as u64)?;
     outcome.check(&fixture)?;

@@ -250,7 +250,8 @@ fn verify(file: Option<&Path>, json: bool, target: &Target) -> Outcome {
         }
     };
     let admitted = policy::admit(&cib, Live::now()).map_err(|error| not_admitted(&name, &error))?;
-    let notes: Vec<NoteText> = admitted.notes.into_iter().map(Into::into).collect();
+    let notes = admitted.notes.into_iter().chain(policy::outside_own_schema(&cib));
+    let notes: Vec<NoteText> = notes.map(Into::into).collect();
     if json {
         output::json(&notes)?;
     } else {

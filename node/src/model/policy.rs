@@ -21,6 +21,7 @@ use crate::model::cluster::feature::Feature;
 use crate::model::cluster::policy::{ActionResult, Planned, Policy, Reached, guarded};
 use crate::model::cluster::status;
 
+pub(crate) use admission::outside_own_schema;
 pub use admission::{Admitted, LACKS_FENCING, NotAdmitted, Note, admit, lacks_fencing};
 
 /// The value of `crm-debug-origin` for results that Lockstep writes.

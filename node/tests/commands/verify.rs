@@ -128,3 +128,30 @@ fn programs_are_answered_in_xml() {
     assert!(shown.contains("Unable to parse CIB XML"), "{shown}");
     std::fs::remove_file(answer).unwrap();
 }
+
+#[test]
+fn both_commands_name_an_unknown_node_and_agree_on_an_obsolete_option() {
+    let cib = |schema: &str, option: &str| {
+        let options = format!(
+            r#"<crm_config><cluster_property_set id="o"><nvpair id="o1" name="fencing-enabled" value="false"/>
+            <nvpair id="o2" name="{option}" value="100"/></cluster_property_set></crm_config>"#
+        );
+        let location =
+            r#"<constraints><rsc_location id="l" rsc="a" node="n22" score="100"/></constraints>"#;
+        let text = WRONG.replace("King", "Stopped").replace("<crm_config/>", &options);
+        let text = text.replace("<nodes/>", r#"<nodes><node id="2" uname="n2"/></nodes>"#);
+        file(&text.replace("<constraints/>", location).replace("4.0", schema))
+    };
+    for (file, code, said) in [
+        (cib("4.0", "batch-limit"), 0, "there is no node 'n22': did you mean 'n2'?"),
+        (cib("3.9", "default-resource-stickiness"), 78, "is no longer an option"),
+    ] {
+        let name = file.path().to_str().unwrap();
+        for words in [["config", "verify", name], ["verify", "-x", name]] {
+            let output = run(&words, "");
+            let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+            assert_eq!(output.status.code(), Some(code), "{words:?}: {text}");
+            assert!(text.contains(said), "{words:?}: {text}");
+        }
+    }
+}

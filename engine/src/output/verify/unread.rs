@@ -1,22 +1,32 @@
-//! Finds options that have no effect: misspelt names, invalid values, and names in the wrong place.
+//! Finds options that have no effect: values that nothing has read, misspelt names, and invalid values.
 //!
 //! Agents, scripts and people store data of their own beside the cluster's options. So an unknown name
-//! is only reported if it resembles a known one, or if it is an option of something else.
+//! is only a notice, unless it resembles a known one or is an option of something else.
 
 mod known;
 
+use std::collections::BTreeSet;
+
+use super::{configured, of_owner, owner};
 use crate::base::spelling::misspelt;
-use crate::cib::diagnostic::Diagnostic;
+use crate::cib::diagnostic::{Diagnostic, Severity};
 use crate::cib::parse::{Document, ElementId, names};
-use crate::plan::config::{OptionOwner, OptionSpec, OptionValues};
+use crate::plan::config::{Fate, OptionOwner, OptionSpec, OptionValues, Reads};
 use known::Place;
 
+/// Settings of an operation that do not count as meta attributes.
+const ONLY_ATTRIBUTES: [&str; 4] = ["enabled", "interval", "name", "role"];
+
 /// Options that nothing reads, and values that count as something else.
-pub(super) fn find(cib: &Document) -> Vec<Diagnostic> {
-    let configuration = cib.child_by(cib.root(), names::CONFIGURATION);
-    let elements = configuration.into_iter().flat_map(|e| cib.descendants(e));
-    let pairs = elements.filter(|e| cib.is(*e, names::NVPAIR));
-    pairs.filter_map(|element| pair(cib, element)).collect()
+pub(super) fn find(cib: &Document, reads: &Reads) -> Vec<Diagnostic> {
+    let sources = configured(cib, names::EXPRESSION)
+        .filter(|e| matches!(cib.attr(*e, "value-source"), Some("param" | "meta")));
+    let in_rules: BTreeSet<&str> = sources.filter_map(|e| cib.attr_by(e, names::VALUE)).collect();
+    let pairs = configured(cib, names::NVPAIR).filter_map(|element| {
+        let name = cib.attr_by(element, names::NAME).filter(|name| !in_rules.contains(name))?;
+        pair(cib, element, name, reads.fate(element))
+    });
+    pairs.collect()
 }
 
 /// Whether only clones read this option of a resource.
@@ -25,39 +35,85 @@ pub(super) fn is_clone_option(name: &str) -> bool {
 }
 
 /// Checks a name with its value.
-fn pair(cib: &Document, pair: ElementId) -> Option<Diagnostic> {
-    let name = cib.attr_by(pair, names::NAME)?;
+fn pair(cib: &Document, pair: ElementId, name: &str, fate: Option<Fate>) -> Option<Diagnostic> {
     let value = cib.attr_by(pair, names::VALUE).unwrap_or_default();
-    let set = cib.parent(pair)?;
-    let owner = cib.parent(set)?;
-    let place = Place::of(cib.name(set), cib.name(owner))?;
-    let of = match cib.attr_by(owner, names::UNAME).or_else(|| cib.id(owner)) {
-        Some(id) => format!(" of '{id}'"),
-        None => String::new(),
+    let owner = owner(cib, pair)?;
+    let place = Place::of(cib.name(cib.parent(pair)?), cib.name(owner))?;
+    let without_effect = |why: &str| {
+        Diagnostic::warning(pair, format!("'{name}'{} has no effect: {why}", of_owner(cib, pair)))
     };
+    let is_unread = fate == Some(Fate::Unread);
     if place == Place::Cluster && place.names().contains(&name) {
         // The resolve pass reports invalid values.
         return None;
     }
     if let Some(known) = place.option(name) {
-        let is_misplaced = known.owner == OptionOwner::Clone && !is_clone(cib, owner);
-        let why = if is_misplaced {
-            format!("'{name}'{of} has no effect: it is an option of clones")
-        } else {
-            format!("{name}={value}{of}: {}", wrong_value(known, value)?)
-        };
-        let message = Diagnostic::warning(pair, why);
-        return Some(if is_misplaced { message } else { message.at(names::VALUE) });
+        if is_unread && name == "remote-node" {
+            // The agent still gets it.
+            let of = of_owner(cib, pair);
+            let message = format!(
+                "'{name}'{of} makes no guest node: set it on a primitive that is not cloned"
+            );
+            return Some(Diagnostic::warning(pair, message));
+        }
+        if is_unread {
+            return Some(without_effect(&where_it_counts(known, name, cib.name(owner))));
+        }
+        if place == Place::Operation && ONLY_ATTRIBUTES.contains(&name) {
+            let is_repeated = cib.attr(owner, name).is_some();
+            return (!is_repeated)
+                .then(|| without_effect("set it as an attribute of the operation"));
+        }
+        let why = format!("{name}={value}{}: {}", of_owner(cib, pair), wrong_value(known, value)?);
+        return Some(Diagnostic::warning(pair, why).at(names::VALUE));
     }
     if let Some(message) = super::obsolete_option(cib, pair) {
         return Some(Diagnostic::warning(pair, message).at(names::NAME));
     }
-    let why = match place.owner_of(name) {
-        Some(owner) => owner.to_owned(),
-        None => format!("did you mean '{}'?", misspelt(name, place.names(), name.len() / 4)?),
+    let place = place.refined(cib.attr_by(owner, names::CLASS));
+    if let Some(why) = place.owner_of(name) {
+        return Some(without_effect(why).at(names::NAME));
+    }
+    if let Some(near) = misspelt(name, place.names(), place.allowed_slips(name)) {
+        let found = without_effect(&format!("did you mean '{near}'?"));
+        return (near != name).then(|| found.at(names::NAME));
+    }
+    match place {
+        Place::Parameter if is_unread => {
+            Some(without_effect("only OCF agents and fence devices have parameters"))
+        }
+        Place::Resource if fate.is_some_and(|fate| fate != Fate::Unread) => None,
+        Place::Resource | Place::Cluster | Place::Alert => {
+            let of = of_owner(cib, pair);
+            let message =
+                format!("'{name}'{of} is not an option: only an agent or a script can read it");
+            Some(Diagnostic { severity: Severity::Notice, ..Diagnostic::warning(pair, message) })
+        }
+        _ => None,
+    }
+}
+
+/// Where an option of resources counts that was not read on this kind of element.
+fn where_it_counts(option: &OptionSpec, name: &str, element: &str) -> String {
+    let why = match (option.owner, option.name) {
+        (OptionOwner::Clone, _) if !matches!(element, "clone" | "bundle") => {
+            "it is an option of clones"
+        }
+        (_, "promoted-max" | "promoted-node-max") if name != option.name => {
+            return format!("it only counts with promotable=true, and without '{}'", option.name);
+        }
+        (_, "promoted-max" | "promoted-node-max") => "it only counts with promotable=true",
+        (OptionOwner::Device, _) => "it is an option of fence devices",
+        (_, "collocated") => "it is an option of groups",
+        (_, "ordered") => "it is an option of groups and clones",
+        (OptionOwner::Clone | OptionOwner::Collective, _) => "it is an option of clones",
+        (_, "allow-unhealthy-nodes") => "set it on the outermost group, clone or bundle",
+        _ if name.starts_with("remote-") => {
+            "it only counts on a primitive that has remote-node and is not cloned"
+        }
+        _ => "nothing reads it there",
     };
-    let message = format!("'{name}'{of} has no effect: {why}");
-    Some(Diagnostic::warning(pair, message).at(names::NAME))
+    why.to_owned()
 }
 
 /// What a value counts as that is not valid. None if it is valid, or reported by a planning pass.
@@ -77,9 +133,4 @@ fn wrong_value(option: &OptionSpec, value: &str) -> Option<String> {
         _ => return None,
     };
     Some(format!("'{value}' is {instead}"))
-}
-
-/// Whether an element is a clone, a bundle, or a section of defaults, which applies to clones, too.
-fn is_clone(cib: &Document, owner: ElementId) -> bool {
-    matches!(cib.name(owner), "clone" | "master" | "bundle" | "rsc_defaults" | "template")
 }

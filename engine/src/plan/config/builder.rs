@@ -3,6 +3,7 @@
 use super::definition::{Definition, ResourceKind, add_missing};
 use super::evaluation::Evaluation;
 use super::meta::{MetaReader, ResourceTraits};
+use super::reads::MetaText;
 use super::{
     Attributes, CloneSettings, Group, LayeredSets, Options, Resource, Variant, bundle, locate,
     traits_of,
@@ -59,8 +60,9 @@ impl ResourceBuilder<'_, '_> {
             add_missing(&mut meta_text, parent);
         }
         let in_clone = nesting.in_clone || nesting.is_top && definition.kind == ResourceKind::Clone;
-        let promotable = in_clone && is_true(&meta_text, "promotable");
-        let unique = !in_clone || is_globally_unique(&meta_text);
+        let text = MetaText::new(&meta_text, self.evaluation.reads.is_some());
+        let promotable = in_clone && value::is_true(text.get("promotable"));
+        let unique = !in_clone || is_globally_unique(&text);
         let parameters = LayeredSets { levels: definition.parameter_levels.clone() };
         let remote_connection = definition.agent.is_remote_connection();
         let fence_device = traits_of(&definition.agent.class).fence_device;
@@ -75,14 +77,15 @@ impl ResourceBuilder<'_, '_> {
         let mut reader = MetaReader {
             id: &id,
             definition,
-            text: &meta_text,
+            text: &text,
             options: self.options,
             evaluation: self.evaluation,
         };
         let meta = reader.read(traits);
-        let variant = variant(definition, &meta_text, promotable, unique, nesting.nodes);
+        let variant = variant(definition, &text, promotable, unique, nesting.nodes);
+        let asked = text.into_asked();
         self.report_variant(definition, &id, &variant, &meta_text, unique);
-        Resource {
+        let resource = Resource {
             meta,
             id,
             config_id: definition.id.clone(),
@@ -108,7 +111,13 @@ impl ResourceBuilder<'_, '_> {
             exclusive_probes: false,
             removed: false,
             allowed: ScoreTable::new(),
+        };
+        let document = self.evaluation.document();
+        if let Some(reads) = &mut self.evaluation.reads {
+            let place = (nesting.parent_meta.is_none(), in_clone);
+            reads.note_resource(document, (definition, &resource), place, asked);
         }
+        resource
     }
 
     /// Reports deprecated and invalid meta attributes of a collective resource.
@@ -180,14 +189,13 @@ impl ResourceBuilder<'_, '_> {
 
 fn variant(
     definition: &Definition,
-    meta: &Attributes,
+    meta: &MetaText<'_>,
     promotable: bool,
     unique: bool,
     nodes: usize,
 ) -> Variant {
     // These options are true unless they are set to false.
-    let unless_false =
-        |name: &str| meta.get(name).and_then(|text| value::boolean(text)).unwrap_or(true);
+    let unless_false = |name| meta.get(name).and_then(value::boolean).unwrap_or(true);
     match definition.kind {
         ResourceKind::Primitive => Variant::Primitive(definition.agent.clone()),
         ResourceKind::Group => Variant::Group(Group {
@@ -201,14 +209,10 @@ fn variant(
     }
 }
 
-fn is_true(meta: &Attributes, name: &str) -> bool {
-    value::is_true(meta.get(name).map(AsRef::as_ref))
-}
-
 /// `globally-unique`. The default is whether a node may have more than one instance.
-fn is_globally_unique(meta: &Attributes) -> bool {
-    if meta.contains_key("globally-unique") {
-        return is_true(meta, "globally-unique");
+fn is_globally_unique(meta: &MetaText<'_>) -> bool {
+    match meta.get("globally-unique") {
+        Some(text) => value::is_true(Some(text)),
+        None => meta.get("clone-node-max").and_then(value::integer).is_some_and(|max| max > 1),
     }
-    meta.get("clone-node-max").and_then(|text| value::integer(text)).is_some_and(|max| max > 1)
 }

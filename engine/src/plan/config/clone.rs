@@ -1,25 +1,26 @@
 //! Reads the settings of a clone and adds its instances.
 
 use super::definition::Definition;
+use super::reads::MetaText;
 use super::resources::Resolver;
-use super::{Attributes, CloneSettings, Resource, Variant};
+use super::{CloneSettings, Resource, Variant};
 use crate::base::id::{Id, ResourceId, Table};
 use crate::base::value;
 
 impl CloneSettings {
     /// Settings from the clone's meta attributes. Invalid numbers count as 0.
     pub(super) fn from_meta(
-        meta: &Attributes,
+        meta: &MetaText<'_>,
         promotable: bool,
         globally_unique: bool,
         nodes: usize,
     ) -> Self {
-        let number = |names: &[&str], default: i32| {
+        let number = |names: &[&'static str], default: i32| {
             let text = names.iter().find_map(|&name| meta.get(name));
             text.map_or(default, |text| value::min_integer(Some(text), 0))
         };
-        let is_true = |name: &str| value::is_true(meta.get(name).map(AsRef::as_ref));
-        let promoted = |names: &[&str]| if promotable { number(names, 1) } else { 0 };
+        let is_true = |name| value::is_true(meta.get(name));
+        let promoted = |names: &[&'static str]| if promotable { number(names, 1) } else { 0 };
         let node_max = number(&["clone-node-max"], 1);
         let nodes = i32::try_from(nodes).unwrap_or(i32::MAX);
         CloneSettings {

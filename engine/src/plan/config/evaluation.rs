@@ -1,6 +1,6 @@
 //! Evaluates nvpair sets at the time of the plan.
 
-use super::{Agent, Attributes, LayeredSets, Level, Resource, Role};
+use super::{Agent, Attributes, LayeredSets, Level, Reads, Resource, Role};
 use crate::base::time::{Earliest, Timestamp};
 use crate::base::value;
 use crate::cib::diagnostic::Diagnostic;
@@ -18,13 +18,15 @@ pub struct Evaluation<'d> {
     pub recheck_by: Earliest,
     /// Messages about what was evaluated, in the order found.
     pub messages: Vec<Diagnostic>,
+    /// What was read, if that is noted.
+    pub(super) reads: Option<Reads>,
 }
 
 impl<'d> Evaluation<'d> {
     /// An evaluation without results yet.
     #[must_use]
     pub fn new(document: &'d Document, now: Timestamp) -> Self {
-        Self { document, now, recheck_by: Earliest::default(), messages: Vec::new() }
+        Self { document, now, recheck_by: Earliest::default(), messages: Vec::new(), reads: None }
     }
 
     /// Parses the role in an element's attribute. The names from before Pacemaker 2.1 are accepted

@@ -2,8 +2,9 @@
 
 use super::definition::Definition;
 use super::evaluation::Evaluation;
+use super::reads::MetaText;
 use super::value_names::{MULTIPLE_ACTIVE, REQUIREMENTS};
-use super::{Attributes, Meta, MultipleActive, NoQuorumPolicy, Options, Requires, Role, locate};
+use super::{Meta, MultipleActive, NoQuorumPolicy, Options, Requires, Role, locate};
 use crate::base::value::{self, BAD_INPUT, Score};
 use crate::cib::diagnostic::Diagnostic;
 use crate::cib::parse::{ElementId, names};
@@ -27,7 +28,7 @@ const REQUIRES: &str = "requires";
 pub(super) struct MetaReader<'a, 'd> {
     pub(super) id: &'a str,
     pub(super) definition: &'a Definition,
-    pub(super) text: &'a Attributes,
+    pub(super) text: &'a MetaText<'a>,
     pub(super) options: &'a Options,
     pub(super) evaluation: &'a mut Evaluation<'d>,
 }
@@ -66,11 +67,11 @@ impl MetaReader<'_, '_> {
         }
     }
 
-    fn get(&self, name: &str) -> Option<&str> {
-        self.text.get(name).map(AsRef::as_ref)
+    fn get(&self, name: &'static str) -> Option<&str> {
+        self.text.get(name)
     }
 
-    fn is_true(&self, name: &str) -> bool {
+    fn is_true(&self, name: &'static str) -> bool {
         value::is_true(self.get(name))
     }
 
@@ -92,7 +93,7 @@ impl MetaReader<'_, '_> {
     }
 
     /// Whether an attribute has the deprecated value `default`, which counts as unset.
-    fn is_default_keyword(&mut self, name: &str) -> bool {
+    fn is_default_keyword(&mut self, name: &'static str) -> bool {
         let is_default = self.get(name).is_some_and(|text| text.eq_ignore_ascii_case("default"));
         if is_default {
             self.warn(
@@ -106,12 +107,12 @@ impl MetaReader<'_, '_> {
         is_default
     }
 
-    fn score(&self, name: &str) -> Option<Result<Score, String>> {
+    fn score(&self, name: &'static str) -> Option<Result<Score, String>> {
         let text = self.get(name)?;
         Some(Score::parse_with(text, &self.options.health).ok_or_else(|| text.to_owned()))
     }
 
-    fn score_or_zero(&mut self, name: &str) -> Score {
+    fn score_or_zero(&mut self, name: &'static str) -> Score {
         match self.score(name) {
             None => Score::ZERO,
             Some(Ok(score)) => score,

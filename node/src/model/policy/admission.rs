@@ -3,14 +3,11 @@
 //! The checks concern only the configuration: they say nothing about the present state of nodes and
 //! resources.
 
-use std::collections::BTreeSet;
-
 use lockstep_engine::config::{NO_FENCING, ResolveError, resolve};
 use lockstep_engine::explain::{Explainer, OrderLoop};
 use lockstep_engine::parse::{Document, Limits, Position};
 use lockstep_engine::places;
 use lockstep_engine::schema::{self, Version, Violation};
-use lockstep_engine::spelling::nearest;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Diagnostic, Severity, Subject, verify};
 
@@ -107,19 +104,8 @@ impl std::fmt::Display for NotAdmitted {
 /// # Errors
 /// If one of the checks fails; names the place.
 pub fn admit(bytes: &[u8], now: Timestamp) -> Result<Admitted, NotAdmitted> {
-    let mut cib = Document::parse(bytes, &Limits::default()).map_err(|error| NotAdmitted {
-        malformed: true,
-        place: Some(error.position),
-        text: error.message(),
-        hint: Some(error.hint().to_owned()),
-    })?;
+    let mut cib = parse(bytes)?;
     let root = cib.root();
-    // Handwritten CIBs may lack these counters.
-    for counter in ["admin_epoch", "epoch", "num_updates"] {
-        if cib.name(root) == "cib" && cib.attr(root, counter).is_none() {
-            cib.set_attr(root, counter, "0");
-        }
-    }
     let refused = |place, text: String, hint| NotAdmitted { malformed: false, place, text, hint };
     let given = cib.clone();
     let upgraded = schema::upgrade(&mut cib).map_err(|error| {
@@ -166,6 +152,33 @@ pub fn admit(bytes: &[u8], now: Timestamp) -> Result<Admitted, NotAdmitted> {
     Ok(Admitted { cib, as_given, notes, harmful })
 }
 
+fn parse(bytes: &[u8]) -> Result<Document, NotAdmitted> {
+    let mut cib = Document::parse(bytes, &Limits::default()).map_err(|error| NotAdmitted {
+        malformed: true,
+        place: Some(error.position),
+        text: error.message(),
+        hint: Some(error.hint().to_owned()),
+    })?;
+    let root = cib.root();
+    // Handwritten CIBs may lack these counters.
+    for counter in ["admin_epoch", "epoch", "num_updates"] {
+        if cib.name(root) == "cib" && cib.attr(root, counter).is_none() {
+            cib.set_attr(root, counter, "0");
+        }
+    }
+    Ok(cib)
+}
+
+/// An error if a CIB is not valid in the schema that it names. [`admit`] takes it if another schema fits, but
+/// Pacemaker's tools refuse it.
+pub(crate) fn outside_own_schema(bytes: &[u8]) -> Option<Note> {
+    let cib = parse(bytes).ok()?;
+    let named = Version::from_name(cib.attr(cib.root(), "validate-with")?)?;
+    let Violation { position, element_text, problem, .. } = *schema::validate(&cib, named).err()?;
+    let text = format!("not valid in its schema {}: {element_text}: {problem}", named.name());
+    Some(Note { severity: Severity::Error, place: position, text })
+}
+
 /// A CIB in the schema that it was given in: as it was given, or as the upgrade made it if that is
 /// valid there, too.
 fn in_own_schema(given: Document, upgraded: &Document, from: Version) -> Option<Document> {
@@ -197,28 +210,7 @@ fn findings(configured: &Document, now: Timestamp) -> Result<Vec<Note>, ResolveE
     let found = cluster.config.diagnostics.iter().chain(&plan.decided.constraints.diagnostics);
     let without_effect = verify::without_effect(configured, &cluster);
     let notes = found.chain(&without_effect).map(|found| note(configured, &cluster, found));
-    Ok(notes.chain(unknown_nodes(configured, &cluster)).collect())
-}
-
-/// Warnings about locations for nodes that do not exist, which the engine ignores. A configuration without any nodes is
-/// written before they join.
-fn unknown_nodes(cib: &Document, cluster: &Cluster) -> Vec<Note> {
-    let known: BTreeSet<String> =
-        cluster.state.nodes.iter().map(|node| node.name.to_ascii_lowercase()).collect();
-    let constraints = edit::section(cib, "constraints").filter(|_| !known.is_empty());
-    let locations = constraints.into_iter().flat_map(|e| cib.children_named(e, "rsc_location"));
-    let notes = locations.filter_map(|location| {
-        let node = cib
-            .attr(location, "node")
-            .filter(|node| !known.contains(&node.to_ascii_lowercase()))?;
-        let meant = nearest(node, cluster.state.nodes.iter().map(|node| node.name.as_str()));
-        let meant = meant.map_or_else(String::new, |meant| format!(": did you mean '{meant}'?"));
-        let id = cib.id(location).unwrap_or_default();
-        let text =
-            format!("location '{id}' has no effect, because there is no node '{node}'{meant}");
-        Some(Note { severity: Severity::Warning, place: cib.position(location), text })
-    });
-    notes.collect()
+    Ok(notes.collect())
 }
 
 fn note(cib: &Document, cluster: &Cluster, found: &Diagnostic) -> Note {

@@ -1,8 +1,8 @@
 //! The options that the cluster reads, and where.
 
 use crate::plan::config::{
-    ALERT_OPTIONS, DESCRIPTIVE_OPTIONS, NODE_OPTIONS, OPERATION_OPTIONS, OPTIONS, OptionSpec,
-    RESOURCE_OPTIONS,
+    ALERT_OPTIONS, DESCRIPTIVE_OPTIONS, FENCE_PARAMETERS, NODE_OPTIONS, OPERATION_OPTIONS, OPTIONS,
+    OptionSpec, RESOURCE_OPTIONS, traits_of,
 };
 
 /// A place for options in the configuration.
@@ -20,6 +20,8 @@ pub(super) enum Place {
     Node,
     /// Parameters of resources, which only agents read.
     Parameter,
+    /// Parameters of fence devices. The cluster reads some of them.
+    DeviceParameter,
     /// Parameters of single operations, which only agents read.
     OperationParameter,
 }
@@ -47,6 +49,18 @@ impl Place {
         })
     }
 
+    /// The same place, for a resource of this class.
+    pub(super) fn refined(self, class: Option<&str>) -> Self {
+        let is_device = class.is_some_and(|class| traits_of(class).fence_device);
+        if self == Self::Parameter && is_device { Self::DeviceParameter } else { self }
+    }
+
+    /// By how many letters a name may differ from a known one, and still be a typing error.
+    pub(super) fn allowed_slips(self, name: &str) -> usize {
+        // These all begin alike.
+        if self == Self::DeviceParameter { 2 } else { name.len() / 4 }
+    }
+
     fn options(self) -> &'static [OptionSpec] {
         match self {
             Self::Cluster => OPTIONS,
@@ -54,6 +68,7 @@ impl Place {
             Self::Operation => OPERATION_OPTIONS,
             Self::Alert => ALERT_OPTIONS,
             Self::Node => NODE_OPTIONS,
+            Self::DeviceParameter => FENCE_PARAMETERS,
             Self::Parameter | Self::OperationParameter => &[],
         }
     }
@@ -78,6 +93,9 @@ impl Place {
 
     /// Where an option belongs that is not read here, if its name is unmistakable.
     pub(super) fn owner_of(self, name: &str) -> Option<&'static str> {
+        if self == Self::Resource && Self::DeviceParameter.option(name).is_some() {
+            return Some("set it as a parameter of a fence device, not as a meta attribute");
+        }
         let is_typical = name.contains('-') || name == "timeout";
         if !is_typical {
             return None;
@@ -89,10 +107,10 @@ impl Place {
                 Some("set it as an attribute of the operation, not as a parameter for its agent")
             }
             Self::OperationParameter => None,
-            Self::Parameter if is_of(Self::Resource) => {
+            Self::Parameter | Self::DeviceParameter if is_of(Self::Resource) => {
                 Some("set it as a meta attribute, not as a parameter for the agent")
             }
-            Self::Parameter => None,
+            Self::Parameter | Self::DeviceParameter => None,
             _ if is_of(Self::Resource) => {
                 Some("it is an option of resources, or a default in rsc_defaults")
             }
