@@ -11,14 +11,14 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::Cluster;
-use lockstep_engine::explain::{Explainer, Measure, Proposal, Remedy, Weight};
-use lockstep_engine::parse::{Document, ElementId};
+use lockstep_engine::explain::{Explainer, Measure, Proposal, Remedy};
+use lockstep_engine::parse::Document;
 use lockstep_engine::simulate::{self, Injections, Settings};
 use lockstep_engine::time::Timestamp;
 
 use crate::base::text::listed;
 use crate::model::cluster::view::{self, Role};
-use crate::model::edit::{self, constrain};
+use crate::model::edit;
 
 /// Upper bound on the plans after a change. A cluster that needs more does not come to rest.
 const PLANS: usize = 5;
@@ -188,27 +188,7 @@ impl Search<'_> {
         let resource = explainer.find_resource(self.resource);
         let mut all = resource.map_or_else(|_| Vec::new(), |id| explainer.proposals(id));
         all.sort_by_key(|one| one.weight);
-        if all.iter().all(|one| one.measure == Measure::Edit) {
-            all.extend(self.without_colocations(&rest.cib));
-        }
         all
-    }
-
-    /// Proposes to delete the colocations that keep the resource away from others. The engine does not for a clone.
-    fn without_colocations(&self, cib: &Document) -> Vec<Proposal> {
-        let outermost = constrain::outermost(cib, self.resource);
-        let is_binding = |e: &ElementId| {
-            cib.name(*e) == "rsc_colocation"
-                && cib.attr(*e, "rsc") == Some(&outermost)
-                && cib.attr(*e, "score") == Some("-INFINITY")
-        };
-        let ids = constrain::all(cib).filter(is_binding).filter_map(|e| cib.id(e));
-        let proposal = |id: &str| Proposal {
-            purpose: format!("To place it without colocation {id}"),
-            measure: Measure::DeleteConstraint { id: id.to_owned() },
-            weight: Weight::Overrides,
-        };
-        ids.map(proposal).collect()
     }
 
     fn runs_in(&self, rest: &Rest) -> bool {

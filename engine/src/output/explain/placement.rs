@@ -301,7 +301,9 @@ impl Explainer<'_> {
         let observed = &self.state().resource_states[id];
         let configured = &self.state().resources[id];
         let mut found = Vec::new();
-        if configured.removed {
+        // A surplus instance that runs nowhere is only a place for the history of a node.
+        let is_idle_instance = configured.parent.is_some() && observed.active_on.is_empty();
+        if configured.removed && !is_idle_instance {
             found.push(self.removed(id, !options.stop_removed_resources));
         }
         if options.stop_all_resources {

@@ -137,3 +137,44 @@ fn a_clone_whose_colocations_contradict_each_other_gets_a_remedy() {
         "{remedies:?}"
     );
 }
+
+#[test]
+fn a_service_that_has_to_run_with_two_that_are_apart_gets_a_remedy() {
+    let with = |other: &str| {
+        format!(
+            r#"<rsc_colocation id="with-{other}" rsc="web" with-rsc="{other}" score="INFINITY"/>"#
+        )
+    };
+    let constraints =
+        ban("a", "db", "n1") + &ban("b", "cache", "n2") + &with("db") + &with("cache");
+    let resources = primitive("web", "") + &primitive("db", "") + &primitive("cache", "");
+    let cib = cluster(["", ""], &resources, &constraints);
+    let Proof::Alternatives(all) = prove(&cib, Timestamp::utc(NOW), "web", &|| true) else {
+        panic!("one command is enough");
+    };
+    assert!(
+        all.iter().all(|one| matches!(one.measure, Measure::DeleteConstraint { .. })),
+        "{all:?}"
+    );
+}
+
+#[test]
+fn a_negative_score_on_the_last_node_gets_a_remedy() {
+    let avoid = ban("avoid", "web", "n2").replace("-INFINITY", "-5");
+    let cib =
+        cluster(["", ""], &primitive("web", ""), &(ban("drbd-fence-by-a", "web", "n1") + &avoid));
+    assert_eq!(shown(&cib, "web"), ["To allow it on n2: lockstep constraint delete avoid"]);
+}
+
+#[test]
+fn a_colocation_with_storage_that_is_down_is_never_deleted() {
+    let with = |other: &str| {
+        format!(
+            r#"<rsc_colocation id="with-{other}" rsc="web" with-rsc="{other}" score="INFINITY"/>"#
+        )
+    };
+    let stale = ban("drbd-fence-by-a", "disk", "n1") + &ban("drbd-fence-by-b", "disk", "n2");
+    let resources = primitive("web", "") + &primitive("disk", "") + &primitive("vip", "");
+    let cib = cluster(["", ""], &resources, &(stale + &with("disk") + &with("vip")));
+    assert_eq!(prove(&cib, Timestamp::utc(NOW), "web", &|| true), Proof::NothingHelps);
+}

@@ -1,13 +1,15 @@
 //! Measures that no single reason calls for. Many of them do not help, so they are only for callers
 //! that try them first.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::measure::{Measure, Proposal, Weight};
 use super::undo::Undoing;
 use crate::base::id::ResourceId;
-use crate::output::explain::{Ban, Explainer, ResourceExplanation, Step, Why};
+use crate::base::value::Score;
+use crate::output::explain::{Ban, Explainer, Influence, ResourceExplanation, Step, Why};
 use crate::plan::config::{NodeKind, PlacementStrategy, Role, Variant};
+use crate::plan::constraint::Colocation;
 
 /// Upper bound on the resources that are followed from one that does not run.
 const RESOURCES_FOLLOWED: usize = 32;
@@ -33,6 +35,7 @@ impl Explainer<'_> {
         }
         self.propose_for_nodes(&mut found);
         self.propose_for_cluster(&mut found);
+        self.propose_without_colocations(&seen, &mut found);
         found.found
     }
 
@@ -113,6 +116,33 @@ impl Explainer<'_> {
         }
     }
 
+    /// Mandatory colocations may contradict each other, although each could be met alone.
+    fn propose_without_colocations(&self, concerned: &BTreeSet<ResourceId>, found: &mut Undoing) {
+        let is_mandatory = |score: Score| score == Score::INFINITY || score.is_minus_infinite();
+        let colocations = self.decided.constraints.colocations.iter().filter(|one| {
+            let is_for_role = one.dependent_role.or(one.primary_role) >= Some(Role::Unpromoted);
+            // One for a role keeps a service with the current data.
+            one.explicit
+                && is_mandatory(one.score)
+                && !is_for_role
+                && concerned.contains(&one.dependent)
+        });
+        let mut by_dependent: BTreeMap<ResourceId, Vec<&Colocation>> = BTreeMap::new();
+        for colocation in colocations {
+            by_dependent.entry(colocation.dependent).or_default().push(colocation);
+        }
+        // If another resource is merely down, that one has to be helped.
+        let is_placed = |one: &&Colocation| !self.places(one.primary, None).is_empty();
+        let doubtful = by_dependent.into_values().filter(|all| {
+            all.iter().all(is_placed)
+                && (all.len() > 1 || all.iter().any(|one| one.score.is_negative()))
+        });
+        for Colocation { id, .. } in doubtful.flatten().take(RESOURCES_FOLLOWED) {
+            let purpose = format!("To place it without colocation {id}");
+            found.add(Weight::Overrides, &purpose, Measure::DeleteConstraint { id: id.clone() });
+        }
+    }
+
     fn propose_for_nodes(&self, found: &mut Undoing) {
         for &id in &self.state().nodes_by_name {
             let (node, state) = (&self.state().nodes[id], &self.state().node_states[id]);
@@ -148,11 +178,24 @@ impl Explainer<'_> {
     }
 }
 
-/// Allows a resource on each node that only lacks a location constraint.
+/// Allows a resource on each node that only lacks a location constraint, or has one with a negative score.
 fn allow_anywhere(explanation: &ResourceExplanation, found: &mut Undoing) {
     for node in &explanation.nodes {
         if node.because.contains(&Why::Ban(Ban::NotOptedIn)) {
             found.allow(&explanation.resource, &node.node);
+        }
+        for why in &node.because {
+            if let Why::Score(Influence::Location { id, score, .. }) = why
+                && score.is_negative()
+                && !score.is_minus_infinite()
+            {
+                let purpose = format!("To allow it on {}", node.node);
+                found.add(
+                    Weight::Configures,
+                    &purpose,
+                    Measure::DeleteConstraint { id: id.clone() },
+                );
+            }
         }
     }
 }
