@@ -102,6 +102,9 @@ impl Cluster {
                 record.id = id;
             }
         }
+        if Feature::ForgetsUnlistedNodes.is_in(self.versions.level()) {
+            status::forget_unlisted(&mut self.cib);
+        }
         // It may give nodes other ids than the previous configuration, or than those assigned to
         // nodes that joined before there was one.
         status::renumber_states(&mut self.cib);

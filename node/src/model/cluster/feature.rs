@@ -72,6 +72,8 @@ pub enum Feature {
     MarksDepartures,
     /// The history of a service says if a probe found it running on a second node.
     MarksDuplicates,
+    /// The state of a node ends when the configuration drops the node, so that its id can be given again.
+    ForgetsUnlistedNodes,
 }
 
 impl Feature {
@@ -109,6 +111,7 @@ impl Feature {
             | Self::IgnoresLateShutdowns
             | Self::MarksDepartures
             | Self::MarksDuplicates
+            | Self::ForgetsUnlistedNodes
             | Self::EndsFencingLoops
             | Self::FencesInAnyState => 5,
         }

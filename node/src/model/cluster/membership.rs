@@ -50,6 +50,10 @@ impl Cluster {
             _ => acknowledged,
         };
         let remote = self.is_remote(&node);
+        if Feature::ForgetsUnlistedNodes.is_in(self.versions.level()) {
+            // An earlier level may have left some.
+            status::forget_unlisted(&mut self.cib);
+        }
         let (id, new) =
             if remote { (node.clone(), false) } else { status::ensure_node(&mut self.cib, &node) };
         if new {

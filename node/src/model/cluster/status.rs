@@ -28,8 +28,8 @@ pub(super) use history::{
 pub use history::{forget_resource, has_result, resource_history};
 pub(crate) use node::has_left_in_order;
 pub(super) use node::{
-    connection_begins, connection_ends, forget_node, is_member, mark_departure, member_is_remote,
-    remote_is_fenced, states,
+    connection_begins, connection_ends, forget_node, forget_unlisted, is_member, mark_departure,
+    member_is_remote, remote_is_fenced, states,
 };
 pub use node::{
     find_state, has_history, is_expected, member_since, members, node_is_expected_down,

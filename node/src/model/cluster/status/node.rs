@@ -59,6 +59,19 @@ pub fn renumber_states(cib: &mut Document) {
     }
 }
 
+/// Removes the states of members that the configuration does not list. Another node may get such an id, and the node
+/// itself another one when it joins again.
+pub(in crate::model::cluster) fn forget_unlisted(cib: &mut Document) {
+    let is_unlisted = |(name, state): &(&str, ElementId)| {
+        cib.attr(*state, "remote_node") != Some("true") && places::node(cib, name).is_none()
+    };
+    let unlisted: Vec<ElementId> =
+        states(cib).filter(is_unlisted).map(|(_, state)| state).collect();
+    for state in unlisted {
+        cib.remove(state);
+    }
+}
+
 /// Gives a `node_state` another id.
 fn renumber(cib: &mut Document, state: ElementId, old: &str, new: &str) {
     cib.set_attr(state, "id", new);

@@ -1,6 +1,7 @@
 //! Effects of a changed configuration.
 
 use lockstep_engine::parse::{Document, Limits};
+use lockstep_engine::places;
 
 use crate::model::cluster::command::{Command, Epoch, Lifetime};
 use crate::model::cluster::testing::{CIB, Rig, Scripted};
@@ -155,4 +156,28 @@ fn a_resource_is_disabled_once() {
     assert!(rig.cluster().cib().to_xml().contains(r#"name="target-role" value="Stopped""#));
     let unknown = rig.apply(Command::Disable { resource: "n1".into() });
     assert_eq!(unknown, Err(Refusal::UnknownResource("n1".into())));
+}
+
+#[test]
+fn a_node_that_a_configuration_drops_leaves_no_state_for_its_id() {
+    let n2 = r#"<node id="2" uname="n2"/>"#;
+    for (nodes, returning) in [
+        // n2 comes back under another id; a new node gets its id; n1 gets it.
+        (CIB.replace(n2, r#"<node id="7" uname="n7"/>"#), "n2"),
+        (CIB.replace(n2, ""), "n3"),
+        (CIB.replace(n2, "").replace(r#"<node id="1""#, r#"<node id="2""#), "n2"),
+    ] {
+        let mut rig = Rig::ready(&Scripted::new(Vec::new()));
+        rig.apply(Command::NodeLost { node: "n2".into(), incarnation: 20, clean: true }).unwrap();
+        rig.apply(Command::ReplaceConfig { expected: None, cib: nodes.into() }).unwrap();
+        rig.up(returning, 21);
+        let lost = Command::NodeLost { node: returning.into(), incarnation: 21, clean: false };
+        rig.apply(lost).unwrap();
+        let cib = rig.cluster().cib();
+        let states: Vec<_> = places::node_states(cib)
+            .map(|state| (cib.attr(state, "uname").unwrap(), cib.id(state).map(str::to_owned)))
+            .collect();
+        assert_eq!(states, ["n1", returning].map(|node| (node, status::node_id(cib, node))));
+        assert!(status::is_expected(cib, returning), "{returning} has to be fenced");
+    }
 }
