@@ -44,9 +44,13 @@ impl Cluster {
             action.to_task() == Task::Shutdown && is_on(action, node)
         };
         let progress = (0u32..).zip(transition.all_progress());
-        let done = progress.filter(|(_, progress)| **progress == Progress::Done).map(|(at, _)| at);
+        let with =
+            |wanted| progress.clone().filter(move |(_, at)| **at == wanted).map(|(at, _)| at);
+        // The shutdown is also ready after a stop that failed, or a probe that found a service running.
+        let has_failed = with(Progress::Failed).any(|at| is_on(transition.action(at), node));
         attributes::shutdown_asked(&self.cib, node).is_some()
-            && transition.ready().chain(done).any(is_shutdown)
+            && (with(Progress::Done).any(is_shutdown)
+                || !has_failed && transition.ready().any(is_shutdown))
     }
 
     /// Turns a successful fencing into a failure if it may rest on a pill, and no plan waits for it any more. The

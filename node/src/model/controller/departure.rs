@@ -253,7 +253,7 @@ impl Controller {
             Services::Stopped
         } else if let Some(obstacle) = obstacle {
             Services::Stuck(obstacle.to_owned())
-        } else if self.quorum_lost.is_none() && self.cluster.is_held(node) {
+        } else if self.has_quorum() && self.cluster.is_held(node) {
             // Nothing has been started here since the last fencing, and no plan will mention the node.
             Services::Stopped
         } else if self.peers.contains_key(node) {

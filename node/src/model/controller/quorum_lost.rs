@@ -147,6 +147,11 @@ impl Controller {
         }
     }
 
+    /// Whether a leader is known. A controller without a vote that starts alone is never told that there is none.
+    pub(super) fn has_quorum(&self) -> bool {
+        self.has_had_quorum && self.quorum_lost.is_none()
+    }
+
     /// Whether there has been no leader for so long that a leaving node no longer waits for one.
     pub(super) fn is_alone(&self, now: Moment) -> bool {
         let wait_ms = ELECTION_MS.min(self.patience.lost_ms);

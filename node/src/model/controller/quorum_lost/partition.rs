@@ -16,7 +16,9 @@ impl Controller {
     ///
     /// Nodes whose executors are not connected count as lost, and this node has what its executor runs.
     pub(crate) fn partition(&self, now: Moment) -> Option<Document> {
-        self.quorum_lost.as_ref()?;
+        if self.has_quorum() {
+            return None;
+        }
         // An election changes nothing on this node.
         let own =
             self.own_node.as_deref().filter(|own| self.is_alone(now) && self.is_connected(own));
