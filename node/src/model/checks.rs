@@ -99,6 +99,8 @@ pub enum Verdict {
     StartsAtBoot {
         unit: String,
     },
+    /// The service would start, but it is promotable, and lacks the notifications that its agent takes.
+    LacksNotifications,
     /// The fence device works, but not for this target.
     OutOfReach,
     /// The fence device says that its target is off, although that is online.

@@ -8,6 +8,7 @@ use lockstep_engine::explain::quoted;
 use super::{Overview, Problem, Seen, listed};
 use crate::model::checks::{self, Finding, Subject, Verdict};
 use crate::model::cluster::{base_name, duplicates, status};
+use crate::model::edit;
 
 const CHECK: &str = "lockstep check";
 
@@ -35,15 +36,21 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
         }
     }
     for (subject, verdicts) in by_subject {
-        let described =
-            verdicts.into_iter().filter_map(|(verdict, nodes)| defect(&subject, &verdict, nodes));
+        let described = verdicts
+            .into_iter()
+            .filter_map(|(verdict, nodes)| defect(seen, &subject, &verdict, nodes));
         overview.problems.extend(described);
     }
     overview.problems.extend(duplicates::all(seen.cib).into_iter().map(ran_twice));
 }
 
 /// The problem of the nodes that have found this; `None` if it is not a defect.
-fn defect(subject: &Subject, verdict: &Verdict, nodes: Vec<String>) -> Option<Problem> {
+fn defect(
+    seen: &Seen<'_>,
+    subject: &Subject,
+    verdict: &Verdict,
+    nodes: Vec<String>,
+) -> Option<Problem> {
     let on = listed(&nodes);
     let warning = |text: String| Problem::new(Severity::Warning, text);
     let fixed =
@@ -60,6 +67,26 @@ fn defect(subject: &Subject, verdict: &Verdict, nodes: Vec<String>) -> Option<Pr
                 .of(base_name(resource))
                 .advised(format!("on {on}:"))
                 .helped_by(format!("systemctl disable {}", quoted(unit)))
+        }
+        (Subject::Service { resource }, Verdict::LacksNotifications) => {
+            let id = base_name(resource);
+            let clone = edit::constrain::outermost(seen.cib, id);
+            // An operator has decided, perhaps since the check.
+            let is_set = |name| {
+                let element = edit::resource(seen.cib, name);
+                element.and_then(|e| edit::meta::get(seen.cib, e, "notify")).is_some()
+            };
+            if is_set(id) || is_set(&clone) {
+                return None;
+            }
+            warning(format!("{id} may not replicate"))
+                .because("its agent takes notifications, and notify is not set")
+                .of(id)
+                .advised("set it to true; or to false, if the agent does not need them:")
+                .helped_by(format!(
+                    "lockstep resource update {} --option notify=true",
+                    quoted(&clone)
+                ))
         }
         (Subject::Device { device, target }, Verdict::Fails { why, .. }) => {
             let problem = warning(format!("{device} would not fence {target} from {on}"));

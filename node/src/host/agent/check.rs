@@ -30,7 +30,14 @@ impl Agents {
             class => class,
         };
         match class {
-            "ocf" => self.validate(operation, check.storage.as_deref()).await,
+            "ocf" => match self.validate(operation.clone(), check.storage.as_deref()).await {
+                Verdict::Works | Verdict::Unchecked { .. } | Verdict::Invalid { .. }
+                    if self.lacks_notifications(&operation).await =>
+                {
+                    Verdict::LacksNotifications
+                }
+                verdict => verdict,
+            },
             "systemd" => self.systemd.check(&operation, check.storage.as_deref()).await,
             "lsb" if self.lsb.has(&kind) => Verdict::Works,
             "lsb" => Verdict::NoAgent { why: format!("there is no init script {kind}") },
@@ -38,6 +45,16 @@ impl Agents {
                 fails(Outcome::not_supported(format!("there are no agents of class '{class}'")))
             }
         }
+    }
+
+    /// Instances of such agents find each other by notifications: without them, Redis does not replicate.
+    async fn lacks_notifications(&self, operation: &Operation) -> bool {
+        let is_promotable = operation.parameter("CRM_meta_promoted_max").is_some();
+        if !is_promotable || operation.parameter("CRM_meta_notify") == Some("true") {
+            return false;
+        }
+        let metadata = self.metadata(&operation.agent).await;
+        metadata.is_ok_and(|(_, agent)| agent.actions.iter().any(|action| action.name == "notify"))
     }
 
     async fn validate(&self, mut operation: Operation, storage: Option<&str>) -> Verdict {

@@ -55,6 +55,33 @@ pub(super) struct Checker {
     again: Duration,
 }
 
+/// When the next checks are due.
+struct Schedule {
+    known: Demand,
+    due: Instant,
+}
+
+impl Schedule {
+    fn new(now: Instant) -> Self {
+        Self { known: Demand::default(), due: now + QUIET_TIME }
+    }
+
+    /// Whether an operator has asked again.
+    fn is_request(&self, demand: &Demand) -> bool {
+        demand.request.is_some() && demand.request != self.known.request
+    }
+
+    fn learn(&mut self, demand: Demand, now: Instant) {
+        let is_forgotten = self.known.has_report && !demand.has_report;
+        if self.is_request(&demand) {
+            self.due = now;
+        } else if (demand.epoch != self.known.epoch || is_forgotten) && self.due > now {
+            self.due = now + QUIET_TIME;
+        }
+        self.known = demand;
+    }
+}
+
 impl Checker {
     pub(super) fn new(agents: Agents, relay: Relay, folder: PathBuf) -> Self {
         Self { agents, relay, folder, passed: BTreeMap::new(), sent: None, again: DEFECT_AGAIN }
@@ -67,25 +94,21 @@ impl Checker {
     }
 
     async fn check_when_due(mut self, mut news: watch::Receiver<Demand>) {
-        let (mut known, mut due) = (Demand::default(), Instant::now() + QUIET_TIME);
+        let mut schedule = Schedule::new(Instant::now());
         loop {
-            if timeout_at(due, news.changed()).await.is_err() {
-                let pause = self.check(known.request.clone()).await;
-                due = Instant::now() + pause;
+            if timeout_at(schedule.due, news.changed()).await.is_err() {
+                let pause = self.check(schedule.known.request.clone()).await;
+                schedule.due = Instant::now() + pause;
                 continue;
             }
             let demand = news.borrow_and_update().clone();
             if !demand.has_report {
                 self.sent = None;
             }
-            let is_changed = demand.epoch != known.epoch || known.has_report && !demand.has_report;
-            if demand.request.is_some() && demand.request != known.request {
+            if schedule.is_request(&demand) {
                 self.passed.clear();
-                due = Instant::now();
-            } else if is_changed && due > Instant::now() {
-                due = Instant::now() + QUIET_TIME;
             }
-            known = demand;
+            schedule.learn(demand, Instant::now());
         }
     }
 
@@ -182,6 +205,28 @@ fn shortened(mut report: Report) -> Report {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn checks_are_due_on_request_and_once_changes_have_ended() {
+        let start = Instant::now();
+        let at = |seconds| start + Duration::from_secs(seconds);
+        let mut schedule = Schedule::new(start);
+        assert_eq!(schedule.due, at(120));
+        schedule.due = start + DAY;
+        for (now_s, epoch, request, has_report, due_s) in [
+            (200, "", None, true, 86_400),
+            (300, "0.2", None, true, 420),
+            (400, "0.3", None, true, 520),
+            (410, "0.3", None, false, 530),
+            (420, "0.3", Some("1"), false, 420),
+            // A change does not put off what has been asked for.
+            (421, "0.4", Some("1"), true, 420),
+        ] {
+            let (epoch, request) = (epoch.to_owned(), request.map(str::to_owned));
+            schedule.learn(Demand { epoch, request, has_report }, at(now_s));
+            assert_eq!(schedule.due, at(due_s), "at {now_s} s");
+        }
+    }
 
     #[test]
     fn a_long_report_keeps_its_defects() {
