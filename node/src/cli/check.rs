@@ -7,7 +7,7 @@ use super::live::{Live, POLL};
 use super::status::{Look, write_problems};
 use super::{Failure, Outcome, Target, output};
 use crate::api::client::Client;
-use crate::api::types::{AttributeRequest, HoldRequest, LifetimeText, Status};
+use crate::api::types::{AttributeBody, AttributeRequest, HoldRequest, LifetimeText, Status};
 use crate::base::clock::Clock;
 use crate::base::exit::Exit;
 use crate::base::text::{counted, listed};
@@ -34,14 +34,6 @@ pub(super) struct Args {
     target: Target,
 }
 
-#[derive(serde::Serialize)]
-struct PrivateAttribute {
-    #[serde(flatten)]
-    request: AttributeRequest,
-    #[serde(flatten)]
-    hold: HoldRequest,
-}
-
 pub(super) fn run(arguments: &Args) -> Outcome {
     let live = Live::unless_file(&arguments.target)?;
     let nodes = nodes(&live.current_status()?, arguments.node.as_deref())?;
@@ -51,7 +43,7 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         let (value, lifetime) = (Some(request.clone()), LifetimeText::Reboot);
         let request = AttributeRequest { node, name, value, lifetime };
         let hold = HoldRequest { private: true, delay_ms: 0 };
-        live.apply("/v1/attribute", &PrivateAttribute { request, hold })?;
+        live.apply("/v1/attribute", &AttributeBody { request, hold })?;
     }
     let reports = wait_for_reports(&live, &nodes, arguments.timeout)?;
     let status = with_new_drills(&live)?;

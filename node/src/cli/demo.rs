@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 
 use super::{Failure, Outcome, runtime};
 use crate::base::exit::Exit;
+use crate::base::machine::free_space;
 use crate::cli::local_cluster::{LocalCluster, cluster};
 
 /// With more nodes, the files are kept in memory: each node writes to its journal before it does anything, which would
@@ -65,9 +66,7 @@ pub(super) fn run(arguments: Args) -> Outcome {
 
 /// Whether a file system has room for the files of the largest demo.
 fn has_room(folder: &Path) -> bool {
-    let free =
-        rustix::fs::statvfs(folder).map(|found| found.f_bavail.saturating_mul(found.f_frsize));
-    free.is_ok_and(|bytes| bytes >= 1 << 30)
+    free_space(folder).is_some_and(|bytes| bytes >= 1 << 30)
 }
 
 /// The folder for all files of the demo. A temporary one is deleted when it is dropped.

@@ -194,7 +194,8 @@ fn list(target: &Target, last: usize, json: bool) -> Outcome {
         let digest = entry.digest.as_deref().and_then(|digest| digest.get(..8));
         let failed = match count(entry, ProgressText::Failed) {
             0 => String::new(),
-            failed => format!(", {failed} failed"),
+            // A probe that finds a service running has not failed.
+            failed => format!(", {failed} with another result than planned"),
         };
         vec![
             entry.transition.to_string(),

@@ -63,7 +63,27 @@ fn a_service_that_was_found_running_twice_is_a_warning_until_a_cleanup() {
     cluster
         .until(&format!("lockstep status | grep 'db was running twice: it was found on {second}'"));
     cluster.ok("lockstep resource wait");
+    cluster.prints("lockstep resource log", "no failures");
     cluster.prints("lockstep status", "was running twice");
     cluster.ok("lockstep resource cleanup db --wait");
     cluster.omits("lockstep status", "was running twice");
+}
+
+#[test]
+fn a_promotable_service_without_the_notifications_that_its_agent_takes_is_a_warning() {
+    let agents = agents_with("Picky", &AGENT.replace(r#"name="start""#, r#"name="notify""#));
+    let cib = format!(
+        r#"<cib validate-with="pacemaker-4.0" admin_epoch="0" epoch="1" num_updates="0"><configuration><crm_config/>
+        <nodes><node id="1" uname="n1"/></nodes><resources>{}<clone id="caches"><meta_attributes id="m">
+        <nvpair id="p" name="promotable" value="true"/></meta_attributes>
+        <primitive id="cache" class="ocf" provider="test" type="Picky"/></clone></resources>
+        <constraints/></configuration><status/></cib>"#,
+        power("")
+    );
+    let cluster = TestCluster::with_cib(&cib, &["n1"], &[], Some(agents.path()));
+    cluster.ends("lockstep check", 1, "cache may not replicate");
+    let remedy = "lockstep resource update caches --option notify=true";
+    cluster.prints("lockstep status", remedy);
+    cluster.ok(remedy);
+    cluster.omits("lockstep status", "may not replicate");
 }

@@ -115,7 +115,9 @@ pub(super) fn starting(seen: &Seen<'_>) -> Vec<String> {
     let top = seen.explainer.top().filter(|id| !state.resources[*id].removed);
     let mut runs: BTreeMap<&str, bool> = BTreeMap::new();
     for id in top.flat_map(|id| parts(seen, id)) {
-        let is_active = !state.resource_states[id].active_on.is_empty();
+        let observed = &state.resource_states[id];
+        // In the middle of a migration, its place is not known.
+        let is_active = !observed.active_on.is_empty() && observed.partial_migration.is_none();
         if is_active || role_then(seen, id) != Role::Stopped {
             *runs.entry(&state.resources[id].config_id).or_default() |= is_active;
         }
@@ -224,6 +226,15 @@ pub(super) fn role_then(seen: &Seen<'_>, id: ResourceId) -> Role {
         Role::Promoted if impossible(seen, id, Task::Promote).is_some() => Role::Unpromoted,
         role => role,
     }
+}
+
+/// Whether a probe has yet to find out if a resource runs on some node.
+pub(super) fn is_unprobed(seen: &Seen<'_>, id: ResourceId) -> bool {
+    let draft = &seen.decided.transition.draft;
+    let mut actions = draft.of(id).iter().map(|&id| &draft.actions[id]);
+    actions.any(|one| {
+        one.task == Task::Monitor && one.key.interval_ms() == 0 && one.runnable && !one.optional
+    })
 }
 
 /// The task of a resource that does not run, if it is needed and cannot happen.

@@ -63,7 +63,7 @@ fn left_alone(seen: &Seen<'_>, id: &str, state: &str) -> Problem {
     Problem { affects, ..problem.of(id) }
 }
 
-/// The primitives among these resources that should run, and run nowhere.
+/// The primitives among these resources that should run, and are known to run nowhere.
 fn left_down(seen: &Seen<'_>, among: impl Iterator<Item = ResourceId>) -> BTreeSet<String> {
     let state = &seen.cluster.state;
     let name = |id: ResourceId| state.resources[id].config_id.clone();
@@ -72,11 +72,12 @@ fn left_down(seen: &Seen<'_>, among: impl Iterator<Item = ResourceId>) -> BTreeS
         let is_primitive = matches!(resource.variant, Variant::Primitive(_));
         is_primitive && !resource.removed && !down::is_disabled(seen, *id)
     };
-    let runs = |id: &ResourceId| {
+    let may_run = |id: &ResourceId| {
         let observed = &state.resource_states[*id];
         !observed.active_on.is_empty() && observed.role > Role::Stopped
+            || down::is_unprobed(seen, *id)
     };
-    let (running, stopped): (Vec<_>, Vec<_>) = among.filter(is_wanted).partition(runs);
+    let (running, stopped): (Vec<_>, Vec<_>) = among.filter(is_wanted).partition(may_run);
     let running: BTreeSet<String> = running.into_iter().map(name).collect();
     stopped.into_iter().map(name).filter(|name| !running.contains(name)).collect()
 }

@@ -213,6 +213,12 @@ fn what_is_left_alone_and_does_not_run_is_named() {
             &["power"],
         ),
     ] {
+        let unprobed = Told { options, resources, history, ..Told::default() }.problems(&[]);
+        assert!(
+            unprobed.iter().all(|one| one.affects.is_empty()),
+            "it may run on n2: {unprobed:?}"
+        );
+        let options = &(pair("enable-startup-probes", "false") + options);
         let told = Told { options, resources, history, ..Told::default() };
         let [only] = &told.problems(&[])[..] else {
             panic!("{:#?}", told.lines(&[]));
@@ -355,4 +361,15 @@ fn a_node_that_is_away_is_not_told_to_leave_standby() {
             "Notice: n2 is shut down; it is in standby → to bring it back, on n2: systemctl start lockstep"
         ]
     );
+}
+
+#[test]
+fn a_sentence_names_only_the_nodes_of_its_own_operation() {
+    let probe = failed("monitor", 1, "no answer");
+    let start = failed("start", 1, "mount failed").replace("on_node=\"n1\"", "on_node=\"n2\"");
+    let n2 = format!(
+        r#"{HERE}><lrm id="2"><lrm_resources>{start}</lrm_resources></lrm></node_state><node_state id="9""#
+    );
+    let lines = Told { history: &probe, n2: ("", &n2), ..Told::default() }.lines(&[]).concat();
+    assert!(lines.contains("web could not be") && !lines.contains("n1 and n2"), "{lines}");
 }

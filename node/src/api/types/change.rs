@@ -135,13 +135,12 @@ pub struct HoldRequest {
 }
 
 /// All fields of `POST /v1/attribute`, for the OpenAPI description.
-#[derive(Deserialize, ToSchema)]
-#[expect(dead_code, reason = "each part is read for itself")]
+#[derive(Serialize, Deserialize, ToSchema)]
 pub(crate) struct AttributeBody {
     #[serde(flatten)]
-    request: AttributeRequest,
+    pub(crate) request: AttributeRequest,
     #[serde(flatten)]
-    hold: HoldRequest,
+    pub(crate) hold: HoldRequest,
 }
 
 /// How long a node attribute is kept, in `crm_attribute`'s terms.

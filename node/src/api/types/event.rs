@@ -92,6 +92,10 @@ impl FailureText {
             | What::Observed { key, node, outcome } => (key, node, outcome),
             _ => return None,
         };
+        // A probe may find a resource in any state.
+        if key.ends_with("_monitor_0") && outcome.is_no_failure() {
+            return None;
+        }
         Some(Self {
             at: event.at,
             key: key.clone(),

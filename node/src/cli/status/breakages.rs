@@ -35,9 +35,13 @@ struct Breakage {
     resources: &'static str,
     /// Fail counts and history of `web` on n1.
     web: History,
+    n1: &'static str,
+    /// A node whose fencing has just failed.
+    failed_fencing: Option<&'static str>,
     /// The state of n2, and the CIBs before it was fenced at these times.
     n2: &'static str,
     fencings: Vec<(i64, String)>,
+    fencing_action: &'static str,
     silent: &'static [&'static str],
     /// What the controller of n3 knows.
     facts: Option<OwnFacts>,
@@ -66,8 +70,11 @@ impl Default for Breakage {
             options: "",
             resources: WEB,
             web: History::Started,
+            n1: UP,
+            failed_fencing: None,
             n2: UP,
             fencings: Vec::new(),
+            fencing_action: "reboot",
             silent: &[],
             facts: None,
             no_quorum: None,
@@ -121,8 +128,11 @@ fn history(of: History) -> (String, String) {
 /// The input of a plan that fences n2.
 fn before_fencing(n2: &str, history: &str) -> String {
     format!(
-        r#"<cib><configuration/><status><node_state id="2" uname="n2" {n2}><lrm id="2"><lrm_resources>
-        <lrm_resource id="db">{history}</lrm_resource></lrm_resources></lrm></node_state></status></cib>"#
+        r#"<cib><configuration><nodes><node id="2" uname="n2"/></nodes><resources>{POWER}<clone id="dbs">
+        <meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/></meta_attributes>
+        <primitive id="db" class="ocf" provider="heartbeat" type="pgsql"/></clone></resources></configuration>
+        <status><node_state id="2" uname="n2" {n2}><lrm id="2"><lrm_resources>
+        <lrm_resource id="db" class="ocf" provider="heartbeat" type="pgsql">{history}</lrm_resource></lrm_resources></lrm></node_state></status></cib>"#
     )
 }
 
@@ -133,7 +143,7 @@ fn n3() -> OwnFacts {
 impl Breakage {
     fn cib(&self) -> Document {
         let (history, attributes) = history(self.web);
-        let Self { options, resources, n2, .. } = self;
+        let Self { options, resources, n1, n2, .. } = self;
         let lrm = |id: u8, history: &str| {
             format!(r#"<lrm id="{id}"><lrm_resources>{history}</lrm_resources></lrm>"#)
         };
@@ -143,7 +153,7 @@ impl Breakage {
             <crm_config><cluster_property_set id="o">{options}</cluster_property_set></crm_config>
             <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/><node id="3" uname="n3"/></nodes>
             <resources>{resources}</resources><constraints/></configuration><status>
-            <node_state id="1" uname="n1" {UP}>{}{attributes}</node_state>
+            <node_state id="1" uname="n1" {n1}>{}{attributes}</node_state>
             <node_state id="2" uname="n2" {n2}>{n2_history}</node_state>
             <node_state id="3" uname="n3" {UP}>{}</node_state></status></cib>"#,
             lrm(
@@ -164,7 +174,7 @@ impl Breakage {
                 "disk_full": self.disk_full, "peers": {}, "leads_since_us": null, "in_charge_since_us": null,
                 "first_order_us": null, "strangers": 0},
             "epoch": "0.1", "configured": true, "wanted": null, "diverged": {}, "resources": [], "plan": null,
-            "nodes": [{"name": "n1", "online": true, "connected": true}], "no_quorum": self.no_quorum,
+            "nodes": [{"name": "n1", "online": self.n1 == UP, "connected": self.n1 == UP}], "no_quorum": self.no_quorum,
         });
         let mut status: Status = serde_json::from_value(status).expect("it is a status");
         let resources = view::resources_at(&cib, now).into_iter();
@@ -173,13 +183,22 @@ impl Breakage {
             let record = FencingRecord {
                 at: *at,
                 target: "n2".to_owned(),
-                action: "reboot".to_owned(),
+                action: self.fencing_action.to_owned(),
                 by: Some("n1".to_owned()),
                 succeeded: true,
                 detail: "reboot of n2 by power".to_owned(),
             };
             (record, cib.clone())
         });
+        let failed = self.failed_fencing.map(|target| FencingRecord {
+            at: NOW - 5,
+            target: target.to_owned(),
+            action: "reboot".to_owned(),
+            by: None,
+            succeeded: false,
+            detail: String::new(),
+        });
+        let fencings = fencings.chain(failed.map(|record| (record, String::new())));
         let silent: BTreeMap<String, i64> =
             self.silent.iter().map(|node| ((*node).to_owned(), NOW - 30)).collect();
         let error = || ("10.0.0.2:4748".to_owned(), "No route to host".to_owned());
@@ -204,6 +223,8 @@ fn the_first_line_names_what_is_wrong() {
     let with_power = || Box::leak(format!("{WEB}{POWER}").into_boxed_str());
     let db_fails = r#"<lrm_rsc_op id="db_last_failure_0" operation="stop" operation_key="db_stop_0" rc-code="1"
         op-status="0" interval="0" transition-key="1:1:0:x" exit-reason="run pg_rewind first"/>"#;
+    let db_promoted = r#"<lrm_rsc_op id="db_last_0" operation="promote" operation_key="db_promote_0" rc-code="0"
+        op-status="0" interval="0" transition-key="1:1:0:x" call-id="3"/>"#;
     let whole = || Breakage { resources: with_power(), ..Breakage::default() };
     let cases = [
         Breakage {
@@ -230,6 +251,42 @@ fn the_first_line_names_what_is_wrong() {
             silent: &["n2"],
             first_line: "n2 was lost, was fenced by power, and has not come back",
             says: &["2 of 3 controllers answer", "systemctl start lockstep"],
+            ..whole()
+        },
+        Breakage {
+            what: "a node was switched off",
+            n2: FENCED,
+            fencings: vec![(NOW - 30, before_fencing(LOST, ""))],
+            fencing_action: "off",
+            first_line: "n2 was lost, was fenced by power, and has not come back",
+            says: &["switch n2 on"],
+            ..whole()
+        },
+        Breakage {
+            what: "the primary of a database was fenced",
+            n2: FENCED,
+            fencings: vec![(NOW - 30, before_fencing(LOST, db_promoted))],
+            first_line: "n2 was lost, was fenced by power, and has not come back",
+            says: &["db was promoted there, so its data may need a repair first"],
+            ..whole()
+        },
+        Breakage {
+            what: "a node is back after repeated fencings",
+            n2: r#"in_ccm="1777895990" crmd="1777895990" join="member" expected="member""#,
+            fencings: vec![
+                (NOW - 180, before_fencing(UP, db_fails)),
+                (NOW - 30, before_fencing(UP, db_fails)),
+            ],
+            first_line: "n2 was fenced 2 times in 2 minutes",
+            says: &["WARNING"],
+            ..whole()
+        },
+        Breakage {
+            what: "the node of a service is lost, and cannot be fenced",
+            n1: LOST,
+            first_line: "web is down: n1 is not fenced",
+            says: &["n1 may still run services", "lockstep node confirm-down n1"],
+            failed_fencing: Some("n1"),
             ..whole()
         },
         Breakage {
@@ -289,7 +346,8 @@ fn the_first_line_names_what_is_wrong() {
         },
         Breakage {
             what: "a service that stopped during maintenance",
-            options: r#"<nvpair id="m" name="maintenance-mode" value="true"/>"#,
+            options: r#"<nvpair id="m" name="maintenance-mode" value="true"/>
+                <nvpair id="p" name="enable-startup-probes" value="false"/>"#,
             web: History::None,
             first_line: "The cluster is in maintenance",
             says: &["down because of it: web"],
@@ -349,6 +407,7 @@ fn the_first_line_names_what_is_wrong() {
         assert_eq!(first, case.first_line, "{}:\n{text}", case.what);
         let is_in_danger = text.contains("ERROR") || text.contains("nearly full");
         assert_ne!(text.contains(SURVIVES), is_in_danger, "{}:\n{text}", case.what);
+        assert!(!text.contains(": ;") && !text.contains(":\n\n"), "{}:\n{text}", case.what);
         for said in case.says {
             assert!(text.contains(said), "{}: no {said:?} in\n{text}", case.what);
         }

@@ -1,23 +1,16 @@
 //! The CIB that a tool reads and changes: the cluster's, or the file that `CIB_file` or `CIB_shadow` names.
 
 use lockstep_engine::parse::Document;
-use serde::Serialize;
 
 use super::super::cib_file::CibFile;
 use super::super::live::{Changed, Live};
 use super::super::{Failure, Outcome};
 use super::installed;
-use crate::api::types::{AttributeRequest, CleanupRequest, HoldRequest, LifetimeText};
+use crate::api::types::{
+    AttributeBody, AttributeRequest, CleanupRequest, HoldRequest, LifetimeText,
+};
 use crate::base::exit::Exit;
 use crate::model::cluster::attributes;
-
-#[derive(Serialize)]
-struct HeldAttribute {
-    #[serde(flatten)]
-    attribute: AttributeRequest,
-    #[serde(flatten)]
-    hold: HoldRequest,
-}
 
 /// The CIB that a tool works on.
 pub(super) enum Store {
@@ -117,7 +110,7 @@ impl Store {
             value: value.map(str::to_owned),
             lifetime,
         };
-        let request = HeldAttribute { attribute: request, hold };
+        let request = AttributeBody { request, hold };
         live.apply("/v1/attribute", &request)?;
         Ok(())
     }

@@ -7,9 +7,9 @@ use super::fencing::{self, resets};
 pub(crate) use super::fencing::{agents::controls_access, possible_calls};
 use crate::base::text::listed;
 use crate::model::checks;
-use crate::model::cluster::{Cluster, action, attributes, view};
+use crate::model::cluster::{Cluster, action, attributes, status, view};
 use crate::model::orders::{Attempt, Device, Operation, TARGET, Work};
-use crate::model::sbd::{self, Pill};
+use crate::model::sbd::{self, Pill, Trouble};
 
 /// How a node is fenced if the first device works that is not known to fail.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,10 +72,28 @@ fn first_that_works(work: Work, cluster: &Cluster) -> Result<Operation, String> 
     })
 }
 
+/// Why no node could write a pill to enough disks.
+fn without_sender(pill: &Pill, target: &str, cluster: &Cluster) -> Option<String> {
+    let (cib, disks) = (cluster.cib(), pill.watch.slots.len());
+    let lacks_disks = |node: &str| {
+        let trouble = attributes::transient(cib, node, Trouble::ATTRIBUTE);
+        match trouble.and_then(|text| serde_json::from_str(text).ok()) {
+            Some(Trouble::Disks(missing)) => missing.len() + sbd::needed_to_fence(disks) > disks,
+            _ => false,
+        }
+    };
+    let mut others = status::members(cib).filter(|node| *node != target).peekable();
+    (others.peek().is_some() && others.all(lacks_disks))
+        .then(|| "no other node reaches enough of the shared disks".to_owned())
+}
+
 /// Why a device would fail: its target reads no pills, it fails its checks, or its start has failed and it runs nowhere.
 fn known_fault(operation: &Operation, cluster: &Cluster) -> Option<String> {
     if operation.agent.kind == sbd::BUILT_IN {
-        return Pill::for_order(operation, "").err().map(|error| error.to_string());
+        return match Pill::for_order(operation, "") {
+            Ok(pill) => without_sender(&pill, operation.parameter(TARGET)?, cluster),
+            Err(error) => Some(error.to_string()),
+        };
     }
     let (cib, device) = (cluster.cib(), &operation.resource);
     if let Some(fault) = checks::device_fault(cib, device, operation.parameter(TARGET)?) {

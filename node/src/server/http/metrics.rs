@@ -16,7 +16,7 @@ use super::server::stopping;
 use crate::api::connections::{self, Admitted, MAX_CONNECTIONS};
 use crate::api::types::{MembersAnswer, Status};
 use crate::server::driver::metrics::Metrics;
-use crate::server::driver::{CoreHandle, Membership, Remedies, assessed};
+use crate::server::driver::{Asker, CoreHandle, Membership, Remedies, assessed};
 use page::Page;
 
 /// The sources of the metrics.
@@ -44,6 +44,7 @@ pub async fn serve_metrics(listener: TcpListener, core: CoreHandle, membership: 
 /// Get metrics of the cluster and this controller
 #[utoipa::path(get, path = "/metrics", extensions(("x-open" = json!(true))), responses((status = 200, body = String, content_type = "text/plain")))]
 async fn answer(State((core, membership)): State<(CoreHandle, Membership)>) -> Response {
+    let behind = core.behind(Asker::Operator).await.map(|behind| behind.why);
     let asked = core.ask(|view| {
         let cib = view.partition().unwrap_or_else(|| view.cluster().cib_with_pending());
         (view.metrics(), cib, view.config(), view.time())
@@ -53,7 +54,7 @@ async fn answer(State((core, membership)): State<(CoreHandle, Membership)>) -> R
     else {
         return stopping();
     };
-    let Some(status) = assessed(status, known, Remedies::Untried).await else {
+    let Some(status) = assessed(Status { behind, ..status }, known, Remedies::Untried).await else {
         return stopping();
     };
     let members = describe(&membership);

@@ -106,6 +106,12 @@ fn nothing_comes_back_from_a_machine_that_cannot_be_fenced() {
 }
 
 #[test]
+fn nothing_comes_back_from_a_machine_that_does_not_watch_the_shared_disks() {
+    let cib = with_power(&roomy(), "devices", "/dev/shared").replace("fence_apc", "fence_sbd");
+    has(&drill(1, &cib, "n2"), "web stays down: n2");
+}
+
+#[test]
 fn machines_that_share_an_attribute_are_lost_together_and_may_take_the_quorum() {
     let cib = insert(&roomy(), &set("instance", "a2", "rack", "7"), r#"<utilization id="n2-has""#);
     let cib = insert(&cib, &set("instance", "a3", "rack", "7"), r#"<utilization id="n3-has""#);

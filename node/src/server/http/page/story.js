@@ -15,8 +15,10 @@ export class Story {
   entries = [];
   /** When the latest plan ended, in seconds since 1970. */
   idleSince = null;
-  /** The machine of each service, as far as events told. */
+  /** The machines of each service, as far as events told. */
   #places = new Map();
+  /** For each service, a machine that was lost while it ran there. */
+  #lost = new Map();
   /** What the plans under way have done: services that stopped and started. */
   #plans = new Map();
   /** Entries about changes, by their index. */
@@ -34,6 +36,8 @@ export class Story {
       for (const earlier of this.#plans.keys()) if (earlier < transition) this.#moved({ at: event.at, transition: earlier });
       for (const change of this.#changes.values()) change.plan ??= transition;
     } else if (TOLD[kind]) this.#told(event);
+    if (kind !== "node_lost") return;
+    for (const [resource, nodes] of this.#places) if (nodes.delete(event.node)) this.#lost.set(resource, event.node);
   }
 
   #push(entry) {
@@ -55,8 +59,9 @@ export class Story {
     if (kind !== "done") return;
     const plan = this.#plans.get(transition) ?? { stopped: new Map(), started: new Map() };
     this.#plans.set(transition, plan);
-    if (task === "stop" || task === "migrate_to") plan.stopped.set(resource, node);
-    if (task === "start" || task === "migrate_from") plan.started.set(resource, node);
+    const note = (nodes) => nodes.set(resource, [...(nodes.get(resource) ?? []), node]);
+    if (task === "stop" || task === "migrate_to") note(plan.stopped);
+    if (task === "start" || task === "migrate_from") note(plan.started);
   }
 
   /** Tells where services went when a plan has ended. */
@@ -66,17 +71,20 @@ export class Story {
     if (!started) return;
     const told = new Map();
     const tell = (text, resource) => told.set(text, [...(told.get(text) ?? []), resource]);
-    for (const [resource, node] of started) {
-      const from = stopped.get(resource) ?? this.#places.get(resource);
-      if (from === node && stopped.has(resource)) tell(`restarted on ${node}`, resource);
-      else if (from && from !== node) tell(`moved from ${from} to ${node}`, resource);
-      else tell(`started on ${node}`, resource);
-      this.#places.set(resource, node);
-    }
-    for (const [resource, node] of stopped) {
-      if (started.has(resource)) continue;
-      tell(`stopped on ${node}`, resource);
-      this.#places.delete(resource);
+    // A clone has several machines, so a start is only a move if the service has left another one.
+    for (const resource of new Set([...started.keys(), ...stopped.keys()])) {
+      const [began, ended] = [started, stopped].map((nodes) => [...new Set(nodes.get(resource))]);
+      const again = began.filter((node) => ended.includes(node));
+      const [to, from] = [began, ended].map((nodes) => nodes.filter((node) => !again.includes(node)));
+      const lost = to.length && this.#lost.get(resource);
+      if (lost && !from.length && !to.includes(lost)) from.push(lost);
+      if (to.length) this.#lost.delete(resource);
+      if (again.length) tell(`restarted on ${listed(again)}`, resource);
+      if (to.length && from.length) tell(`moved from ${listed(from)} to ${listed(to)}`, resource);
+      else if (to.length) tell(`started on ${listed(to)}`, resource);
+      else if (from.length) tell(`stopped on ${listed(from)}`, resource);
+      const stayed = [...(this.#places.get(resource) ?? [])].filter((node) => !ended.includes(node));
+      this.#places.set(resource, new Set([...stayed, ...began]));
     }
     for (const [text, resources] of told) {
       const is = text.startsWith("moved") ? "move" : "good";
