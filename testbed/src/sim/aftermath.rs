@@ -43,6 +43,8 @@ enum Stage {
         machine: MachineId,
         at_us: u64,
         promised: BTreeMap<String, ServiceRole>,
+        /// Number of acknowledged changes at that time. An operator's change that lands later voids the promise.
+        changes: u64,
     },
     Repairing(Operator),
 }
@@ -78,7 +80,10 @@ impl World {
             Stage::Damaged { until_us, .. } if self.now < *until_us => {}
             Stage::Damaged { was_promised, .. } => self.lose_machine(*was_promised),
             Stage::Lost { at_us, .. } if self.now < at_us + RECOVERY_US.0 => {}
-            Stage::Lost { machine, at_us, promised } => {
+            Stage::Lost { changes, .. } if *changes != self.summary.acknowledged => {
+                self.enter(Stage::Repairing(Operator::new(self.now)));
+            }
+            Stage::Lost { machine, at_us, promised, .. } => {
                 let roles = self.roles();
                 match promised.iter().find(|(service, role)| roles.get(*service) < Some(role)) {
                     None => self.enter(Stage::Repairing(Operator::new(self.now))),
@@ -109,7 +114,8 @@ impl World {
         );
         self.machines[machine].unplugged_until = self.now + self.scenario.settle_us;
         self.power_off(machine);
-        self.enter(Stage::Lost { machine, at_us: self.now, promised });
+        let changes = self.summary.acknowledged;
+        self.enter(Stage::Lost { machine, at_us: self.now, promised, changes });
     }
 
     /// Whether any controller says that the cluster survives the loss of any one machine.

@@ -368,6 +368,11 @@ impl World {
         if let Some(target) = target.filter(|target| self.machines[*target].on) {
             self.deactivate(machine, &service(operation), "migrated away");
             self.activate(target, &service(operation), role);
+            let state = &mut self.machines[target];
+            let is_alone = state.controller.as_ref().is_some_and(|one| one.role.leader.is_none());
+            if is_alone && state.unit != Unit::Running {
+                state.pushed_in.insert(service(operation));
+            }
         }
     }
 
@@ -380,6 +385,7 @@ impl World {
 
     /// A service ends.
     pub(super) fn deactivate(&mut self, machine: MachineId, resource: &str, why: &str) {
+        self.machines[machine].pushed_in.remove(resource);
         if self.machines[machine].services.remove(resource).is_some() {
             note!(self, "{resource} is no more on n{}: {why}", machine + 1);
             self.check_left_alone(machine, resource, why);

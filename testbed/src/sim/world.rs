@@ -104,6 +104,8 @@ pub(super) struct Machine {
     /// Services that ran here when the power failed and that the cluster may still believe to run:
     /// no node may assume that they have stopped until the machine is fenced or back.
     pub(super) died_with: BTreeMap<String, ServiceRole>,
+    /// Services that another machine has migrated here since this one began to stop without a leader.
+    pub(super) pushed_in: BTreeSet<String>,
     /// Whether the machine was started since an executor last was.
     pub(super) booted: bool,
     /// Fence devices that are known here.
@@ -142,6 +144,7 @@ impl Machine {
             frozen_until: 0,
             services: BTreeMap::new(),
             died_with: BTreeMap::new(),
+            pushed_in: BTreeSet::new(),
             booted: false,
             devices: BTreeSet::new(),
             membership: Membership::Spare,
@@ -696,6 +699,7 @@ impl World {
         state.executors_since_boot.clear();
         let died = std::mem::take(&mut state.services);
         state.died_with.extend(died);
+        state.pushed_in.clear();
     }
 
     /// Drops both processes of a machine. With `said`, their connections are closed; else the other

@@ -6,7 +6,7 @@ use lockstep_engine::Severity;
 use lockstep_engine::parse::Document;
 use lockstep_node::cluster::command::{Cleanup, Command, Lifetime};
 use lockstep_node::controller::{ByHand, Input};
-use lockstep_node::edit::{self, constrain, meta, place};
+use lockstep_node::edit::{self, constrain, meta, option, place};
 use lockstep_node::problems::Problem;
 
 use super::super::check::STATUS_RULE;
@@ -98,21 +98,22 @@ impl World {
             let (resource, node) = (resource.map(str::to_owned), node.map(str::to_owned));
             Command::Cleanup { what: Cleanup { resource, node, ..Cleanup::default() } }
         };
+        let without = |node: &str, name: &str| {
+            let (node, name) = (node.to_owned(), name.to_owned());
+            Command::SetAttribute { node, name, value: None, lifetime: Lifetime::Permanent }
+        };
         match command.split(' ').collect::<Vec<_>>()[..] {
             ["systemctl", "start" | "restart", "lockstep"] => {
                 problem.nodes.iter().for_each(|node| self.bring_back(node));
             }
             ["lockstep", "check"] => self.check_machines(),
             ["lockstep", "node", "confirm-down", node] => self.confirm_if_off(at, node),
-            ["lockstep", "node", "online", node] => {
-                let (node, name) = (node.to_owned(), "standby".to_owned());
-                self.submit_soon(Command::SetAttribute {
-                    node,
-                    name,
-                    value: None,
-                    lifetime: Lifetime::Permanent,
-                });
-            }
+            ["lockstep", "node", "online", node] => self.submit_soon(without(node, "standby")),
+            ["lockstep", "node", "ready", node] => self.submit_soon(without(node, "maintenance")),
+            ["lockstep", "option", "unset", name] => self.edit(at, |cib| option::unset(cib, name)),
+            ["lockstep", "resource", "manage", id] => self.edit(at, |cib| {
+                edit::resource(cib, id).map(|resource| meta::remove(cib, resource, "is-managed"))
+            }),
             ["lockstep", "resource", "cleanup", "--node", node] => {
                 self.submit_soon(cleanup(None, Some(node)))
             }

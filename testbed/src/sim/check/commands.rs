@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use lockstep_node::agent::Operation;
 use lockstep_node::cluster::command::{Cleanup, Command, Lifetime};
+use lockstep_node::cluster::event::What;
 use lockstep_node::cluster::{Cluster, attributes, status};
+use lockstep_node::controller::Effect;
 
 use super::super::runbooks::Unit;
 use super::super::world::{MachineId, Part, World};
@@ -44,7 +46,7 @@ impl World {
         let cluster = controller.core.cluster();
         if let Command::Fence { node, .. } = command
             && let (Some(target), Some(record)) = (self.machine_of(node), cluster.nodes().get(node))
-            && !(status::is_expected(cluster.cib(), node)
+            && !((record.online || status::is_expected(cluster.cib(), node))
                 && self.may_have_disarmed(target, record.incarnation))
         {
             let request =
@@ -65,10 +67,16 @@ impl World {
     }
 
     /// A controller has applied an entry, which may end requests for fencing.
-    pub(crate) fn check_fence_requests(&mut self, machine: MachineId) {
+    pub(crate) fn check_fence_requests(&mut self, machine: MachineId, effects: &[Effect]) {
         for request in std::mem::take(&mut self.checks.commands.fencings) {
             let controller = self.machines[machine].controller.as_ref();
             let node = &self.machines[request.target].name;
+            // The cluster believes an operator, whose confirmation may arrive late.
+            let confirmed = What::ConfirmedFenced { node: node.clone() };
+            let is_confirmation = |effect: &Effect| matches!(effect, Effect::Event(event) if event.what == confirmed && event.index > request.index);
+            if effects.iter().any(is_confirmation) {
+                continue;
+            }
             let result =
                 controller.and_then(|controller| controller.core.cluster().request_result(node));
             match result
@@ -92,9 +100,11 @@ impl World {
 
     /// A controller reports that its node has left in order.
     pub(crate) fn check_departed(&mut self, machine: MachineId) {
+        // No node can refuse a migration that a leader which is cut off from it has ordered.
         let state = &self.machines[machine];
+        let left = state.services.keys().find(|service| !state.pushed_in.contains(*service));
         // The older program forgets services whose agent was changed.
-        if let Some(service) = state.services.keys().next().filter(|_| self.upgrade.is_none()) {
+        if let Some(service) = left.filter(|_| self.upgrade.is_none()) {
             let what = format!("{} has left in order, and {service} still runs there", state.name);
             self.violate(RULE, what);
         }

@@ -1,9 +1,11 @@
 //! Checks that all controllers apply the same entries, and reach the same state.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use lockstep_engine::places;
 use lockstep_node::cluster::digest_of;
+use lockstep_node::cluster::event::What;
 use lockstep_node::controller::Effect;
 
 use super::super::world::{MachineId, World};
@@ -117,7 +119,26 @@ impl World {
         if let Err(what) = self.compare(machine, index, effects) {
             self.violate("5 (all controllers agree)", what);
         }
-        self.check_fence_requests(machine);
+        self.check_fence_requests(machine, effects);
+        self.check_node_states(machine, effects);
+    }
+
+    /// The engine finds the state of a node by its id, and the cluster by its name. Older levels may confuse them.
+    fn check_node_states(&mut self, machine: MachineId, effects: &[Effect]) {
+        let is_configured = |effect: &Effect| matches!(effect, Effect::Event(event) if matches!(event.what, What::Configured { .. }));
+        let Some(controller) = &self.machines[machine].controller else { return };
+        if self.upgrade.is_some() || !effects.iter().any(is_configured) {
+            return;
+        }
+        let cib = controller.core.cluster().cib();
+        let is_repeated = |attribute: &&str| {
+            let mut seen = BTreeSet::new();
+            !places::node_states(cib).all(|state| seen.insert(cib.attr(state, attribute)))
+        };
+        if let Some(attribute) = ["id", "uname"].into_iter().find(is_repeated) {
+            let what = format!("two states of nodes have the same {attribute}");
+            self.violate("9 (no part contradicts itself)", what);
+        }
     }
 
     fn compare(

@@ -10,7 +10,7 @@ use lockstep_node::http::types::{NodeStatus, ResourceStatus};
 
 use super::super::bugs::Bug;
 use super::super::scenario::Profile;
-use super::super::world::{MachineId, World};
+use super::super::world::{MachineId, World, note};
 
 pub(in crate::sim) const RULE: &str = "11 (the status is true)";
 
@@ -59,6 +59,9 @@ impl World {
                     let seconds = (self.now - since_us) / 1_000_000;
                     let what =
                         format!("for {seconds} s, controller {} {}", machine + 1, key.1.text());
+                    for problem in &status.problems {
+                        note!(self, "controller {} says: {}", machine + 1, problem.text);
+                    }
                     self.violate(RULE, what);
                 }
                 self.checks.status.untruths.insert(key, since_us);
@@ -102,15 +105,21 @@ impl World {
                     });
                 }
                 let is_reached = node.connected && self.network.connects(asked, *machine);
-                if resource.down && is_reached && self.runs_on(*machine, &resource.id) {
+                // After an agent has reported a failure, the state of its service is not known.
+                let has_failed =
+                    resource.active.iter().any(|one| one.node == node.name && one.failed);
+                if resource.down
+                    && is_reached
+                    && !has_failed
+                    && self.runs_on(*machine, &resource.id)
+                {
                     found.push(Untruth::IsDown { service: service(), node: node.name.clone() });
                 }
             }
         }
         if status.headline.severity == "ok" {
-            found.extend(
-                self.missing_services(status).map(|missing| Untruth::AllIsWell { missing }),
-            );
+            let missing = self.missing_services(status).filter(|id| !self.is_at_work(asked, id));
+            found.extend(missing.map(|missing| Untruth::AllIsWell { missing }));
         }
         found
     }
@@ -124,6 +133,17 @@ impl World {
             status.placement.resources.iter().filter(|one| !one.disabled && !is_device(one));
         let runs = |id: &String| (0..self.machines.len()).any(|machine| self.runs_on(machine, id));
         enabled.map(|one| one.id.clone()).filter(move |id| !runs(id))
+    }
+
+    /// Whether an action of a service is under way. No monitor runs until it ends or times out.
+    fn is_at_work(&self, asked: MachineId, resource: &str) -> bool {
+        let controller = self.machines[asked].controller.as_ref();
+        let plan = controller.and_then(|controller| controller.core.cluster().transition());
+        plan.is_some_and(|plan| {
+            let mut primitives =
+                plan.under_way().filter_map(|at| plan.action(at).primitive.as_ref());
+            primitives.any(|one| one.id.split(':').next() == Some(resource))
+        })
     }
 
     fn runs_on(&self, machine: MachineId, resource: &str) -> bool {
