@@ -280,6 +280,8 @@ pub struct Controller {
     version_reported_ms: Option<u64>,
     /// This controller's own node, if the controller manages it without a quorum.
     own_node: Option<String>,
+    /// The process of that node's executor that was connected last.
+    own_incarnation: Option<u64>,
     patience: Patience,
     /// Whether this process has ever known a leader.
     has_had_quorum: bool,
@@ -318,6 +320,7 @@ impl Controller {
             version: VERSION,
             version_reported_ms: None,
             own_node: None,
+            own_incarnation: None,
             patience: Patience::default(),
             has_had_quorum: false,
             quorum_lost: None,

@@ -220,7 +220,12 @@ impl Controller {
         }
         // The executor takes its leave of the leader only, and the leader may end before the log says so here.
         let node = &leaving.node;
-        leaving.has_stopped |= self.absent_since_ms.contains_key(node)
+        let Some(absent_since_ms) = self.absent_since_ms.get(node) else { return };
+        // A state that does not know the executor's process may be older than what that process has started.
+        let known = self.cluster.nodes().get(node).map(|record| record.incarnation);
+        let has_ended = self.own_incarnation.is_none_or(|own| known == Some(own))
+            || now.monotonic_ms.saturating_sub(*absent_since_ms) >= CONNECTS_MS;
+        leaving.has_stopped |= has_ended
             && (self.cluster.is_ready_to_leave(node)
                 || !status::is_expected(self.cluster.cib(), node));
     }

@@ -69,6 +69,9 @@ impl Controller {
             leading.executor_changed(&node);
             out.push(tell(peer.connection, ToExecutor::Lead { term: self.term }));
         }
+        if self.own_node.as_ref() == Some(&node) {
+            self.own_incarnation = Some(peer.executor.incarnation);
+        }
         let connection = peer.connection;
         if let Some(replaced) = self.peers.insert(node.clone(), peer) {
             self.nodes_by_connection.remove(&replaced.connection);
