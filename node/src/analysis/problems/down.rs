@@ -9,6 +9,8 @@ use lockstep_engine::explain::{
     ResourceExplanation, ResourceFact, Step, Verdict, Why,
 };
 use lockstep_engine::id::{ActionId, ResourceId};
+use lockstep_engine::parse::{Document, ElementId};
+use lockstep_engine::places;
 
 use super::Seen;
 use crate::model::edit::{self, nvpairs::Pairs};
@@ -113,16 +115,31 @@ fn is_device_of_last_node(seen: &Seen<'_>, down: &Down) -> bool {
 pub(super) fn starting(seen: &Seen<'_>) -> Vec<String> {
     let state = &seen.cluster.state;
     let top = seen.explainer.top().filter(|id| !state.resources[*id].removed);
+    let sent = migrated_away(seen.cib);
     let mut runs: BTreeMap<&str, bool> = BTreeMap::new();
     for id in top.flat_map(|id| parts(seen, id)) {
-        let observed = &state.resource_states[id];
-        // In the middle of a migration, its place is not known.
-        let is_active = !observed.active_on.is_empty() && observed.partial_migration.is_none();
+        let name = state.resources[id].config_id.as_str();
+        let mut nodes = state.resource_states[id].active_on.iter();
+        let is_active = nodes.any(|node| !sent.contains(&(&state.nodes[*node].name, name)));
         if is_active || role_then(seen, id) != Role::Stopped {
-            *runs.entry(&state.resources[id].config_id).or_default() |= is_active;
+            *runs.entry(name).or_default() |= is_active;
         }
     }
     runs.into_iter().filter(|(_, runs)| !runs).map(|(name, _)| name.to_owned()).collect()
+}
+
+/// The nodes, each with a resource that it has sent elsewhere. Until its stop, the engine counts it as active there.
+fn migrated_away(cib: &Document) -> BTreeSet<(&str, &str)> {
+    let is_sent = |history: &ElementId| {
+        let once = cib.children(*history).filter(|entry| cib.attr(*entry, "interval") == Some("0"));
+        let latest = once.max_by_key(|entry| cib.attr(*entry, "call-id")?.parse::<i64>().ok());
+        latest.is_some_and(|entry| cib.attr(entry, "operation") == Some("migrate_to"))
+    };
+    let sent = places::node_states(cib).flat_map(|node| {
+        let histories = places::histories(cib, node).filter(is_sent);
+        histories.filter_map(move |history| Some((cib.attr(node, "uname")?, cib.id(history)?)))
+    });
+    sent.collect()
 }
 
 /// The resources that are down in a top-level resource.
