@@ -107,7 +107,8 @@ impl Knowledge {
 
     /// Finds all problems, and what they mean for nodes and services.
     pub fn assess(&self, mut placement: Placement) -> Assessment {
-        let Overview { problems, down, starting } = self.overview();
+        let Overview { problems, mut down, starting, unprobed } = self.overview();
+        down.retain(|name, _| !unprobed.contains(name));
         let mut all = self.own.clone();
         controllers::add(self, &mut all);
         for (node, left_s) in self.facts.iter().flat_map(|facts| &facts.awaited) {
@@ -165,6 +166,15 @@ fn sort(problems: &mut [Problem], placement: &Placement) {
 }
 
 impl Assessment {
+    /// The state of the cluster in a CIB, with proved remedies.
+    #[must_use]
+    pub fn of_cib(cib: &Document, now: Timestamp) -> Self {
+        let known = Knowledge::of_cib(cib.clone(), now, Past::default());
+        let mut assessment = known.assess(Observation::of_cib(cib.clone(), now).placement());
+        known.prove_remedies(&mut assessment);
+        assessment
+    }
+
     /// Writes it into the API's answer.
     pub(crate) fn write_into(self, status: &mut Status) {
         self.placement.write_into(status);

@@ -168,6 +168,8 @@ pub(crate) struct Overview {
     pub(crate) down: BTreeMap<String, String>,
     /// Primitives that do not run yet, and are about to start.
     pub(crate) starting: Vec<String>,
+    /// Primitives that a probe may still find running.
+    pub(crate) unprobed: BTreeSet<String>,
 }
 
 /// All current problems, the most severe first. `fencings` are the latest ones, the oldest first.
@@ -213,7 +215,8 @@ impl Seen<'_> {
     }
 
     fn overview(&self, past: &Past) -> Overview {
-        let mut overview = Overview { starting: down::starting(self), ..Overview::default() };
+        let (starting, unprobed) = (down::starting(self), down::unprobed(self));
+        let mut overview = Overview { starting, unprobed, ..Overview::default() };
         settings::add_fencing(self, &mut overview);
         nodes::add(self, past, &mut overview);
         causes::add(self, &mut overview);

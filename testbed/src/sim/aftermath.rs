@@ -69,7 +69,8 @@ impl World {
             return;
         }
         self.phase = Phase::Aftermath;
-        let was_promised = self.bug == Some(Bug::StaleReserve) && self.promises_survival();
+        let was_promised =
+            self.bug == Some(Bug::StaleReserve) && self.promise_of_survival().is_some();
         let until_us = self.now + self.do_damage();
         self.enter(Stage::Damaged { until_us, was_promised });
     }
@@ -102,8 +103,13 @@ impl World {
     }
 
     fn lose_machine(&mut self, was_promised: bool) {
-        let is_promised = was_promised || self.promises_survival();
-        let promised = if is_promised { self.roles() } else { BTreeMap::new() };
+        let promise = self.promise_of_survival();
+        let is_promised = was_promised || promise.is_some();
+        let mut promised = if is_promised { self.roles() } else { BTreeMap::new() };
+        if promise.is_some_and(|text| text.contains("promotion score")) {
+            // The status has said what a promotion depends on.
+            promised.values_mut().for_each(|role| *role = (*role).min(ServiceRole::Started));
+        }
         let damaged =
             self.damage().and_then(Damage::victim).filter(|_| self.aftermath_draws(4) > 0);
         let machine = damaged.unwrap_or_else(|| self.any_in_service());
@@ -118,11 +124,11 @@ impl World {
         self.enter(Stage::Lost { machine, at_us: self.now, promised, changes });
     }
 
-    /// Whether any controller says that the cluster survives the loss of any one machine.
-    fn promises_survival(&mut self) -> bool {
-        let asked = self.any_controller().and_then(|machine| self.whole_status(machine));
-        let reserve = asked.and_then(|status| status.reserve);
-        reserve.is_some_and(|reserve| reserve.machines.iter().all(|machine| machine.survived))
+    /// The words with which a controller says that the cluster survives the loss of any one machine, if it does.
+    fn promise_of_survival(&mut self) -> Option<String> {
+        let reserve =
+            self.any_controller().and_then(|machine| self.whole_status(machine))?.reserve?;
+        reserve.machines.iter().all(|machine| machine.survived).then_some(reserve.text)
     }
 
     /// The highest role that each service really has.

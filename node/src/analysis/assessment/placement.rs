@@ -23,7 +23,10 @@ pub(crate) struct Whereabouts(Arc<LazyLock<Found, Box<dyn FnOnce() -> Found + Se
 
 impl Whereabouts {
     pub(crate) fn later(cib: Document, now: Moment) -> Self {
-        let now = Timestamp { seconds: now.at, offset: now.utc_offset };
+        Self::at(cib, Timestamp { seconds: now.at, offset: now.utc_offset })
+    }
+
+    fn at(cib: Document, now: Timestamp) -> Self {
         Self(Arc::new(LazyLock::new(Box::new(move || {
             let (resources, nodes) = view::present(&cib, now);
             (resources.into_iter().map(ResourceStatus::from).collect(), nodes)
@@ -78,6 +81,16 @@ impl Observation {
             connected: controller.connected().map(str::to_owned).collect(),
             held: cluster.nodes().keys().filter(|node| cluster.is_held(node)).cloned().collect(),
         }
+    }
+
+    /// What a CIB says without a controller: the nodes that it calls online are connected.
+    pub(super) fn of_cib(cib: Document, now: Timestamp) -> Self {
+        let whereabouts = Whereabouts::at(cib, now);
+        let (_, nodes) = LazyLock::force(&whereabouts.0);
+        let online = nodes.iter().map(|node| (node.name.clone(), node.online)).collect();
+        let connected =
+            nodes.iter().filter(|node| node.online).map(|node| node.name.clone()).collect();
+        Self { whereabouts, online, connected, held: BTreeSet::new(), alone: None }
     }
 
     pub fn placement(self) -> Placement {

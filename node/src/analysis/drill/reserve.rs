@@ -18,6 +18,8 @@ use crate::model::edit;
 /// Processor time for the drills before a change, if they can only lead to a warning.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(3);
 
+const SURVIVES: &str = "survives the loss of any one machine";
+
 /// The cluster option `drill-policy`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DrillPolicy {
@@ -120,10 +122,14 @@ pub(crate) fn summary(
         .collect();
     let fatal: Vec<_> =
         machines.iter().filter(|one| !one.survived).map(|one| one.node.as_str()).collect();
-    let text = if fatal.is_empty() {
-        "survives the loss of any one machine".to_owned()
-    } else {
+    let of_machines = drills.iter().filter(|drill| drill.kind == DrillKind::Machine);
+    let assumed: BTreeSet<&String> = of_machines.flat_map(|drill| &drill.assumptions).collect();
+    let text = if !fatal.is_empty() {
         not_survived(&fatal)
+    } else if assumed.is_empty() {
+        SURVIVES.to_owned()
+    } else {
+        format!("{SURVIVES}, if {}", listed(assumed))
     };
     (machines.len() > 1).then_some(Reserve { text, at, outdated: false, machines })
 }

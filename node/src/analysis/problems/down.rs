@@ -245,6 +245,13 @@ pub(super) fn role_then(seen: &Seen<'_>, id: ResourceId) -> Role {
     }
 }
 
+/// The primitives that a probe may still find running.
+pub(super) fn unprobed(seen: &Seen<'_>) -> BTreeSet<String> {
+    let unprobed =
+        seen.cluster.state.resources.enumerate().filter(|(id, _)| is_unprobed(seen, *id));
+    unprobed.map(|(_, resource)| resource.config_id.clone()).collect()
+}
+
 /// Whether a probe has yet to find out if a resource runs on some node.
 pub(super) fn is_unprobed(seen: &Seen<'_>, id: ResourceId) -> bool {
     let draft = &seen.decided.transition.draft;

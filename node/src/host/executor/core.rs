@@ -170,6 +170,8 @@ pub struct Executor {
     holdings: Holdings,
     /// The time to ask about resources that no plan asked about.
     look_at_ms: Option<u64>,
+    /// When a resource was last reported that no plan had asked about.
+    found_ms: Option<u64>,
     /// Reports that the leader has not acknowledged, by sequence.
     outbox: BTreeMap<u64, Report>,
     next_sequence: u64,
@@ -351,6 +353,9 @@ impl Executor {
             queued_at_ms: now_ms,
             not_before_ms: now_ms.saturating_add(delay_ms),
         };
+        if matches!(&job.what, JobKind::Order(Order { work: Work::Leave, .. })) {
+            self.look_now(now_ms, out);
+        }
         self.enqueue(resource.clone(), job);
         self.advance(now_ms, &resource, out);
     }

@@ -10,7 +10,7 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
 
 use super::Cluster;
-use super::action::meta;
+use super::action::{meta, resource};
 use super::feature::Feature;
 use crate::model::orders::{AgentName, Remains, ResultCode};
 
@@ -25,25 +25,19 @@ impl Cluster {
         arrivals.get(&(node.to_owned(), resource.to_owned())).map(String::as_str)
     }
 
+    /// The same for a migration that has no result yet. Only a node without a quorum acts before it has one.
+    pub(crate) fn being_sent_as(&self, node: &str, name: &str) -> Option<String> {
+        self.being_sent_to(node).find(|action| resource(action) == Some(name)).and_then(sent_as)
+    }
+
     /// Records that the action of a migration may have had its effect.
     pub(super) fn expect_arrival(&mut self, action: &GraphAction) {
-        let (Some(target), Some(primitive)) = (meta(action, "migrate_target"), &action.primitive)
-        else {
-            return;
-        };
-        if !Feature::RemembersArrivals.is_in(self.versions.level()) {
-            return;
+        if Feature::RemembersArrivals.is_in(self.versions.level())
+            && let Some((target, name)) = meta(action, "migrate_target").zip(resource(action))
+            && let Some(sent) = sent_as(action)
+        {
+            self.additions.arrivals.insert((target.to_owned(), name.to_owned()), sent);
         }
-        let agent = AgentName {
-            class: primitive.class.clone(),
-            provider: primitive.provider.clone(),
-            kind: primitive.agent.clone(),
-        };
-        let own = action.attributes.iter().filter(|(name, _)| !name.starts_with("CRM_meta_"));
-        let sent = Remains { task: action.task.clone(), agent, parameters: own.cloned().collect() };
-        self.additions
-            .arrivals
-            .insert((target.to_owned(), primitive.id.clone()), sent.to_parameter());
     }
 
     /// Takes in the result of an action on a node: it may begin an arrival, or settle one.
@@ -63,4 +57,17 @@ impl Cluster {
     pub(super) fn forget_arrivals(&mut self, node: &str) {
         self.additions.arrivals.retain(|(target, _), _| target != node);
     }
+}
+
+/// The agent and parameters of an action.
+fn sent_as(action: &GraphAction) -> Option<String> {
+    let primitive = action.primitive.as_ref()?;
+    let agent = AgentName {
+        class: primitive.class.clone(),
+        provider: primitive.provider.clone(),
+        kind: primitive.agent.clone(),
+    };
+    let own = action.attributes.iter().filter(|(name, _)| !name.starts_with("CRM_meta_"));
+    let sent = Remains { task: action.task.clone(), agent, parameters: own.cloned().collect() };
+    Some(sent.to_parameter())
 }

@@ -74,6 +74,10 @@ pub enum Feature {
     MarksDuplicates,
     /// The state of a node ends when the configuration drops the node, so that its id can be given again.
     ForgetsUnlistedNodes,
+    /// The target of a migration without a result is probed once its source is known to be off.
+    DoubtsOpenMigrations,
+    /// A recurring monitor that ends after a cleanup does not replace the probe.
+    ProbesAfterCleanup,
 }
 
 impl Feature {
@@ -112,6 +116,8 @@ impl Feature {
             | Self::MarksDepartures
             | Self::MarksDuplicates
             | Self::ForgetsUnlistedNodes
+            | Self::DoubtsOpenMigrations
+            | Self::ProbesAfterCleanup
             | Self::EndsFencingLoops
             | Self::FencesInAnyState => 5,
         }

@@ -10,12 +10,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::action::Task;
+use lockstep_engine::config::Role;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
 
 use super::action::is_on;
 use super::event::What;
+use super::feature::Feature;
 use super::policy::ActionResult;
 use super::status::{Entry, entries};
 use super::transition::Progress;
@@ -78,10 +80,28 @@ impl Cluster {
         let mut forgotten = Vec::new();
         for resource in resources_with_history(&self.cib, node) {
             forgotten.append(&mut forget_targets(&mut self.cib, node, &resource));
+            forgotten.extend(self.doubt_target(node, &resource));
         }
         let any = !forgotten.is_empty();
         news.extend(forgotten);
         any
+    }
+
+    /// Has the target of a migration without a result probed. The lost source may have gone on with the migration
+    /// after the target had said that the resource does not run there.
+    fn doubt_target(&mut self, node: &str, resource: &str) -> Option<What> {
+        let history = status::resource_history(&self.cib, node, resource)?;
+        let (entry, target, _) = sent_from(&self.cib, history)?;
+        let level = self.versions.level();
+        let there = status::resource_history(&self.cib, &target, resource)?;
+        let is_in_doubt = Feature::DoubtsOpenMigrations.is_in(level)
+            && self.cib.attr(entry, "op-status").and_then(|text| text.parse().ok())
+                == Some(PENDING)
+            && status::role_in(&self.cib, there, level) == Role::Stopped;
+        is_in_doubt.then(|| {
+            status::forget_resource(&mut self.cib, &target, resource);
+            What::Cleaned { resource: resource.to_owned(), node: target }
+        })
     }
 }
 
@@ -91,17 +111,7 @@ impl Cluster {
     /// A node without quorum cannot know how far such a migration got. The engine would only stop the
     /// resource on the node that it came from.
     pub(crate) fn assume_arrived(&self, cib: &mut Document, node: &str) {
-        self.assume_sent(cib, node, &self.migrations_to(node));
-    }
-
-    /// The same for these resources, each with the node that it may have left.
-    pub(crate) fn assume_sent(
-        &self,
-        cib: &mut Document,
-        node: &str,
-        sent: &BTreeSet<(String, String)>,
-    ) {
-        for (resource, source) in sent {
+        for (resource, source) in &self.migrations_to(node) {
             let history = status::resource_history(&self.cib, source, resource);
             let (Some(history), Some(state)) = (history, status::find_state(cib, node)) else {
                 continue;
@@ -121,21 +131,25 @@ impl Cluster {
         let sent = origins(&self.cib).into_iter().filter(|((_, target), _)| target == node);
         let mut migrations: BTreeSet<_> =
             sent.map(|((resource, _), source)| (resource, source)).collect();
-        if let Some(transition) = &self.transition {
-            // The order may have been sent by a leader that knew more: any that has not ended counts.
-            let waiting = (0..)
-                .zip(transition.all_progress())
-                .filter(|(_, progress)| **progress == Progress::Waiting);
-            let sending = waiting.map(|(synapse, _)| transition.action(synapse)).filter(|action| {
-                action.to_task() == Task::MigrateTo
-                    && action::meta(action, "migrate_target") == Some(node)
-            });
-            migrations.extend(sending.filter_map(|action| {
-                let source = action.node.as_ref()?.name.clone();
-                Some((action.primitive.as_ref()?.id.clone(), source))
-            }));
-        }
+        migrations.extend(self.being_sent_to(node).filter_map(|action| {
+            let source = action.node.as_ref()?.name.clone();
+            Some((action.primitive.as_ref()?.id.clone(), source))
+        }));
         migrations
+    }
+
+    /// The actions of the plan that send a resource to a node, and have not ended. A leader that knew more may have
+    /// ordered any of them.
+    pub(super) fn being_sent_to(&self, node: &str) -> impl Iterator<Item = &GraphAction> {
+        let waiting = self.transition.iter().flat_map(|transition| {
+            let all = (0..).zip(transition.all_progress());
+            let waiting = all.filter(|(_, progress)| **progress == Progress::Waiting);
+            waiting.map(|(synapse, _)| transition.action(synapse))
+        });
+        waiting.filter(move |action| {
+            action.to_task() == Task::MigrateTo
+                && action::meta(action, "migrate_target") == Some(node)
+        })
     }
 }
 

@@ -129,6 +129,13 @@ impl Cluster {
                 if success
                     && Feature::ReloadsKeepRoles.is_in(self.versions.level())
                     && !status::is_role_known(&self.cib, node, resource) => {}
+            // The same holds for a recurring monitor. Its entry would also be lost with its cancellation.
+            (GraphActionKind::Resource, Task::Monitor, Some(resource))
+                if success
+                    && interval_ms(action) > 0
+                    && wanted != ResultCode::NOT_RUNNING.0
+                    && Feature::ProbesAfterCleanup.is_in(self.versions.level())
+                    && !status::is_role_known(&self.cib, node, resource) => {}
             // The node came up again before the result arrived. If it is lost now, it has to be fenced.
             (GraphActionKind::Cluster, Task::Shutdown, _)
                 if Feature::IgnoresLateShutdowns.is_in(self.versions.level())

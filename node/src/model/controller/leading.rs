@@ -325,8 +325,9 @@ impl Controller {
         }
         let following = leading.nodes.entry(node.clone()).or_default();
         match message {
-            // It follows a later leader. Raft will report that.
-            FromExecutor::Standing { term, .. } if term > self.term => {}
+            // It follows a later leader, which Raft will report. Or the answer is for an earlier term of this
+            // controller, and lacks the orders that were sent in that term afterwards.
+            FromExecutor::Standing { term, .. } if term != self.term => {}
             FromExecutor::Standing { under_way, reports, .. } => {
                 following.standing = true;
                 for key in under_way {

@@ -43,7 +43,7 @@ pub(super) struct Sim {
     pub(super) leader: Option<usize>,
     pub(super) term: u64,
     nodes: BTreeMap<String, Node>,
-    links: BTreeMap<ConnectionId, (usize, String)>,
+    pub(super) links: BTreeMap<ConnectionId, (usize, String)>,
     next_link: u64,
     journals: u64,
     now_ms: u64,

@@ -9,7 +9,7 @@ impl Executor {
     /// Which of the rules that this state machine is written by does not hold, if any.
     pub fn contradiction(&self) -> Option<&'static str> {
         let waiting = || self.lanes.values().flat_map(|lane| &lane.waiting);
-        let jobs = || waiting().chain(self.running.values().map(|running| &running.job));
+        let jobs = || self.jobs();
         let order = |job: &Job| match &job.what {
             JobKind::Order(order) => Some(order.key),
             _ => None,

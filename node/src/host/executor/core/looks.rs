@@ -8,7 +8,7 @@
 use super::holdings::{self, Recipient};
 use super::{Effects, Executor, Job, JobKind, LOOK_AFTER_MS};
 use crate::model::orders::{
-    Inventory, Order, OrderKey, Outcome, REMAINS, Report, ResultCode, Status, Work,
+    Inventory, Order, OrderKey, Outcome, REMAINS, Remains, Report, ResultCode, Status, Work,
 };
 
 impl Executor {
@@ -34,6 +34,32 @@ impl Executor {
             };
             self.enqueue(resource, look);
         }
+    }
+
+    /// Brings the planned questions forward.
+    pub(super) fn look_now(&mut self, now_ms: u64, out: &mut Effects) {
+        self.look_at_ms = self.look_at_ms.map(|_| now_ms);
+        self.queue_due_looks(now_ms);
+        for resource in self.holdings.unseen() {
+            self.advance(now_ms, &resource, out);
+        }
+    }
+
+    /// Whether an agent has yet to say if a resource of an earlier executor still runs.
+    pub(super) fn is_looking(&self) -> bool {
+        self.jobs().any(|job| matches!(job.what, JobKind::Look(_)))
+    }
+
+    /// Whether a resource runs here that the leader did not know of when it gave this order.
+    pub(super) fn has_news_for(&self, order: &Job) -> bool {
+        self.found_ms.is_some_and(|found_ms| found_ms >= order.queued_at_ms)
+            || self.outbox.values().any(|report| Remains::of(report).is_some())
+    }
+
+    /// All jobs that run or wait.
+    pub(super) fn jobs(&self) -> impl Iterator<Item = &Job> {
+        let waiting = self.lanes.values().flat_map(|lane| &lane.waiting);
+        self.running.values().map(|running| &running.job).chain(waiting)
     }
 
     /// The agent that gets the operation of an order.
@@ -75,9 +101,7 @@ impl Executor {
 
     /// Lists what runs here, or is about to, for a controller without quorum.
     pub(super) fn inventory(&self, question: OrderKey) -> Report {
-        let waiting = self.lanes.values().flat_map(|lane| &lane.waiting);
-        let jobs = self.running.values().map(|running| &running.job).chain(waiting);
-        let starting = jobs.filter_map(|job| match &job.what {
+        let starting = self.jobs().filter_map(|job| match &job.what {
             JobKind::Order(Order { work: Work::Operate(operation), .. }) => {
                 holdings::starting(operation)
             }

@@ -33,6 +33,7 @@ impl Executor {
             repeats: BTreeMap::new(),
             holdings: Holdings::default(),
             look_at_ms: None,
+            found_ms: None,
             outbox: BTreeMap::new(),
             next_sequence: 1,
             acknowledged: 0,

@@ -7,6 +7,9 @@ use crate::model::orders::{
     Fencing, FromExecutor, Operation, Order, OrderKey, Outcome, Report, ResultCode, Status, Work,
 };
 
+/// Pause after which a job that has to wait gets another turn, in milliseconds.
+const LATER_MS: u64 = 100;
+
 /// What a job needs when its turn comes.
 enum Turn {
     /// Run an agent.
@@ -21,6 +24,8 @@ enum Turn {
     Finish(Outcome),
     /// Leave the cluster.
     Leave,
+    /// Wait for jobs of other resources.
+    Later,
     /// Drop the job. It became pointless while it waited.
     Drop,
 }
@@ -87,6 +92,10 @@ impl Executor {
                 out.messages.extend(self.leader.map(|leader| (leader, FromExecutor::Leaving)));
                 out.leave = true;
             }
+            (Turn::Later, _) => {
+                let not_before_ms = now_ms.saturating_add(LATER_MS);
+                self.enqueue(resource.to_owned(), Job { not_before_ms, ..job });
+            }
             (Turn::Drop | Turn::Finish(_) | Turn::Leave, _) => {}
         }
     }
@@ -120,6 +129,10 @@ impl Executor {
             }
             // What they end was ended when they came.
             Work::Cancel { .. } | Work::Forget { .. } => Turn::Finish(done()),
+            Work::Leave if self.has_news_for(job) => {
+                Turn::Finish(Outcome::error("a service runs here that the plan did not know of"))
+            }
+            Work::Leave if self.is_looking() => Turn::Later,
             Work::Leave => Turn::Leave,
             Work::Fence(fencing) => match fencing.attempts().next() {
                 Some(first) => Turn::Run {
@@ -160,7 +173,10 @@ impl Executor {
             },
             JobKind::Repeat(key) => self.end_repeat(now_ms, key, outcome, out),
             JobKind::Look(_) => match self.holdings.look(&resource, &outcome) {
-                Answer::MayRun => self.report_remains(&resource, outcome, out),
+                Answer::MayRun => {
+                    self.found_ms = Some(now_ms);
+                    self.report_remains(&resource, outcome, out);
+                }
                 Answer::IsGone => self.report_gone(&resource, out),
             },
         }

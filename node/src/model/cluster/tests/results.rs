@@ -201,8 +201,12 @@ fn a_reload_changes_no_role_whether_it_succeeds_or_not() {
 
 /// It would count as started only, beside which another one may be promoted.
 #[test]
-fn a_reload_of_what_was_cleaned_up_meanwhile_says_nothing() {
-    let steps = [step("db_promote_0", "n1", &[]), step("db_reload-agent_0", "n1", &[0])];
+fn a_reload_or_monitor_of_what_was_cleaned_up_meanwhile_says_nothing() {
+    ["db_reload-agent_0", "db_monitor_10000"].into_iter().for_each(says_nothing_after_a_cleanup);
+}
+
+fn says_nothing_after_a_cleanup(action: &'static str) {
+    let steps = [step("db_promote_0", "n1", &[]), step(action, "n1", &[0])];
     let mut rig = Rig::ready(&Scripted::new(vec![graph(&steps)]));
     rig.plan();
     rig.report("n1", (1, 1), 0).unwrap();

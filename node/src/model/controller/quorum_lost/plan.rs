@@ -1,8 +1,9 @@
 //! Plans what a node without a quorum stops or demotes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::action::Task;
+use lockstep_engine::config::{Agent, Variant};
 use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
 use lockstep_engine::places;
@@ -16,7 +17,7 @@ use crate::model::cluster::attributes::{self, SHUTDOWN};
 use crate::model::cluster::policy::{Policy, guarded};
 use crate::model::cluster::{Cluster, status};
 use crate::model::edit::{nvpairs, option};
-use crate::model::orders::Inventory;
+use crate::model::orders::{AgentName, Inventory, Remains};
 
 /// What a controller without a quorum knows about its node.
 pub(super) struct Situation<'a> {
@@ -47,15 +48,18 @@ impl Situation<'_> {
         }
         let mut cib = seen_from(cluster, node, now);
         let time = Timestamp { seconds: now.at, offset: now.utc_offset };
-        let mut may_have_arrived = BTreeSet::new();
+        let mut may_have_arrived = BTreeMap::new();
         if goal == Goal::Leave {
             // A plan that this controller has missed may have sent them here, without an order for this executor.
-            may_have_arrived = migratable_elsewhere(&cib, node, time);
-            cluster.assume_sent(&mut cib, node, &may_have_arrived);
+            may_have_arrived = migratable(&cib, node, time, is_log_outdated);
+            may_have_arrived
+                .retain(|name, _| inventory.is_none_or(|all| !all.running.contains_key(name)));
+            may_have_arrived.keys().for_each(|name| status::forget_resource(&mut cib, node, name));
             // First, because the state may not know this node yet.
             shut_down_as_last_node(&mut cib, cluster, node, now);
         }
-        for (resource, remains) in inventory.iter().flat_map(|inventory| &inventory.running) {
+        let running = inventory.iter().flat_map(|inventory| &inventory.running);
+        for (resource, remains) in running.chain(&may_have_arrived) {
             cluster.assume_running(&mut cib, node, resource, remains);
         }
         if goal == Goal::Policy {
@@ -78,7 +82,7 @@ impl Situation<'_> {
         let mut steps = Steps::of(&graph, attempt, node, |action| again.is_less(action));
         steps.probe_first(|resource| {
             trusted.is_some_and(|inventory| !inventory.running.contains_key(resource))
-                || may_have_arrived.iter().any(|(sent, _)| sent == resource)
+                || may_have_arrived.contains_key(resource)
         });
         steps.is_blocked = goal == Goal::Leave && !has(Task::Shutdown) && !is_idle;
         Ok(steps)
@@ -97,21 +101,37 @@ pub(super) fn seen_from(cluster: &Cluster, node: &str, now: Moment) -> Document 
     cib
 }
 
-/// The services that a plan could migrate to this node, each with the node on which it runs.
-fn migratable_elsewhere(cib: &Document, node: &str, now: Timestamp) -> BTreeSet<(String, String)> {
+/// The services that a plan could migrate to this node. Their state elsewhere says nothing, because it may be old. Nor
+/// does their state here, if the log is outdated.
+fn migratable(
+    cib: &Document,
+    node: &str,
+    now: Timestamp,
+    is_log_outdated: bool,
+) -> BTreeMap<String, Remains> {
     let Some(Ok(read)) = guarded(|| lockstep_engine::Cluster::read(cib, now)) else {
-        return BTreeSet::new();
+        return BTreeMap::new();
     };
     let state = &read.state;
-    let movable = state.resources.enumerate().filter_map(|(id, resource)| {
-        let seen = &state.resource_states[id];
-        let [source] = seen.active_on[..] else { return None };
+    let (mut here, mut movable) = (BTreeSet::new(), BTreeMap::new());
+    for (id, resource) in state.resources.enumerate() {
+        let mut active_on = state.resource_states[id].active_on.iter();
+        if !is_log_outdated && active_on.any(|on| state.nodes[*on].name == node) {
+            here.insert(&resource.config_id);
+        }
         let may_migrate = resource.meta.allow_migrate && resource.connection_to.is_none();
-        (may_migrate && seen.managed && !seen.failed)
-            .then(|| (resource.config_id.clone(), state.nodes[source].name.clone()))
-    });
-    let (here, elsewhere): (BTreeSet<_>, _) = movable.partition(|(_, source)| source == node);
-    elsewhere.into_iter().filter(|(id, _)| here.iter().all(|(other, _)| other != id)).collect()
+        if let Variant::Primitive(agent) = &resource.variant
+            && may_migrate
+            && resource.meta.managed
+        {
+            let Agent { class, provider, agent: kind } = agent.clone();
+            let agent = AgentName { class, provider, kind };
+            let remains = Remains { task: "start".to_owned(), agent, parameters: Vec::new() };
+            movable.insert(resource.config_id.clone(), remains);
+        }
+    }
+    movable.retain(|name, _| !here.contains(name));
+    movable
 }
 
 /// Without a quorum, a lost node cannot be fenced. The stops of its resources would never happen, and would hold back

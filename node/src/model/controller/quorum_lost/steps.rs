@@ -9,7 +9,7 @@ use super::Changed;
 use crate::model::cluster::action::{interval_ms, is_on, resource};
 use crate::model::cluster::{Cluster, PendingAction, digest_of};
 use crate::model::controller::assignment::{self, Assignment};
-use crate::model::orders::{Order, OrderKey, ResultCode};
+use crate::model::orders::{Order, OrderKey, ResultCode, SENT_AS, Work};
 
 /// One attempt to stop or demote resources during one loss of quorum.
 #[derive(Clone, Copy, Debug)]
@@ -266,10 +266,16 @@ impl Steps {
 }
 
 fn order(action: &GraphAction, key: OrderKey, cluster: &Cluster) -> Option<Order> {
-    match assignment::of(action, cluster, |_| true) {
-        Assignment::Executor { work, .. } => Some(Order { key, work }),
-        Assignment::Impossible(_) => None,
+    let Assignment::Executor { node, mut work } = assignment::of(action, cluster, |_| true) else {
+        return None;
+    };
+    if let Work::Operate(operation) = &mut work
+        && operation.parameter(SENT_AS).is_none()
+    {
+        let sent = cluster.being_sent_as(&node, &operation.resource);
+        operation.parameters.extend(sent.map(|sent| (SENT_AS.to_owned(), sent)));
     }
+    Some(Order { key, work })
 }
 
 /// The steps that come right before a synapse. `place` has the index of each synapse's step.

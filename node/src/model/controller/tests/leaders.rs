@@ -124,6 +124,21 @@ fn a_new_leader_does_not_plan_before_every_node_said_what_is_under_way() {
 }
 
 #[test]
+fn an_answer_from_an_earlier_term_does_not_say_what_is_under_way() {
+    let first = [step("a_start_0", "n1", &[]), step("b_start_0", "n2", &[])];
+    let mut sim = Sim::running(&[&first, &[]]);
+    sim.end("n1", "1:1", 1);
+    // The question of the next term is slow to reach n2.
+    let connection = sim.link_of(0, "n2");
+    sim.links.remove(&connection);
+    sim.elect(0);
+    let message = FromExecutor::Standing { term: 1, under_way: Vec::new(), reports: Vec::new() };
+    sim.deliver(0, Input::Heard { connection, message });
+    sim.pass_time(500);
+    assert_eq!(sim.planned(), 1, "b is still being started");
+}
+
+#[test]
 fn what_was_given_up_does_not_hold_up_the_next_leader() {
     let mut sim = Sim::running(&[&[step("a_start_0", "n1", &[])], &[], &[]]);
     sim.pass_time(81_000);

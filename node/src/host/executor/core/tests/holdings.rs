@@ -182,6 +182,24 @@ fn what_no_plan_asks_about_is_looked_for_and_after_a_boot_only_what_surely_runs_
     }
 }
 
+#[test]
+fn a_restarted_executor_leaves_only_if_nothing_runs_that_no_plan_asked_about() {
+    for (code, leaves) in [(ResultCode::NOT_RUNNING, true), (ResultCode::OK, false)] {
+        let mut rig = running_nginx();
+        rig.restart();
+        rig.tell(LEADER, ToExecutor::Lead { term: 2 });
+        let asked = rig.order(2, order(2, 1, Work::Leave));
+        assert!(!asked.leave);
+        rig.end(asked.runs[0].run, Outcome::new(code, Status::Done, ""));
+        let upto = rig.executor.next_sequence - 1;
+        rig.tell(LEADER, ToExecutor::Acknowledge { upto });
+        rig.now_ms = rig.executor.next_wake_ms().expect("the order waits");
+        assert_eq!(rig.input(Input::Tick).leave, leaves);
+        // The next plan knows of the service, and may leave it running.
+        assert!(leaves || rig.order(2, order(3, 1, Work::Leave)).leave);
+    }
+}
+
 /// The cluster takes the result for that of an unknown plan. It does not probe what is no longer configured.
 #[test]
 fn what_was_only_demoted_without_quorum_is_still_looked_for() {
