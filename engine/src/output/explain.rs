@@ -101,6 +101,16 @@ impl<'a> Explainer<'a> {
         explanation
     }
 
+    /// Explains the outermost resources that an action changes, or that run nowhere.
+    pub fn unsettled(&self) -> impl Iterator<Item = ResourceExplanation> + '_ {
+        let is_settled = |id| {
+            !self.placed(id).is_empty()
+                && summary::changes(self.world, self.draft(), id).is_empty()
+                && self.actions_of(id, None).is_empty()
+        };
+        self.top().filter(move |id| !is_settled(*id)).map(|id| self.resource(id, None))
+    }
+
     /// Resources that are not part of another one, in the order of the configuration.
     pub fn top(&self) -> impl Iterator<Item = ResourceId> + '_ {
         self.state().top.iter().copied()

@@ -28,7 +28,9 @@ pub use result::Envelope;
 pub use xml::{FencingEvent, StatusContext};
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use crate::base::id::{NodeId, ResourceId};
 use crate::base::time::Timestamp;
@@ -127,6 +129,7 @@ fn is_disabled(state: &State, id: ResourceId) -> bool {
 }
 
 /// What a report shows: a cluster, and how to display it.
+#[derive(Clone)]
 pub(crate) struct View<'a> {
     document: &'a Document,
     config: &'a Config,
@@ -138,6 +141,8 @@ pub(crate) struct View<'a> {
     /// Names of the resources to show; `None` for all.
     only_resources: Option<&'a [String]>,
     now: Timestamp,
+    /// Resources by their ids, and by their names in the history. Few reports need them.
+    names: Rc<OnceCell<BTreeMap<String, ResourceId>>>,
 }
 
 impl<'a> View<'a> {
@@ -156,6 +161,7 @@ impl<'a> View<'a> {
             only_nodes: None,
             only_resources: None,
             now,
+            names: Rc::default(),
         }
     }
 

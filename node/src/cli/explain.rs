@@ -84,7 +84,7 @@ pub(super) fn run(args: &Args) -> Outcome {
             .map_err(named);
     }
     let (name, cib) = simulate::read(args.xml_file.as_deref()).map_err(named)?;
-    let now = simulate::effective_time(args.set_datetime.as_deref(), &cib);
+    let now = simulate::effective_time(args.set_datetime.as_deref(), &cib)?;
     about(&args.question, &name, &cib, now, &args.again())
 }
 
@@ -109,7 +109,7 @@ pub(super) fn about_live(question: &Question, target: &Target, time: Option<&str
     let cib = live.cib()?;
     let plan = live.status()?.plan;
     let now = match time {
-        Some(_) => simulate::effective_time(time, &cib),
+        Some(_) => simulate::effective_time(time, &cib)?,
         None => Live::now(),
     };
     let under_way = plan.as_ref().and_then(waits);
@@ -248,13 +248,7 @@ fn answer(
 fn everything(explainer: &Explainer<'_>) -> Answer {
     let nodes = explainer.all_nodes().map(|node| explainer.node(node));
     let nodes: Vec<_> = nodes.filter(|node| !node.usable || !node.actions.is_empty()).collect();
-    let resources = explainer.top().map(|id| explainer.resource(id, None));
-    let resources: Vec<_> = resources
-        .filter(|resource| {
-            let idle = resource.changes.is_empty() && resource.actions.is_empty();
-            !idle || resource.placed.is_empty()
-        })
-        .collect();
+    let resources: Vec<_> = explainer.unsettled().collect();
     Answer {
         // Where nothing happens, the problems say enough.
         text: happening(&nodes, &resources),

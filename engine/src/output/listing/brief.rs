@@ -56,6 +56,6 @@ impl View<'_> {
     /// Counts the resources that run on a node, by agent.
     pub(super) fn count_running(&self, listing: &mut Listing, node: NodeId) {
         let options = DisplayOptions { inactive: false, no_nodes: true, ..self.options };
-        View { options, ..*self }.count_resources(listing, &self.counted_on(node));
+        View { options, ..self.clone() }.count_resources(listing, &self.counted_on(node));
     }
 }

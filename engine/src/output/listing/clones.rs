@@ -43,7 +43,7 @@ impl View<'_> {
         }
         listing.begin(self.clone_title(id, clone));
         // All of an instance is shown if the instance is.
-        let whole = View { only_resources: None, ..*self };
+        let whole = View { only_resources: None, ..self.clone() };
         for instance in alone {
             whole.write_resource(listing, instance);
         }

@@ -1,5 +1,6 @@
 //! Fail counts and failed operations.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use super::View;
@@ -222,12 +223,17 @@ impl View<'_> {
 
     /// The resource with this id, or this name in the history.
     pub(super) fn named(&self, name: &str) -> Option<ResourceId> {
-        let mut resources = self.state.resources.enumerate();
-        let found = resources.find(|(id, resource)| {
-            resource.id == name
-                || self.state.resource_states[*id].history_id.as_deref() == Some(name)
+        let names = self.names.get_or_init(|| {
+            let mut names = BTreeMap::new();
+            for (id, resource) in self.state.resources.enumerate() {
+                let in_history = self.state.resource_states[id].history_id.as_deref();
+                for name in in_history.into_iter().chain([resource.id.as_str()]) {
+                    names.entry(name.to_owned()).or_insert(id);
+                }
+            }
+            names
         });
-        found.map(|(id, _)| id)
+        names.get(name).copied()
     }
 
     pub(super) fn time_text(&self, seconds: i64) -> String {

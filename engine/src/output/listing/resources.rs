@@ -76,7 +76,7 @@ impl View<'_> {
     /// Lists the resources that run on a node, without the node's name.
     pub(super) fn list_running(&self, listing: &mut Listing, node: NodeId) {
         let options = DisplayOptions { no_nodes: true, ..self.options };
-        let here = View { options, ..*self };
+        let here = View { options, ..self.clone() };
         if self.options.brief {
             return here.count_running(listing, node);
         }
@@ -301,7 +301,7 @@ impl View<'_> {
         if self.options.brief {
             // A group always shows the total.
             let options = DisplayOptions { inactive: true, ..self.options };
-            View { options, ..*self }.count_resources(listing, &counted);
+            View { options, ..self.clone() }.count_resources(listing, &counted);
             listing.end();
             return true;
         }
@@ -385,7 +385,7 @@ impl View<'_> {
         }
         listing.deeper(true);
         let options = DisplayOptions { detail: true, ..self.options };
-        let detailed = View { options, ..*self };
+        let detailed = View { options, ..self.clone() };
         for &part in parts {
             detailed.write_resource(listing, part);
         }

@@ -288,7 +288,7 @@ impl View<'_> {
         }
         if self.options.by_node {
             let options = DisplayOptions { no_nodes: true, ..self.options };
-            let here = View { options, ..*self };
+            let here = View { options, ..self.clone() };
             for &resource in &state.running {
                 here.resource_xml(out, e, resource);
             }
@@ -402,7 +402,7 @@ impl View<'_> {
         }
         self.describe(out, e, id);
         // All of an instance is shown if the instance is.
-        let whole = View { only_resources: None, ..*self };
+        let whole = View { only_resources: None, ..self.clone() };
         for instance in shown {
             whole.resource_xml(out, e, instance);
         }

@@ -126,11 +126,18 @@ fn resources_with(cib: &Document, mut activities: Activities) -> Vec<Resource> {
     let resources = configuration.and_then(|configuration| cib.child(configuration, "resources"));
     let elements = resources.into_iter().flat_map(|e| cib.descendants(e));
     let primitives = elements.filter(|e| cib.name(*e) == "primitive");
+    // Looking up the option of a group passes all of its members.
+    let mut options = BTreeMap::new();
     let described = primitives.filter_map(|primitive| {
         let id = cib.id(primitive)?.to_owned();
         let with_parents = std::iter::successors(Some(primitive), |e| edit::parent(cib, *e));
         let with_parents: Vec<_> = with_parents.collect();
-        let option = |name| with_parents.iter().find_map(|e| meta::get(cib, *e, name));
+        let mut option = |name| {
+            let of_parent = |e: &ElementId| {
+                *options.entry((*e, name)).or_insert_with(|| meta::get(cib, *e, name))
+            };
+            meta::get(cib, primitive, name).or_else(|| with_parents[1..].iter().find_map(of_parent))
+        };
         Some(Resource {
             agent: agent(cib, primitive),
             active: activities.remove(&id).unwrap_or_default(),
@@ -154,7 +161,7 @@ fn parent(cib: &Document, element: ElementId) -> Option<Parent> {
 }
 
 /// Where resources run, by the ids of primitives; instances of a clone are combined.
-type Activities = BTreeMap<String, Vec<Activity>>;
+pub(crate) type Activities = BTreeMap<String, Vec<Activity>>;
 
 fn activities(state: &State) -> Activities {
     let mut found = Activities::new();

@@ -172,8 +172,7 @@ fn explained(cib: &Document, now: Timestamp, about: &About) -> Result<String, St
         (None, Some(node)) => Ok(explainer.node(node).text()),
         (None, None) => {
             let nodes = explainer.all_nodes().map(|node| explainer.node(node));
-            let resources = explainer.top().map(|id| explainer.resource(id, None));
-            Ok(happening(&Vec::from_iter(nodes), &Vec::from_iter(resources)))
+            Ok(happening(&Vec::from_iter(nodes), &Vec::from_iter(explainer.unsettled())))
         }
     }
 }

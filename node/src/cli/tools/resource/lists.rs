@@ -1,9 +1,10 @@
 //! Lists resources with their nodes, operations and constraints.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::Cluster;
 use lockstep_engine::config::{self, ResolveError, Variant};
+use lockstep_engine::id::ResourceId;
 use lockstep_engine::listing::{self, Asked, Look, Page, Section, page_text, page_xml};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::schema;
@@ -15,7 +16,7 @@ use crate::base::clock::{self, Clock};
 use crate::base::exit::Exit;
 use crate::cli::explain;
 use crate::cli::live::Live;
-use crate::model::cluster::view::{self, Role};
+use crate::model::cluster::view::{self, Activities, Role};
 use crate::model::edit;
 
 #[derive(Debug, clap::Args)]
@@ -192,22 +193,28 @@ fn constraints(all: &super::Args, answer: &mut Answer) -> Outcome {
 fn why(all: &super::Args, answer: &mut Answer) -> Outcome {
     let cib = cib(all)?;
     let cluster = Cluster::read(&cib, Live::now()).map_err(unreadable)?;
-    let asked: Vec<String> = match &all.resource {
-        Some(id) => vec![id.clone()],
+    let asked: Vec<(&str, ElementId)> = match &all.resource {
+        Some(id) => vec![(id, find(&cib, id)?)],
         None => {
             let resources = edit::section(&cib, "resources");
             let all = resources.into_iter().flat_map(|e| cib.children(e));
             let all = all.filter(|e| edit::is_resource(&cib, *e));
-            all.filter_map(|e| cib.id(e).map(str::to_owned)).collect()
+            all.filter_map(|e| Some((cib.id(e)?, e))).collect()
         }
     };
+    let activities = activities(&cib);
+    let mut by_name = BTreeMap::new();
+    for (id, resource) in cluster.state.resources.enumerate() {
+        by_name.entry(resource.id.as_str()).or_insert(id);
+        by_name.entry(resource.config_id.as_str()).or_insert(id);
+    }
     let mut told = Vec::new();
-    for id in asked {
-        let nodes = running(&cib, find(&cib, &id)?);
+    for (id, element) in asked {
+        let nodes = running(&cib, element, &activities);
         let is_there = |node: &String| nodes.iter().any(|(found, _)| found == node);
         let runs = all.node.as_ref().map_or(!nodes.is_empty(), is_there);
-        let check = Check::of(&cluster, &id, all.node.as_deref());
-        told.push((id, runs, check));
+        let check = by_name.get(id).map(|found| Check::of(&cluster, *found, all.node.as_deref()));
+        told.push((id.to_owned(), runs, check.unwrap_or_default()));
     }
     let on = all.node.as_ref();
     let on = on.map_or_else(String::new, |node| format!(" on host {node}"));
@@ -230,17 +237,13 @@ fn why(all: &super::Args, answer: &mut Answer) -> Outcome {
 }
 
 /// What keeps a resource from running, or from being managed, as Pacemaker tells it to programs.
+#[derive(Default)]
 struct Check(Vec<(&'static str, String)>);
 
 impl Check {
-    fn of(cluster: &Cluster, id: &str, node: Option<&str>) -> Self {
+    fn of(cluster: &Cluster, resource: ResourceId, node: Option<&str>) -> Self {
         let state = &cluster.state;
-        let mut all = state.resources.enumerate();
-        let found = all.find(|(_, resource)| resource.id == id || resource.config_id == id);
-        let Some((resource, configured)) = found else {
-            return Self(Vec::new());
-        };
-        let observed = &state.resource_states[resource];
+        let (configured, observed) = (&state.resources[resource], &state.resource_states[resource]);
         let mut check = Vec::new();
         let role =
             configured.meta_text.get("target-role").and_then(|text| config::Role::parse(text));
@@ -297,14 +300,12 @@ fn reasons(answer: &mut Answer, all: &super::Args, told: &[(String, bool, Check)
 
 /// Nodes on which primitives of a resource run, and in which roles; each once, also if all members
 /// of a group are there.
-fn running(cib: &Document, resource: ElementId) -> Vec<(String, Role)> {
-    let inside = edit::primitives(cib, resource);
-    let found = view::resources_at(cib, Live::now()).into_iter();
-    let mine = found.filter(|found| inside.contains(found.id.as_str()));
-    let active = mine.flat_map(|resource| resource.active);
+fn running(cib: &Document, resource: ElementId, activities: &Activities) -> Vec<(String, Role)> {
+    let inside = cib.subtree(resource).filter(|e| cib.name(*e) == "primitive");
+    let active = inside.filter_map(|e| activities.get(cib.id(e)?)).flatten();
     let active = active.filter(|active| active.role != Role::Stopped);
     let mut nodes = Vec::new();
-    for found in active.map(|active| (active.node, active.role)) {
+    for found in active.map(|active| (active.node.clone(), active.role)) {
         if !nodes.contains(&found) {
             nodes.push(found);
         }
@@ -312,11 +313,15 @@ fn running(cib: &Document, resource: ElementId) -> Vec<(String, Role)> {
     nodes
 }
 
+fn activities(cib: &Document) -> Activities {
+    view::resources_at(cib, Live::now()).into_iter().map(|one| (one.id, one.active)).collect()
+}
+
 /// Prints the nodes on which the primitives of a resource run.
 fn locate(all: &super::Args, answer: &mut Answer) -> Outcome {
     let (cib, id) = (cib(all)?, all.id()?);
     let resource = find(&cib, id)?;
-    let mut nodes = running(&cib, resource);
+    let mut nodes = running(&cib, resource, &activities(&cib));
     if id.contains(':') {
         let cluster = Cluster::read(&cib, Live::now()).map_err(unreadable)?;
         nodes.retain(|(node, _)| is_instance_on(&cluster, id, node));
