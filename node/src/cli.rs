@@ -7,11 +7,14 @@ mod cluster;
 mod config;
 mod confirm;
 mod constraint;
+mod date;
 mod demo;
 mod drill;
 mod executor;
 mod explain;
 mod fence;
+#[cfg(fuzzing)]
+pub mod fuzzing;
 mod goal;
 mod history;
 mod incident;
@@ -39,6 +42,7 @@ mod tools;
 mod unit;
 mod verify;
 
+use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -263,7 +267,7 @@ fn runtime(threads: usize) -> Result<tokio::runtime::Runtime, Failure> {
 /// Describes what is wrong. A request for help is returned as an error, too.
 pub fn check<A>(arguments: impl IntoIterator<Item = A>) -> Result<(), clap::Error>
 where
-    A: Into<std::ffi::OsString> + Clone,
+    A: Into<OsString> + Clone,
 {
     Cli::try_parse_from(arguments).map(drop)
 }
@@ -275,7 +279,24 @@ pub fn main() -> ExitCode {
 
 /// Like [`main`], but controllers plan with this policy. Tests of whole clusters wrap the engine.
 pub fn main_with(policy: Arc<dyn Policy>) -> ExitCode {
-    let arguments: Vec<_> = std::env::args_os().collect();
+    run(std::env::args_os().collect(), policy)
+}
+
+/// Refuses an argument that the configuration could only store in a changed form. Values may be secret, so it is not
+/// quoted.
+fn only_text(arguments: &[OsString]) -> Outcome {
+    let is_storable =
+        |c| matches!(c, '\t' | '\n' | '\r') || c >= ' ' && !matches!(c, '\u{FFFE}' | '\u{FFFF}');
+    let Some(at) = arguments.iter().position(|one| !one.to_string_lossy().chars().all(is_storable))
+    else {
+        return Ok(());
+    };
+    let message =
+        format!("argument {at} has a control character, which the configuration cannot store");
+    Err(Failure::new(Exit::Usage, message))
+}
+
+fn run(arguments: Vec<OsString>, policy: Arc<dyn Policy>) -> ExitCode {
     if let Some(ended) = tools::run_as(&arguments) {
         return ended;
     }
@@ -294,6 +315,10 @@ pub fn main_with(policy: Arc<dyn Policy>) -> ExitCode {
             }
         }
     };
+    if let Err(Failure { exit, message }) = only_text(&arguments) {
+        output::remark(&message);
+        return exit.into();
+    }
     let outcome = match command {
         Command::Demo(arguments) => demo::run(arguments),
         Command::Cluster(arguments) => cluster::run(arguments),

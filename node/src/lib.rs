@@ -17,6 +17,7 @@
 
 /// Small types and functions that know nothing about clusters.
 mod base {
+    pub(crate) mod bounded;
     pub mod clock;
     pub mod codec;
     pub mod exit;

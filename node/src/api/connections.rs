@@ -18,9 +18,10 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
+use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tokio::task::AbortHandle;
-use tokio::time::{Instant, Sleep, sleep};
+use tokio::time::{Instant, Sleep, sleep, timeout};
 use tower_service::Service;
 
 /// Number of connections to one listener, unless it has its own limit.
@@ -58,10 +59,11 @@ pub(crate) fn limit_writes(stream: &TcpStream) {
     let _ = rustix::net::sockopt::set_tcp_user_timeout(stream, limit);
 }
 
-/// Answers requests forever. `admit` decides on each new connection, and may take its time.
+/// Answers requests forever, on these `threads`. `admit` decides on each new connection, and may take its time.
 pub(crate) async fn serve<L, A, F, S, E>(
     mut listener: L,
     max_connections: usize,
+    threads: Handle,
     routes: Router,
     mut admit: A,
 ) where
@@ -82,12 +84,14 @@ pub(crate) async fn serve<L, A, F, S, E>(
             }
             connections.close_one();
             // A closed connection gives its place back a moment later.
-            sleep(RETRY).await;
+            if let Ok(Ok(place)) = timeout(RETRY, places.clone().acquire_owned()).await {
+                break place;
+            }
         };
         let requests = Arc::new(());
         let (admitted, waiting) = (admit(io, address), requests.clone());
         let routes = routes.clone();
-        let task = tokio::spawn(async move {
+        let task = threads.spawn(async move {
             if let Some(Admitted { stream, client, kept }) = admitted.await {
                 serve_one(stream, client, routes, waiting).await;
                 drop(kept);

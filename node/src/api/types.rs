@@ -30,6 +30,8 @@ pub use removal::*;
 pub(crate) const BEHIND: &str = "lockstep-behind";
 /// The header that says since when, in seconds since the epoch.
 pub(crate) const BEHIND_SINCE: &str = "lockstep-behind-since";
+/// Header of an answer whose request had unknown parameters or fields: their names.
+pub(crate) const IGNORED: &str = "lockstep-ignored";
 
 /// The state of other nodes while this controller has no contact with a leader.
 pub(crate) const UNKNOWN: &str = "unknown";

@@ -9,9 +9,18 @@ use tempfile::TempDir;
 
 /// Writes a file. A new one is for its owner alone; one that exists keeps its permissions.
 pub(crate) fn write(path: &Path, contents: impl AsRef<[u8]>) -> io::Result<()> {
+    options().create(true).truncate(true).open(path)?.write_all(contents.as_ref())
+}
+
+/// Writes a file that must not exist yet, for its owner alone.
+pub(crate) fn write_new(path: &Path, contents: &[u8]) -> io::Result<()> {
+    options().create_new(true).open(path)?.write_all(contents)
+}
+
+fn options() -> OpenOptions {
     let mut options = OpenOptions::new();
-    options.write(true).create(true).truncate(true).mode(0o600);
-    options.open(path)?.write_all(contents.as_ref())
+    options.write(true).mode(0o600);
+    options
 }
 
 /// A temporary folder that only its owner may enter, for files that other programs write.

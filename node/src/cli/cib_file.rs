@@ -73,6 +73,17 @@ pub(super) fn read(source: &Source) -> Result<Document, Unreadable> {
         .map_err(|error| Unreadable::NotXml { name: source.to_string(), error })
 }
 
+/// Refuses a document of another kind, of which a command would show an empty cluster.
+pub(super) fn only_cib(document: Document, path: &Path) -> Result<Document, Failure> {
+    match document.name(document.root()) {
+        "cib" => Ok(document),
+        root => {
+            let (path, what) = (path.display(), "this is not a CIB: its root element is");
+            Err(Failure::new(Exit::BadData, format!("{path}: error: {what} <{root}>, not <cib>")))
+        }
+    }
+}
+
 /// The XML of a source, in UTF-8.
 pub(super) fn bytes(source: &Source) -> io::Result<Vec<u8>> {
     let bytes = match source {

@@ -1,8 +1,6 @@
 //! `lockstep incident`: saves the plans around an event as a file, and replays it.
 
-use std::fs::{File, OpenOptions};
-use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use lockstep_engine::parse::Document;
@@ -19,6 +17,7 @@ use crate::api::client::Client;
 use crate::api::types::{PlannedGraph, SavedPlanText};
 use crate::base::clock;
 use crate::base::exit::Exit;
+use crate::base::private;
 use crate::host::agent::secrets::stored_values;
 use crate::model::edit;
 
@@ -170,12 +169,7 @@ fn save(SaveArgs { plan, name, within, file_only, target }: &SaveArgs) -> Outcom
     }
     let path = format!("{name}.incident");
     let written = incident.to_bytes().and_then(|bytes| {
-        OpenOptions::new()
-            .write(true)
-            .create_new(true)
-            .mode(0o600)
-            .open(&path)?
-            .write_all(&bytes)?;
+        private::write_new(Path::new(&path), &bytes)?;
         Ok(bytes.len().div_ceil(1000))
     });
     let size =

@@ -9,7 +9,7 @@ use lockstep_engine::listing::answer_to_program;
 use lockstep_engine::parse::Document;
 use lockstep_engine::schema;
 use lockstep_engine::simulate::{self, Injections, Settings, SimulateError};
-use lockstep_engine::time::{Date, Timestamp};
+use lockstep_engine::time::Timestamp;
 
 use super::cib_file::{self, Source, Unreadable};
 use super::live::Live;
@@ -199,7 +199,7 @@ fn execute(args: &Args) -> Outcome {
         None => read(args.xml_file.as_deref())?,
     };
     let settings = settings(args);
-    let now = effective_time(args.set_datetime.as_deref(), &cib);
+    let now = effective_time(args.set_datetime.as_deref(), &cib)?;
     let result = simulate::run(&mut cib, now, &settings).map_err(|error| {
         let code = match error {
             SimulateError::Config(_) => Exit::Config,
@@ -323,12 +323,15 @@ fn settings(args: &Args) -> Settings {
 
 /// The time given by `-t`, otherwise the time at which the input was saved, otherwise the current
 /// time.
-pub(super) fn effective_time(date: Option<&str>, cib: &Document) -> Timestamp {
+pub(super) fn effective_time(asked: Option<&str>, cib: &Document) -> Result<Timestamp, Failure> {
     let now = Clock::start().local();
-    let asked = date.and_then(|text| Date::parse(text, now).ok());
-    if let Some(date) = asked {
-        return date.timestamp();
-    }
-    let saved = simulate::execution_date(cib).filter(|_| date.is_none());
-    saved.map_or(now, clock::local)
+    let Some(text) = asked else {
+        return Ok(simulate::execution_date(cib).map_or(now, clock::local));
+    };
+    super::date::parse(text, now).map(|date| date.timestamp()).map_err(|error| {
+        Failure::new(
+            Exit::Usage,
+            format!("'{text}' is not a time such as '2030-01-31 12:00': {error}"),
+        )
+    })
 }

@@ -70,7 +70,7 @@ use std::io::Write;
 use std::path::Path;
 use std::process::ExitCode;
 
-use super::{Failure, Outcome, remoted};
+use super::{Failure, Outcome, only_text, remoted};
 use crate::base::exit::Exit;
 use answer::Answer;
 use call::parse;
@@ -128,11 +128,22 @@ pub(super) fn run_as(arguments: &[OsString]) -> Option<ExitCode> {
     Some(call(name, *tool, arguments.to_vec()).into())
 }
 
+/// Parses the arguments of a tool without running it. Returns the refusal, if there is one.
+#[cfg(fuzzing)]
+pub fn refusal_of_tool(name: &str, words: &[String]) -> Option<(Exit, String)> {
+    let (_, tool) = TABLE.iter().find(|(tool, _)| *tool == name)?;
+    let arguments = std::iter::once(call::ONLY_PARSE.into()).chain(words.iter().map(Into::into));
+    let Failure { exit, message } = tool(arguments.collect(), &mut Answer::default()).err()?;
+    (exit != Exit::Ok).then_some((exit, message))
+}
+
 /// Runs a tool, and prints its answer.
 fn call(name: &str, tool: Tool, arguments: Vec<OsString>) -> Exit {
     match Answer::of(name, &arguments) {
         Ok(mut answer) => {
-            let ended = tool(arguments, &mut answer);
+            // `cibsecret` keeps its values in files.
+            let checked = if name == "cibsecret" { Ok(()) } else { only_text(&arguments) };
+            let ended = checked.and_then(|()| tool(arguments, &mut answer));
             answer.finish(name, ended)
         }
         Err(failure) => Answer::default().finish(name, Err(failure)),

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::bounded;
 use crate::base::exit::Exit;
 pub use crate::base::timers::Timers;
 
@@ -107,6 +108,13 @@ impl Default for AgentSettings {
     }
 }
 
+/// Whether a machine may choose this name for its node. Agents paste the names of nodes into commands and queries.
+pub(crate) fn is_host_name(text: &str) -> bool {
+    is_name(text)
+        && !text.starts_with('-')
+        && text.chars().all(|c| c.is_alphanumeric() || matches!(c, '-' | '_' | '.'))
+}
+
 /// Whether a text can be the name of a cluster or of a node.
 pub fn is_name(text: &str) -> bool {
     !text.is_empty()
@@ -153,7 +161,7 @@ impl ConfigError {
 impl Config {
     /// Reads a file.
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
-        let text = std::fs::read_to_string(path)
+        let text = bounded::text(path)
             .map_err(|error| ConfigError::Read { path: path.to_owned(), error })?;
         Self::parse(&text, path)
     }

@@ -43,6 +43,8 @@ mod stall;
 
 pub use core::{Effects, Executor, Identity, Input, Orphan, RunId, StartRun};
 pub use journal::Record;
+#[cfg(fuzzing)]
+pub use keeper::cut_off;
 
 // Programs look for these here.
 pub use crate::model::orders::{

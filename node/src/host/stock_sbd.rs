@@ -29,7 +29,7 @@ impl Settings {
         Self::of(&Sysconfig::of_sbd())
     }
 
-    fn of(sysconfig: &Sysconfig) -> Self {
+    pub(crate) fn of(sysconfig: &Sysconfig) -> Self {
         let value = |name| sysconfig.value(name);
         Self {
             paths: split_paths(value("SBD_DEVICE").unwrap_or_default()),

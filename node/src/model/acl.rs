@@ -4,6 +4,7 @@
 //! a role covers the elements that an XPath selects and everything inside them, unless another permission overrides it.
 //! [`Rights`] are a function of documents. The API ([`crate::server::http`]) and the tools that work on files apply them.
 
+mod commands;
 #[cfg(test)]
 mod tests;
 
@@ -122,12 +123,14 @@ impl Rights {
     /// Whether the user may read the whole document.
     #[must_use]
     pub fn see_all(&self, cib: &Document) -> bool {
-        let access = self.access(cib);
-        !access.is_empty() && access.values().all(|access| access.read)
+        self.selected(cib).is_some_and(|own| {
+            own.contains_key(&cib.root())
+                && own.values().all(|kinds| !kinds.contains(&AccessKind::Deny))
+        })
     }
 
     /// Whether the user has any permission to write.
-    pub(crate) fn write_anything(&self) -> bool {
+    fn write_anything(&self) -> bool {
         self.permissions.iter().any(|permission| permission.kind == AccessKind::Write)
     }
 
@@ -144,21 +147,21 @@ impl Rights {
     /// descendant keeps only its id.
     #[must_use]
     pub fn view(&self, cib: &Document) -> Option<Document> {
-        let access = self.access(cib);
+        let access = self.by_index(cib)?;
         let mut view = cib.clone();
-        let mut shown: BTreeSet<ElementId> = BTreeSet::new();
+        let mut holds_shown = vec![false; cib.element_count()];
         let all: Vec<ElementId> = cib.subtree(cib.root()).collect();
         // Elements come before those within them: so go backwards.
         for e in all.into_iter().rev() {
-            let may_read = access.get(&e).is_some_and(|access| access.read);
-            if !may_read && !shown.contains(&e) {
+            let may_read = access[e.index()].read;
+            if !may_read && !holds_shown[e.index()] {
                 if e == cib.root() {
                     return None;
                 }
                 view.remove(e);
                 continue;
             }
-            shown.extend(cib.parent(e));
+            holds_shown[cib.parent(e).unwrap_or(e).index()] = true;
             if !may_read {
                 let names = cib.attrs_by(e).map(|(name, _)| name);
                 let hidden: Vec<_> = names.filter(|name| cib.name_text(*name) != "id").collect();
@@ -297,6 +300,14 @@ impl Rights {
     /// it.
     #[must_use]
     pub fn access(&self, cib: &Document) -> BTreeMap<ElementId, Access> {
+        let Some(all) = self.by_index(cib) else {
+            return BTreeMap::new();
+        };
+        cib.subtree(cib.root()).map(|e| (e, all[e.index()])).collect()
+    }
+
+    /// The elements that permissions name. `None` hides the whole document.
+    fn selected(&self, cib: &Document) -> Option<BTreeMap<ElementId, BTreeSet<AccessKind>>> {
         let mut own: BTreeMap<ElementId, BTreeSet<AccessKind>> = BTreeMap::new();
         for Permission { kind, path } in &self.permissions {
             match select(cib, path) {
@@ -306,16 +317,21 @@ impl Rights {
                     }
                 }
                 // It is unknown which elements this permission hides, so hide all of them.
-                Err(_) if *kind == AccessKind::Deny => return BTreeMap::new(),
+                Err(_) if *kind == AccessKind::Deny => return None,
                 Err(_) => {}
             }
         }
-        let mut all: BTreeMap<ElementId, Access> = BTreeMap::new();
+        Some(own)
+    }
+
+    /// The access to each element, at the element's index.
+    fn by_index(&self, cib: &Document) -> Option<Vec<Access>> {
+        let own = self.selected(cib)?;
+        let mut all = vec![Access::default(); cib.element_count()];
         for e in cib.subtree(cib.root()) {
-            let above = cib.parent(e).and_then(|parent| all.get(&parent));
-            let above = above.copied().unwrap_or_default();
+            let above = cib.parent(e).map(|parent| all[parent.index()]).unwrap_or_default();
             let has = |kind| own.get(&e).is_some_and(|kinds| kinds.contains(&kind));
-            let access = if has(AccessKind::Deny) {
+            all[e.index()] = if has(AccessKind::Deny) {
                 Access::default()
             } else {
                 Access {
@@ -323,9 +339,8 @@ impl Rights {
                     write: above.write || has(AccessKind::Write),
                 }
             };
-            all.insert(e, access);
         }
-        all
+        Some(all)
     }
 }
 

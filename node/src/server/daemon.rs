@@ -4,7 +4,7 @@
 
 mod admissions;
 pub mod copies;
-mod identity;
+pub(crate) mod identity;
 mod leave;
 mod listener;
 mod network;

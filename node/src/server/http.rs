@@ -8,6 +8,8 @@
 //! Each handler describes its request in an attribute, from which both its route and the OpenAPI
 //! document (`docs/openapi.json`) are made.
 //!
+//! Requests have threads of their own ([`threads`]), and those of other users than root take [`turns`].
+//!
 //! Requests from other machines need a session ([`login`]).
 //!
 //! An answer reflects everything that was committed when the request arrived. If a controller
@@ -23,9 +25,11 @@ mod behalf;
 mod caller;
 mod change;
 mod checks;
+mod configuration;
 mod description;
 mod drill;
 mod fence;
+mod guard;
 mod history;
 mod links;
 mod login;
@@ -39,14 +43,17 @@ mod quorum;
 mod restricted;
 mod server;
 mod stream;
+mod threads;
 mod trial;
+mod turns;
+mod unknown;
 
 pub use agents::answer;
 pub(crate) use agents::answer_node;
 pub(crate) use checks::Checks;
 pub(crate) use history::described;
 pub use login::Login;
-pub use metrics::serve_metrics;
+pub use metrics::{metrics_of, serve_metrics};
 pub(crate) use server::{MAX_CIB, told};
 pub use server::{serve, serve_with_page};
 pub(crate) use trial::happening;

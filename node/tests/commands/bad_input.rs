@@ -328,3 +328,19 @@ fn a_demo_of_something_that_is_no_cluster_says_so() {
     let full = Path::to_str(folder.path()).unwrap();
     expect(&lockstep(&["demo", "--check", "--dir", full]), 108, &["not empty"]);
 }
+
+#[test]
+fn an_endless_file_is_refused_with_the_limit() {
+    expect(&lockstep(&["node", "--config", "/dev/zero"]), 66, &["1 MiB"]);
+    expect(&lockstep(&["demo", "--cib", "/dev/zero"]), 66, &["320 MiB"]);
+    expect(&lockstep(&["config", "verify", "/dev/zero"]), 65, &["320 MiB"]);
+}
+
+#[test]
+fn a_damaged_key_of_the_authority_is_named_at_the_start() {
+    let node = Node::new();
+    std::fs::write(node.data().join("tls/authority.key"), "").unwrap();
+    // A port in use ends the start after the keys were read.
+    let _taken = TcpListener::bind(node.api()).unwrap();
+    expect(&node.run(), 71, &["can neither admit machines", "authority.key"]);
+}

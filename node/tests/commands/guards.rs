@@ -35,10 +35,16 @@ fn a_misspelt_field_does_not_widen_a_request() {
         ("/v1/ticket", r#"{"ticket":"t","change":"attribute","name":"a","valeu":"2"}"#, "400"),
         ("/v1/ticket", r#"{"ticket":"t","change":"attribute","name":"a"}"#, "200"),
         ("/v1/config?expect=0.1", SHOP, "400"),
+        ("/v1/cleanup?resource=web", "{}", "400"),
+        ("/v1/fence", r#"{"node":"n2","acton":"off"}"#, "400"),
+        ("/v1/members/remove?who=n2&stoped=true", "", "400"),
+        ("/v1/members/transfer?too=n2", "", "400"),
     ] {
         let mut answer = String::new();
         send(&cluster, "POST", path, body).read_to_string(&mut answer).unwrap();
         assert_eq!(answer.split(' ').nth(1), Some(code), "{path} {body}: {answer}");
+        let is_named = answer.contains("lockstep-ignored: ");
+        assert_eq!(is_named, code == "400" || body.contains("why"), "{path} {body}: {answer}");
     }
 }
 
@@ -96,4 +102,37 @@ fn a_request_that_is_too_large_is_told_the_limit() {
     let mut answer = String::new();
     send(&cluster, "POST", "/v1/config", &large).read_to_string(&mut answer).unwrap();
     assert!(answer.contains(r#"{"problem":"the request is larger than 15 MiB"#), "{answer}");
+}
+
+#[test]
+fn tools_refuse_nonsense_and_leave_their_file_as_it_was() {
+    let cluster = TestCluster::shop();
+    cluster.ok("cibadmin -Q | tee cib.xml > before.xml; echo '<html/>' > page.xml");
+    for (line, code, says) in [
+        ("CIB_file=page.xml crm_mon -1", 65, "not a CIB"),
+        ("CIB_file=page.xml cibadmin -Q", 65, "not a CIB"),
+        ("lockstep config diff page.xml cib.xml", 65, "not a CIB"),
+        ("iso8601 -d 99999999999-01-01", 2, "99999999999"),
+        ("crm_simulate -x cib.xml -t 0000-00-00", 64, "is not a time"),
+        ("crm_attribute -n '' -v 1", 64, "empty"),
+        ("crm_resource -r db -p '' -v 1", 64, "name"),
+        ("crm_attribute -n note -v 'a\x01b'", 64, "control character"),
+        ("crm_resource -r db -p note -v 'a\x01b'", 64, "control character"),
+        ("crm_ticket -t site -S note -v 'a\x01b'", 64, "control character"),
+    ] {
+        cluster.ends(&format!("export CIB_file=cib.xml; {line}"), code, says);
+    }
+    cluster.ok("cmp before.xml cib.xml");
+}
+
+#[test]
+fn an_odd_name_of_a_node_is_quoted_in_commands_and_pictures() {
+    let cluster = TestCluster::shop();
+    let odd = cluster.ok("cibadmin -Q").replace(r#""n1""#, r#""w$(id)&quot;""#);
+    std::fs::write(cluster.path("odd.xml"), odd).unwrap();
+    cluster.ok(
+        r#"export CIB_file=odd.xml; lockstep node standby 'w$(id)"' && lockstep node standby n2"#,
+    );
+    cluster.prints("lockstep explain -x odd.xml db", r#"lockstep node online 'w$(id)"'"#);
+    cluster.prints("lockstep simulate -x odd.xml -RQ -D plan.dot; cat plan.dot", r#"w$(id)\"""#);
 }

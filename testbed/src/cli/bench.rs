@@ -1,10 +1,15 @@
 //! `bench`: benchmarks.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
+use lockstep_engine::parse::{Document, Limits};
+use lockstep_engine::time::Timestamp;
+use lockstep_node::assessment::Assessment;
+use lockstep_node::clock::Clock;
+use lockstep_node::http::metrics_of;
 use lockstep_testbed::bench::engine::{self, BenchSettings};
 use lockstep_testbed::bench::families;
 use lockstep_testbed::bench::live::{self, LiveSettings, Size};
@@ -25,6 +30,14 @@ enum What {
     Engine(EngineArgs),
     Family(FamilyArgs),
     Live(LiveArgs),
+    /// Compute a controller's metrics for a CIB, so that the work can be counted
+    Metrics {
+        cib: PathBuf,
+    },
+    /// Compute a controller's status for a CIB, so that the work can be counted
+    Status {
+        cib: PathBuf,
+    },
 }
 
 /// Measure the engine beside Pacemaker's scheduler, as whole processes
@@ -88,6 +101,10 @@ pub(crate) fn run(args: Args) -> io::Result<ExitCode> {
         What::Cluster(args) => return bench_cluster::run(&args),
         What::Engine(args) => args,
         What::Family(args) => return print_family(&args),
+        What::Metrics { cib } => return print_report(&cib, metrics_of),
+        What::Status { cib } => {
+            return print_report(&cib, |cib, now| format!("{:?}", Assessment::of_cib(cib, now)));
+        }
         What::Live(LiveArgs { sizes, pacemaker, program, dir, rest, silence_ms }) => {
             let settings = LiveSettings {
                 sizes,
@@ -119,5 +136,12 @@ fn print_family(args: &FamilyArgs) -> io::Result<ExitCode> {
         return Ok(ExitCode::FAILURE);
     };
     print!("{}", (family.make)(args.size));
+    Ok(ExitCode::SUCCESS)
+}
+
+fn print_report(file: &Path, report: fn(&Document, Timestamp) -> String) -> io::Result<ExitCode> {
+    let cib =
+        Document::parse(&std::fs::read(file)?, &Limits::default()).map_err(io::Error::other)?;
+    say!("{}", report(&cib, Clock::start().local()));
     Ok(ExitCode::SUCCESS)
 }

@@ -78,6 +78,7 @@ const NODE: Layers = &[
     ("base/text", "pieces of sentences"),
     ("base/moment", "the time as an input"),
     ("base/clock", "the clock of the shells"),
+    ("base/bounded", "reading files up to a limit"),
     ("base/private", "files that may contain passwords"),
     ("base/lock", "one process a folder"),
     ("base/timers", "how soon failures are noticed"),

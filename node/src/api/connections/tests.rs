@@ -11,7 +11,7 @@ async fn served(max_connections: usize) -> impl AsyncFn() -> TcpStream {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let address = listener.local_addr().expect("it is bound");
     let routes = Router::new().route("/", post(async |body: String| body));
-    tokio::spawn(serve(listener, max_connections, routes, |stream, _| async {
+    tokio::spawn(serve(listener, max_connections, Handle::current(), routes, |stream, _| async {
         Some(Admitted::over_tcp(stream, ()))
     }));
     async move || TcpStream::connect(address).await.expect("it listens")

@@ -15,6 +15,22 @@ pub(crate) const MAX_NAME: usize = 1024;
 /// Maximum length of values, in characters.
 pub(crate) const MAX_VALUE: usize = 64 << 10;
 
+/// Checks that names and a value can be stored in the CIB.
+pub(crate) fn check_storable(names: &[&str], value: Option<&str>) -> Result<(), String> {
+    let is_visible = |c: char| !c.is_control() && !matches!(c, '\u{FFFE}' | '\u{FFFF}');
+    for name in names {
+        if name.is_empty() || name.chars().count() > MAX_NAME || !name.chars().all(is_visible) {
+            return Err(format!("{name:?} is not a valid name"));
+        }
+    }
+    let value = value.unwrap_or_default();
+    let is_text = |c: char| is_visible(c) || matches!(c, '\t' | '\n' | '\r');
+    if value.chars().count() > MAX_VALUE || !value.chars().all(is_text) {
+        return Err(format!("the value is longer than {MAX_VALUE} characters, or is not text"));
+    }
+    Ok(())
+}
+
 /// A name, for the OpenAPI description.
 #[derive(ToSchema)]
 #[schema(

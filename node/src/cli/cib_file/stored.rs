@@ -53,12 +53,21 @@ impl CibFile {
             cib = rights.merge_all(&before, &cib).map_err(|denied| refused(&denied))?;
         }
         if cib.to_xml() != before.to_xml() {
+            if nameless(&cib) > nameless(&before) {
+                return Err(Failure::new(Exit::Usage, "an attribute or option needs a name"));
+            }
             count(&before, &mut cib);
             conform(&cib)?;
             super::write(&self.path, &cib.to_xml())?;
         }
         Ok(result)
     }
+}
+
+/// The number of name-value pairs with an empty name, which schemas allow.
+fn nameless(cib: &Document) -> usize {
+    let pairs = cib.subtree(cib.root()).filter(|e| cib.name(*e) == "nvpair");
+    pairs.filter(|pair| cib.attr(*pair, "name") == Some("")).count()
 }
 
 fn refused(denied: &Denied) -> Failure {
@@ -69,7 +78,8 @@ fn refused(denied: &Denied) -> Failure {
 fn read(path: &Path) -> Result<Document, Failure> {
     let is_there = path.exists() || path.as_os_str() == "-";
     let exit = if is_there { Exit::BadData } else { Exit::NoSuch };
-    super::read(&super::Source::file(path)).map_err(|error| Failure::new(exit, error))
+    let read = super::read(&super::Source::file(path));
+    super::only_cib(read.map_err(|error| Failure::new(exit, error))?, path)
 }
 
 /// Increases the counters after a change, unless the change itself did.

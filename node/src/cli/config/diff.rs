@@ -6,6 +6,7 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::patch::{self, COUNTERS};
 use lockstep_engine::places;
 
+use super::super::cib_file::only_cib;
 use super::super::live::Live;
 use super::super::revise::{self, revise};
 use super::super::{Failure, Outcome, Target, output};
@@ -14,9 +15,10 @@ use crate::base::exit::Exit;
 use crate::model::cluster::status;
 
 pub(super) fn diff(old: &Path, new: Option<&Path>, status: bool, target: &Target) -> Outcome {
+    let cib = |file| only_cib(document(file)?, file);
     let (mut old, mut new) = match new {
-        Some(new) => (document(old)?, document(new)?),
-        None => (Live::new(target)?.cib()?, document(old)?),
+        Some(new) => (cib(old)?, cib(new)?),
+        None => (Live::new(target)?.cib()?, cib(old)?),
     };
     if !status {
         for cib in [&mut old, &mut new] {

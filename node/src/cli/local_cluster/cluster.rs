@@ -7,6 +7,7 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
 
 use super::LocalClusterError;
+use crate::base::bounded;
 use crate::base::clock::Clock;
 use crate::base::exit::Exit;
 use crate::host::config::Timers;
@@ -21,6 +22,8 @@ pub(super) const FOLDER: &str = "@FOLDER@";
 const CONTROLLERS: usize = 3;
 /// Maximum number of nodes: more would be too many processes for one machine.
 pub const MAX_NODES: usize = 100;
+/// Maximum size of a CIB with its status.
+const MAX_CIB_MIB: u64 = 320;
 /// With more nodes, their processes keep this machine so busy that one may be silent for seconds.
 const BUSY_FROM: usize = 8;
 
@@ -58,7 +61,8 @@ pub fn built_in() -> LocalClusterConfig {
 pub fn from_file(path: &Path) -> Result<LocalClusterConfig, LocalClusterError> {
     let named =
         |exit, text: String| LocalClusterError::new(exit, format!("{}: {text}", path.display()));
-    let bytes = std::fs::read(path).map_err(|error| named(Exit::NoInput, error.to_string()))?;
+    let bytes = bounded::bytes(path, MAX_CIB_MIB)
+        .map_err(|error| named(Exit::NoInput, error.to_string()))?;
     let admitted = policy::admit(&bytes, Clock::start().local()).map_err(|error| {
         let exit = if error.malformed { Exit::BadData } else { Exit::Config };
         let hint = error.hint.as_ref().map(|hint| format!("\n{hint}"));

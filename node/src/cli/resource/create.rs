@@ -60,20 +60,10 @@ pub(in crate::cli) struct CreateArgs {
 /// Parses `NAME=VALUE` arguments.
 pub(in crate::cli) fn pairs(texts: &[String]) -> Result<BTreeMap<String, String>, Failure> {
     let pair = |(at, text): (usize, &String)| match text.split_once('=') {
-        Some((name, _)) if !text.chars().all(is_storable) => {
-            let message =
-                format!("{name:?} has a control character, which the configuration cannot store");
-            Err(Failure::new(Exit::Usage, message))
-        }
         Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
         _ => Err(Failure::new(Exit::Usage, not_a_pair(text, &texts[at + 1..]))),
     };
     texts.iter().enumerate().map(pair).collect()
-}
-
-/// Whether XML allows a character.
-fn is_storable(c: char) -> bool {
-    matches!(c, '\t' | '\n' | '\r') || c >= ' ' && !matches!(c, '\u{FFFE}' | '\u{FFFF}')
 }
 
 /// Says how to write what was typed in the way of another program.

@@ -108,6 +108,9 @@ pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
         (Some(resource), None) => Some(promotion_name(&arguments.place, resource)?),
         (_, name) => name.clone(),
     };
+    if name.as_deref() == Some("") {
+        return Err(Failure::new(Exit::Usage, "--name is empty"));
+    }
     let named =
         match &arguments.pattern {
             Some(pattern) => Named::Matching(Regex::new(pattern).map_err(|error| {

@@ -12,6 +12,9 @@ use crate::base::exit::Exit;
 /// The Pacemaker whose tools these are like.
 pub(super) const PACEMAKER: &str = "3.0.3";
 
+/// The name under which a fuzzer calls a tool that must not act.
+pub(super) const ONLY_PARSE: &str = "only-parse";
+
 /// Options that every tool has.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(super) struct Common {
@@ -52,8 +55,10 @@ pub(super) fn parse<P: Parser>(
         let must = argument.get_num_args().is_none() && !argument.is_positional();
         if takes_one && must { argument.allow_hyphen_values(true) } else { argument }
     });
+    let only_parses = cfg!(fuzzing) && arguments.first().is_some_and(|name| name == ONLY_PARSE);
     let read = command.try_get_matches_from(arguments);
     let error = match read.and_then(|matches| P::from_arg_matches(&matches)) {
+        Ok(_) if only_parses => return Err(Failure::new(Exit::Ok, "")),
         Ok(read) => return Ok(read),
         Err(error) => error,
     };

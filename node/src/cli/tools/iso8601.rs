@@ -4,7 +4,7 @@ use clap::Parser;
 use lockstep_engine::time::{Date, Span, Timestamp};
 
 use super::super::live::Live;
-use super::super::{Failure, Outcome};
+use super::super::{Failure, Outcome, date};
 use super::answer::Answer;
 use super::call::Common;
 use crate::base::exit::Exit;
@@ -112,7 +112,7 @@ fn period(text: &str, now: Timestamp) -> Result<(Date, Date), Failure> {
     let Some((from, to)) = text.split_once('/') else {
         return Err(invalid("period", text, &"it has no slash"));
     };
-    let date = |part| Date::parse(part, now).map_err(|error| invalid("period", text, &error));
+    let date = |part| date::parse(part, now).map_err(|error| invalid("period", text, &error));
     let span = |part| Span::parse(part).map_err(|error| invalid("period", text, &error));
     Ok(match (from.starts_with('P'), to.starts_with('P')) {
         (true, _) => {
@@ -135,7 +135,7 @@ pub(super) fn run(arguments: &Args, answer: &mut Answer) -> Outcome {
     let now = Live::now();
     let date = match &arguments.date {
         Some(text) => {
-            let read = Date::parse(text, now);
+            let read = date::parse(text, now);
             Some(read.map_err(|error| invalid("date/time", text, &error))?)
         }
         None => arguments.now.then(|| Date::new(now)),

@@ -58,7 +58,7 @@ pub(super) fn run(arguments: &Args, answer: &mut Answer) -> Outcome {
     let at = match &arguments.date {
         None => now,
         Some(text) => {
-            let date = Date::parse(text, now);
+            let date = crate::cli::date::parse(text, now);
             let wrong = |error| Failure::new(Exit::BadData, format!("--date {text}: {error}"));
             date.map_err(wrong)?.timestamp()
         }

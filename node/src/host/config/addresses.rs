@@ -10,6 +10,7 @@ use serde::Deserialize;
 use toml::Spanned;
 
 use super::{Config, ConfigError};
+use crate::base::bounded;
 
 /// New addresses of controllers, by the names of their nodes.
 pub(crate) type Addresses = BTreeMap<String, SocketAddr>;
@@ -42,8 +43,8 @@ struct Place {
 /// Writes addresses into the configuration file `path`, and passes them to this machine's executor. The file gets no
 /// further controllers, because its list also says who founded the cluster.
 pub(crate) fn save(path: &Path, addresses: &Addresses) -> Result<(), AddressError> {
-    let text = std::fs::read_to_string(path)
-        .map_err(|error| ConfigError::Read { path: path.to_owned(), error })?;
+    let text =
+        bounded::text(path).map_err(|error| ConfigError::Read { path: path.to_owned(), error })?;
     let changed = with_addresses(&text, addresses)
         .map_err(|error| ConfigError::Syntax { path: path.to_owned(), error: error.into() })?;
     let config = Config::parse(&changed, path)?;

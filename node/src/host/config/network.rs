@@ -9,6 +9,7 @@ use lockstep_consensus::durable::{self, Access};
 use serde::{Deserialize, Serialize};
 
 use super::{ConfigError, Timers};
+use crate::base::bounded;
 use crate::host::fabric::address_book::MAX_LINKS;
 
 /// The contents of `lockstep.network.toml`.
@@ -29,7 +30,7 @@ impl NetworkSettings {
     /// Reads the file beside a configuration file, if there is one.
     pub(crate) fn read(config: &Path) -> Result<Self, ConfigError> {
         let path = Self::path(config);
-        let parsed = match std::fs::read_to_string(&path) {
+        let parsed = match bounded::text(&path) {
             Ok(text) => toml::from_str::<Self>(&text),
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Self::default()),
             Err(error) => return Err(ConfigError::Read { path, error }),

@@ -47,6 +47,7 @@ pub(super) fn serve(site: &Site, keeper: Keeper) -> Option<AbortHandle> {
                 let serving = connections::serve(
                     Trusted(listener),
                     MAX_CONNECTIONS,
+                    tokio::runtime::Handle::current(),
                     routes,
                     |stream, _| async { Some(Admitted { stream, client: (), kept: None }) },
                 );

@@ -16,7 +16,7 @@ use lockstep_engine::parse::{Document, Limits};
 use tokio::sync::Notify;
 
 use super::relay::{self, Relay};
-use crate::api::types::{AppliedAnswer, AttributeRequest, LifetimeText, behalf};
+use crate::api::types::{AppliedAnswer, AttributeRequest, LifetimeText, behalf, check_storable};
 use crate::host::fabric::{Answer, Asked};
 use crate::model::cluster::attributes;
 
@@ -245,12 +245,20 @@ fn needs_no_quorum(asked: &Asked) -> Option<AttributeRequest> {
     }
     let request: AttributeRequest = serde_json::from_slice(&asked.body).ok()?;
     let is_own = request.lifetime == LifetimeText::Reboot || request.name.starts_with("master-");
-    let value = request.value.as_deref().unwrap_or_default();
-    // Controllers have to see every request that they may refuse. Other names and values cannot be
-    // in a CIB.
-    let is_plain = |text: &str| !text.contains(char::is_control);
-    let is_fit = [&request.node, &request.name].map(|name| !name.is_empty() && is_plain(name));
-    (is_own && is_fit == [true; 2] && is_plain(value)).then_some(request)
+    // Controllers have to see every request that they may refuse.
+    let is_valid =
+        check_storable(&[&request.node, &request.name], request.value.as_deref()).is_ok();
+    (is_own && is_valid).then_some(request)
+}
+
+/// Answers the agents of the node `a`, which has lost all controllers after it has seen this CIB.
+#[cfg(fuzzing)]
+pub fn cut_off(cib: &str) -> impl AsyncFn(Asked) -> Answer + use<> {
+    let keeper = Keeper {
+        last: Arc::new(Mutex::new(Some(cib.into()))),
+        ..Keeper::new("a", Relay::default())
+    };
+    async move |asked| keeper.answer(asked).await
 }
 
 fn setting(request: &AttributeRequest) -> Asked {

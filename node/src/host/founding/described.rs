@@ -13,6 +13,7 @@ use super::members::{FirstMember, FirstMembers, KnownNames, likely_host_name, na
 use super::origin::{CIB, Origin, host_name, is_own, source_towards};
 use super::secret::SharedSecret;
 pub(crate) use crate::analysis::assessment::LinkNumbers;
+use crate::base::bounded;
 use crate::host::address;
 use crate::host::config::Config;
 use crate::host::settings::{Remark, syntax};
@@ -166,7 +167,7 @@ fn read_secret(conf: &Path, source: &KeySource) -> Result<SharedSecret, String> 
         }
         KeySource::File(file) => conf.parent().unwrap_or(conf).join(file),
     };
-    let key = std::fs::read(&path).map_err(|error| match error.kind() {
+    let key = bounded::bytes(&path, bounded::SETTINGS_MIB).map_err(|error| match error.kind() {
         ErrorKind::NotFound => in_file(
             &path,
             "this secret is missing, and Lockstep needs one even with `crypto_cipher: none`: make it with \

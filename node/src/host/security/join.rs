@@ -414,8 +414,8 @@ impl Doorkeeper {
         now: i64,
     ) -> Result<(String, Welcome), String> {
         let node = request.node.clone();
-        if !crate::host::config::is_name(&node) {
-            return Err("a node's name has 1 to 128 characters and no spaces".into());
+        if !crate::host::config::is_host_name(&node) {
+            return Err("a node's name has 1 to 128 letters, digits, '.', '_' and '-'".into());
         }
         let address: SocketAddr = request.address.parse().map_err(|_| {
             let address: String = request.address.chars().take(64).collect();

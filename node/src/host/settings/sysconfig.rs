@@ -32,7 +32,7 @@ impl Sysconfig {
         Self { files: SBD_FILES.into_iter().find_map(read).into_iter().collect() }
     }
 
-    #[cfg(test)]
+    #[cfg(any(test, fuzzing))]
     pub(crate) fn of_text(text: &str) -> Self {
         Self { files: vec![("sysconfig", text.to_owned())] }
     }

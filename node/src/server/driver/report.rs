@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::parse::Document;
@@ -48,6 +49,9 @@ impl<T: Clone> AtIndex<T> {
 /// Cached answers about the cluster that only change with the log.
 #[derive(Default)]
 pub(super) struct Cached {
+    /// The copy that all requests share, so that their number does not burden the core.
+    cib: AtIndex<Arc<Document>>,
+    digest: AtIndex<String>,
     /// Resources and the nodes on which they run.
     whereabouts: AtIndex<Whereabouts>,
     /// A warning for clusters of two controllers, if one applies.
@@ -67,6 +71,12 @@ impl<'c> View<'c> {
     /// The replicated state.
     pub fn cluster(&self) -> &Cluster {
         self.core.controller.cluster()
+    }
+
+    /// A copy of the CIB for another thread.
+    pub(crate) fn shared_cib(&self) -> Arc<Document> {
+        let cluster = self.cluster();
+        self.core.cached.cib.get(cluster.index(), || Arc::new(cluster.cib().clone()))
     }
 
     /// Whether this controller leads, and the learner's program is new enough for a vote.
@@ -122,8 +132,10 @@ impl<'c> View<'c> {
 
     /// The digest of the whole state.
     pub fn digest(&self) -> StateDigest {
-        let cluster = self.cluster();
-        StateDigest { index: cluster.index(), digest: hex(&digest_of(&cluster.snapshot())) }
+        let index = self.cluster().index();
+        let digest =
+            self.core.cached.digest.get(index, || hex(&digest_of(&self.cluster().snapshot())));
+        StateDigest { index, digest }
     }
 
     /// Whether this controller leads.

@@ -9,12 +9,13 @@ use axum::Router;
 use axum::body::Body;
 use axum::extract::{DefaultBodyLimit, Extension, Request, State};
 use axum::http::{Method, StatusCode};
-use axum::middleware::{Next, from_fn_with_state};
+use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::Response;
 
 use super::author::{self, Author};
 use super::server::{MAX_CIB, call, shared};
-use super::{behalf, members, restricted};
+use super::turns::{self, Sender};
+use super::{behalf, members, restricted, threads, unknown};
 use crate::api::types::{AttributeRequest, LifetimeText};
 use crate::host::fabric::{Answer, Asked};
 use crate::model::acl::{self, Person};
@@ -41,7 +42,9 @@ pub(crate) async fn answer_node(core: CoreHandle, node: &str, asked: Asked) -> A
     let is_restricted =
         is_restricted.await != Some(false) && !is_own_matter(node, &asked, attribute);
     let person = is_restricted.then(|| Person { name: node.to_owned(), groups: Vec::new() });
-    answer_as(core, asked, person, author).await
+    let answered =
+        threads::run_on(&threads::of_clients(), answer_as(core, asked, person, author)).await;
+    answered.unwrap_or_else(|| Answer::problem(503, "this controller is stopping"))
 }
 
 fn attribute_in(asked: &Asked) -> Option<AttributeRequest> {
@@ -69,8 +72,9 @@ async fn answer_as(
         return members::for_agent(&core.group());
     }
     // Generating the description takes longer than an answer.
-    static ROUTES: LazyLock<Router<CoreHandle>> =
-        LazyLock::new(|| Router::from(shared()).layer(DefaultBodyLimit::max(MAX_CIB)));
+    static ROUTES: LazyLock<Router<CoreHandle>> = LazyLock::new(|| {
+        Router::from(shared()).layer(from_fn(unknown::notice)).layer(DefaultBodyLimit::max(MAX_CIB))
+    });
     let behind = if asked.change { None } else { core.behind(Asker::Agent).await };
     let method = if asked.change { Method::POST } else { Method::GET };
     let request = Request::builder().method(method).uri(&asked.path).body(Body::from(asked.body));
@@ -100,7 +104,12 @@ async fn admit(
 ) -> Response {
     let user = behalf::take(&mut request);
     match person {
-        Some(Extension(person)) => restricted::answer(&core, &person, request, next).await,
+        Some(Extension(person)) => {
+            let sender = Sender::Node(person.name.clone());
+            let answer =
+                async move |request| restricted::answer(&core, &person, request, next).await;
+            turns::take(sender, request, answer).await
+        }
         None => behalf::answer(&core, user, request, next).await,
     }
 }

@@ -22,6 +22,7 @@ use tokio::net::TcpListener;
 use super::author::Author;
 use super::owner::owner;
 use super::server::{MAX_CIB, problem, stopping};
+use super::turns::{self, Sender};
 use super::{behalf, description, login, page, restricted};
 use crate::base::process::is_trusted;
 use crate::model::acl::{self, Person};
@@ -98,11 +99,38 @@ pub(super) async fn admit(
         let text = "the request names another host than this machine";
         return problem(StatusCode::FORBIDDEN, text, Some("use 127.0.0.1 or localhost"));
     }
-    let reads = reads(&request);
     let path = request.uri().path();
-    if reads && (page::has(path) || path == description::PATH) {
+    if reads(&request) && (page::has(path) || path == description::PATH) {
         return next.run(request).await;
     }
+    let uid = match caller {
+        Some(caller) => caller.known_uid().await,
+        None => None,
+    };
+    let requester = Requester { uid, user, is_near };
+    if uid.is_some_and(is_trusted) {
+        return answer(core, requester, request, next).await;
+    }
+    let sender = uid.map_or(Sender::Unknown, Sender::User);
+    turns::take(sender, request, |request| answer(core, requester, request, next)).await
+}
+
+/// The sender of a request.
+struct Requester {
+    uid: Option<u32>,
+    /// The user on whose behalf it is made.
+    user: Option<String>,
+    /// Whether it comes from this machine.
+    is_near: bool,
+}
+
+async fn answer(
+    core: Option<CoreHandle>,
+    requester: Requester,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    let (Requester { uid, user, is_near }, reads) = (requester, reads(&request));
     let is_restricting = match &core {
         Some(core) => match core.ask(|view| acl::are_in_force(view.cluster().cib())).await {
             Some(are) => are,
@@ -122,10 +150,6 @@ pub(super) async fn admit(
     if request.uri().path() == login::PATH && user.is_none() {
         return next.run(request).await;
     }
-    let uid = match caller {
-        Some(caller) => caller.known_uid().await,
-        None => None,
-    };
     // ACLs grant nothing to a caller who is not known.
     let person = match uid {
         Some(uid) if !is_trusted(uid) => restricted::person(uid).await.unwrap_or_default(),

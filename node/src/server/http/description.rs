@@ -63,7 +63,7 @@ fn written() -> String {
     text
 }
 
-fn described() -> OpenApi {
+pub(super) fn described() -> OpenApi {
     let mut all = Head::openapi();
     all.merge(server::shared().into_openapi());
     all.merge(server::operators().into_openapi());

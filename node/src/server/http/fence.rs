@@ -2,14 +2,16 @@
 
 use axum::Json;
 use axum::body::Bytes;
-use axum::extract::State;
+use axum::extract::{Extension, State};
 use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::change::{apply, check, read};
+use super::guard::Guarded;
 use super::query::Parameters;
 use super::server::stopping;
+use super::unknown::Unknown;
 use crate::api::types::{AppliedAnswer, FenceAnswer, FenceRequest};
 use crate::model::cluster::command::Command;
 use crate::server::driver::CoreHandle;
@@ -26,15 +28,19 @@ pub(super) struct Target {
 /// The answer comes when the request is in the log. `GET /v1/fence` has the result.
 #[utoipa::path(post, path = "/v1/fence", request_body = FenceRequest,
     responses((status = 200, body = AppliedAnswer)))]
-pub(super) async fn request_fencing(State(core): State<CoreHandle>, body: Bytes) -> Response {
+pub(super) async fn request_fencing(
+    guarded: Guarded,
+    Extension(unknown): Extension<Unknown>,
+    body: Bytes,
+) -> Response {
     let FenceRequest { node, action } = match read::<FenceRequest>(&body) {
         Ok(request) => request,
         Err(refused) => return *refused,
     };
-    if let Err(refused) = check(&[&node], None) {
+    if let Err(refused) = check(&[&node], None).and_then(|()| unknown.refuse()) {
         return *refused;
     }
-    apply(&core, Command::Fence { node, action: action.map(Into::into) }).await
+    apply(&guarded, Command::Fence { node, action: action.map(Into::into) }).await
 }
 
 /// The result of the latest request to fence a node

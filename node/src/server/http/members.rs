@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use axum::Json;
-use axum::extract::State;
+use axum::extract::{Extension, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use lockstep_consensus::runtime::{GroupStatus, PeerStatus};
@@ -15,6 +15,7 @@ use utoipa_axum::routes;
 
 use super::query::Parameters;
 use super::server::problem;
+use super::unknown::Unknown;
 use crate::api::types::{
     MemberAnswer, MemberText, MembersAnswer, RemovalAnswer, SnapshotText, StaysText,
 };
@@ -120,7 +121,11 @@ struct To {
 async fn transfer(
     State(membership): State<Membership>,
     Parameters(To { to }): Parameters<To>,
+    Extension(unknown): Extension<Unknown>,
 ) -> Response {
+    if let (None, Err(refused)) = (&to, unknown.refuse()) {
+        return *refused;
+    }
     match to.map(|who| membership.find(&who)).transpose() {
         Ok(to) => answer(membership.transfer(to).await),
         Err(unknown) => problem(StatusCode::NOT_FOUND, unknown, None),
@@ -133,7 +138,11 @@ async fn transfer(
 async fn remove(
     State(membership): State<Membership>,
     Parameters(Who { who, stopped }): Parameters<Who>,
+    Extension(unknown): Extension<Unknown>,
 ) -> Response {
+    if let (false, Err(refused)) = (stopped, unknown.refuse()) {
+        return *refused;
+    }
     let why = match membership.remove_machine(&who, stopped).await {
         Ok(Removed { controller, is_revoked, obstacle }) => {
             let stays = obstacle.map(|obstacle| match obstacle {

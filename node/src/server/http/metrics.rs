@@ -5,14 +5,19 @@ mod pacemaker;
 mod page;
 
 use axum::Router;
-use axum::extract::State;
+use axum::extract::{Request, State};
+use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse, Response};
+use lockstep_engine::parse::Document;
+use lockstep_engine::time::Timestamp;
 use tokio::net::TcpListener;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::members::describe;
 use super::server::stopping;
+use super::threads;
+use super::turns::{self, Sender};
 use crate::api::connections::{self, Admitted, MAX_CONNECTIONS};
 use crate::api::types::{MembersAnswer, Status};
 use crate::server::driver::metrics::Metrics;
@@ -34,11 +39,27 @@ pub(super) fn routes() -> OpenApiRouter<(CoreHandle, Membership)> {
 
 /// Serves metrics to other machines, without end.
 pub async fn serve_metrics(listener: TcpListener, core: CoreHandle, membership: Membership) {
-    let routes = Router::from(routes()).with_state((core, membership));
-    connections::serve(listener, MAX_CONNECTIONS, routes, |stream, _| async {
-        Some(Admitted::over_tcp(stream, ()))
-    })
+    let routes = Router::from(routes()).with_state((core, membership)).layer(from_fn(in_turn));
+    connections::serve(
+        listener,
+        MAX_CONNECTIONS,
+        threads::of_clients(),
+        routes,
+        |stream, _| async { Some(Admitted::over_tcp(stream, ())) },
+    )
     .await;
+}
+
+/// The metrics that follow from a CIB alone.
+#[must_use]
+pub fn metrics_of(cib: &Document, now: Timestamp) -> String {
+    let mut page = Page::default();
+    pacemaker::of_cib(&mut page, None, cib, now);
+    page.into_text()
+}
+
+async fn in_turn(request: Request, next: Next) -> Response {
+    turns::take(Sender::Unknown, request, |request| next.run(request)).await
 }
 
 /// Get metrics of the cluster and this controller

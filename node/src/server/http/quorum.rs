@@ -1,5 +1,7 @@
 //! The quorum, in the sense of Corosync.
 
+use std::sync::Arc;
+
 use axum::Json;
 use axum::extract::State;
 use lockstep_engine::parse::Document;
@@ -30,15 +32,15 @@ async fn is_quorate(core: &CoreHandle) -> bool {
 
 /// Configuration and status as far as this node can tell now: without a leader, those of its own partition. With
 /// `pending`, operations under way have entries. `None` if the core has ended.
-pub(super) async fn present_cib(core: &CoreHandle, pending: bool) -> Option<Document> {
+pub(super) async fn present_cib(core: &CoreHandle, pending: bool) -> Option<Arc<Document>> {
     let is_quorate = is_quorate(core).await;
     let copy = core.ask(move |view| match view.partition() {
         Some(mut cib) => {
             cib.set_attr(cib.root(), "have-quorum", if is_quorate { "1" } else { "0" });
-            cib
+            Arc::new(cib)
         }
-        None if pending => view.cluster().cib_with_pending(),
-        None => view.cluster().cib().clone(),
+        None if pending => Arc::new(view.cluster().cib_with_pending()),
+        None => view.shared_cib(),
     });
     copy.await
 }

@@ -1,14 +1,16 @@
 //! The handlers of the API.
 
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::{ConnectInfo, DefaultBodyLimit, Extension, Request, State};
 use axum::http::{HeaderValue, Method, StatusCode};
-use axum::middleware::{Next, from_fn_with_state, map_response};
+use axum::middleware::{Next, from_fn, from_fn_with_state, map_response};
 use axum::response::{IntoResponse, Response};
 use axum::{Json, Router};
 use lockstep_engine::encode::graph_xml;
+use rustix::process::{Resource, getrlimit};
 use serde::Deserialize;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
@@ -19,9 +21,10 @@ use utoipa_axum::routes;
 
 use super::caller::Caller;
 use super::query::Parameters;
+use super::turns::Turn;
 use super::{
-    Login, author, caller, change, description, drill, history, login, members, metrics, page,
-    plan, stream, trial,
+    Login, author, caller, change, configuration, description, drill, history, login, members,
+    metrics, page, plan, stream, threads, trial, unknown,
 };
 use crate::api::connections::{self, Admitted, MAX_CONNECTIONS};
 use crate::api::types::{
@@ -39,12 +42,17 @@ pub(crate) const MAX_CIB: usize = 15 << 20;
 const MAX_PASSED_ON: usize = 32 << 20;
 /// Upper limit for the time that a request may wait for events.
 const MAX_WAIT: Duration = Duration::from_secs(25);
-/// Number of requests that may wait that long at once. The other connections stay free for other requests.
-const MAX_WAITING: usize = MAX_CONNECTIONS / 2;
-/// Upper limit for the time that further requests wait.
+/// Upper limit for the time that a request waits while half of the connections are doing that.
 const CROWDED_WAIT: Duration = Duration::from_millis(100);
 /// Maximum number of events in an answer, unless a single index has more.
 const MAX_EVENTS: usize = 1000;
+
+/// Number of connections to the API. Each takes two file descriptors, and half of those stay free for the cluster.
+pub(super) fn max_connections() -> usize {
+    const MOST: u64 = 2048;
+    let descriptors = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+    usize::try_from((descriptors / 4).min(MOST)).unwrap_or(MAX_CONNECTIONS)
+}
 
 /// Serves requests without end.
 pub async fn serve(listener: TcpListener, core: CoreHandle, membership: Membership) {
@@ -70,10 +78,16 @@ fn giving(login: Option<Login>) -> Router {
 
 /// Answers clients of this host forever.
 async fn serve_near(listener: TcpListener, routes: Router) {
-    connections::serve(listener, MAX_CONNECTIONS, routes, |stream, _| async move {
-        let caller = ConnectInfo(Caller::of(&stream));
-        Some(Admitted::over_tcp(stream, caller))
-    })
+    connections::serve(
+        listener,
+        max_connections(),
+        threads::of_clients(),
+        routes,
+        |stream, _| async move {
+            let caller = ConnectInfo(Caller::of(&stream));
+            Some(Admitted::over_tcp(stream, caller))
+        },
+    )
     .await;
 }
 
@@ -84,6 +98,7 @@ fn routes(core: CoreHandle, membership: Membership, more: Router) -> Router {
         .merge(description::routes())
         .merge(page::routes())
         .merge(more)
+        .layer(from_fn(unknown::notice))
         .layer(from_fn_with_state(core.clone(), author::sign))
         .layer(from_fn_with_state(core.clone(), say_if_behind))
         .fallback(async || problem(StatusCode::NOT_FOUND, "unknown path", None))
@@ -98,9 +113,10 @@ fn routes(core: CoreHandle, membership: Membership, more: Router) -> Router {
 
 /// Replaces the library's refusal of a long body, which is plain text and does not name the limit.
 async fn name_limit(response: Response) -> Response {
-    if response.status() != StatusCode::PAYLOAD_TOO_LARGE {
-        return response;
-    }
+    if response.status() == StatusCode::PAYLOAD_TOO_LARGE { too_large() } else { response }
+}
+
+pub(super) fn too_large() -> Response {
     let text = format!(
         "the request is larger than {} MiB, the most that a controller takes",
         MAX_CIB >> 20
@@ -141,7 +157,7 @@ pub(super) fn shared() -> OpenApiRouter<CoreHandle> {
         .routes(routes!(status))
         .routes(routes!(events))
         .routes(routes!(cib))
-        .routes(routes!(change::config))
+        .routes(routes!(configuration::replace))
         .routes(routes!(change::attribute))
         .routes(routes!(change::cleanup))
         .routes(routes!(change::disable))
@@ -304,9 +320,8 @@ async fn failures(State(core): State<CoreHandle>) -> Response {
 #[utoipa::path(get, path = "/v1/graph",
     responses((status = 200, body = String, content_type = "application/xml")))]
 async fn graph(State(core): State<CoreHandle>) -> Response {
-    let graph = core.ask(|view| view.cluster().transition().map(|t| graph_xml(&t.graph)));
-    match graph.await {
-        Some(Some(text)) => xml(text),
+    match core.ask(|view| view.cluster().transition().map(|t| t.graph.clone())).await {
+        Some(Some(graph)) => trial::with_engine(move || Ok(xml(graph_xml(&graph)))).await,
         Some(None) => problem(StatusCode::NOT_FOUND, "there is no plan yet", None),
         None => stopping(),
     }
@@ -326,8 +341,13 @@ struct Since {
 
 /// List events after an index
 #[utoipa::path(get, path = "/v1/events", extensions(("x-open" = json!(true))), params(Since), responses((status = 200, body = Events)))]
-async fn events(State(core): State<CoreHandle>, Parameters(since): Parameters<Since>) -> Response {
-    static WAITING: Semaphore = Semaphore::const_new(MAX_WAITING);
+async fn events(
+    State(core): State<CoreHandle>,
+    Parameters(since): Parameters<Since>,
+    turn: Option<Extension<Turn>>,
+) -> Response {
+    static WAITING: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(max_connections() / 2));
+    turn.inspect(|turn| turn.give_back());
     let place = WAITING.try_acquire();
     let limit = if place.is_ok() { MAX_WAIT } else { CROWDED_WAIT };
     let wait = Duration::from_millis(since.wait_ms).min(limit);

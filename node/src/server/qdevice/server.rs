@@ -51,6 +51,14 @@ pub(crate) async fn run(port: u16, data_dir: &Path) -> Result<(), QdeviceError> 
     }
 }
 
+/// Serves clusters with this one place, which has to be taken.
+#[cfg(fuzzing)]
+pub(crate) async fn serve_in(connections: Connections, folder: &Path) {
+    let place = Place { port: PORTS.start, folder: folder.to_owned() };
+    assert!(place.is_taken(), "a new witness would connect to any address");
+    serve(connections, &[place], Path::new("")).await;
+}
+
 /// Answers one request after the other, so that no two witnesses get the same place.
 async fn serve(mut connections: Connections, places: &[Place], program: &Path) {
     while let Some(Accepted { mut stream, from, .. }) = connections.recv().await {

@@ -144,3 +144,14 @@ fn only_what_a_node_says_of_itself_needs_no_quorum() {
         assert!(needs_no_quorum(&unfit).is_none(), "{}", unfit.path);
     }
 }
+
+#[test]
+fn an_attribute_that_controllers_would_refuse_is_not_acknowledged_without_them() {
+    let (long_name, long_value) = ("n".repeat(1025), "v".repeat(65 << 10));
+    for (name, value) in
+        [(&*long_name, "1"), ("a", &long_value), ("\u{FFFF}", "1"), ("a", "\u{FFFE}")]
+    {
+        assert!(needs_no_quorum(&set("n1", name, Some(value))).is_none());
+    }
+    assert!(needs_no_quorum(&set("n1", "a", Some("two\nlines"))).is_some());
+}

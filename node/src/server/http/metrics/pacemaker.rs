@@ -18,7 +18,15 @@ const INFINITY: f64 = 1_000_000.0;
 
 pub(super) fn write(page: &mut Page, seen: &Seen, cib: &Document, now: Timestamp) {
     corosync(page, seen, cib);
-    let leader = seen.status.controller.leader_node.as_deref();
+    of_cib(page, seen.status.controller.leader_node.as_deref(), cib, now);
+    if let Some(at) = seen.status.configured_at {
+        let help = "The timestamp of the last change of the cluster configuration";
+        let at = number(&at.to_string());
+        page.counter("ha_cluster_pacemaker_config_last_change", help, at);
+    }
+}
+
+pub(super) fn of_cib(page: &mut Page, leader: Option<&str>, cib: &Document, now: Timestamp) {
     let asked = Asked {
         request: "",
         stack: "lockstep",
@@ -30,11 +38,6 @@ pub(super) fn write(page: &mut Page, seen: &Seen, cib: &Document, now: Timestamp
     // Without a valid configuration there are no metrics.
     if let Ok(listing) = status_xml(cib, &asked) {
         Told(&listing).write(page);
-    }
-    if let Some(at) = seen.status.configured_at {
-        let help = "The timestamp of the last change of the cluster configuration";
-        let at = number(&at.to_string());
-        page.counter("ha_cluster_pacemaker_config_last_change", help, at);
     }
     let mut locations = Family::default();
     for e in cib.subtree(cib.root()).filter(|e| cib.name(*e) == "rsc_location") {
