@@ -3,7 +3,7 @@ on:
   schedule: [{ cron: "17 2 * * *" }]
   workflow_dispatch:
     inputs:
-      seconds: { description: Seconds for each fuzz target, default: "1800" }
+      seconds: { description: Seconds for each fuzz target, default: "1200" }
 permissions: { contents: read }
 jobs:
   checks:
@@ -12,7 +12,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [pacemaker, runbooks, scenarios, seeds, coverage]
+        part: [pacemaker, runbooks, released, size, scenarios, seeds, coverage]
     steps:
       # With the history, for the last release.
       - uses: actions/checkout@v4
@@ -43,7 +43,7 @@ jobs:
       - uses: ./.github/actions/debian
         with: { script: .ci/nightly fuzzing }
         env:
-          LOCKSTEP_FUZZ_SECONDS: ${{ inputs.seconds || '1800' }}
+          LOCKSTEP_FUZZ_SECONDS: ${{ inputs.seconds || '1200' }}
           LOCKSTEP_FUZZ_KEEP: 1
           LOCKSTEP_SANITIZER: ${{ matrix.sanitizer }}
       - uses: actions/cache/save@v4

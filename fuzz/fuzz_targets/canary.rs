@@ -10,8 +10,8 @@ use lockstep_fuzz::scene::Scene;
 fuzz_target!(|scene: Scene| plan_and_carry_out(&scene, start_twice));
 
 fn start_twice(graph: &mut Graph) {
-    let starts = graph.synapses.iter().filter(|s| s.action.task == "start");
-    if let Some(second) = starts.cloned().nth(1) {
+    let mut starts = graph.synapses.iter().filter(|s| s.action.task == "start");
+    if let Some(second) = starts.nth(1).cloned() {
         graph.synapses.push(second);
     }
 }

@@ -5,6 +5,7 @@ use std::fmt::Debug;
 
 use libfuzzer_sys::fuzz_target;
 use lockstep_fuzz::checks::{NOW, written_and_read};
+use lockstep_node::cli::fuzzing::parsers_agree;
 use lockstep_node::http::types::{
     AttributeRequest, CleanupRequest, ConfirmFencedRequest, Problem, TicketRequest,
 };
@@ -63,7 +64,5 @@ fn configuration(bytes: &[u8]) {
 fn arguments(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     let arguments = std::iter::once("lockstep").chain(text.lines());
-    if let Err(error) = lockstep_node::cli::check(arguments) {
-        assert!(!error.to_string().is_empty());
-    }
+    assert!(parsers_agree(&arguments.map(Into::into).collect::<Vec<_>>()), "{text}");
 }

@@ -1,17 +1,19 @@
 //! One log of any level, two replicas, one of which starts again from a snapshot wherever the input
-//! wants it: at each index both have the same state, the same plan, and said the same.
+//! wants it: at each index both have the same state, the same plan, and said the same. At the end, one gets a
+//! new configuration whole and the other as a patch, with the same effect.
 #![no_main]
 
 use std::sync::Arc;
 
 use arbitrary::Arbitrary;
 use libfuzzer_sys::fuzz_target;
+use lockstep_fuzz::checks::written_and_read;
 use lockstep_fuzz::commands::AnyCommand;
-use lockstep_fuzz::draft::Draft;
+use lockstep_fuzz::draft::{self, Draft, Edit};
 use lockstep_fuzz::few;
-use lockstep_node::cluster::Cluster;
 use lockstep_node::cluster::command::{Command, Entry, VERSION};
 use lockstep_node::cluster::snapshot::compress;
+use lockstep_node::cluster::{Cluster, as_patch};
 use lockstep_node::policy::Engine;
 
 #[derive(Debug, Arbitrary)]
@@ -22,6 +24,8 @@ struct Story {
     /// How far the group's level is below the latest one.
     older: u8,
     compressed: bool,
+    #[arbitrary(with = few::<Edit, 4>)]
+    last: Vec<Edit>,
 }
 
 #[derive(Debug, Arbitrary)]
@@ -33,7 +37,7 @@ struct Step {
 }
 
 fuzz_target!(|story: Story| {
-    let level = VERSION - u16::from(story.older) % (VERSION - 1);
+    let level = VERSION - u16::from(story.older) % VERSION;
     let mut replicas =
         [(), ()].map(|()| Cluster::new("fuzz", 3, Arc::new(Engine)).founded_at(level));
     let (mut at, mut index) = (1_700_000_000, 1);
@@ -54,7 +58,27 @@ fuzz_target!(|story: Story| {
     restart(&mut replicas[1], story.compressed);
     let [one, other] = &replicas;
     assert_eq!(one.snapshot(), other.snapshot(), "two states");
+    replace_and_patch(replicas, &story.last, at);
 });
+
+fn replace_and_patch([one, other]: [Cluster; 2], edits: &[Edit], at: i64) {
+    let mut wanted = one.cib().clone();
+    draft::apply(&mut wanted, edits);
+    // The API has parsed what it makes a patch from.
+    let wanted = written_and_read(&wanted);
+    let patch = as_patch(one.cib().clone(), &wanted);
+    let Some(patch) =
+        patch.filter(|patch| one.is_configured() && one.versions().permit(patch).is_ok())
+    else {
+        return;
+    };
+    let whole = Command::ReplaceConfig { expected: None, cib: wanted.to_xml().into_bytes() };
+    let [replaced, patched] = [(one, whole), (other, patch)].map(|(mut replica, command)| {
+        let applied = replica.apply(replica.index() + 1, Entry { at, request: None, command });
+        (applied.outcome, format!("{:?}", applied.events), replica.cib().to_xml())
+    });
+    assert_eq!(replaced, patched);
+}
 
 fn apply(replicas: &mut [Cluster; 2], index: u64, at: i64, command: Command) {
     let entry = Entry { at, request: None, command };

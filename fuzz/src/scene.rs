@@ -266,13 +266,8 @@ impl Scene {
                 let kind = ["Mandatory", "Optional", "Serialize"][usize::from(*kind) % 3];
                 let action =
                     if *promote { " first-action=\"promote\" then-action=\"start\"" } else { "" };
-                let symmetrical = if kind == "Serialize" {
-                    ""
-                } else if *symmetrical {
-                    ""
-                } else {
-                    " symmetrical=\"false\""
-                };
+                let symmetrical =
+                    if kind == "Serialize" || *symmetrical { "" } else { " symmetrical=\"false\"" };
                 let _ = writeln!(
                     xml,
                     "<rsc_order id=\"c{index}\" first=\"{first}\" then=\"{then}\" kind=\"{kind}\"{action}{symmetrical}/>"

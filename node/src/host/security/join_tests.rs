@@ -273,7 +273,7 @@ async fn a_machine_cannot_choose_a_name_that_a_shell_would_run() {
     let host = Host::start().await;
     let token = host.token(Admits::Worker);
     for name in ["w$(id)", "a;b", "a'b", "--force"] {
-        let refused = host.join(&token, name).await.0.expect_err("it is no host name");
+        let refused = host.join(&token, name).await.0.expect_err("it is not a host name");
         assert!(refused.to_string().contains("letters, digits"), "{refused}");
     }
     host.join(&token, "db-1.example.com").await.0.expect("the token is still unused");

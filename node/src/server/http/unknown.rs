@@ -66,7 +66,7 @@ pub(super) async fn notice(request: Request, next: Next) -> Response {
         let Ok(bytes) = axum::body::to_bytes(body, MAX_CIB).await else {
             return too_large();
         };
-        // The handler says what is wrong with a body that is no object.
+        // The handler says what is wrong with a body that is not an object.
         let fields: BTreeMap<String, IgnoredAny> =
             serde_json::from_slice(&bytes).unwrap_or_default();
         names.extend(fields.into_keys().filter(|one| !known.fields.contains(one)));
