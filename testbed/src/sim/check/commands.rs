@@ -29,6 +29,8 @@ struct FenceRequest {
     index: u64,
     /// The executor's process with which the target last joined before the request.
     incarnation: u64,
+    /// Whether the target was lost at the request. Then it cannot know of the request, and may still leave.
+    is_lost: bool,
 }
 
 impl CommandChecks {
@@ -49,8 +51,13 @@ impl World {
             && !((record.online || status::is_expected(cluster.cib(), node))
                 && self.may_have_disarmed(target, record.incarnation))
         {
-            let request =
-                FenceRequest { target, index: cluster.index(), incarnation: record.incarnation };
+            let is_lost = !record.online && status::is_expected(cluster.cib(), node);
+            let request = FenceRequest {
+                target,
+                index: cluster.index(),
+                incarnation: record.incarnation,
+                is_lost,
+            };
             self.checks.commands.fencings.push(request);
         }
         if !is_in_effect(command, cluster) {
@@ -83,7 +90,7 @@ impl World {
                 .filter(|result| result.index > request.index)
                 .map(|result| result.succeeded)
             {
-                Some(true) => self.check_fenced_by_hand(request.target, request.incarnation),
+                Some(true) => self.check_fenced_by_hand(&request),
                 Some(false) => {}
                 None => self.checks.commands.fencings.push(request),
             }
@@ -91,8 +98,12 @@ impl World {
     }
 
     /// An operator is told that a node was fenced: the boot in which the node joined must be over.
-    fn check_fenced_by_hand(&mut self, target: MachineId, incarnation: u64) {
-        if self.machines[target].executors_since_boot.contains(&incarnation) {
+    fn check_fenced_by_hand(
+        &mut self,
+        &FenceRequest { target, incarnation, is_lost, .. }: &FenceRequest,
+    ) {
+        let is_excused = is_lost && self.may_have_disarmed(target, incarnation);
+        if !is_excused && self.machines[target].executors_since_boot.contains(&incarnation) {
             let what = format!("n{} was fenced on request, and has not been off", target + 1);
             self.violate(RULE, what);
         }
