@@ -28,6 +28,7 @@ mod update;
 mod validity;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use crate::base::id::{ActionId, NodeId, ResourceId};
 use crate::plan::assign::Placement;
@@ -112,6 +113,8 @@ struct Settler<'a> {
     partners: BTreeMap<(ResourceId, ResourceId, When), Option<ResourceId>>,
     /// Cached instances of clones and bundles, from which partners are chosen.
     instances_by_node: BTreeMap<(ResourceId, When), InstancesByNode>,
+    /// Cached mandatory colocations of other resources with an outermost one.
+    dependents: BTreeMap<ResourceId, Arc<[u32]>>,
     /// Remaining updates, to guarantee termination. Inputs that converge need far fewer.
     budget: u64,
 }
@@ -165,6 +168,7 @@ impl<'a> Settler<'a> {
             group_nodes: BTreeMap::new(),
             partners: BTreeMap::new(),
             instances_by_node: BTreeMap::new(),
+            dependents: BTreeMap::new(),
             budget: 2_000 * size + 1_000_000,
         }
     }

@@ -23,6 +23,11 @@ impl Settler<'_> {
             (action.task.clone(), resource)
         };
         let primary = self.outermost(resource);
+        let colocations = self.mandatory_with(primary);
+        // Each member of a group gets here, and would look at all the others.
+        if colocations.is_empty() {
+            return;
+        }
         for &child in Arc::clone(&self.draft.resource[primary].children).iter() {
             match self.find(child, &task, None) {
                 Some(child_action) if !self.action(child_action).runnable => {}
@@ -30,11 +35,9 @@ impl Settler<'_> {
             }
         }
         let placement = self.placement;
-        for index in placement.with_this(self.world, primary) {
+        for &index in colocations.iter() {
             let colocation = &placement.colocations[index as usize];
-            if colocation.score < Score::INFINITY
-                || (task == Task::Promote && colocation.primary_role != Some(Role::Promoted))
-            {
+            if task == Task::Promote && colocation.primary_role != Some(Role::Promoted) {
                 continue;
             }
             let blocked = match colocation.dependent_role {
@@ -44,6 +47,15 @@ impl Settler<'_> {
             let cause = (action, Via::Colocation(index));
             self.block(colocation.dependent, &blocked, resource, cause);
         }
+    }
+
+    fn mandatory_with(&mut self, primary: ResourceId) -> Arc<[u32]> {
+        let Settler { world, placement, dependents, .. } = self;
+        let is_mandatory =
+            |index: &u32| placement.colocations[*index as usize].score >= Score::INFINITY;
+        let find =
+            || placement.with_this(*world, primary).into_iter().filter(is_mandatory).collect();
+        Arc::clone(dependents.entry(primary).or_insert_with(find))
     }
 
     fn block(
