@@ -1,4 +1,4 @@
-//! A shared disk with any damage. A pill that counts as delivered is what its target reads, and nobody writes a sector
+//! A shared disk with any damage. A pill that counts as delivered is what its target reads, and no node writes a sector
 //! that belongs to the header or to another node.
 #![no_main]
 

@@ -1,5 +1,5 @@
-//! Anything on the port for machines, and on that of a quorum device. Without the right secret nobody gets an answer
-//! or a certificate. A remote node is taken for nobody else, gets no secret, and changes neither members nor ACLs.
+//! Anything on the port for machines, and on that of a quorum device. Without the right secret no client gets an answer
+//! or a certificate. A remote node is taken for no other one, gets no secret, and changes neither members nor ACLs.
 #![no_main]
 
 use std::net::SocketAddr;

@@ -52,6 +52,7 @@ use clap::{Parser, Subcommand};
 
 use crate::api::client::{Client, ClientError};
 use crate::base::exit::Exit;
+use crate::base::text::is_in_xml;
 use crate::cli::local_cluster::LocalClusterError;
 use crate::host::address;
 use crate::model::cluster::policy::Policy;
@@ -285,9 +286,7 @@ pub fn main_with(policy: Arc<dyn Policy>) -> ExitCode {
 /// Refuses an argument that the configuration could only store in a changed form. Values may be secret, so it is not
 /// quoted.
 fn only_text(arguments: &[OsString]) -> Outcome {
-    let is_storable =
-        |c| matches!(c, '\t' | '\n' | '\r') || c >= ' ' && !matches!(c, '\u{FFFE}' | '\u{FFFF}');
-    let Some(at) = arguments.iter().position(|one| !one.to_string_lossy().chars().all(is_storable))
+    let Some(at) = arguments.iter().position(|one| !one.to_string_lossy().chars().all(is_in_xml))
     else {
         return Ok(());
     };

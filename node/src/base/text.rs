@@ -16,6 +16,16 @@ pub(crate) fn counted(count: usize, what: &str) -> String {
     format!("{count} {what}{}", if count == 1 { "" } else { "s" })
 }
 
+/// Whether XML allows a character.
+pub(crate) fn is_in_xml(c: char) -> bool {
+    matches!(c, '\t' | '\n' | '\r') || c >= ' ' && !matches!(c, '\u{FFFE}' | '\u{FFFF}')
+}
+
+/// Text for XML: characters that it does not allow are written out.
+pub(crate) fn for_xml(text: &str) -> Cow<'_, str> {
+    escaped(text, |c, _| !is_in_xml(c))
+}
+
 /// Text for a terminal: characters that it would obey are written out. Line breaks, tabs and colours stay.
 pub(crate) fn for_terminal(text: &str) -> Cow<'_, str> {
     escaped(text, |c, rest| match c {

@@ -108,12 +108,16 @@ fn a_request_that_is_too_large_is_told_the_limit() {
 fn tools_refuse_nonsense_and_leave_their_file_as_it_was() {
     let cluster = TestCluster::shop();
     cluster.ok("cibadmin -Q | tee cib.xml > before.xml; echo '<html/>' > page.xml");
+    cluster.ok(r#"sed 's/validate-with="[^"]*"/validate-with="none"/' cib.xml > lax.xml"#);
     for (line, code, says) in [
         ("CIB_file=page.xml crm_mon -1", 65, "not a CIB"),
         ("CIB_file=page.xml cibadmin -Q", 65, "not a CIB"),
         ("lockstep config diff page.xml cib.xml", 65, "not a CIB"),
         ("iso8601 -d 99999999999-01-01", 2, "99999999999"),
         ("crm_simulate -x cib.xml -t 0000-00-00", 64, "is not a time"),
+        ("crm_ticket -t site -S a=b -v 1", 64, "cannot be the name"),
+        ("crm_ticket -t site -S id -v 1", 64, "cannot be the name"),
+        ("CIB_file=lax.xml crm_resource -r db --element -p 'a b' -v 1", 64, "would not be XML"),
         ("crm_attribute -n '' -v 1", 64, "empty"),
         ("crm_resource -r db -p '' -v 1", 64, "name"),
         ("crm_attribute -n note -v 'a\x01b'", 64, "control character"),

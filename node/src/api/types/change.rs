@@ -7,6 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
 use super::{EventText, severity_text};
+use crate::base::text::is_in_xml;
 use crate::model::cluster::command::{Cleanup, CleanupOperation, Lifetime, TicketChange};
 use crate::model::policy::Note;
 
@@ -17,7 +18,7 @@ pub(crate) const MAX_VALUE: usize = 64 << 10;
 
 /// Checks that names and a value can be stored in the CIB.
 pub(crate) fn check_storable(names: &[&str], value: Option<&str>) -> Result<(), String> {
-    let is_visible = |c: char| !c.is_control() && !matches!(c, '\u{FFFE}' | '\u{FFFF}');
+    let is_visible = |c: char| !c.is_control() && is_in_xml(c);
     for name in names {
         if name.is_empty() || name.chars().count() > MAX_NAME || !name.chars().all(is_visible) {
             return Err(format!("{name:?} is not a valid name"));

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use lockstep_engine::parse::Document;
+use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::schema::{self, Version};
 
 use crate::base::exit::Exit;
@@ -58,9 +58,24 @@ impl CibFile {
             }
             count(&before, &mut cib);
             conform(&cib)?;
-            super::write(&self.path, &cib.to_xml())?;
+            super::write(&self.path, &readable(&cib)?)?;
         }
         Ok(result)
+    }
+}
+
+/// The text of a changed CIB. Arguments can become names in it, and a schema does not check all of those.
+fn readable(cib: &Document) -> Result<String, Failure> {
+    let text = cib.to_xml();
+    match Document::parse(text.as_bytes(), &Limits::default()) {
+        Ok(_) => Ok(text),
+        Err(error) => {
+            let message = format!(
+                "nothing was changed, because the file would not be XML any more: {}",
+                error.message()
+            );
+            Err(Failure::new(Exit::Usage, message))
+        }
     }
 }
 

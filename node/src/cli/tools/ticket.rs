@@ -167,6 +167,7 @@ fn apply(store: &Store, ticket: &str, changes: Vec<TicketChangeText>) -> Outcome
             let at = clock::Clock::start().unix_s();
             let changed = store.change(|cib| {
                 for change in &changes {
+                    change.check().map_err(|refusal| Failure::new(Exit::Usage, refusal))?;
                     ticket::change(cib, ticket, change, at);
                 }
                 Ok(())

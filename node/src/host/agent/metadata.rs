@@ -5,6 +5,7 @@ use std::time::Duration;
 use lockstep_engine::parse::escape_attribute;
 
 use super::process::{self, Ended, Invocation};
+use crate::base::text::for_xml;
 use crate::model::metadata::MAX_BYTES;
 pub use crate::model::metadata::{Action, Metadata, MetadataError, Parameter};
 
@@ -78,7 +79,7 @@ pub(super) fn service_description(of: &Described<'_>) -> String {
 /// A text as it stands in XML, in its lines.
 pub(super) fn escape(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
-    for (number, line) in text.split('\n').enumerate() {
+    for (number, line) in for_xml(text).split('\n').enumerate() {
         if number > 0 {
             escaped.push('\n');
         }

@@ -28,6 +28,18 @@ mod tests;
 /// The detail of a fencing that no device carried out.
 const CONFIRMED: &str = "confirmed by an operator";
 
+impl TicketChange {
+    /// A ticket's attributes become XML attributes, so an invalid name would make the whole CIB unreadable.
+    pub(crate) fn check(&self) -> Result<(), Refusal> {
+        match self {
+            Self::Attribute { name, .. } if !is_attribute_name(name) || name == "id" => {
+                Err(Refusal::NotAnAttribute(name.clone()))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
 impl Cluster {
     pub(super) fn cleanup(&mut self, what: &Cleanup, news: &mut Vec<What>) -> Result<(), Refusal> {
         if let Some(node) = &what.node
@@ -148,13 +160,7 @@ impl Cluster {
         if !creates && !ticket::is_known(&self.cib, &ticket) {
             return Err(Refusal::UnknownTicket(ticket));
         }
-        // A ticket's attributes become XML attributes, so an invalid name would make the whole
-        // state unreadable.
-        if let TicketChange::Attribute { name, .. } = change
-            && (!is_attribute_name(name) || name == "id")
-        {
-            return Err(Refusal::NotAnAttribute(name.clone()));
-        }
+        change.check()?;
         if ticket::change(&mut self.cib, &ticket, change, self.clock) {
             status::bump(&mut self.cib, "num_updates");
             let change = ticket::describe(change);

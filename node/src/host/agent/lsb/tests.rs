@@ -95,3 +95,13 @@ async fn a_script_describes_itself_in_its_comments() {
         assert!(text.contains(part), "{part} in\n{text}");
     }
 }
+
+#[tokio::test]
+async fn a_character_that_xml_forbids_does_not_spoil_the_description() {
+    let folder = tempfile::tempdir().unwrap();
+    for line in ["Provides: a\x1A", "Short-Description: \x1B[1mweb", "Description: \u{FFFF}"] {
+        install(folder.path(), "web", &format!("### BEGIN INIT INFO\n# {line}\n### END INIT INFO"));
+        let (text, _) = agents(folder.path()).metadata(&"lsb:web".parse().unwrap()).await.unwrap();
+        assert!(text.contains("\\u{"), "{text}");
+    }
+}
