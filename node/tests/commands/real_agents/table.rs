@@ -116,8 +116,12 @@ fn network() -> Vec<Real> {
         .needing(&["/usr/sbin/brctl"]),
         Real::new(
             ("reach", "pacemaker", "ping"),
-            &[("host_list", "10.9.0.1"), ("dampen", "1s"), ("pidfile", "/run/reach.pid")],
-            "test -e /run/reach.pid",
+            &[
+                ("host_list", "10.9.0.1"),
+                ("dampen", "1s"),
+                ("pidfile", "/run/resource-agents/reach.pid"),
+            ],
+            "test -e /run/resource-agents/reach.pid",
         )
         .needing(&["/usr/bin/ping"]),
     ]
