@@ -2,9 +2,12 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::time::Duration;
 
 use bincode::{Decode, Encode};
+use rustix::param::clock_ticks_per_second;
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use rustix::time::{ClockId, clock_gettime};
 
 /// A process, or the group that it leads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -34,6 +37,17 @@ impl Process {
     /// The current process.
     pub fn own() -> Self {
         Self::of(std::process::id())
+    }
+
+    /// The start time that a process would get now.
+    pub(crate) fn start_time_now() -> u64 {
+        let uptime = Duration::try_from(clock_gettime(ClockId::Boottime)).unwrap_or_default();
+        (uptime.as_secs_f64() * clock_ticks_per_second() as f64) as u64
+    }
+
+    /// The id of its parent, if it has one in this namespace.
+    pub(crate) fn parent(self) -> Option<u32> {
+        field(self.id, 1)?.parse().ok().filter(|id| *id != 0)
     }
 
     /// Whether it still exists, possibly as a zombie.

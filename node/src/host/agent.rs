@@ -49,6 +49,7 @@ pub use lockstep_engine::config::FEATURE_SET;
 
 pub use fence::standard_input;
 pub use metadata::{Metadata, MetadataError};
+pub(crate) use ocf::BUNDLED_PROVIDER;
 pub use ocf::read_result;
 
 // Programs look for these here.
@@ -256,6 +257,21 @@ impl Agents {
             operation.agent.class = class.to_owned();
             agents.of_class(class).run(operation, run).await
         })
+    }
+
+    /// A task that calls `on_end` whenever the unit of an agent ends; `None` if the agent cannot be a unit.
+    pub(crate) fn watch_unit(
+        &self,
+        agent: &AgentName,
+        on_end: impl Fn() + Send + Sync + 'static,
+    ) -> Option<Pending<()>> {
+        let is_unit =
+            agent.class == "systemd" || agent.class == "service" && !self.lsb.has(&agent.kind);
+        if !is_unit || self.stand_in.replaces(agent) {
+            return None;
+        }
+        let (systemd, kind) = (Arc::clone(&self.systemd), agent.kind.clone());
+        Some(Box::pin(async move { systemd.watch(&kind, on_end).await }))
     }
 
     /// Fences a node.

@@ -23,6 +23,7 @@
 //! | `directory.rs` | the addresses of the controllers, and which of them is believed |
 //! | `dial.rs` | a connection to each of them |
 //! | `stall.rs` | ends an executor whose disk neither writes nor fails |
+//! | `symptoms.rs` | signs of a failure, which make a monitor due |
 //! | `shell.rs` | sockets, clock, disk and processes around the core |
 
 mod boot;
@@ -40,6 +41,7 @@ mod keeper;
 mod relay;
 pub mod shell;
 mod stall;
+mod symptoms;
 
 pub use core::{Effects, Executor, Identity, Input, Orphan, RunId, StartRun};
 pub use journal::Record;

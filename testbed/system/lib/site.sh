@@ -8,8 +8,8 @@ prepare() {
     echo hacluster:secret | chpasswd --root "$2"
     # Nothing of the cluster starts with a new machine, and no address changes by itself.
     mkdir -p "$2/etc/systemd/system-preset"
-    printf 'disable %s\n' 'lockstep*' 'corosync*' 'booth*' pacemaker.service apache2.service >"$2/etc/systemd/system-preset/0.preset"
-    rm -f "$2"/etc/systemd/system/*.wants/{apache2,booth,corosync-q}*
+    printf 'disable %s\n' 'lockstep*' 'corosync*' 'booth*' {pacemaker,apache2,nginx}.service >"$2/etc/systemd/system-preset/0.preset"
+    rm -f "$2"/etc/systemd/system/*.wants/{apache2,booth,corosync-q,nginx}*
     ln -sf /dev/null "$2/etc/systemd/system/systemd-networkd.service"
     mkdir -p "$2/root/.ssh"
     cp "$work"/id_ed25519{,.pub} "$2/root/.ssh/"

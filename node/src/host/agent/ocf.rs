@@ -17,7 +17,7 @@ use crate::analysis::redact::Secrets;
 use crate::model::orders::{Operation, Outcome, ResultCode, Status};
 
 /// The provider whose agents are part of this binary.
-pub(super) const BUNDLED_PROVIDER: &str = "lockstep";
+pub(crate) const BUNDLED_PROVIDER: &str = "lockstep";
 
 /// Agents call the usual tools by name.
 const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";

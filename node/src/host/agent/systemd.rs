@@ -30,6 +30,9 @@ const LOOK_AGAIN: Duration = Duration::from_secs(2);
 /// Pause before a job that was lost track of is asked for again.
 const ASK_AGAIN: Duration = Duration::from_millis(200);
 
+/// Pause before the signals of a unit are asked for again.
+const WATCH_AGAIN: Duration = Duration::from_secs(5);
+
 /// The actions that every unit has.
 const ACTIONS: [&str; 5] = ["start", "stop", "status", "monitor", "meta-data"];
 
@@ -78,6 +81,21 @@ impl Systemd {
     /// Whether systemd is restarting the unit of this process. Without systemd it is not.
     pub(super) async fn restarts_this_process(&self) -> bool {
         self.manager.restarts_this_process().await.unwrap_or(false)
+    }
+
+    /// Calls `on_end` whenever a unit fails or becomes inactive. Never ends.
+    pub(super) async fn watch(&self, kind: &str, on_end: impl Fn()) {
+        let unit = unit::name(kind);
+        let on_state = |state: &str| {
+            if matches!(state, "failed" | "inactive") {
+                on_end();
+            }
+        };
+        loop {
+            let Err(error) = self.manager.follow_state(&unit, on_state).await;
+            tracing::debug!(unit, %error, "lost the signals of a unit");
+            tokio::time::sleep(WATCH_AGAIN).await;
+        }
     }
 
     async fn about(&self, kind: &str, property: &str) -> Result<String, ManagerError> {

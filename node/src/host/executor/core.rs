@@ -147,7 +147,10 @@ struct Repeat {
     operation: Operation,
     /// The result that was last reported.
     last: Outcome,
+    /// While it is busy, only a symptom sets this.
     next_at_ms: u64,
+    /// The earliest time to which a symptom can bring it forward.
+    earliest_ms: u64,
     /// Whether it waits in its lane or runs.
     busy: bool,
 }

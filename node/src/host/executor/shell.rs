@@ -24,6 +24,7 @@ use super::journal::{Header, Journal, JournalError, PrivateFolder, Record};
 use super::keeper::Keeper;
 use super::relay::Relay;
 use super::stall::Rounds;
+use super::symptoms::Watcher;
 use super::{boot, callbacks, capacity};
 use crate::base::clock::Clock;
 use crate::base::lock::{FolderLock, LockError};
@@ -157,6 +158,11 @@ pub async fn run_worker(
                 None => return Ok(()),
             },
             () = wake => Event::Input(Input::Tick),
+            Some(symptom) = shell.watcher.next() => {
+                let now_ms = shell.clock.monotonic_ms();
+                shell.core.hasten_monitors(now_ms, |monitor| symptom.concerns(monitor));
+                continue;
+            }
             _ = looks.tick() => {
                 shell.send_capacity();
                 continue;
@@ -231,6 +237,7 @@ struct Shell {
     core: Executor,
     journal: Journal,
     agents: Agents,
+    watcher: Watcher,
     containers: Containers,
     clock: Clock,
     events: mpsc::Sender<Event>,
@@ -274,6 +281,7 @@ impl Shell {
             files: files.clone(),
             events: events.clone(),
         };
+        let agents = Agents::new(site.clone());
         Self {
             core,
             journal,
@@ -288,7 +296,8 @@ impl Shell {
             told: None,
             simulates: site.stand_in,
             leaving: false,
-            agents: Agents::new(site),
+            watcher: Watcher::start(agents.clone()),
+            agents,
         }
     }
 
@@ -325,7 +334,11 @@ impl Shell {
                 self.connections.remove(connection);
                 self.dialers.closed(*connection);
             }
-            Input::Ended { run, .. } => drop(self.running.remove(run)),
+            Input::Started { run, process } => self.watcher.agent_started(*run, *process),
+            Input::Ended { run, .. } => {
+                self.running.remove(run);
+                self.watcher.run_ended(*run);
+            }
             _ => {}
         }
         let effects = self.core.step(self.clock.monotonic_ms(), input);
@@ -404,6 +417,7 @@ impl Shell {
             let (resource, task) = (&operation.resource, &operation.task);
             tracing::info!(order, %resource, %task, agent = %operation.agent, "begins");
         }
+        self.watcher.run_begins(run, &operation);
         let events = self.events.clone();
         let beginnings = self.events.clone();
         let (cancel, cancellable) = Cancellable::new(operation.kill_scope());

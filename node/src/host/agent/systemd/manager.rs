@@ -4,6 +4,8 @@
 //! job into systemd's queue: that it is done is told by the signal `JobRemoved`. One connection is
 //! kept for all; when it ends the next question makes a new one.
 
+use std::collections::BTreeMap;
+use std::convert::Infallible;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
@@ -153,7 +155,8 @@ impl Manager {
     pub(super) async fn carry_out(&self, job: Job, unit: &str) -> Result<String, ManagerError> {
         let connection = self.connection().await?;
         // Before the job is there: it may be over before we know its name.
-        let mut signals = removed_jobs(&connection).await.map_err(read_error)?;
+        let mut signals =
+            signals(&connection, PATH, MANAGER, JOB_REMOVED).await.map_err(read_error)?;
         let reply = self.ask(job.method(), &(unit, "replace")).await?;
         let queued = object_path(&reply)?;
         let header = reply.header();
@@ -179,6 +182,28 @@ impl Manager {
                 body.deserialize().map_err(ManagerError::Refused)?;
             if path == queued {
                 return Ok(result);
+            }
+        }
+        Err(ManagerError::Disconnected)
+    }
+
+    /// Passes on each `ActiveState` that a unit announces, until the connection ends.
+    pub(super) async fn follow_state(
+        &self,
+        unit: &str,
+        on_state: impl Fn(&str),
+    ) -> Result<Infallible, ManagerError> {
+        /// The interface, its changed properties, and those that have to be read again.
+        type Changes = (String, BTreeMap<String, OwnedVariant>, Vec<String>);
+        let path = self.load(unit).await?;
+        let connection = self.connection().await?;
+        let changes = signals(&connection, path.as_str(), PROPERTIES, "PropertiesChanged");
+        let mut changes = changes.await.map_err(read_error)?;
+        while let Some(signal) = changes.next().await {
+            let changed = signal.map_err(read_error)?.body().deserialize::<Changes>().ok();
+            let state = changed.and_then(|(_, mut all, _)| all.remove("ActiveState"));
+            if let Some(Ok(state)) = state.map(String::try_from) {
+                on_state(&state);
             }
         }
         Err(ManagerError::Disconnected)
@@ -228,12 +253,17 @@ impl Manager {
     }
 }
 
-async fn removed_jobs(connection: &Connection) -> zbus::Result<MessageStream> {
+async fn signals(
+    connection: &Connection,
+    path: &str,
+    interface: &str,
+    member: &str,
+) -> zbus::Result<MessageStream> {
     let rule = MatchRule::builder()
         .msg_type(Type::Signal)
-        .path(PATH)
-        .interface(MANAGER)
-        .member(JOB_REMOVED)
+        .path(path)
+        .interface(interface)
+        .member(member)
         .build()?;
     MessageStream::for_match_rule(rule, connection, None).await
 }

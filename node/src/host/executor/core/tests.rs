@@ -5,6 +5,7 @@ use crate::base::process::KillScope;
 use crate::model::orders::{AgentName, Inventory, ResultCode, Status};
 
 mod holdings;
+mod symptoms;
 
 const LEADER: ConnectionId = ConnectionId(1);
 const NEXT_LEADER: ConnectionId = ConnectionId(2);
