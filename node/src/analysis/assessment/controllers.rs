@@ -6,6 +6,7 @@ use lockstep_engine::explain::quoted;
 use super::{Knowledge, Placement, Voters};
 use crate::analysis::problems::{self, Problem};
 use crate::api::types::{ResourceStatus, Status};
+use crate::base::text::listed;
 use crate::model::controller::Outlook;
 
 /// A certificate is renewed when a third of its lifetime is left. With as little as this left,
@@ -16,6 +17,14 @@ const CERTIFICATE_SHORT_S: i64 = 14 * 24 * 60 * 60;
 pub(super) fn add(known: &Knowledge, all: &mut Vec<Problem>) {
     match (&known.no_quorum, &known.behind) {
         (Some(why), _) => all.push(no_quorum(known, why)),
+        // A controller without a vote holds no elections, so it keeps its last leader in mind.
+        (None, Some(_)) if lost_majority_at(&known.voters).is_some() => {
+            let missing = listed(&Vec::from_iter(known.voters.silent.keys().cloned()));
+            all.push(no_quorum(
+                known,
+                &format!("no majority of the voters answers (missing: {missing})"),
+            ));
+        }
         (None, Some(why)) => all.push(behind(why)),
         (None, None) => {}
     }

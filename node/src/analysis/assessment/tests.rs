@@ -85,3 +85,16 @@ fn a_certificate_that_could_not_be_renewed_is_told_before_it_runs_out() {
     let command = certificate("n1", -1).and_then(|problem| problem.command);
     assert_eq!(command.as_deref(), Some("lockstep cluster renew"));
 }
+
+#[test]
+fn a_controller_without_a_vote_notices_that_the_majority_is_gone() {
+    for (count, silent, is_gone) in [(1, 1, true), (2, 1, true), (3, 1, false), (3, 2, true)] {
+        let silent = (1..=silent).map(|number| (format!("n{number}"), 0)).collect();
+        let (voters, behind) =
+            (Voters { count, silent, ..Voters::default() }, Some("no answer".to_owned()));
+        let problems =
+            Knowledge { voters, behind, ..knowledge() }.assess(Placement::default()).problems;
+        let is_told = |one: &Problem| one.text.starts_with("NO QUORUM") && one.nodes[0] == "n1";
+        assert_eq!(problems.iter().any(is_told), is_gone, "{count}: {problems:?}");
+    }
+}

@@ -225,9 +225,15 @@ impl Controller {
         let known = self.cluster.nodes().get(node).map(|record| record.incarnation);
         let has_ended = self.own_incarnation.is_none_or(|own| known == Some(own))
             || now.monotonic_ms.saturating_sub(*absent_since_ms) >= CONNECTS_MS;
-        leaving.has_stopped |= has_ended
-            && (self.cluster.is_ready_to_leave(node)
-                || !status::is_expected(self.cluster.cib(), node));
+        leaving.has_stopped |=
+            has_ended && (self.cluster.is_ready_to_leave(node) || !self.may_run_services(node));
+    }
+
+    /// Whether the cluster may have started services on this controller's node. A controller that has not got the log
+    /// yet cannot rule that out, because its executor follows the leader directly.
+    fn may_run_services(&self, node: &str) -> bool {
+        let is_known = self.cluster.nodes().contains_key(node) || self.cluster.is_removed(node);
+        self.own_incarnation.is_some() && !is_known || status::is_expected(self.cluster.cib(), node)
     }
 
     fn facts(&self, leaving: &Leaving, now: Moment) -> Facts {
@@ -253,7 +259,7 @@ impl Controller {
         let absent_since_ms = self.absent_since_ms.get(node).copied().or(self.started_ms);
         let absent_ms = now.monotonic_ms.saturating_sub(absent_since_ms.unwrap_or_default());
         let obstacle = self.quorum_lost.as_ref().and_then(|lost| lost.obstacle_to_leaving());
-        let is_expected = status::is_expected(self.cluster.cib(), node);
+        let is_expected = self.may_run_services(node);
         if leaving.has_stopped {
             Services::Stopped
         } else if let Some(obstacle) = obstacle {

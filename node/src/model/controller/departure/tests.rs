@@ -112,6 +112,21 @@ fn a_node_without_quorum_stops_its_services_however_much_of_the_log_it_has_misse
 }
 
 #[test]
+fn the_death_of_the_executor_is_not_a_departure_however_much_of_the_log_is_missing() {
+    for entries in 0..Machines::running(3, "ignore").log_length() {
+        let mut machines = Machines::running(3, "ignore");
+        machines.cut_power(&[1, 2]);
+        machines.restart_behind(0, entries);
+        machines.pass(100);
+        machines.end_executor(0);
+        machines.stop(0);
+        machines.pass(8_000);
+        let end = machines.end_of(0);
+        assert!(matches!(end, Some((Departure::GivesUp(_), false))), "{entries}: {end:?}");
+    }
+}
+
+#[test]
 fn a_former_leader_does_not_keep_another_node_from_stopping() {
     // n5 leads.
     let mut machines = Machines::running(5, "freeze");

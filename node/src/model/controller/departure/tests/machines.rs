@@ -249,7 +249,7 @@ impl Machines {
         }
     }
 
-    fn end_executor(&mut self, at: usize) {
+    pub(super) fn end_executor(&mut self, at: usize) {
         self.all[at].executor = None;
         let closed = |other| Parcel::Controller(other, Input::Closed(link(other, at)));
         self.mail.extend((0..self.all.len()).map(closed));
