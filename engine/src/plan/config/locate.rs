@@ -10,17 +10,19 @@ pub fn meta_attribute(
     resource: Option<ElementId>,
     name: &str,
 ) -> Option<ElementId> {
-    let around = std::iter::successors(resource, |&e| document.parent(e));
-    let template = resource.and_then(|element| document.attr(element, "template")).and_then(|id| {
-        document
-            .descendants_by(document.root(), names::TEMPLATE)
-            .into_iter()
-            .find(|&template| document.id(template) == Some(id))
-    });
+    let mut around = std::iter::successors(resource, |&e| document.parent(e));
+    let set_by = |holder| pair(document, holder, names::META_ATTRIBUTES, name);
+    // These two search the whole document.
+    let template = || {
+        let id = document.attr(resource?, "template")?;
+        let templates = document.descendants_by(document.root(), names::TEMPLATE);
+        templates.into_iter().find(|&template| document.id(template) == Some(id))
+    };
+    let defaults = || document.only(names::RSC_DEFAULTS);
     around
-        .chain(template)
-        .chain(document.only(names::RSC_DEFAULTS))
-        .find_map(|holder| pair(document, holder, names::META_ATTRIBUTES, name))
+        .find_map(set_by)
+        .or_else(|| template().and_then(set_by))
+        .or_else(|| defaults().and_then(set_by))
         .or(resource)
 }
 

@@ -172,6 +172,10 @@ impl MetaReader<'_, '_> {
         if text.eq_ignore_ascii_case("Started") || self.is_default_keyword(NAME) {
             return None;
         }
+        // The place is only for messages, and finding it can take a search of the whole document.
+        if text.eq_ignore_ascii_case("Stopped") {
+            return Some(Role::Stopped);
+        }
         let id = self.id;
         let at = self.locate(NAME);
         match self.evaluation.role(&text, at, names::VALUE) {
