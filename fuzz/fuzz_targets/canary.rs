@@ -1,4 +1,4 @@
-//! A planted bug: an engine that starts a resource twice once it starts two of them. This target
+//! A planted bug: an engine that starts a resource twice in a failover, which fences, stops and promotes. This target
 //! *must* fail: otherwise the others prove nothing either. `.ci/fuzz` checks that.
 #![no_main]
 
@@ -10,8 +10,9 @@ use lockstep_fuzz::scene::Scene;
 fuzz_target!(|scene: Scene| plan_and_carry_out(&scene, start_twice));
 
 fn start_twice(graph: &mut Graph) {
-    let mut starts = graph.synapses.iter().filter(|s| s.action.task == "start");
-    if let Some(second) = starts.nth(1).cloned() {
-        graph.synapses.push(second);
+    let first = |task| graph.synapses.iter().find(|synapse| synapse.action.task == task);
+    let is_failover = ["stonith", "stop", "promote"].into_iter().all(|task| first(task).is_some());
+    if let Some(start) = first("start").filter(|_| is_failover).cloned() {
+        graph.synapses.push(start);
     }
 }

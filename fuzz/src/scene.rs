@@ -1,23 +1,40 @@
 //! Small clusters made out of fuzzer's bytes: every part of a CIB that decides something, with
 //! values that matter.
+//!
+//! Bytes that are missing count as zeros, so zeros stand for a cluster that works. Otherwise most inputs would lack
+//! the quorum, a fence device or a node, and their plans would be empty.
 
 use std::fmt::Write as _;
 
-use arbitrary::Arbitrary;
+use arbitrary::{Arbitrary, Unstructured};
 
 use crate::few;
 
 /// A cluster: up to 4 nodes, up to 6 top-level resources, constraints between them, history.
 #[derive(Clone, Debug, Arbitrary)]
 pub struct Scene {
-    options: Vec<ClusterOption>,
-    #[arbitrary(with = few::<NodeScene, 4>)]
-    nodes: Vec<NodeScene>,
-    #[arbitrary(with = few::<ResourceScene, 6>)]
+    #[arbitrary(with = usually_two::<ResourceScene, 6>)]
     resources: Vec<ResourceScene>,
+    #[arbitrary(with = usually_two::<NodeScene, 4>)]
+    nodes: Vec<NodeScene>,
     #[arbitrary(with = few::<ConstraintScene, 8>)]
     constraints: Vec<ConstraintScene>,
-    quorate: bool,
+    #[arbitrary(with = few::<ClusterOption, 9>)]
+    options: Vec<ClusterOption>,
+    lacks_quorum: bool,
+    lacks_fence_device: bool,
+}
+
+/// Like [`few`], but a zero stands for two values.
+fn usually_two<'a, T: Arbitrary<'a>, const MAX: u8>(
+    u: &mut Unstructured<'a>,
+) -> arbitrary::Result<Vec<T>> {
+    (0..count(u.arbitrary()?, 2, MAX)).map(|_| u.arbitrary()).collect()
+}
+
+/// A number up to `most`, which is the usual one for a zero.
+fn count(byte: u8, usual: u8, most: u8) -> u8 {
+    byte.wrapping_add(usual) % (most + 1)
 }
 
 #[derive(Clone, Debug, Arbitrary)]
@@ -57,7 +74,9 @@ struct NodeScene {
     maintenance: bool,
     #[arbitrary(with = few::<HistoryScene, 8>)]
     history: Vec<HistoryScene>,
+    #[arbitrary(with = few::<u8, 6>)]
     fail_counts: Vec<u8>,
+    promotion_score: i8,
 }
 
 #[derive(Clone, Copy, Debug, Arbitrary)]
@@ -93,6 +112,7 @@ enum HistoryTask {
 #[derive(Clone, Debug, Arbitrary)]
 struct ResourceScene {
     shape: Shape,
+    #[arbitrary(with = few::<MetaScene, 6>)]
     meta: Vec<MetaScene>,
     monitor: bool,
     monitor_on_fail: OnFail,
@@ -174,7 +194,7 @@ impl Scene {
         let _ = writeln!(
             xml,
             " have-quorum=\"{}\" dc-uuid=\"1\"><configuration>",
-            u8::from(self.quorate)
+            u8::from(!self.lacks_quorum)
         );
         self.write_options(&mut xml);
         xml.push_str("<nodes>\n");
@@ -192,6 +212,9 @@ impl Scene {
         for (index, resource) in self.resources.iter().enumerate() {
             resource.write(&mut xml, index);
         }
+        if !self.lacks_fence_device {
+            xml.push_str("<primitive id=\"device\" class=\"stonith\" type=\"fence_dummy\"/>\n");
+        }
         xml.push_str("</resources><constraints>\n");
         for (index, constraint) in self.constraints.iter().enumerate() {
             self.write_constraint(&mut xml, index, constraint);
@@ -206,7 +229,7 @@ impl Scene {
 
     fn write_options(&self, xml: &mut String) {
         xml.push_str("<crm_config><cluster_property_set id=\"o\">\n");
-        for option in self.options.iter().take(9) {
+        for option in &self.options {
             let (name, value) = match option {
                 ClusterOption::Fencing(on) => ("fencing-enabled", on.to_string()),
                 ClusterOption::Symmetric(on) => ("symmetric-cluster", on.to_string()),
@@ -284,9 +307,10 @@ impl Scene {
                 match resource.shape {
                     Shape::Unique { max, .. } => {
                         ids.extend(
-                            (0..max % 4).map(|instance| format!("p{index}x{member}:{instance}")),
+                            (0..count(max, 2, 3)).map(|instance| format!("p{index}x{member}:{instance}")),
                         );
                     }
+                    Shape::Primitive | Shape::Fencing => ids.push(format!("p{index}")),
                     _ => ids.push(format!("p{index}x{member}")),
                 }
             }
@@ -333,6 +357,12 @@ impl Scene {
                 &format!("fail-count-{resource}#monitor_10000"),
                 &count.to_string(),
             );
+        }
+        let score = node.promotion_score.wrapping_add(5).to_string();
+        for (index, resource) in self.resources.iter().enumerate() {
+            if matches!(resource.shape, Shape::Promotable { .. }) {
+                pair(xml, &format!("s{id}"), &format!("master-p{index}x0"), &score);
+            }
         }
         xml.push_str("</instance_attributes></transient_attributes></node_state>\n");
     }
@@ -407,15 +437,15 @@ impl ResourceScene {
                     ("ordered", ordered.to_string()),
                     ("interleave", interleave.to_string()),
                     ("notify", notify.to_string()),
-                    ("clone-max", (max % 5).to_string()),
+                    ("clone-max", count(max, 2, 4).to_string()),
                 ];
                 self.write_clone(xml, index, &extra, group);
             }
             Shape::Promotable { max, promoted, notify } => {
                 let extra = [
                     ("promotable", "true".to_owned()),
-                    ("clone-max", (max % 5).to_string()),
-                    ("promoted-max", (promoted % 3).to_string()),
+                    ("clone-max", count(max, 2, 4).to_string()),
+                    ("promoted-max", count(promoted, 1, 2).to_string()),
                     ("notify", notify.to_string()),
                 ];
                 self.write_clone(xml, index, &extra, false);
@@ -423,8 +453,8 @@ impl ResourceScene {
             Shape::Unique { max, per_node } => {
                 let extra = [
                     ("globally-unique", "true".to_owned()),
-                    ("clone-max", (max % 4).to_string()),
-                    ("clone-node-max", (per_node % 3).to_string()),
+                    ("clone-max", count(max, 2, 3).to_string()),
+                    ("clone-node-max", count(per_node, 1, 2).to_string()),
                 ];
                 self.write_clone(xml, index, &extra, false);
             }
@@ -480,7 +510,7 @@ impl ResourceScene {
         for (name, value) in extra {
             pair(xml, &format!("{id}-meta"), name, value);
         }
-        for meta in self.meta.iter().take(6) {
+        for meta in &self.meta {
             let (name, value) = match meta {
                 MetaScene::TargetRole(role) => ("target-role", format!("{role:?}")),
                 MetaScene::Managed(on) => ("is-managed", on.to_string()),
