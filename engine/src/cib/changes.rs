@@ -42,7 +42,7 @@ pub(crate) struct Changes {
 }
 
 /// The changes between two versions of a document; none if anything but target roles has changed in
-/// the configuration, or may have.
+/// the configuration, or may have. The earlier version must have a [usual status](has_usual_status).
 pub(crate) fn since(before: &Document, now: &Document) -> Option<Changes> {
     if !now.is_related_to(before) {
         return None;
@@ -76,7 +76,11 @@ pub(crate) fn since(before: &Document, now: &Document) -> Option<Changes> {
     let Some(status) = status else {
         return Some(Changes { retargeted, ..Changes::default() });
     };
-    let (old, new) = (observed(before, status)?, observed(now, status)?);
+    let is_kept = |e: &ElementId| now.has_same_place(before, *e) && now.is_untouched(before, *e);
+    let kept: BTreeSet<ElementId> = now.children(status).filter(is_kept).collect();
+    let edited =
+        |document: &Document| document.children(status).filter(|e| !kept.contains(e)).collect();
+    let (old, new) = (observed(before, edited(before))?, observed(now, edited(now))?);
     let is_changed = |history: &ElementId| !is_same_history(before, now, *history);
     let gone = if old.histories == new.histories {
         Vec::new()
@@ -137,22 +141,26 @@ fn is_same_history(before: &Document, now: &Document, history: ElementId) -> boo
     is_same(history) && now.has_same_children(before, history) && entries.all(is_same)
 }
 
-/// The names of transient node attributes that have changed; none if anything else has changed in
-/// the nodes' states, apart from histories.
-pub(crate) fn of_attributes(before: &Document, now: &Document) -> Option<BTreeSet<String>> {
-    let states = |document: &Document| -> Vec<ElementId> {
-        let status = document.child_by(document.root(), names::STATUS);
-        let sections = status.into_iter().flat_map(|status| document.children(status));
-        sections.collect()
-    };
-    let known = states(now);
-    if states(before) != known {
+/// The changes in the states of nodes, apart from histories.
+#[derive(Default)]
+pub(crate) struct NodeChanges {
+    /// The states whose membership has changed.
+    pub(crate) memberships: Vec<ElementId>,
+    /// The names of the transient attributes that have changed on other nodes.
+    pub(crate) attributes: BTreeSet<String>,
+}
+
+/// The changes in the states of nodes; none if states were added, removed or reordered.
+pub(crate) fn of_nodes(before: &Document, now: &Document) -> Option<NodeChanges> {
+    let known = parts_of_status(now);
+    if parts_of_status(before) != known {
         return None;
     }
-    let mut changed = BTreeSet::new();
-    for state in known {
+    let mut changed = NodeChanges::default();
+    for state in known.into_iter().filter(|state| !now.is_untouched(before, *state)) {
         if !now.has_same_attributes(before, state, &[]) {
-            return None;
+            changed.memberships.push(state);
+            continue;
         }
         let (old, new) = (pairs(before, state), pairs(now, state));
         if old == new {
@@ -163,13 +171,13 @@ pub(crate) fn of_attributes(before: &Document, now: &Document) -> Option<BTreeSe
         if different.is_empty() {
             return None; // the order has changed, or a duplicate
         }
-        changed.extend(different.into_iter().map(|(name, _)| (*name).to_owned()));
+        changed.attributes.extend(different.into_iter().map(|(name, _)| (*name).to_owned()));
     }
     Some(changed)
 }
 
 /// Names and values in a section of the status, without operation histories.
-fn pairs(document: &Document, section: ElementId) -> Vec<(&str, &str)> {
+pub(crate) fn pairs(document: &Document, section: ElementId) -> Vec<(&str, &str)> {
     let parts = document.children(section);
     let parts = parts.filter(|part| !document.is(*part, names::LRM));
     let pairs = parts.flat_map(|part| document.subtree(part));
@@ -195,10 +203,19 @@ struct Observed<'d> {
     histories: Vec<ElementId>,
 }
 
-/// Collects the elements of a status section; none if it has unusual ones.
-fn observed(document: &Document, status: ElementId) -> Option<Observed<'_>> {
+/// Whether the status section has no elements that may affect the configuration.
+pub(crate) fn has_usual_status(document: &Document) -> bool {
+    observed(document, parts_of_status(document)).is_some()
+}
+
+fn parts_of_status(document: &Document) -> Vec<ElementId> {
+    let status = document.child_by(document.root(), names::STATUS);
+    status.into_iter().flat_map(|status| document.children(status)).collect()
+}
+
+/// Collects the elements of these parts of a status section; none if they have unusual ones.
+fn observed(document: &Document, mut waiting: Vec<ElementId>) -> Option<Observed<'_>> {
     let mut found = Observed::default();
-    let mut waiting: Vec<ElementId> = document.children(status).collect();
     while let Some(e) = waiting.pop() {
         let name = document.name_of(e);
         if !OBSERVED.contains(&name) || document.attr_by(e, names::ID_REF).is_some() {

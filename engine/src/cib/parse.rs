@@ -20,6 +20,7 @@ pub mod names;
 mod revision;
 mod rewrite;
 mod scan;
+mod shared_text;
 mod stream;
 #[cfg(test)]
 mod tests;
@@ -38,6 +39,7 @@ use names::Names;
 use revision::Revisions;
 pub use rewrite::Rewriter;
 pub(crate) use scan::is_xml_name;
+pub use shared_text::SharedText;
 pub use stream::{OpenElement, XmlAttributes, XmlWriter};
 pub use write::escape_attribute;
 

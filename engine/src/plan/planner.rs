@@ -11,13 +11,14 @@
 mod components;
 mod excerpt;
 mod full;
+mod loss;
 mod partial;
 mod resting;
 
 use super::config::ResolveError;
 use super::graph::Graph;
 use super::{Input, Plan};
-use crate::cib::changes::{self, Changes};
+use crate::cib::changes::Changes;
 use crate::cib::parse::Document;
 use full::FullPlan;
 use resting::RestingResources;
@@ -61,7 +62,12 @@ impl Planner {
             self.graph = graph;
             return Ok(&self.graph);
         }
-        Ok(&self.plan_after(input, changes)?.graph)
+        let new = self.plan_after(input, changes)?;
+        // A cluster at rest has time to prepare for its next failure.
+        if new.plan.graph.synapses.is_empty() {
+            self.rest = Some(RestingResources::of(&new));
+        }
+        Ok(&self.whole.insert(new).plan.graph)
     }
 
     /// Plans for the whole cluster like [`super::plan()`], and returns all decisions.
@@ -70,7 +76,8 @@ impl Planner {
     /// If the configuration is invalid.
     pub fn plan_whole(&mut self, input: &Input<'_>) -> Result<&Plan, ResolveError> {
         let changes = self.changes(input);
-        self.plan_after(input, changes)
+        let new = self.plan_after(input, changes)?;
+        Ok(&self.whole.insert(new).plan)
     }
 
     /// Whether the latest plan for the whole cluster was made for the same configuration as in this
@@ -78,7 +85,7 @@ impl Planner {
     #[must_use]
     pub fn has_planned_for(&self, cib: &Document) -> bool {
         let whole = self.whole.as_ref();
-        let changes = whole.and_then(|whole| changes::since(&whole.document, cib));
+        let changes = whole.and_then(|whole| whole.edits(cib));
         changes.is_some_and(|changes| changes.retargeted.is_empty())
     }
 
@@ -90,7 +97,7 @@ impl Planner {
 
     fn plan_partially(&mut self, input: &Input<'_>, changes: &Changes) -> Option<Graph> {
         let whole = self.whole.as_ref()?;
-        let changed = partial::changed_resources(whole, input.cib, changes)?;
+        let changed = partial::Changed::since(whole, input.cib, changes)?;
         let rest = self.rest.get_or_insert_with(|| RestingResources::of(whole));
         partial::plan(whole, rest.as_ref()?, input, &changed)
     }
@@ -100,15 +107,55 @@ impl Planner {
         &mut self,
         input: &Input<'_>,
         changes: Option<Changes>,
-    ) -> Result<&Plan, ResolveError> {
+    ) -> Result<FullPlan, ResolveError> {
         let &Input { cib, now } = input;
         self.rest = None;
-        let new = match (self.whole.take(), changes) {
+        Ok(match (self.whole.take(), changes) {
             (Some(last), Some(changes)) if changes.retargeted.is_empty() => {
                 last.replan(cib, now, changes)
             }
             _ => FullPlan::first(cib, now)?,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::time::Timestamp;
+    use crate::cib::parse::Limits;
+    use crate::execution::simulate::{self, Injections, Settings};
+
+    #[test]
+    fn the_loss_of_a_node_needs_no_plan_for_the_whole_cluster() {
+        let each = |count, text: &str| -> String {
+            (0..count).map(|at| text.replace('#', &format!("{at}"))).collect()
         };
-        Ok(&self.whole.insert(new).plan)
+        let nodes = each(10, r#"<node id="1#" uname="n#"/>"#);
+        let resources = each(40, r#"<primitive id="r#" class="ocf" provider="p" type="T"/>"#);
+        let text = format!(
+            r#"<cib have-quorum="1"><configuration><crm_config/><nodes>{nodes}</nodes><resources>{resources}
+            <primitive id="power" class="stonith" type="fence_x"/></resources><constraints/><rsc_defaults>
+            <meta_attributes id="d"><nvpair id="s" name="resource-stickiness" value="1"/></meta_attributes>
+            </rsc_defaults></configuration><status/></cib>"#
+        );
+        let (mut cib, now) =
+            (Document::parse(text.as_bytes(), &Limits::default()).unwrap(), Timestamp::utc(0));
+        let node_up = (0..10).map(|at| format!("n{at}")).collect();
+        let injections = Injections { node_up, ..Injections::default() };
+        let start = Settings { schedule: true, execute: true, injections, ..Settings::default() };
+        simulate::run(&mut cib, now, &start).unwrap();
+        let mut planner = Planner::default();
+        planner.plan(&Input { cib: &cib, now }).unwrap();
+
+        let injections = Injections { node_fail: vec!["n3".into()], ..Injections::default() };
+        simulate::run(&mut cib, now, &Settings { injections, ..Settings::default() }).unwrap();
+        let input = Input { cib: &cib, now };
+        let expected = super::super::plan(&input).unwrap().graph;
+        assert!(expected.synapses.iter().any(|synapse| synapse.action.task == "stonith"));
+        assert_eq!(
+            planner.plan_partially(&input, &planner.changes(&input).unwrap()),
+            Some(expected)
+        );
     }
 }

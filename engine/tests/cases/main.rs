@@ -36,6 +36,8 @@ const SEEDS: u64 = 4;
 const EVENTS: usize = 12;
 /// Number of random clusters with many parts.
 const CROWDS: u64 = 8;
+/// Number of such clusters that lose nodes.
+const LOSSES: u64 = 300;
 /// Number of random events after each case.
 const EVENTS_OF_CASE: usize = 4;
 
@@ -72,6 +74,7 @@ fn main() -> ExitCode {
         trials.push(Trial::test(name, || check_family(family)));
     }
     trials.push(Trial::test("planning again: crowd", check_crowds));
+    trials.push(Trial::test("planning again: lost nodes", check_losses));
     for (name, path) in cases(&root) {
         let settings = settings.clone();
         trials.push(Trial::test(name.clone(), move || {
@@ -162,6 +165,27 @@ fn check_crowds() -> Result<(), Failed> {
         let limits = Limits::default();
         let cib = Document::parse(text.as_bytes(), &limits).map_err(|error| error.message())?;
         replanning::live(cib, fixture::NOW, (Life::Calm, EVENTS), seed)?;
+    }
+    Ok(())
+}
+
+/// The same with lost nodes, and options under which their loss leaves most resources alone.
+fn check_losses() -> Result<(), Failed> {
+    for seed in 0..LOSSES {
+        let mut random = Random(seed);
+        let text = random_cluster::make(&mut random);
+        let mut cib = Document::parse(text.as_bytes(), &Limits::default())
+            .map_err(|error| error.message())?;
+        let strategy =
+            cib.subtree(cib.root()).find(|e| cib.attr(*e, "name") == Some("placement-strategy"));
+        let option = strategy.ok_or("there is no placement strategy")?;
+        cib.set_attr(
+            option,
+            "name",
+            random.of(&["fencing-enabled", "enable-startup-probes", "concurrent-fencing"]),
+        );
+        cib.set_attr(option, "value", "false");
+        replanning::live(cib, fixture::NOW, (Life::Losses, EVENTS), seed)?;
     }
     Ok(())
 }

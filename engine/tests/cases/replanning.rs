@@ -40,6 +40,8 @@ pub(crate) enum Life {
     /// Only operation results, target roles and executed plans, after everything has started. Most
     /// resources are then unaffected and left out of plans.
     Calm,
+    /// The same, and nodes are lost, leave and return.
+    Losses,
 }
 
 /// Runs a cluster through a number of events.
@@ -53,7 +55,7 @@ pub(crate) fn live(
     seed: u64,
 ) -> Result<(), String> {
     let mut random = Random(seed);
-    if life == Life::Calm {
+    if life != Life::Wild {
         for _ in 0..UNTIL_CALM {
             carry_out(&mut cib, now)?;
         }
@@ -80,6 +82,7 @@ pub(crate) fn live(
         let kind = match life {
             Life::Wild => random.below(14),
             Life::Calm => [3, 3, 6, 6, 10, 11, 12, 12, 13, 13][random.below(10)],
+            Life::Losses => [0, 0, 1, 2, 2, 4, 6, 6, 6, 6, 8, 10, 12, 13][random.below(14)],
         };
         let happened = happen(kind, &mut cib, &mut now, &cluster, &new, &mut random);
         let _ = write!(story, "\n  {happened}");

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{Attribute, Document, ElementId, Name};
+use super::{Attribute, Document, ElementId, Name, names};
 
 impl Document {
     /// Whether both documents come from the same text, so that elements can be compared by number.
@@ -19,6 +19,17 @@ impl Document {
     pub(crate) fn mentions(&self, name: Name) -> bool {
         self.elements.iter().any(|element| element.name == name)
             || self.attributes.iter().any(|attribute| attribute.name == name)
+    }
+
+    /// Whether an element has this id.
+    #[must_use]
+    pub fn has_id(&self, id: &str) -> bool {
+        // The table is much faster to search than the tree, but also has the attributes of removed elements.
+        let is_it = |one: &Attribute| {
+            one.name == names::ID && one.len as usize == id.len() && self.value(one) == id
+        };
+        self.attributes.iter().any(is_it)
+            && self.subtree(self.root()).any(|e| self.id(e) == Some(id))
     }
 
     /// Whether an element has the same name, parent and siblings in two related documents.

@@ -1,8 +1,9 @@
-//! Writes a document again after edits, and copies the text of everything that has not changed.
+//! Writes a document again after edits, and reuses the text of everything that has not changed.
 
 use std::sync::Arc;
 
 use super::revision::Revision;
+use super::shared_text::{NextText, SharedText};
 use super::{Document, ElementId, Source, some};
 
 #[cfg(test)]
@@ -23,11 +24,10 @@ pub struct Rewriter {
     /// The source of the latest document. Revisions of other sources cannot be compared with its own.
     source: Arc<Source>,
     /// The latest text.
-    text: Arc<str>,
+    text: SharedText,
     /// By element.
     spans: Vec<Option<Span>>,
-    /// Memory for the next text.
-    buffer: String,
+    next: NextText,
 }
 
 /// The place of an element in the latest text.
@@ -54,12 +54,16 @@ struct Open {
 impl Rewriter {
     /// The whole document as XML. This is fastest if the document is an edited copy of the previous one.
     pub fn write(&mut self, document: &Document) -> Arc<str> {
+        self.share(document).joined()
+    }
+
+    /// The same, without copying the parts that have not changed.
+    pub fn share(&mut self, document: &Document) -> SharedText {
         if !Arc::ptr_eq(&self.source, &document.source) {
             self.source = Arc::clone(&document.source);
             self.spans.clear();
         }
         self.spans.resize(document.element_count(), None);
-        self.buffer.clear();
         let mut path = Vec::from_iter(self.begin(document, document.root(), &[]));
         while let Some(open) = path.last_mut() {
             if let Some(child) = open.next_child {
@@ -69,25 +73,25 @@ impl Rewriter {
             } else {
                 let (element, start) = (open.element, open.start);
                 path.pop();
-                document.write_end(element, path.len(), &mut self.buffer);
+                document.write_end(element, path.len(), &mut self.next.fresh);
                 self.note_span(document, element, start, &path);
             }
         }
-        self.text = self.buffer.as_str().into();
-        Arc::clone(&self.text)
+        self.text = std::mem::take(&mut self.next).finish(&self.text);
+        self.text.clone()
     }
 
     /// Copies an element, or writes its start tag. Returns it if its children have to follow.
     fn begin(&mut self, document: &Document, element: ElementId, path: &[Open]) -> Option<Open> {
-        let start = self.buffer.len();
+        let start = self.next.len();
         let old = self.find(element, path.last());
         if let Some((span, from)) =
             old.filter(|(span, _)| span.revision == document.revision(element))
         {
-            self.buffer.push_str(&self.text[from..from + span.len]);
+            self.next.keep(from..from + span.len);
         } else {
             let next_child = document.nodes(element).next();
-            document.write_start(element, path.len(), next_child.is_none(), &mut self.buffer);
+            document.write_start(element, path.len(), next_child.is_none(), &mut self.next.fresh);
             if next_child.is_some() {
                 let old = old.map(|(span, from)| (span.revision, from));
                 return Some(Open { element, start, old, next_child });
@@ -112,7 +116,7 @@ impl Rewriter {
             revision: document.revision(element),
             within: document.revision(parent),
             start: start - from,
-            len: self.buffer.len() - start,
+            len: self.next.len() - start,
         });
     }
 }

@@ -1,11 +1,12 @@
 //! Extracts the part of a document that a partial plan needs.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::full::FullPlan;
 use super::resting::RestingResources;
 use crate::base::id::{IdSet, ResourceId};
 use crate::cib::parse::{Document, ElementId, names};
-use crate::plan::state::State;
 
 /// An excerpt of a document.
 pub(super) struct Excerpt {
@@ -19,13 +20,15 @@ pub(super) struct Excerpt {
 /// Copies everything that is not about a resource, and everything about these components.
 pub(super) fn make(
     document: &Document,
-    state: &State,
+    whole: &FullPlan,
     rest: &RestingResources,
     parts: &IdSet<ResourceId>,
 ) -> Excerpt {
+    let state = &whole.cluster.state;
     let moving = state.top.iter().filter(|top| parts.contains(rest.components.part(**top)));
     let mut selection = Selection {
         document,
+        before: &whole.document,
         rest,
         parts,
         resources: moving.filter_map(|top| state.resources[*top].element).collect(),
@@ -43,6 +46,8 @@ pub(super) fn make(
 
 struct Selection<'a> {
     document: &'a Document,
+    /// The document of the latest full plan.
+    before: &'a Document,
     rest: &'a RestingResources,
     parts: &'a IdSet<ResourceId>,
     /// Elements of the top-level resources in the excerpt.
@@ -102,20 +107,27 @@ impl Selection<'_> {
             return self.whole(section);
         }
         self.within(section, |this, part| match this.document.name_of(part) {
-            names::LRM => this.within(part, |this, list| this.within(list, Self::history)),
+            names::LRM => this.within(part, Self::histories),
             _ => this.whole(part),
         });
     }
 
-    fn history(&mut self, history: ElementId) {
-        let name = self.document.id(history).unwrap_or_default();
-        let resource = self.rest.names.get(name);
-        if resource.is_none_or(|resource| self.moves(*resource)) {
-            let place = ElementId::at(self.elements.len());
-            self.asked_before.insert(place, self.requested);
-            self.whole(history);
-        } else {
-            self.requested += self.rest.requested.get(&history).copied().unwrap_or_default();
+    fn histories(&mut self, list: ElementId) {
+        self.elements.push(list);
+        let known = self
+            .rest
+            .histories
+            .get(&list)
+            .filter(|_| self.document.is_untouched(self.before, list));
+        let all = known
+            .map_or_else(|| Cow::Owned(self.rest.histories_in(self.document, list)), Cow::Borrowed);
+        for history in all.iter() {
+            if history.part.is_none_or(|part| self.parts.contains(part)) {
+                self.asked_before.insert(ElementId::at(self.elements.len()), self.requested);
+                self.whole(history.element);
+            } else {
+                self.requested += history.requested;
+            }
         }
     }
 

@@ -37,6 +37,7 @@ struct Read {
     dated: bool,
     /// Whether there are references to elements by id.
     referring: bool,
+    has_usual_status: bool,
     nodes: Table<NodeId, Node>,
     top: Vec<ResourceId>,
     dc: Option<NodeId>,
@@ -52,6 +53,7 @@ impl FullPlan {
             now,
             dated: cib.mentions(names::DATE_EXPRESSION),
             referring: cib.mentions(names::ID_REF),
+            has_usual_status: changes::has_usual_status(cib),
             nodes: roster.nodes.clone(),
             top: roster.top.clone(),
             dc: roster.dc,
@@ -95,6 +97,11 @@ impl FullPlan {
         self.cluster.world(&self.document, constraints, self.now)
     }
 
+    /// The edits since the plan. `None` if they may concern more of the configuration than target roles.
+    pub(super) fn edits(&self, cib: &Document) -> Option<Changes> {
+        changes::since(&self.document, cib).filter(|_| self.read.has_usual_status)
+    }
+
     /// The changes since the plan. `None` if the configuration must be read again.
     pub(super) fn changes(&self, cib: &Document, now: Timestamp) -> Option<Changes> {
         let Read { dated, referring, .. } = self.read;
@@ -102,7 +109,7 @@ impl FullPlan {
         if self.cluster.state.resources.len() != self.read.resources {
             return None;
         }
-        let changes = changes::since(&self.document, cib)?;
+        let changes = self.edits(cib)?;
         let holds = (!dated || now == self.read.now) && !(referring && changes.ids);
         holds.then_some(changes)
     }

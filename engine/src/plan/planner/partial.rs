@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::excerpt::{self, Excerpt};
 use super::full::FullPlan;
+use super::loss::Loss;
 use super::resting::{self, Histories, RestingResources};
 use crate::base::id::{ActionId, Id, IdSet, ResourceId, Table};
 use crate::cib::changes::{self, Changes};
@@ -26,19 +27,20 @@ pub(super) fn plan(
     whole: &FullPlan,
     rest: &RestingResources,
     input: &Input<'_>,
-    changed: &BTreeSet<String>,
+    changed: &Changed,
 ) -> Option<Graph> {
     let &Input { cib, now } = input;
     let parts = moving_parts(whole, rest, changed)?;
     let before = &whole.cluster.state;
     let moves = |resource: &ResourceId| parts.contains(rest.components.part(*resource));
-    let excerpt = excerpt::make(cib, before, rest, &parts);
+    let excerpt = excerpt::make(cib, whole, rest, &parts);
+    let loss = &changed.loss;
 
     let document = &excerpt.document;
     let cluster = Cluster::read(document, now).ok()?;
     let state = &cluster.state;
     let originals: Vec<ResourceId> = before.top.iter().copied().filter(moves).collect();
-    if !is_same_cluster(before, state, &originals) {
+    if !is_same_cluster(before, state, &originals, loss) {
         return None;
     }
     let mut original = Table::filled(None, state.resources.len());
@@ -57,35 +59,46 @@ pub(super) fn plan(
     let omitted = OmittedResources::new(placed, resting, &rest.places, original);
     let placement = assign::assign_excerpt(world, omitted);
     let draft = act::act(world, &placement);
-    if !resting::is_calm(world, &placement, &draft) || !placement.has_room_among(placed) {
+    if !resting::is_calm(world, &placement, &draft, loss)
+        || !loss.is_confirmed(state, &draft)
+        || !placement.has_room_among(placed)
+    {
         return None;
     }
     let settled = settle::settle(world, &placement, draft);
     let transition = graph::select(world, &placement, settled);
     let (mut graph, _) = graph::describe(world, &placement, &transition);
-    numbers.give(world, &placement, &transition, &mut graph)?;
+    numbers.give(world, &placement, &transition, loss, &mut graph)?;
     Some(graph)
 }
 
-/// The names of the resources that have changed since the latest full plan. `None` if a node has changed.
-pub(super) fn changed_resources(
-    whole: &FullPlan,
-    cib: &Document,
-    changes: &Changes,
-) -> Option<BTreeSet<String>> {
-    let attributes = changes::of_attributes(&whole.document, cib)?;
-    let names = |document: &Document, elements: &mut dyn Iterator<Item = &ElementId>| {
-        elements
-            .map(|e| document.id(*e).unwrap_or_default().to_owned())
-            .collect::<BTreeSet<String>>()
-    };
-    let mut changed = names(cib, &mut changes.histories.iter());
-    changed.append(&mut names(&whole.document, &mut changes.gone.iter()));
-    changed.append(&mut names(cib, &mut changes.retargeted.iter()));
-    for attribute in &attributes {
-        changed.insert(places::failures_of(attribute)?.0.to_owned());
+/// What has changed since the latest full plan.
+pub(super) struct Changed {
+    /// The names of resources.
+    resources: BTreeSet<String>,
+    loss: Loss,
+}
+
+impl Changed {
+    /// `None` if the change of a node can affect every resource.
+    pub(super) fn since(whole: &FullPlan, cib: &Document, changes: &Changes) -> Option<Self> {
+        let nodes = changes::of_nodes(&whole.document, cib)?;
+        let loss = Loss::of(whole, &nodes.memberships)?;
+        let name =
+            |document: &Document, e: &ElementId| document.id(*e).unwrap_or_default().to_owned();
+        let edited = changes.histories.iter().chain(&changes.retargeted).map(|e| name(cib, e));
+        let gone = changes.gone.iter().filter(|history| !loss.idle.contains(history));
+        let gone = gone.chain(&loss.used).map(|e| name(&whole.document, e));
+        let mut resources: BTreeSet<String> = edited.chain(gone).collect();
+        for attribute in &nodes.attributes {
+            resources.insert(places::failures_of(attribute)?.0.to_owned());
+        }
+        // The engine also reads the fail counts of a lost node.
+        let pairs = nodes.memberships.iter().flat_map(|state| changes::pairs(cib, *state));
+        resources
+            .extend(pairs.filter_map(|(name, _)| Some(places::failures_of(name)?.0.to_owned())));
+        Some(Self { resources, loss })
     }
-    Some(changed)
 }
 
 /// The components that were not resting in the latest full plan, and those that have changed since.
@@ -93,10 +106,14 @@ pub(super) fn changed_resources(
 fn moving_parts(
     whole: &FullPlan,
     rest: &RestingResources,
-    changed: &BTreeSet<String>,
+    changed: &Changed,
 ) -> Option<IdSet<ResourceId>> {
     let mut parts = rest.moving.clone();
-    for name in changed {
+    parts.extend(changed.loss.coupled(whole).into_iter().map(|one| rest.components.part(one)));
+    if changed.loss.idle.iter().any(|history| rest.requested.contains_key(history)) {
+        return None;
+    }
+    for name in &changed.resources {
         parts.insert(rest.components.part(*rest.names.get(name)?));
     }
     // If most of the cluster is affected, a full plan is as fast.
@@ -105,14 +122,18 @@ fn moving_parts(
     (moving.count() * MANY <= all.len()).then_some(parts)
 }
 
-/// Whether the excerpt has the same nodes in the same condition, and these top-level resources.
-fn is_same_cluster(before: &State, now: &State, top: &[ResourceId]) -> bool {
+/// Whether the excerpt has the same nodes in the same condition unless they are lost, and these top-level resources.
+fn is_same_cluster(before: &State, now: &State, top: &[ResourceId], loss: &Loss) -> bool {
     let nodes = before.nodes.iter().zip(now.nodes.iter());
-    let mut conditions = before.node_states.iter().zip(now.node_states.iter());
+    let mut conditions = before
+        .node_states
+        .enumerate()
+        .zip(now.node_states.iter())
+        .filter(|((node, _), _)| !loss.contains(*node));
     let mut resources = now.top.iter().zip(top);
     before.nodes.len() == now.nodes.len()
         && nodes.into_iter().all(|(before, now)| before.name == now.name)
-        && conditions.all(|(before, now)| {
+        && conditions.all(|((_, before), now)| {
             let condition = |node: &crate::plan::state::NodeState| {
                 (node.online, node.standby, node.standby_on_fail, node.maintenance)
             };
@@ -152,12 +173,16 @@ impl<'e> Numbers<'e> {
         world: World<'_>,
         placement: &Placement,
         transition: &Transition,
+        loss: &Loss,
         graph: &mut Graph,
     ) -> Option<()> {
         let (draft, histories) = (&transition.draft, Histories::of(world));
         let skipped = |id: ActionId| -> Option<usize> {
             let index = id.index();
             if index < draft.made.by_histories {
+                if loss.is_fenced_by(draft, id) {
+                    return Some(0);
+                }
                 let history = histories.behind(draft, id)?;
                 return self.excerpt.asked_before.get(&history).copied();
             }

@@ -10,9 +10,10 @@ use std::collections::BTreeMap;
 
 use super::components::Components;
 use super::full::FullPlan;
+use super::loss::Loss;
 use crate::base::id::{ActionId, Id, IdSet, NodeId, ResourceId, Table};
 use crate::base::value::Score;
-use crate::cib::parse::{ElementId, names};
+use crate::cib::parse::{Document, ElementId, names};
 use crate::cib::places;
 use crate::plan::assign::Placement;
 use crate::plan::config::{NodeKind, PlacementStrategy, Role, Variant};
@@ -34,8 +35,20 @@ pub(super) struct RestingResources {
     pub(super) constraints: Vec<(ElementId, Option<ResourceId>)>,
     /// Number of actions that each history requests.
     pub(super) requested: BTreeMap<ElementId, usize>,
+    /// The histories of each node, by the element that contains them.
+    pub(super) histories: BTreeMap<ElementId, Vec<History>>,
     /// Position of each top-level resource in the configured order.
     pub(super) places: Table<ResourceId, usize>,
+}
+
+/// The history of a resource on a node.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct History {
+    pub(super) element: ElementId,
+    /// The component of its resource, if that is configured.
+    pub(super) part: Option<ResourceId>,
+    /// Number of actions that it requests.
+    pub(super) requested: usize,
 }
 
 impl RestingResources {
@@ -44,7 +57,7 @@ impl RestingResources {
         let world = whole.world();
         let decided = &whole.plan.decided;
         let (placement, transition) = (&decided.placement, &decided.transition);
-        if !whole.is_timeless() || !is_calm(world, placement, &transition.draft) {
+        if !whole.is_timeless() || !is_calm(world, placement, &transition.draft, &Loss::default()) {
             return None;
         }
         let state = world.state;
@@ -72,31 +85,51 @@ impl RestingResources {
         for (place, &top) in state.top.iter().enumerate() {
             places[top] = place;
         }
-        Some(RestingResources {
+        let mut rest = RestingResources {
+            histories: BTreeMap::new(),
             requested: requested(world, &transition.draft)?,
             components,
             moving,
             names,
             constraints,
             places,
-        })
+        };
+        let document = world.document;
+        let states = state.node_states.iter().filter_map(|node| node.element);
+        let lists = states.filter_map(|e| document.parent(places::histories(document, e).next()?));
+        rest.histories = lists.map(|list| (list, rest.histories_in(document, list))).collect();
+        Some(rest)
+    }
+
+    /// Looks up the resources of the histories in an element.
+    pub(super) fn histories_in(&self, document: &Document, list: ElementId) -> Vec<History> {
+        let history = |element| {
+            let resource = self.names.get(document.id(element).unwrap_or_default());
+            let requested = self.requested.get(&element).copied().unwrap_or_default();
+            History { element, part: resource.map(|one| self.components.part(*one)), requested }
+        };
+        document.children(list).map(history).collect()
     }
 }
 
-/// Whether all events concern only single resources.
-pub(super) fn is_calm(world: World<'_>, placement: &Placement, draft: &Draft) -> bool {
+/// Whether all events besides the loss concern only single resources.
+pub(super) fn is_calm(world: World<'_>, placement: &Placement, draft: &Draft, loss: &Loss) -> bool {
     let World { config, state, constraints, .. } = world;
-    let is_from_history = |request: &ActionRequest| matches!(request, ActionRequest::Operation(_));
+    let is_foreseen = |request: &ActionRequest| match request {
+        ActionRequest::Operation(_) => true,
+        ActionRequest::Fence(fencing) => loss.contains(fencing.node),
+    };
     let nodes = state.node_states.enumerate().all(|(id, observed)| {
         let node = &draft.node[id];
         state.nodes[id].kind == NodeKind::Cluster
             && !observed.pending
-            && !(node.unclean || node.shutdown || node.remote_reset)
+            && (!node.unclean || loss.contains(id))
+            && !(node.shutdown || node.remote_reset)
     });
     let nothing_extraordinary = constraints.tickets.is_empty()
         && constraints.helpers.is_empty()
         && constraints.fence.is_empty()
-        && state.requests.iter().all(is_from_history)
+        && state.requests.iter().all(is_foreseen)
         && state.request_links.is_empty()
         && placement.recheck_by.is_none()
         && !draft.names_reload();

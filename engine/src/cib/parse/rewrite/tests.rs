@@ -60,7 +60,9 @@ fn the_text_is_right_after_any_edits_and_for_copies_that_were_edited_differently
 #[test]
 fn elements_that_have_not_changed_are_copied() {
     let (mut document, mut rewriter) = (parsed(), Rewriter::default());
-    rewriter.text = rewriter.write(&document).replace(r#"c="2""#, r#"c="!""#).into();
+    rewriter.text =
+        std::sync::Arc::<str>::from(rewriter.write(&document).replace(r#"c="2""#, r#"c="!""#))
+            .into();
     let sibling = document.subtree(document.root()).filter(|e| document.name(*e) == "z").nth(1);
     document.set_attr(sibling.unwrap(), "new", "1");
     assert_eq!(*rewriter.write(&document), document.to_xml().replace(r#"c="2""#, r#"c="!""#));

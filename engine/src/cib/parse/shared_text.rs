@@ -1,0 +1,116 @@
+//! A text that shares its unchanged parts with earlier versions.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+/// A text with more pieces than this is copied into one.
+const MAX_PIECES: usize = 1024;
+
+/// A text in pieces. [`super::Rewriter::share`] makes it.
+#[derive(Clone, Debug, Default)]
+pub struct SharedText {
+    pieces: Arc<[Piece]>,
+    /// Upper bound on the bytes that the pieces keep alive.
+    held: usize,
+}
+
+#[derive(Clone, Debug)]
+struct Piece {
+    /// Its end in the whole text.
+    end: usize,
+    of: Arc<str>,
+    range: Range<usize>,
+}
+
+impl SharedText {
+    /// Its length in bytes.
+    #[must_use]
+    pub fn len(&self) -> usize {
+        self.pieces.last().map_or(0, |last| last.end)
+    }
+
+    /// Whether its length is 0.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// The text in one piece.
+    #[must_use]
+    pub fn joined(&self) -> Arc<str> {
+        match &*self.pieces {
+            [only] if only.range.len() == only.of.len() => Arc::clone(&only.of),
+            pieces => Vec::from_iter(pieces.iter().map(|piece| &piece.of[piece.range.clone()]))
+                .concat()
+                .into(),
+        }
+    }
+
+    /// Adds the pieces for a part of this text to those of another one.
+    fn copy(&self, mut part: Range<usize>, to: &mut Vec<Piece>) {
+        let mut pieces =
+            self.pieces[self.pieces.partition_point(|piece| piece.end <= part.start)..].iter();
+        while let Some(piece) = pieces.next().filter(|_| !part.is_empty()) {
+            let from = piece.range.end - (piece.end - part.start);
+            let len = piece.end.min(part.end) - part.start;
+            let end = to.last().map_or(0, |last| last.end) + len;
+            to.push(Piece { end, of: Arc::clone(&piece.of), range: from..from + len });
+            part.start += len;
+        }
+    }
+}
+
+impl From<Arc<str>> for SharedText {
+    fn from(text: Arc<str>) -> Self {
+        let len = text.len();
+        Self { pieces: [Piece { end: len, of: text, range: 0..len }].into(), held: len }
+    }
+}
+
+impl PartialEq for SharedText {
+    fn eq(&self, other: &Self) -> bool {
+        self.joined() == other.joined()
+    }
+}
+
+impl Eq for SharedText {}
+
+/// The next version of a text, while it is being written.
+#[derive(Debug, Default)]
+pub(super) struct NextText {
+    /// Everything that is not taken from the previous version.
+    pub(super) fresh: String,
+    /// The parts of the previous version, each with its place in `fresh`.
+    kept: Vec<(usize, Range<usize>)>,
+    kept_len: usize,
+}
+
+impl NextText {
+    pub(super) fn len(&self) -> usize {
+        self.fresh.len() + self.kept_len
+    }
+
+    /// Continues with a part of the previous version.
+    pub(super) fn keep(&mut self, part: Range<usize>) {
+        self.kept_len += part.len();
+        match self.kept.last_mut() {
+            Some((at, last)) if *at == self.fresh.len() && last.end == part.start => {
+                last.end = part.end
+            }
+            _ => self.kept.push((self.fresh.len(), part)),
+        }
+    }
+
+    pub(super) fn finish(self, previous: &SharedText) -> SharedText {
+        let fresh = SharedText::from(Arc::from(self.fresh));
+        let (mut pieces, mut done) = (Vec::new(), 0);
+        for (at, part) in self.kept {
+            fresh.copy(std::mem::replace(&mut done, at)..at, &mut pieces);
+            previous.copy(part, &mut pieces);
+        }
+        fresh.copy(done..fresh.len(), &mut pieces);
+        let text = SharedText { pieces: pieces.into(), held: previous.held + fresh.held };
+        let is_wasteful = text.pieces.len() > MAX_PIECES || text.held > 2 * text.len();
+        if is_wasteful { text.joined().into() } else { text }
+    }
+}
