@@ -134,6 +134,7 @@ pub enum AnyCommand {
         node: Name,
         key: u8,
     },
+    Preset,
 }
 
 /// A new replicated command does not compile until it is listed here. Give [`AnyCommand`] a variant for it first.
@@ -162,6 +163,7 @@ const _: fn(&Command) = |command| match command {
     | Command::Disable { .. }
     | Command::Fence { .. }
     | Command::RemoveNode { .. }
+    | Command::Preset
     | Command::AdmitNode { .. } => {}
 };
 
@@ -383,6 +385,7 @@ impl AnyCommand {
                 action: reboot
                     .map(|reboot| if reboot { PowerAction::Reboot } else { PowerAction::Off }),
             },
+            AnyCommand::Preset => Command::Preset,
             AnyCommand::Remove { node } => Command::RemoveNode { node: node.text() },
             AnyCommand::Admit { node, key } => {
                 Command::AdmitNode { node: node.text(), key: [*key; 32] }

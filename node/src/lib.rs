@@ -75,6 +75,7 @@ mod host {
     pub mod executor;
     pub mod fabric;
     pub mod founding;
+    pub(crate) mod priority;
     pub(crate) mod schemas;
     pub mod security;
     pub(crate) mod settings;

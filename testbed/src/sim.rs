@@ -38,6 +38,7 @@ mod network;
 mod operations;
 mod overtaken;
 pub(crate) mod policy;
+mod power_status;
 mod runbooks;
 mod scenario;
 pub mod seed_list;

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use tokio::sync::{oneshot, watch};
 
-use super::node::{exit_with_stdin, signals};
-use super::{ConfigFile, Failure, Logging, Outcome, runtime};
+use super::node::{daemon_runtime, exit_with_stdin, signals};
+use super::{ConfigFile, Failure, Logging, Outcome};
 use crate::base::exit::Exit;
 use crate::base::lock::LockError;
-use crate::host::agent::{Callbacks, Services, Site, is_unit_restarting};
+use crate::host::agent::{Services, Site, is_unit_restarting};
 use crate::host::executor::journal::JournalError;
 use crate::host::executor::shell::{self, ExecutorSettings, StartError};
 use crate::host::security::files::Files;
@@ -35,7 +35,6 @@ pub(super) fn run(arguments: Args) -> Outcome {
     let program = std::env::current_exe().map_err(|error| {
         Failure::new(Exit::OsError, format!("cannot find this program: {error}"))
     })?;
-    let agents = config.agents.clone();
     // A controller moves the services of its own node.
     let is_worker = config.controller().is_none();
     let idle_limit = Duration::from_millis(config.timers.stop_ms);
@@ -44,20 +43,10 @@ pub(super) fn run(arguments: Args) -> Outcome {
         folder: config.executor_dir(),
         controllers: config.controllers.iter().map(|c| c.address.to_string()).collect(),
         files: Files::of_config(&config),
-        site: Site {
-            node: config.node.clone(),
-            ocf_root: agents.ocf_root,
-            fence_folder: None,
-            bundled_state_dir: agents.state_dir.unwrap_or(config.data_dir.join("agents")),
-            witness: agents.witness,
-            stand_in: agents.stand_in,
-            program,
-            callbacks: Some(Callbacks::below(&config.executor_dir())),
-            services: Services::default(),
-        },
+        site: Site::of(&config, program),
         heartbeat: config.heartbeat(),
     };
-    let runtime = runtime(2)?;
+    let runtime = daemon_runtime(&config, arguments.exit_with_stdin)?;
     if arguments.exit_with_stdin {
         exit_with_stdin();
     }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-pub(super) use run::{exit_with_stdin, signals};
+pub(super) use run::{daemon_runtime, exit_with_stdin, signals};
 
 use super::drill::guard;
 use super::goal::Goal;

@@ -81,6 +81,9 @@ fn list(all: bool, json: bool, target: &Target) -> Outcome {
         let set: BTreeMap<_, _> = set.into_iter().collect();
         return output::json(&set);
     }
+    if set.is_empty() {
+        output::remark("All options have their defaults: see --all");
+    }
     let lines = set.iter().map(|(name, value)| format!("{name}={value}\n"));
     output::print(&lines.collect::<String>())
 }
@@ -170,6 +173,11 @@ fn known(name: &str) -> Result<(), String> {
     let names = || support::names(Kind::ClusterOption).chain(option_names());
     if names().any(|known| known == name) {
         return Ok(());
+    }
+    if support::names(Kind::ResourceOption).any(|known| known == name) {
+        return Err(format!(
+            "'{name}' is an option of resources: use `lockstep resource defaults {name}=VALUE`"
+        ));
     }
     let instead = match nearest(name, names()) {
         Some(known) => format!(": did you mean '{known}'?"),

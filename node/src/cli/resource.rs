@@ -1,6 +1,7 @@
 //! `lockstep resource`: one module per group of subcommands.
 
 mod create;
+mod defaults;
 mod delete;
 mod disks;
 mod group;
@@ -65,6 +66,9 @@ enum Command {
   lockstep resource update db --op start.timeout=5min --op monitor.interval=30s
   lockstep resource update db --option migration-threshold=3 --option priority=")]
     Update(update::Args),
+    /// Show or set the options of resources that do not set their own
+    #[command(after_help = "Example: lockstep resource defaults resource-stickiness=100")]
+    Defaults(defaults::Args),
     /// Put resources into a group, which runs them on one node, one after the other
     Group(group::Args),
     /// Delete a resource, and its constraints
@@ -141,6 +145,7 @@ pub(super) fn run(arguments: Args) -> Outcome {
         Command::Show(arguments) => show::show(&arguments),
         Command::Create(arguments) => create::run(&arguments),
         Command::Update(arguments) => update::run(&arguments),
+        Command::Defaults(arguments) => defaults::run(&arguments),
         Command::Group(arguments) => group::run(&arguments),
         Command::Delete(arguments) => delete::run(&arguments),
         Command::Log(arguments) => log::run(&arguments),

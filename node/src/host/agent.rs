@@ -3,22 +3,6 @@
 //! An [`Operation`] names a resource, its agent and a task; an [`Agent`] carries it out and says
 //! how it went as an [`Outcome`]. There is one trait and one table of standards; a standard that is
 //! not in the table gives a typed "not supported" outcome, so the cluster sees an honest failure.
-//!
-//! | file | standard |
-//! |---|---|
-//! | `ocf.rs` | `ocf`: resource agents, by their standard calling convention |
-//! | `systemd/` | `systemd`: units, over D-Bus |
-//! | `lsb.rs` | `lsb`: init scripts |
-//! | `fence.rs` | `stonith`: fence agents, by their standard input protocol |
-//! | `stand_in.rs` | all of them, where nothing real may be started |
-//! | `remote.rs` | what `ocf:pacemaker:remote` says of itself: controllers do its work |
-//! | `bundled.rs` | the agents of provider `ocf:lockstep`, which are part of this binary |
-//! | `power.rs` | the fence agent that is part of this binary |
-//! | `metadata.rs` | asks agents for their meta-data |
-//! | `reload.rs` | which changed parameters take no restart |
-//! | `secrets.rs` | which parameters the configuration does not show |
-//! | `environment.rs` | the variables that agents inherit |
-//! | `process.rs` | what both kinds of program need: a group, a deadline, bounded output |
 
 pub mod bundled;
 mod check;
@@ -47,6 +31,7 @@ use std::time::Duration;
 
 pub use lockstep_engine::config::FEATURE_SET;
 
+use crate::host::config::Config;
 pub use fence::standard_input;
 pub use metadata::{Metadata, MetadataError};
 pub(crate) use ocf::BUNDLED_PROVIDER;
@@ -80,6 +65,24 @@ pub struct Site {
     pub callbacks: Option<Callbacks>,
     /// The folders and the bus of the machine's own services.
     pub services: Services,
+}
+
+impl Site {
+    /// The site of a configured node. `program` is this program.
+    pub(crate) fn of(config: &Config, program: PathBuf) -> Self {
+        let agents = config.agents.clone();
+        Self {
+            node: config.node.clone(),
+            ocf_root: agents.ocf_root,
+            fence_folder: None,
+            bundled_state_dir: agents.state_dir.unwrap_or(config.data_dir.join("agents")),
+            witness: agents.witness,
+            stand_in: agents.stand_in,
+            program,
+            callbacks: Some(Callbacks::below(&config.executor_dir())),
+            services: Services::default(),
+        }
+    }
 }
 
 /// Access to the machine's own services: systemd's units and init scripts.
@@ -240,7 +243,7 @@ impl Agents {
             return Box::pin(std::future::ready(outcome));
         }
         if operation.agent.class != "service" {
-            return self.of_class(&operation.agent.class).run(operation, run);
+            return self.run_by_class(operation, run);
         }
         let agents = self.clone();
         Box::pin(async move {
@@ -255,7 +258,7 @@ impl Agents {
                 return Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Timeout, reason);
             };
             operation.agent.class = class.to_owned();
-            agents.of_class(class).run(operation, run).await
+            agents.run_by_class(operation, run).await
         })
     }
 
@@ -342,6 +345,14 @@ impl Agents {
                 Err(Outcome::not_supported(format!("agents of class '{class}' are not programs")))
             }
         }
+    }
+
+    fn run_by_class(&self, operation: Operation, mut run: Run) -> Pending<Outcome> {
+        let is_script = matches!(operation.agent.class.as_str(), "ocf" | "lsb");
+        if is_script && operation.changes_state() && operation.task != "stop" {
+            run = self.systemd.in_own_scope(&operation.resource, run);
+        }
+        self.of_class(&operation.agent.class).run(operation, run)
     }
 
     fn of_class(&self, class: &str) -> Arc<dyn Agent> {

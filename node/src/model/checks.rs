@@ -228,3 +228,10 @@ pub(crate) fn device_fault(cib: &Document, device: &str, target: &str) -> Option
     }
     fault
 }
+
+/// Whether a device has called a node off while that was online.
+pub(crate) fn says_off(cib: &Document, device: &str, target: &str) -> bool {
+    let subject = Subject::Device { device: device.to_owned(), target: target.to_owned() };
+    let finding = Finding { subject, verdict: Verdict::SaysOff };
+    as_sent(cib).any(|(_, report)| report.findings.contains(&finding))
+}

@@ -388,6 +388,7 @@ impl Cluster {
             }
             Command::ReplaceConfig { expected, cib } => self.replace_config(expected, &cib, news),
             Command::PatchConfig { expected, patch } => self.patch_config(expected, &patch, news),
+            Command::Preset => self.preset(),
             Command::Disable { resource } => self.disable(&resource, news),
             Command::NodeUp { node, .. } if self.is_removed(&node) => Err(Refusal::Superseded),
             Command::NodeUp { node, journal, incarnation, acknowledged } => {
@@ -493,7 +494,7 @@ impl Cluster {
         if self.cib.stale_bytes() > PACK_FROM {
             self.cib.compact();
         }
-        let cib = self.derived.inputs.write(&self.cib);
+        let input = self.derived.inputs.share(&self.cib);
         let now = Timestamp { seconds: self.clock, offset: utc_offset };
         let level = self.versions.level();
         let planned = self.policy.plan(&self.cib, number, now, level);
@@ -506,13 +507,13 @@ impl Cluster {
             utc_offset,
             reason,
             digest,
-            cib,
+            cib: Arc::default(),
         };
         let reason = saved.told_reason().to_owned();
         if let Some(transition) = &self.transition {
             self.endings.note(transition, self.clock);
         }
-        self.history.add(saved);
+        self.history.add_record(history::Record::new(saved, input));
         self.endings.forget_before(self.history.oldest());
         self.previous = self.transition.take();
         match planned {
@@ -521,7 +522,7 @@ impl Cluster {
                 if feature::Feature::MarksDuplicates.is_in(level) {
                     duplicates::mark(&mut self.cib, &planned.graph);
                 }
-                let transition = Transition::new(number, index, now, planned.graph, digest);
+                let transition = Transition::of_plan(number, index, now, planned, Some(&self.cib));
                 let transition = transition.at_level(level);
                 let synapses = &transition.graph.synapses;
                 let real = |kind| !matches!(kind, GraphActionKind::Pseudo);

@@ -10,6 +10,7 @@
 //!   already done;
 //! - proposes the next plan when one is due and nothing of the last one is under way.
 
+mod absence;
 mod announcements;
 pub mod assignment;
 mod boot_grace;
@@ -52,12 +53,14 @@ use crate::model::cluster::policy::Policy;
 use crate::model::cluster::snapshot::SnapshotError;
 use crate::model::cluster::{self, Cluster, status};
 use crate::model::orders::{Capacity, FromExecutor, OrderKey, ToExecutor};
+use absence::Absence;
 use boot_grace::FollowedTerms;
 use departure::Leaving;
 use duplicates::Duplicate;
 use leading::Leading;
 use round::Cause;
 
+pub use absence::PowerQuery;
 pub use departure::{Awaited, Departure};
 pub use disk_guard::{DiskAct, DiskGuard, Promise};
 pub use dispatch::Wait;
@@ -266,8 +269,8 @@ pub struct Controller {
     capacities: limits::Capacities,
     /// Additional machines that claim to be one of these nodes.
     duplicates: Vec<Duplicate>,
-    /// When the executors of disconnected nodes were last connected.
-    absent_since_ms: BTreeMap<String, u64>,
+    /// The executors whose connections have ended, by node.
+    absences: BTreeMap<String, Absence>,
     /// Whether the cluster was running while this process was.
     followed: FollowedTerms,
     /// Whether it may lead.
@@ -313,7 +316,7 @@ impl Controller {
             nodes_by_connection: BTreeMap::new(),
             capacities: limits::Capacities::default(),
             duplicates: Vec::new(),
-            absent_since_ms: BTreeMap::new(),
+            absences: BTreeMap::new(),
             followed: FollowedTerms::default(),
             eligible: true,
             digest_reported_ms: None,

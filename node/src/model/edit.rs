@@ -6,6 +6,7 @@
 
 pub mod constrain;
 pub mod create;
+pub(crate) mod defaults;
 pub mod group;
 pub(crate) mod id;
 pub mod keep;

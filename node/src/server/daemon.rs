@@ -8,6 +8,8 @@ pub(crate) mod identity;
 mod leave;
 mod listener;
 mod network;
+mod planning;
+pub(crate) mod presets;
 mod settings;
 mod start_up;
 mod supervisor;
@@ -381,6 +383,7 @@ impl Running {
             checks: http::Checks::default(),
         };
         let mut tasks = JoinSet::new();
+        tasks.spawn(core.clone().watch_delays(!executor.inherit_stdin));
         let source = report::wire::Source {
             config: config.clone(),
             core: core.clone(),
@@ -401,9 +404,12 @@ impl Running {
             let login = Login::new(config.clone(), listener.local_addr().ok()?);
             Some((listener, login))
         });
+        // The first client already finds the defaults of a new cluster.
+        let presets = presets::apply(config.data_dir.clone(), core.clone());
         match page {
-            Some(page) => tasks.spawn(http::serve_with_page(sockets.api, page, asked, changed)),
-            None => tasks.spawn(http::serve(sockets.api, asked, changed)),
+            Some(page) => tasks
+                .spawn(presets.then(|()| http::serve_with_page(sockets.api, page, asked, changed))),
+            None => tasks.spawn(presets.then(|()| http::serve(sockets.api, asked, changed))),
         };
         if let Some(listener) = sockets.metrics {
             let (core, membership) = (core.clone(), membership.clone());
@@ -520,7 +526,7 @@ fn controller(config: &Config, id: u64, incarnation: u64, policy: Arc<dyn Policy
         join_wait_ms: config.timers.join_wait_ms,
         patience_ms: config.timers.patience_ms,
     };
-    let controller = Controller::new(settings, policy);
+    let controller = Controller::new(settings, Arc::new(planning::Aside(policy)));
     if !config.executor {
         return controller;
     }

@@ -12,6 +12,7 @@
 
 mod board;
 pub(crate) mod core;
+mod delays;
 mod drills;
 mod event_log;
 mod first_cib;
@@ -23,6 +24,7 @@ pub(crate) mod membership;
 pub(crate) mod metrics;
 mod others;
 mod pair;
+mod power;
 pub(crate) mod proposer;
 mod report;
 mod silence;

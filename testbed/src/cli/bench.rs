@@ -2,7 +2,7 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
 use std::time::Duration;
 
 use lockstep_engine::parse::{Document, Limits};
@@ -34,6 +34,7 @@ enum What {
     Metrics {
         cib: PathBuf,
     },
+    Outage(OutageArgs),
     /// Compute a controller's status for a CIB, so that the work can be counted
     Status {
         cib: PathBuf,
@@ -83,6 +84,20 @@ struct LiveArgs {
     silence_ms: u64,
 }
 
+/// Measure outages as a client sees them, beside keepalived, Patroni and Pacemaker (as root, in the project's folder)
+#[derive(Clone, Debug, clap::Args)]
+struct OutageArgs {
+    /// Measure only these clusters, for example lockstep-unit or patroni-db
+    #[arg(value_name = "MANAGER-SERVICE")]
+    clusters: Vec<String>,
+    /// Repeat each failure this number of times
+    #[arg(long, default_value_t = 5)]
+    rounds: u32,
+    /// Run this number of clusters at once. They then compete for processors
+    #[arg(long, default_value_t = 1)]
+    jobs: u32,
+}
+
 /// Print a CIB of one of the families that `bench engine` measures
 #[derive(Clone, Debug, clap::Args)]
 struct FamilyArgs {
@@ -101,6 +116,7 @@ pub(crate) fn run(args: Args) -> io::Result<ExitCode> {
         What::Cluster(args) => return bench_cluster::run(&args),
         What::Engine(args) => args,
         What::Family(args) => return print_family(&args),
+        What::Outage(args) => return measure_outages(&args),
         What::Metrics { cib } => return print_report(&cib, metrics_of),
         What::Status { cib } => {
             return print_report(&cib, |cib, now| format!("{:?}", Assessment::of_cib(cib, now)));
@@ -126,6 +142,20 @@ pub(crate) fn run(args: Args) -> io::Result<ExitCode> {
     };
     engine::run(&settings, &|line| say!("{line}"))?;
     Ok(ExitCode::SUCCESS)
+}
+
+/// Machines with systemd are made by scripts, which the runbooks share.
+fn measure_outages(args: &OutageArgs) -> io::Result<ExitCode> {
+    const SCRIPT: &str = "testbed/system/outage/measure";
+    let status = Command::new(SCRIPT)
+        .args([args.rounds.to_string(), args.jobs.to_string()])
+        .args(&args.clusters)
+        .env("LOCKSTEP_PROGRAMS", std::env::current_exe()?.with_file_name(""))
+        .status()
+        .map_err(|error| {
+            io::Error::other(format!("{SCRIPT}: {error}; run this in the project's folder"))
+        })?;
+    Ok(if status.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 fn print_family(args: &FamilyArgs) -> io::Result<ExitCode> {

@@ -78,6 +78,8 @@ pub enum Bug {
     FirstLinkOnly,
     /// Machines that pause have the timers of bare metal.
     ShortTimers,
+    /// Any answer of a fence device counts as "off".
+    SilentMeansOff,
     /// A machine that lost its data takes its place among the first members again.
     RetakePlace,
     /// Members that were never started count as running when `corosync.conf` grows.
@@ -198,6 +200,7 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
     ),
     (Bug::FirstLinkOnly, "first-link-only", "connections use only the first of two links"),
     (Bug::ShortTimers, "short-timers", "machines that pause have the timers of bare metal"),
+    (Bug::SilentMeansOff, "silent-means-off", "a machine that pauses is taken for off"),
     (
         Bug::RetakePlace,
         "retake-place",
@@ -244,7 +247,9 @@ impl Bug {
             | Self::LateReadIsFresh
             | Self::IgnoreTrust
             | Self::KeepOldPill => setup.fencing = Fencing::Disks,
-            Self::FirstLinkOnly | Self::ShortTimers => setup.faults = Faults::Harmless,
+            Self::FirstLinkOnly | Self::ShortTimers | Self::SilentMeansOff => {
+                setup.faults = Faults::Harmless
+            }
             Self::SpareStoppedNode => {
                 setup =
                     Setup { size: setup.size, operator: Operator::Runbooks, ..Setup::default() };

@@ -191,7 +191,7 @@ mod tests {
 
     #[test]
     fn they_would_without_the_second_link_or_the_longer_timers() {
-        for bug in [Bug::FirstLinkOnly, Bug::ShortTimers] {
+        for bug in [Bug::FirstLinkOnly, Bug::ShortTimers, Bug::SilentMeansOff] {
             let planted =
                 |seed| run(&SimSettings { bug: Some(bug), ..SimSettings::new(seed) }).finding;
             let rule = (0..10).find_map(planted).map(|finding| finding.rule);

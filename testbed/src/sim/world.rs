@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use lockstep_consensus::group;
 use lockstep_consensus::message::Message;
 use lockstep_consensus::random::Random;
+use lockstep_node::controller::PowerQuery;
 
 use super::aftermath::Aftermath;
 use super::agents::{AgentRun, RunNumber};
@@ -171,6 +172,8 @@ pub(super) enum Event {
     CoreTick(Process),
     /// The core is done with what kept it busy.
     CoreWake(Process),
+    /// A fence device answers a controller.
+    SaysOff(Process, PowerQuery),
     /// A message between groups arrives.
     Packet(Message),
     GroupInput(Process, group::Input),
@@ -514,6 +517,7 @@ impl World {
                     self.core_tick(process.machine);
                 }
             }
+            Event::SaysOff(asker, query) => self.device_says_off(asker, &query),
             Event::CoreWake(process) => {
                 if self.lives(process) {
                     self.pump_core(process.machine);

@@ -71,7 +71,7 @@ run_machine() {
         echo 0 >"$group/$LOCKSTEP_GROUP/$1/cgroup.procs"
     done
     exec systemd-nspawn --quiet --register=no --keep-unit --boot --directory "$2" --machine "$1" \
-        --resolv-conf=off --network-bridge switch
+        --capability CAP_IPC_LOCK --resolv-conf=off --network-bridge switch
 }
 
 machines=(n1 n2 n3)
@@ -81,7 +81,8 @@ declare -A first container
 boot_machines() {
     local machine root
     ip link set lo up
-    ip link add switch type bridge
+    # Otherwise it takes the address of a port, and changes it when that machine goes.
+    ip link add switch address 02:00:00:00:00:09 type bridge
     ip address add 10.77.0.9/24 dev switch
     ip link set switch up
     mkdir -p /run/systemd/nspawn
@@ -101,6 +102,7 @@ boot_machines() {
 
 # boot MACHINE: starts a machine that is off. It gets its address only after systemd has begun to start services.
 boot() {
+    rm -f "$work"/n?/root/var/lib/power/"${1#n}".dead
     run_machine "$1" "$work/$1/root" </dev/null >"$work/$1/console" 2>&1 &
     container[$1]=$!
     (await has_booted "$1") 2>/dev/null || { cat "$work/$1/console" >&2; exit 1; }
@@ -136,6 +138,13 @@ on() {
 # type_page PAGE: types its commands on the machines.
 type_page() {
     "$LOCKSTEP_PROGRAMS/lockstep-testbed" guide --machines "${first[n1]},${first[n2]},${first[n3]}" "$1" || fail "$1"
+}
+
+# type_section PAGE HEADING: the same for the text below one heading.
+type_section() {
+    awk -v heading="$2" '/^##+ / { is_inside = substr($0, index($0, " ") + 1) == heading } is_inside' "$1" >"$work/section.md"
+    [ -s "$work/section.md" ] || fail "$1 has no section '$2'"
+    (type_page "$work/section.md") >"$work/log" 2>&1 || { tail -n 80 "$work/log" >&2; exit 1; }
 }
 
 # pid MACHINE UNIT: its main process.

@@ -8,8 +8,9 @@ prepare() {
     echo hacluster:secret | chpasswd --root "$2"
     # Nothing of the cluster starts with a new machine, and no address changes by itself.
     mkdir -p "$2/etc/systemd/system-preset"
-    printf 'disable %s\n' 'lockstep*' 'corosync*' 'booth*' {pacemaker,apache2,nginx}.service >"$2/etc/systemd/system-preset/0.preset"
-    rm -f "$2"/etc/systemd/system/*.wants/{apache2,booth,corosync-q,nginx}*
+    printf 'disable %s\n' 'lockstep*' 'corosync*' 'booth*' 'postgresql*' \
+        {apache2,etcd,keepalived,nginx,pacemaker,patroni}.service >"$2/etc/systemd/system-preset/0.preset"
+    rm -f "$2"/etc/systemd/system/*.wants/{apache2,booth,corosync,etcd,keepalived,nginx,pacemaker,patroni,postgresql}*
     ln -sf /dev/null "$2/etc/systemd/system/systemd-networkd.service"
     mkdir -p "$2/root/.ssh"
     cp "$work"/id_ed25519{,.pub} "$2/root/.ssh/"
@@ -19,24 +20,29 @@ prepare() {
     furnish_csync2 "$2"
 }
 
-# furnish_power ROOT: management boards. This script is behind them: see `serve_power`.
+# furnish_power ROOT: management boards that answer after 0.3 s. This script is behind them: see `serve_power`.
 furnish_power() {
     mkdir "$1/var/lib/power"
     cat >"$1/usr/sbin/fence_ipmilan" <<'X'
 #!/bin/bash
 declare -A given=()
 while IFS='=' read -r name value; do given[$name]=$value; done
+board=${given[ip]##*.}
 case ${given[action]:-$1} in
 metadata | -o)
     echo '<resource-agent name="fence_ipmilan"><parameters><parameter name="action"/><parameter name="ip" required="1"/>
         <parameter name="username"/><parameter name="password"/></parameters><actions><action name="off"/><action name="on"/>
         <action name="reboot"/><action name="monitor"/><action name="status"/><action name="metadata"/></actions></resource-agent>'
     ;;
-status) [ ! -e "/var/lib/power/${given[ip]##*.}.broken" ] ;;
+status)
+    sleep 0.3
+    [ ! -e "/var/lib/power/$board.broken" ] || exit 1
+    [ ! -e "/var/lib/power/$board.dead" ] || exit 2
+    ;;
 off | reboot)
-    board=${given[ip]##*.}
     rm -f "/var/lib/power/$board.off"
     touch "/var/lib/power/$board.asked"
+    sleep 0.3
     until [ -e "/var/lib/power/$board.off" ]; do ((SECONDS < 60)) || exit 1; sleep 0.1; done
     ;;
 esac
@@ -46,6 +52,31 @@ X
 
 # switch_off MACHINE: all its processes end with the first one.
 switch_off() { kill -KILL "$(<"$work/$1/first")" 2>/dev/null || true; }
+
+# cut_power MACHINE: also keeps its kernel from closing connections, and has its board say that it is off.
+cut_power() {
+    local folder
+    ip link set "vb-$1" nomaster
+    switch_off "$1"
+    for folder in "$work"/n?/root/var/lib/power; do : >"$folder/${1#n}.dead"; done
+}
+
+# restore_power MACHINE: open connections may have kept its old link alive.
+restore_power() {
+    wait "${container[$1]}" || true
+    ip link delete "vb-$1" 2>/dev/null || true
+    boot "$1"
+}
+
+# found_shop [OPTION]...: a cluster of all machines with their boards, as in the tutorial.
+found_shop() {
+    on n1 sh -c 'echo StrictHostKeyChecking no >/root/.ssh/config'
+    for machine in "${machines[@]}"; do await on n1 ssh -q "$machine" true; done
+    quietly on n1 lockstep cluster create --name shop "$@" "${machines[@]}"
+    for machine in "${machines[@]}"; do
+        quietly on n1 lockstep fence create "board${machine#n}" fence_ipmilan "$machine" "ip=10.77.1.${machine#n}"
+    done
+}
 
 # serve_power: switches machines off when a board is asked to, and lists them in $work/fenced. They stay off until `boot`.
 serve_power() {

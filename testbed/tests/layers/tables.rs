@@ -107,6 +107,7 @@ const NODE: Layers = &[
     ("analysis/decisions", "comparison of two plans"),
     ("analysis/incident", "the plans around an event, as a file"),
     ("host/account", "users and their groups"),
+    ("host/priority", "real-time priority and locked memory"),
     ("host/block_device", "direct access to shared disks"),
     ("host/fabric", "messages between machines"),
     ("host/config", "a machine's configuration file"),

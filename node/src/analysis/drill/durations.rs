@@ -12,12 +12,19 @@ use crate::base::timers::Timers;
 use crate::model::cluster::action::{is_on_connection, resource};
 use crate::model::cluster::event::{Event, What};
 use crate::model::cluster::{Cluster, base_name};
-use crate::model::controller::forecast::FenceMethod;
+use crate::model::controller::forecast::{FenceMethod, can_see_power};
+use crate::model::edit::update::agent_of;
 
 /// Guess for a change of role, if the resource has never been started.
 const OPERATION_MS: u64 = 1_000;
 /// Guess for a fencing, if no node has been fenced.
 const FENCING_MS: u64 = 5_000;
+/// Guess for the time until a fence device has said that a silent machine is off.
+const POWER_KNOWN_MS: u64 = 1_500;
+/// No device is asked if the timers notice a loss within this time.
+const SHORT_TIMERS_MS: u64 = 2_000;
+/// OCF agents whose services are known to consist of a daemon, an address or a mount.
+const WATCHED_AGENTS: [&str; 5] = ["Filesystem", "IPaddr2", "nginx", "pgsql", "pgsqlms"];
 /// A fencing that ended later than this after the latest plan was not part of it, in seconds.
 const LONGEST_FENCING_S: u64 = 900;
 /// Time for the order, the executor's journal and the result's entry in the log.
@@ -57,7 +64,12 @@ impl DrillConditions {
             cluster.fencings().iter().filter(|one| one.is_off() && one.device().is_some())
         {
             // A fencing begins with its plan, and no other plan is made while it is under way.
-            let plan = cluster.history().iter().rev().find(|plan| plan.now <= fencing.at);
+            let plan = cluster
+                .history()
+                .records()
+                .map(|record| &record.head)
+                .rev()
+                .find(|plan| plan.now <= fencing.at);
             let seconds = plan.map_or(0, |plan| fencing.at.abs_diff(plan.now));
             // A plan in the same second may have followed the fencing, and then says nothing about it.
             if (1..=LONGEST_FENCING_S).contains(&seconds) {
@@ -100,6 +112,12 @@ impl DrillConditions {
         }
         found.append(&mut self.operations_ms);
         self.operations_ms = found;
+    }
+
+    /// The time until a machine that has lost its power counts as lost.
+    pub(super) fn power_loss_noticed_ms(&self, cluster: &Cluster, node: &str) -> u64 {
+        let is_asked = self.notice_ms > SHORT_TIMERS_MS && can_see_power(cluster, node);
+        if is_asked { POWER_KNOWN_MS } else { self.notice_ms }
     }
 
     /// How long the agent last took for this action.
@@ -147,6 +165,13 @@ impl DrillConditions {
             },
         }
     }
+}
+
+/// Whether the executor notices a crash of this resource without waiting for its monitor.
+pub(super) fn is_watched(cib: &Document, resource: &str) -> bool {
+    agent_of(cib, base_name(resource)).is_some_and(|agent| {
+        agent.class == "systemd" || WATCHED_AGENTS.contains(&agent.kind.as_str())
+    })
 }
 
 /// An operation key without the number of a clone's instance.

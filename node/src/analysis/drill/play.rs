@@ -9,6 +9,7 @@ use lockstep_engine::config::{Evaluation, OperationContext, operation, operation
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Input, plan};
 
+use super::durations::is_watched;
 use super::services::Services;
 use super::timeline::Timeline;
 use super::{
@@ -100,7 +101,10 @@ impl<'b> Play<'b> {
             Fault::MachineDies { node } => {
                 self.switch_off(node);
                 self.sandbox.lose(node);
-                return self.baseline.conditions.notice_ms;
+                return self
+                    .baseline
+                    .conditions
+                    .power_loss_noticed_ms(self.sandbox.cluster(), node);
             }
             Fault::MonitorFails { resource, node, failure } => {
                 return self.fail_monitor(resource, node, *failure).unwrap_or(0);
@@ -143,7 +147,8 @@ impl<'b> Play<'b> {
         let failure = self.with_timeout(failure, timeout_ms, "monitor", resource)?;
         self.services.lower(&instance, Role::Stopped, self.timeline.now_ms());
         self.sandbox.observe(node, resource, interval_ms, failure.outcome());
-        Some(interval_ms / 2 + u64::from(failure.after_ms))
+        let is_crash = !failure.timed_out && is_watched(self.baseline.cib(), resource);
+        Some(if is_crash { 0 } else { interval_ms / 2 } + u64::from(failure.after_ms))
     }
 
     fn monitor_timeout_ms(&self, resource: &str, interval_ms: u64) -> Option<u64> {

@@ -89,7 +89,11 @@ pub(super) fn create(arguments: &Create) -> Outcome {
     if known.is_none() {
         let platform = platform.unwrap_or_else(Platform::detect);
         Machine::new(own.node.clone(), machines.own).found(name, platform.timers())?;
-        output::print(&format!("{}: founded cluster '{name}'\n", own.node))?;
+        output::print(&format!(
+            "{}: founded cluster '{name}'\n{}\n",
+            own.node,
+            platform.describe_timers()
+        ))?;
     }
     start_here()?;
     let config = Config::read(&config).map_err(|error| Failure::new(error.exit(), error))?;

@@ -83,21 +83,19 @@ pub(super) struct Init {
 pub(super) fn init(arguments: &Init) -> Outcome {
     let Init { name, platform, machine } = arguments;
     let platform = platform.unwrap_or_else(Platform::detect);
-    let timers = platform.timers();
-    let node_lost_ms = timers.node_lost_ms;
     let founder = machine.machine();
-    founder.found(name, timers)?;
+    founder.found(name, platform.timers())?;
     let node = founder.node;
     let option = config_option(&machine.file);
     output::print(&format!(
         "Cluster '{name}' begins here, on node '{node}'.\n\
-         On {}, a node that is silent for {node_lost_ms} ms counts as lost (timers.node_lost_ms).\n\
+         {}\n\
          \n\
          Start it:            {}\n\
          Add a machine:       lockstep cluster token{option}\n\
          Add a fence device:  lockstep fence create --help\n\
          Add a service:       lockstep resource create --help\n",
-        platform.name(),
+        platform.describe_timers(),
         start_command("node", &machine.file),
     ))
 }

@@ -86,6 +86,14 @@ impl Platform {
         }
     }
 
+    /// A sentence about the timers of this platform.
+    pub(super) fn describe_timers(self) -> String {
+        let (name, ms) = (self.name(), self.timers().node_lost_ms);
+        format!(
+            "On {name}, a node that is silent for {ms} ms counts as lost (timers.node_lost_ms)."
+        )
+    }
+
     /// Timers for a cluster of such machines. On clouds, a node may pause as long as the guides of their vendors
     /// have Corosync wait for its token.
     pub(in crate::cli) fn timers(self) -> Timers {

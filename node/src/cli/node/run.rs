@@ -6,10 +6,12 @@ use std::sync::Arc;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
-use super::super::{ConfigFile, Failure, Logging, Outcome, runtime};
+use super::super::{ConfigFile, Failure, Logging, Outcome};
 use crate::base::exit::Exit;
+use crate::host::config::Config;
 use crate::host::founding::COROSYNC_CONF;
 use crate::host::founding::admission::Elsewhere;
+use crate::host::priority::{self, Duty};
 use crate::model::cluster::policy::Policy;
 use crate::server::daemon::{self, DaemonError, ExecutorProgram};
 use crate::server::enrolment::corosync;
@@ -40,7 +42,7 @@ pub(in crate::cli) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
     let executor = executor_program(&arguments)?;
     loop {
         let config = arguments.file.read()?;
-        let ended = runtime(2)?.block_on(async {
+        let ended = daemon_runtime(&config, arguments.exit_with_stdin)?.block_on(async {
             let stop = signals()?;
             let path = arguments.file.config.clone();
             let ended = daemon::run(config, path, executor.clone(), policy.clone(), stop).await;
@@ -80,6 +82,23 @@ fn executor_program(arguments: &Args) -> Result<ExecutorProgram, Failure> {
         all.push("--exit-with-stdin".into());
     }
     Ok(ExecutorProgram { program, arguments: all, inherit_stdin: arguments.exit_with_stdin })
+}
+
+/// The threads that serve a daemon's connections. In a trial, many daemons share a machine, and none gets priority.
+pub(in crate::cli) fn daemon_runtime(
+    config: &Config,
+    is_trial: bool,
+) -> Result<tokio::runtime::Runtime, Failure> {
+    if !is_trial && !config.agents.stand_in {
+        priority::protect_this_process();
+    }
+    tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(2)
+        // Threads for blocking work never park, so they keep the normal priority.
+        .on_thread_park(|| priority::raise_this_thread(Duty::Heartbeats))
+        .enable_all()
+        .build()
+        .map_err(|error| Failure::new(Exit::OsError, format!("cannot start threads: {error}")))
 }
 
 /// Counts requests to stop.

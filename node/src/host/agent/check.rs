@@ -1,6 +1,7 @@
 //! Finds out whether a service would start on this machine, or a device would fence, without doing either.
 
 use rustix::process::{Pid, setpriority_pgrp};
+use tokio::time::Instant;
 
 use super::{Agents, Run, secrets};
 use crate::model::checks::{Check, Subject, Verdict};
@@ -13,6 +14,30 @@ const NICENESS: i32 = 19;
 const NO_PROGRAM: &str = "couldn't find command";
 
 impl Agents {
+    /// Whether all fence devices of one level say in time that their target is off. The first "on" ends the search.
+    pub(crate) async fn is_machine_off(
+        &self,
+        levels: &[Vec<Operation>],
+        deadline: Instant,
+    ) -> bool {
+        'levels: for level in levels {
+            for mut call in level.iter().cloned() {
+                call.timeout_ms =
+                    deadline.saturating_duration_since(Instant::now()).as_millis() as u64;
+                if call.timeout_ms == 0 || secrets::reveal(&mut call).is_err() {
+                    continue 'levels;
+                }
+                match self.fence.check(&call, &Run::by_hand()).await {
+                    Verdict::SaysOff => {}
+                    Verdict::Works => return false,
+                    _ => continue 'levels,
+                }
+            }
+            return true;
+        }
+        false
+    }
+
     pub(crate) async fn check(&self, check: &Check) -> Verdict {
         let mut operation = check.operation("validate-all");
         if self.stand_in.replaces(&operation.agent) {

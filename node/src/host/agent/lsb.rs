@@ -115,7 +115,8 @@ impl Agent for Lsb {
                 Ok(invocation) => invocation,
                 Err(outcome) => return outcome,
             };
-            let finished = process::run(invocation, run.started).await;
+            let finished =
+                process::run_for(Some(&operation.resource), invocation, run.started).await;
             let exited = match &finished.ended {
                 Ended::Exited(status) => status.code(),
                 Ended::TimedOut | Ended::NotStarted(_) => None,

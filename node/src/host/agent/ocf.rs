@@ -196,7 +196,8 @@ impl Agent for Ocf {
                 let place = ("HA_LOGFILE".into(), path.into());
                 invocation.environment.push(place);
             }
-            let finished = process::run(invocation, run.started).await;
+            let finished =
+                process::run_for(Some(&operation.resource), invocation, run.started).await;
             let stderr = finished.stderr.clone();
             let mut outcome = read_result(&operation, finished);
             if let (Some(log), false) = (log, outcome.is_no_failure()) {

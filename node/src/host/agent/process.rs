@@ -2,7 +2,7 @@
 //!
 //! The program gets a process group of its own; at its deadline the whole group is killed. Of what
 //! it writes only the end is kept. When the program itself ends we take what is in the pipes and
-//! leave: a service that it started may hold them open for ever.
+//! leave: a service that it started may hold them open for ever. Its later output goes to the journal.
 
 use std::ffi::OsString;
 use std::os::fd::AsFd;
@@ -21,6 +21,9 @@ use crate::base::process::KillScope;
 
 /// Number of bytes that are kept of each output stream, from its end.
 pub const KEPT: usize = 16 << 10;
+
+/// The socket at which systemd's journal takes streams.
+const JOURNAL: &str = "/run/systemd/journal/stdout";
 
 /// Whether there is a program at a path.
 pub fn is_program(path: &Path) -> bool {
@@ -75,6 +78,15 @@ impl Finished {
 
 /// Runs a program to its end; `started` gets its process group.
 pub async fn run(invocation: Invocation, started: impl FnOnce(u32)) -> Finished {
+    run_for(None, invocation, started).await
+}
+
+/// The same for the agent of a resource. The journal gets the later output of its service under that name.
+pub(super) async fn run_for(
+    resource: Option<&str>,
+    invocation: Invocation,
+    started: impl FnOnce(u32),
+) -> Finished {
     let mut command = Command::new(&invocation.program);
     command
         .args(&invocation.arguments)
@@ -114,7 +126,22 @@ pub async fn run(invocation: Invocation, started: impl FnOnce(u32)) -> Finished 
         }
     };
     output.take_what_is_left();
+    if let Some(resource) = resource {
+        pass_to_journal(output.stdout.source, resource);
+        pass_to_journal(output.stderr.source, resource);
+    }
     Finished { ended, stdout: output.stdout.kept, stderr: output.stderr.kept }
+}
+
+/// Has another process read a pipe that a service still holds. That process outlives this one, as the service does.
+fn pass_to_journal(pipe: Option<impl TryInto<Stdio>>, resource: &str) {
+    let pipe = pipe.filter(|_| Path::new(JOURNAL).exists());
+    let Some(Ok(pipe)) = pipe.map(TryInto::try_into) else { return };
+    let mut reader = Command::new("systemd-cat");
+    reader.arg(format!("--identifier={resource}")).stdin(pipe).current_dir("/").process_group(0);
+    if let Err(error) = reader.stdout(Stdio::null()).stderr(Stdio::null()).spawn() {
+        tracing::warn!(resource, %error, "the output of its service is lost: cannot run systemd-cat");
+    }
 }
 
 /// The kernel reads there whom it ends when memory runs out: those with low numbers last.
@@ -235,6 +262,7 @@ impl<R: AsyncRead + AsFd + Unpin> Tail<R> {
             let Some(source) = &self.source else { return };
             match rustix::io::read(source.as_fd(), &mut self.buffer[..]) {
                 Ok(count) if count > 0 => self.keep(count),
+                Err(rustix::io::Errno::AGAIN) => return,
                 Ok(_) | Err(_) => self.source = None,
             }
         }

@@ -9,6 +9,7 @@ mod check;
 #[cfg(test)]
 mod double;
 mod manager;
+mod scope;
 #[cfg(test)]
 mod tests;
 mod unit;
@@ -16,6 +17,7 @@ mod unit;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use self::manager::{Job, Manager, ManagerError};
@@ -33,6 +35,9 @@ const ASK_AGAIN: Duration = Duration::from_millis(200);
 /// Pause before the signals of a unit are asked for again.
 const WATCH_AGAIN: Duration = Duration::from_secs(5);
 
+/// Time from a stop until systemd reloads its files. A reload would hold up a recovery for tenths of a second.
+const RELOAD_AFTER: Duration = Duration::from_secs(2);
+
 /// The actions that every unit has.
 const ACTIONS: [&str; 5] = ["start", "stop", "status", "monitor", "meta-data"];
 
@@ -40,6 +45,9 @@ const ACTIONS: [&str; 5] = ["start", "stop", "status", "monitor", "meta-data"];
 pub(super) struct Systemd {
     manager: Manager,
     overrides: PathBuf,
+    /// Whether this process is a daemon that systemd has started.
+    is_own_unit: bool,
+    is_reload_pending: AtomicBool,
 }
 
 impl Systemd {
@@ -47,6 +55,8 @@ impl Systemd {
         Self {
             manager: Manager::new(services.bus.clone()),
             overrides: services.unit_folder.clone(),
+            is_own_unit: scope::is_own_unit(),
+            is_reload_pending: AtomicBool::new(false),
         }
     }
 
@@ -103,7 +113,7 @@ impl Systemd {
         self.manager.property(&path, property).await
     }
 
-    async fn carry_out(&self, operation: &Operation) -> Outcome {
+    async fn carry_out(self: &Arc<Self>, operation: &Operation) -> Outcome {
         let task = operation.task.as_str();
         let kind = operation.agent.kind.as_str();
         let name = unit::name(kind);
@@ -141,20 +151,43 @@ impl Systemd {
 
     async fn start(&self, name: &str) -> Result<String, NotDone> {
         // A unit that cannot be loaded gets no override.
-        self.manager.load(name).await?;
+        let path = self.manager.load(name).await?;
         Override::of(&self.overrides, name).write()?;
-        self.reload(name).await;
+        let still_has_override = self.is_reload_pending.load(Ordering::SeqCst)
+            && self
+                .manager
+                .property(&path, "Description")
+                .await
+                .is_ok_and(|text| text == unit::description(name));
+        if !still_has_override {
+            self.reload(name).await;
+        }
         self.run_job(Job::Start, name).await
     }
 
-    async fn stop(&self, name: &str) -> Result<String, NotDone> {
-        self.manager.load(name).await?;
+    async fn stop(self: &Arc<Self>, name: &str) -> Result<String, NotDone> {
+        let path = self.manager.load(name).await?;
+        // If an operator has edited the unit, the next start must use the new file.
+        let may_wait = self.is_own_unit && self.manager.is_current(&path).await;
         match Override::of(&self.overrides, name).remove() {
+            Ok(true) if may_wait => self.reload_later(name),
             Ok(true) => self.reload(name).await,
             Ok(false) => {}
             Err(error) => tracing::warn!(unit = name, %error, "cannot remove its override"),
         }
         self.run_job(Job::Stop, name).await
+    }
+
+    fn reload_later(self: &Arc<Self>, name: &str) {
+        if self.is_reload_pending.swap(true, Ordering::SeqCst) {
+            return;
+        }
+        let (systemd, name) = (Arc::clone(self), name.to_owned());
+        tokio::spawn(async move {
+            tokio::time::sleep(RELOAD_AFTER).await;
+            systemd.is_reload_pending.store(false, Ordering::SeqCst);
+            systemd.reload(&name).await;
+        });
     }
 
     /// Starts a job of systemd and waits for it. If systemd re-executes itself meanwhile, its jobs continue, but it does

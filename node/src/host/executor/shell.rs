@@ -430,7 +430,7 @@ impl Shell {
             let _ = beginnings.try_send(Event::Input(Input::Started { run, process }));
         };
         let name = format!("{}_{}_{}", operation.resource, operation.task, operation.interval_ms);
-        let began_at = self.clock.unix_s();
+        let (began_at, clock) = (self.clock.unix_s(), Clock::start());
         let about = Run { order: order.clone(), started: Box::new(started) };
         let ended = match fencing {
             Some(fencing) => self.agents.fence(fencing, about),
@@ -440,9 +440,11 @@ impl Shell {
         tokio::spawn(async move {
             let mut outcome = cancellable.ended(ended).await;
             outcome.began_at = began_at;
-            if !order.is_empty() {
-                let code = outcome.code.0;
-                tracing::info!(order, key = name, code, reason = outcome.reason, "ended");
+            let (code, ms) = (outcome.code.0, clock.monotonic_ms());
+            if order.is_empty() {
+                tracing::debug!(key = name, code, ms, "repeated");
+            } else {
+                tracing::info!(order, key = name, code, ms, reason = outcome.reason, "ended");
             }
             let _ = events.send(Event::Input(Input::Ended { run, outcome })).await;
         });

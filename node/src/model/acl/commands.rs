@@ -47,6 +47,7 @@ impl Rights {
             | Command::NodeLost { .. }
             | Command::NodeUp { .. }
             | Command::Plan { .. }
+            | Command::Preset
             | Command::ReleaseAttribute { .. }
             | Command::RemoveNode { .. }
             | Command::Report { .. }

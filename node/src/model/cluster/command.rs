@@ -206,6 +206,8 @@ pub enum Command {
         /// The public key in its certificate.
         key: [u8; 32],
     },
+    /// Give a cluster that has no configuration yet the defaults of a new one. It still counts as not configured.
+    Preset,
 }
 
 impl Command {
@@ -234,6 +236,7 @@ impl Command {
             Self::Sign { .. } => Feature::NamesUsers.since(),
             Self::PatchConfig { .. } | Self::Disable { .. } => Feature::ReplicatesChanges.since(),
             Self::RemoveNode { .. } | Self::AdmitNode { .. } => Feature::RevokesAccess.since(),
+            Self::Preset => Feature::HasPresets.since(),
             Self::Fence { .. } => Feature::FencesInAnyState.since(),
         }
     }

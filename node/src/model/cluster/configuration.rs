@@ -74,6 +74,15 @@ impl Cluster {
         Ok(())
     }
 
+    /// The least stickiness keeps a returning machine from causing a second outage, and yields to every preference.
+    pub(super) fn preset(&mut self) -> Result<(), Refusal> {
+        if self.configured {
+            return Err(Refusal::Superseded);
+        }
+        edit::defaults::set(&mut self.cib, "resource-stickiness", "1");
+        Ok(())
+    }
+
     fn expect_epoch(&self, expected: Epoch) -> Result<(), Refusal> {
         let present = self.epoch();
         if expected == present { Ok(()) } else { Err(Refusal::OtherEpoch { expected, present }) }

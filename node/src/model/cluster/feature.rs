@@ -78,6 +78,8 @@ pub enum Feature {
     DoubtsOpenMigrations,
     /// A recurring monitor that ends after a cleanup does not replace the probe.
     ProbesAfterCleanup,
+    /// A new cluster begins with a stickiness.
+    HasPresets,
 }
 
 impl Feature {
@@ -118,6 +120,7 @@ impl Feature {
             | Self::ForgetsUnlistedNodes
             | Self::DoubtsOpenMigrations
             | Self::ProbesAfterCleanup
+            | Self::HasPresets
             | Self::EndsFencingLoops
             | Self::FencesInAnyState => 5,
         }

@@ -2,10 +2,8 @@
 //!
 //! The plan that fenced it has deleted the node's history, but the plan's input is saved.
 
-use std::sync::Arc;
-
 use bincode::{Decode, Encode};
-use lockstep_engine::parse::{Document, Limits};
+use lockstep_engine::parse::{Document, Limits, SharedText};
 
 use super::Cluster;
 use super::fencings::FencingRecord;
@@ -45,13 +43,13 @@ impl FencingCause {
 
 /// The inputs of the plan that may have fenced a node, the latest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct BeforeFencing(Vec<Arc<str>>);
+pub struct BeforeFencing(Vec<SharedText>);
 
 impl Cluster {
     /// Finds the saved inputs from which a fencing was planned.
     pub fn before(&self, fencing: &FencingRecord) -> BeforeFencing {
-        let earlier = self.history.iter().rev().filter(|plan| plan.now <= fencing.at);
-        BeforeFencing(earlier.take(INPUTS).map(|plan| Arc::clone(&plan.cib)).collect())
+        let earlier = self.history.records().rev().filter(|plan| plan.head.now <= fencing.at);
+        BeforeFencing(earlier.take(INPUTS).map(|plan| plan.input.clone()).collect())
     }
 }
 
@@ -59,7 +57,7 @@ impl BeforeFencing {
     /// For tests.
     #[cfg(test)]
     pub(crate) fn told(cib: &str) -> Self {
-        Self(vec![cib.into()])
+        Self(vec![std::sync::Arc::<str>::from(cib).into()])
     }
 
     /// Why the node was fenced; `None` if that is no longer known.
@@ -77,7 +75,9 @@ impl BeforeFencing {
     }
 
     fn inputs(&self) -> impl Iterator<Item = Document> {
-        self.0.iter().filter_map(|cib| Document::parse(cib.as_bytes(), &Limits::default()).ok())
+        self.0
+            .iter()
+            .filter_map(|cib| Document::parse(cib.joined().as_bytes(), &Limits::default()).ok())
     }
 }
 

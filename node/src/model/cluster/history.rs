@@ -5,9 +5,13 @@
 //! from them.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
+use bincode::de::Decoder;
+use bincode::enc::Encoder;
+use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
+use lockstep_engine::parse::SharedText;
 
 use super::policy::Digest;
 use super::transition::{Progress, Transition};
@@ -44,39 +48,103 @@ impl SavedPlan {
     }
 }
 
+/// A saved plan whose input is only put together for a reader. In a large cluster, that takes longer than planning.
+#[derive(Clone, Debug)]
+pub(crate) struct Record {
+    /// The plan, with an empty CIB.
+    pub(crate) head: SavedPlan,
+    pub(crate) input: SharedText,
+    whole: OnceLock<SavedPlan>,
+}
+
+impl Record {
+    pub(super) fn new(head: SavedPlan, input: SharedText) -> Self {
+        Self { head, input, whole: OnceLock::new() }
+    }
+
+    fn joined(&self) -> SavedPlan {
+        SavedPlan { cib: self.input.joined(), ..self.head.clone() }
+    }
+
+    fn whole(&self) -> &SavedPlan {
+        self.whole.get_or_init(|| self.joined())
+    }
+}
+
+impl From<SavedPlan> for Record {
+    fn from(mut plan: SavedPlan) -> Self {
+        let input = std::mem::take(&mut plan.cib).into();
+        Self::new(plan, input)
+    }
+}
+
+impl PartialEq for Record {
+    fn eq(&self, other: &Self) -> bool {
+        self.head == other.head && self.input == other.input
+    }
+}
+
+impl Eq for Record {}
+
+impl Encode for Record {
+    fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
+        self.joined().encode(encoder)
+    }
+}
+
+impl<Context> Decode<Context> for Record {
+    fn decode<D: Decoder<Context = Context>>(decoder: &mut D) -> Result<Self, DecodeError> {
+        SavedPlan::decode(decoder).map(Self::from)
+    }
+}
+
+bincode::impl_borrow_decode!(Record);
+
 /// Saved plans, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct History {
-    plans: VecDeque<SavedPlan>,
+    plans: VecDeque<Record>,
     bytes: u64,
 }
 
 impl History {
     /// Adds the latest plan, and drops the oldest ones if there are too many.
     pub fn add(&mut self, plan: SavedPlan) {
-        self.bytes += plan.cib.len() as u64;
+        self.add_record(plan.into());
+    }
+
+    pub(super) fn add_record(&mut self, plan: Record) {
+        self.bytes += plan.input.len() as u64;
         self.plans.push_back(plan);
         while self.plans.len() > 2
             && (self.plans.len() > MAX_PLANS || self.bytes > MAX_BYTES as u64)
         {
             if let Some(oldest) = self.plans.pop_front() {
-                self.bytes -= oldest.cib.len() as u64;
+                self.bytes -= oldest.input.len() as u64;
             }
         }
     }
 
     /// Number of the oldest saved transition; 0 if there is none.
     pub fn oldest(&self) -> u64 {
-        self.plans.front().map_or(0, |plan| plan.transition)
+        self.plans.front().map_or(0, |plan| plan.head.transition)
     }
 
     /// The saved plan of a transition.
     pub fn find(&self, transition: u64) -> Option<&SavedPlan> {
-        self.plans.iter().rev().find(|plan| plan.transition == transition)
+        self.record(transition).map(Record::whole)
+    }
+
+    pub(crate) fn record(&self, transition: u64) -> Option<&Record> {
+        self.plans.iter().rev().find(|plan| plan.head.transition == transition)
     }
 
     /// All saved plans, oldest first.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &SavedPlan> {
+        self.records().map(Record::whole)
+    }
+
+    pub(crate) fn records(&self) -> impl DoubleEndedIterator<Item = &Record> {
         self.plans.iter()
     }
 }

@@ -260,9 +260,9 @@ impl Cluster {
         let level = self.earlier.level_of(saved.number, self.versions.level());
         let planned = self.policy.plan(&cib, saved.number, now, level).map_err(malformed)?;
         let mut transition =
-            Transition::new(saved.number, plan.index, now, planned.graph, planned.digest)
-                .at_level(level);
-        let same = planned.digest == saved.digest && transition.restore_progress(&saved.progress);
+            Transition::of_plan(saved.number, plan.index, now, planned, Some(&cib)).at_level(level);
+        let same =
+            transition.digest == saved.digest && transition.restore_progress(&saved.progress);
         self.derived.diverged_from_snapshot |= !same;
         if let Some(reason) = saved.aborted {
             transition.abort(reason);

@@ -9,18 +9,20 @@
 
 mod candidates;
 mod ready;
+mod urgency;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
+use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
 pub(crate) use self::candidates::Candidates;
 use self::ready::{INFINITY, Ready};
 use super::action::is_on;
 use super::feature::Feature;
-use super::policy::Digest;
+use super::policy::{Digest, Planned};
 
 /// The progress of a synapse.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, bincode::Encode, bincode::Decode)]
@@ -65,6 +67,18 @@ pub struct Transition {
 impl Transition {
     /// A transition without any progress.
     pub fn new(number: u64, index: u64, now: Timestamp, graph: Graph, digest: Digest) -> Self {
+        Self::of_plan(number, index, now, Planned { graph, digest }, None)
+    }
+
+    /// The same. The plan's input tells which resources have failed, so that their recovery comes first.
+    pub(super) fn of_plan(
+        number: u64,
+        index: u64,
+        now: Timestamp,
+        planned: Planned,
+        input: Option<&Document>,
+    ) -> Self {
+        let Planned { graph, digest } = planned;
         let count = graph.synapses.len();
         let mut followers = vec![Vec::new(); count];
         let mut unmet = vec![0; count];
@@ -80,7 +94,7 @@ impl Transition {
                 }
             }
         }
-        let mut ready = Ready::default();
+        let mut ready = Ready::new(urgency::of_all(&graph, input));
         for (at, synapse) in (0u32..).zip(&graph.synapses) {
             if unmet[at as usize] == 0 {
                 ready.insert(at, synapse);
@@ -176,14 +190,13 @@ impl Transition {
         self.all_due().intersection(self.ready.elsewhere()).copied()
     }
 
-    /// Those that are due, in ascending order. Without an abort, the agents of full nodes can be skipped.
+    /// Those that are due, the most urgent first. Without an abort, the agents of full nodes can be skipped.
     pub(crate) fn candidates(&self) -> Candidates<'_> {
-        if self.aborted.is_none() {
-            return self.ready.by_node();
+        match self.aborted {
+            None => self.ready.by_node(),
+            Some(_) if self.ends_what_it_began => self.ready.after_abort(),
+            Some(_) => Candidates::default(),
         }
-        let mut candidates = Candidates::default();
-        candidates.add(None, self.all_due());
-        candidates
     }
 
     /// Those that are ready, without the agents of other nodes than these.

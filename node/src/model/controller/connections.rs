@@ -73,7 +73,7 @@ impl Controller {
             connections.insert(key, pending);
         }
         for (node, (key, interval_ms)) in self.cluster.lost_connections() {
-            let since_ms = self.absent_since_ms.get(node).copied();
+            let since_ms = self.absences.get(node).map(|absence| absence.since_ms);
             let since_ms = since_ms.or(self.started_ms).unwrap_or_default();
             let mut pending = known(key).unwrap_or(Pending::since(since_ms));
             if !pending.proposed && now.monotonic_ms.saturating_sub(since_ms) >= interval_ms {

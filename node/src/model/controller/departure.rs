@@ -220,11 +220,11 @@ impl Controller {
         }
         // The executor takes its leave of the leader only, and the leader may end before the log says so here.
         let node = &leaving.node;
-        let Some(absent_since_ms) = self.absent_since_ms.get(node) else { return };
+        let Some(absent_since_ms) = self.absent_since_ms(node) else { return };
         // A state that does not know the executor's process may be older than what that process has started.
         let known = self.cluster.nodes().get(node).map(|record| record.incarnation);
         let has_ended = self.own_incarnation.is_none_or(|own| known == Some(own))
-            || now.monotonic_ms.saturating_sub(*absent_since_ms) >= CONNECTS_MS;
+            || now.monotonic_ms.saturating_sub(absent_since_ms) >= CONNECTS_MS;
         leaving.has_stopped |=
             has_ended && (self.cluster.is_ready_to_leave(node) || !self.may_run_services(node));
     }
@@ -256,7 +256,7 @@ impl Controller {
 
     fn services(&self, leaving: &Leaving, now: Moment) -> Services {
         let node = &leaving.node;
-        let absent_since_ms = self.absent_since_ms.get(node).copied().or(self.started_ms);
+        let absent_since_ms = self.absent_since_ms(node).or(self.started_ms);
         let absent_ms = now.monotonic_ms.saturating_sub(absent_since_ms.unwrap_or_default());
         let obstacle = self.quorum_lost.as_ref().and_then(|lost| lost.obstacle_to_leaving());
         let is_expected = self.may_run_services(node);

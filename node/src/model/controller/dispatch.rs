@@ -206,7 +206,7 @@ impl Controller {
             return;
         };
         let capacities = &self.capacities;
-        let bounds = Bounds::of(transition, &self.cluster, capacities);
+        let bounds = Bounds::of(transition, &self.cluster);
         let jobs = Limits { transition, capacities, bounds: &bounds }.jobs(&leading.open_orders);
         let round = Round::begin(now, transition, bounds, jobs, self.patience_ms());
         self.dispatch(now, round, None, out);
@@ -236,13 +236,13 @@ impl Controller {
         while let Some(synapse) =
             candidates.next_with_room(|node| limits.has_room(node, &round.jobs))
         {
-            // All that follow would have to wait, too, and there can be thousands.
-            if !limits.admit_more(&leading.open_orders) {
+            let action = transition.action(synapse);
+            // Fencings come first, so all that follow would have to wait, too. There can be thousands.
+            if !limits.batch_admits(action, &leading.open_orders) {
                 round.is_held = true;
                 break;
             }
             self.inspections += 1;
-            let action = transition.action(synapse);
             let key = dispatch.key(action);
             match dispatch.decide(synapse, leading, &round.jobs, now) {
                 Next::Nothing | Next::Wait(_) => {}
@@ -276,7 +276,7 @@ impl Controller {
         let (Some(leading), Some(transition)) = (leading, running(&self.cluster)) else {
             return BTreeMap::new();
         };
-        let bounds = Bounds::of(transition, &self.cluster, &self.capacities);
+        let bounds = Bounds::of(transition, &self.cluster);
         let limits = Limits { transition, capacities: &self.capacities, bounds: &bounds };
         let dispatch = Dispatch {
             cluster: &self.cluster,

@@ -8,7 +8,7 @@
 //! orders until the first has left in order or was fenced: while it is only disconnected, its
 //! services may still be running.
 
-use super::{Controller, Effect, Joined, Peer, tell};
+use super::{Absence, Controller, Effect, Joined, Peer, tell};
 use crate::base::moment::Moment;
 use crate::model::cluster::status;
 use crate::model::orders::{ConnectionId, ToExecutor};
@@ -64,7 +64,7 @@ impl Controller {
 
     fn take_place(&mut self, peer: Peer, out: &mut Vec<Effect>) {
         let node = peer.executor.node.clone();
-        self.absent_since_ms.remove(&node);
+        self.absences.remove(&node);
         if let Some(leading) = &mut self.leading {
             leading.executor_changed(&node);
             out.push(tell(peer.connection, ToExecutor::Lead { term: self.term }));
@@ -88,7 +88,7 @@ impl Controller {
         if let Some(leading) = &mut self.leading {
             leading.executor_changed(&node);
         }
-        self.absent_since_ms.insert(node, now.monotonic_ms);
+        self.absences.insert(node, Absence::since(now));
     }
 
     /// Assigns free places to waiting executors.

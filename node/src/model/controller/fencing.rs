@@ -5,15 +5,6 @@
 //! executor, on a node that can be reached and is not the target, is told all of that and stops at
 //! the first success; where it ended is the action's result. After failures the next executor
 //! tries.
-//!
-//! | file | what |
-//! |---|---|
-//! | `devices.rs` | the devices of a configuration |
-//! | `agents.rs` | what well-known agents do to a machine |
-//! | `disks.rs` | devices that use shared disks |
-//! | `retry.rs` | retries of failed fencing |
-//! | `resets.rs` | nodes that no device fences |
-//! | `halves.rs` | the warning where half of the controllers cannot take over |
 
 pub(super) mod agents;
 mod devices;
@@ -21,6 +12,7 @@ pub(super) mod disks;
 pub(crate) mod halves;
 pub(super) mod resets;
 pub(super) mod retry;
+mod switches;
 #[cfg(test)]
 mod tests;
 
@@ -41,6 +33,7 @@ use crate::model::edit;
 use crate::model::orders::{Attempt, Device, FENCE, Fencing, Operation, Reach, TARGET, Work};
 use crate::model::sbd;
 use devices::{Configured, devices, share_a_plug};
+pub(crate) use switches::Switches;
 
 /// Time limit for one device unless the configuration has another, in milliseconds.
 const DEFAULT_TIMEOUT_MS: u64 = 60_000;

@@ -11,6 +11,9 @@ use crate::model::cluster::{Cluster, action, attributes, status, view};
 use crate::model::orders::{Attempt, Device, Operation, TARGET, Work};
 use crate::model::sbd::{self, Pill, Trouble};
 
+/// The first nodes of a cluster stand for its controllers.
+const MAX_VOTERS: usize = 7;
+
 /// How a node is fenced if the first device works that is not known to fail.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum FenceMethod {
@@ -108,4 +111,12 @@ fn known_fault(operation: &Operation, cluster: &Cluster) -> Option<String> {
         resources.flat_map(|resource| resource.active).any(|activity| !activity.failed)
     };
     (!failed.is_empty() && !works()).then(|| format!("{device} fails on {}", listed(&failed)))
+}
+
+/// Whether every node that may lead could ask a device if this machine is off.
+pub(crate) fn can_see_power(cluster: &Cluster, target: &str) -> bool {
+    let switches = fencing::Switches::of(cluster);
+    let mut others =
+        status::members(cluster.cib()).filter(|node| *node != target).take(MAX_VOTERS).peekable();
+    others.peek().is_some() && others.all(|asker| !switches.levels(target, asker).is_empty())
 }

@@ -18,10 +18,7 @@ impl Controller {
                 !self.duplicates.iter().any(has_place),
                 "who waits for a node's place does not have it",
             ),
-            (
-                !self.absent_since_ms.keys().any(is_connected),
-                "an executor is either connected or absent",
-            ),
+            (!self.absences.keys().any(is_connected), "an executor is either connected or absent"),
             (
                 self.switched_off.is_empty() || self.quorum_lost.is_some(),
                 "only without a quorum is anything kept that the log has to be told",

@@ -493,9 +493,12 @@ impl Controller {
             .filter(|(node, record)| record.online && !self.peers.contains_key(*node));
         let with_deadlines = absent.map(|(node, _)| {
             // While another controller was leader, its absence here did no harm, and there was no need to reconnect.
-            let lost_at_ms = (self.absent_since_ms.get(node))
-                .map_or(appears_until_ms, |since| since.saturating_add(patience_ms))
-                .max(leading.since_ms.saturating_add(patience_ms / 2));
+            let reconnects_until_ms = leading.since_ms.saturating_add(patience_ms / 2);
+            let lost_at_ms = match self.absences.get(node) {
+                Some(absence) if absence.is_off() => absence.since_ms,
+                Some(absence) => absence.lost_at_ms(patience_ms).max(reconnects_until_ms),
+                None => appears_until_ms.max(reconnects_until_ms),
+            };
             (node.clone(), lost_at_ms)
         });
         with_deadlines.collect()
@@ -511,7 +514,7 @@ impl Controller {
     pub(crate) fn unconnected_nodes(&self, now: Moment) -> Vec<String> {
         const PATIENCE_MS: u64 = 10_000;
         let is_unconnected = |node: &&String| {
-            let since_ms = self.absent_since_ms.get(*node).copied().or(self.started_ms);
+            let since_ms = self.absent_since_ms(node).or(self.started_ms);
             let joined_at = status::member_since(self.cluster.cib(), node);
             !self.peers.contains_key(*node)
                 && !self.cluster.is_remote(node)

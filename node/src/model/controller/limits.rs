@@ -1,7 +1,7 @@
 //! Limits for concurrent actions.
 //!
 //! They apply to the whole cluster, to each node, and to live migrations. The limits are
-//! configured; executors report their machines' processors and load.
+//! configured; executors report their machines' processors and load. Fencing is exempt from all of them.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -48,13 +48,11 @@ pub(super) struct Limits<'a> {
     pub(super) bounds: &'a Bounds,
 }
 
-/// The limits that follow from the options and from the load of all nodes.
+/// The limits that follow from the options.
 #[derive(Debug)]
 pub(super) struct Bounds {
     /// `batch-limit`: orders in the whole cluster.
     orders: usize,
-    /// The node whose load lowers that limit.
-    overloaded: Option<String>,
     /// `migration-limit`: steps of live migrations per source and target node.
     migrations: usize,
     /// `node-action-limit`: actions of resources per node; 0 derives it from the capacity.
@@ -78,7 +76,7 @@ enum Strain {
 
 impl Bounds {
     /// The limits for a plan. Options that are zero, negative or invalid set no limit.
-    pub(super) fn of(transition: &Transition, cluster: &Cluster, capacities: &Capacities) -> Self {
+    pub(super) fn of(transition: &Transition, cluster: &Cluster) -> Self {
         let limit = |text: &str| match text.parse() {
             Ok(limit) if limit > 0 => limit,
             _ => usize::MAX,
@@ -87,27 +85,12 @@ impl Bounds {
         let migrations = attributes.migration_limit.as_deref();
         let option = |name| status::option(cluster.cib(), name);
         let threshold = option("load-threshold").map(|text| text.trim_end_matches('%').parse());
-        let mut bounds = Self {
+        Self {
             orders: limit(&attributes.batch_limit),
-            overloaded: None,
             migrations: limit(migrations.unwrap_or_default()),
             on_node: option("node-action-limit").map_or(0, |text| text.parse().unwrap_or(0)),
             threshold: threshold.and_then(Result::ok).unwrap_or(LOAD_THRESHOLD),
-        };
-        // A single overloaded node slows down all others.
-        let online = cluster.nodes().iter().filter(|(_, record)| record.online);
-        let members: Vec<&String> =
-            online.map(|(name, _)| name).filter(|name| !cluster.is_remote(name)).collect();
-        let overloaded =
-            members.iter().find(|name| bounds.strain(capacities, name) == Strain::High);
-        let most = (members.len() / 2).max(1);
-        if let Some(name) = overloaded
-            && most < bounds.orders
-        {
-            bounds.orders = most;
-            bounds.overloaded = Some((*name).clone());
         }
-        bounds
     }
 
     fn strain(&self, capacities: &Capacities, node: &str) -> Strain {
@@ -156,9 +139,13 @@ impl<'a> Limits<'a> {
         jobs.0.get(node).is_none_or(|count| *count < self.room(node))
     }
 
-    /// Whether any action may be ordered while these are under way.
-    pub(super) fn admit_more(&self, open_orders: &BTreeMap<OrderKey, OpenOrder>) -> bool {
-        open_orders.len() < self.bounds.orders
+    /// Whether `batch-limit` admits an action while these are under way.
+    pub(super) fn batch_admits(
+        &self,
+        action: &GraphAction,
+        open_orders: &BTreeMap<OrderKey, OpenOrder>,
+    ) -> bool {
+        open_orders.len() < self.bounds.orders || action.to_task() == Task::Fence
     }
 
     /// Why this action has to wait while these are under way; `None` if it does not.
@@ -168,9 +155,8 @@ impl<'a> Limits<'a> {
         jobs: &Jobs,
         open_orders: &BTreeMap<OrderKey, OpenOrder>,
     ) -> Option<Wait> {
-        if !self.admit_more(open_orders) {
-            let node = self.bounds.overloaded.clone();
-            return Some(node.map_or(Wait::BatchLimit, |node| Wait::Load { node }));
+        if !self.batch_admits(action, open_orders) {
+            return Some(Wait::BatchLimit);
         }
         let count = |node: &str| jobs.0.get(node).copied().unwrap_or(0);
         if let Some(node) = nodes(action).find(|node| count(node) >= self.room(node)) {

@@ -23,8 +23,8 @@ impl Controller {
         // repeated suspensions could keep a dead node from ever being declared lost.
         let at_least = now.monotonic_ms.saturating_add(pause_ms);
         let at_least = at_least.saturating_sub(self.settings.node_lost_ms);
-        for since in self.absent_since_ms.values_mut() {
-            *since = (*since + pause_ms).max(at_least).min(now.monotonic_ms);
+        for absence in self.absences.values_mut() {
+            absence.since_ms = (absence.since_ms + pause_ms).max(at_least).min(now.monotonic_ms);
         }
         for duplicate in &mut self.duplicates {
             duplicate.since_ms += pause_ms;

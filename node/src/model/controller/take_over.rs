@@ -250,10 +250,9 @@ impl Controller {
         }
         let lost_for_ms = now.monotonic_ms.saturating_sub(lost.since_ms);
         let is_lost = |node: &String| {
-            let since = self.absent_since_ms.get(node);
-            let is_late =
-                |since: &u64| now.monotonic_ms.saturating_sub(*since) >= self.settings.node_lost_ms;
-            !self.peers.contains_key(node) && since.is_some_and(is_late)
+            let absence = self.absences.get(node);
+            absence
+                .is_some_and(|one| now.monotonic_ms >= one.lost_at_ms(self.settings.node_lost_ms))
         };
         let mut nodes = self.cluster.nodes().iter();
         lost_for_ms >= self.patience.lost_ms

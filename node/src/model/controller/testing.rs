@@ -560,6 +560,12 @@ impl Sim {
         self.controllers[leader].as_ref().expect("it lives")
     }
 
+    /// The leader, for what a shell asks of it besides steps.
+    pub(super) fn leading_mut(&mut self) -> (&mut Controller, Moment) {
+        let now = Moment { monotonic_ms: self.now_ms, at: 0, utc_offset: 0 };
+        (self.controllers[self.leader.unwrap()].as_mut().unwrap(), now)
+    }
+
     pub(super) fn planned(&self) -> u64 {
         self.leading().cluster().planned()
     }

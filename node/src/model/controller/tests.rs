@@ -1,6 +1,7 @@
 //! Whole clusters of real cores in one thread: what a user may rely on when controllers and nodes
 //! come and go. Nothing here waits.
 
+mod absence;
 mod delays;
 mod duplicates;
 mod fencing;

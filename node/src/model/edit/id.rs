@@ -14,10 +14,9 @@ pub(crate) fn as_id(text: &str) -> String {
 /// The id for a new element, made from a text. It gets a number if it is taken: different names can lead to one id.
 pub(crate) fn new_id(cib: &Document, text: &str) -> String {
     let id = as_id(text);
-    let is_taken = |id: &str| cib.subtree(cib.root()).any(|e| cib.id(e) == Some(id));
-    if !is_taken(&id) {
+    if !cib.has_id(&id) {
         return id;
     }
     let mut numbered = (1_u64..).map(|number| format!("{id}-{number}"));
-    numbered.find(|id| !is_taken(id)).unwrap_or_default()
+    numbered.find(|id| !cib.has_id(id)).unwrap_or_default()
 }

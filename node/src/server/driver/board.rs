@@ -1,4 +1,4 @@
-//! What a controller has found in the files of its machine, for status reports and for other controllers.
+//! What a controller has found on its machine, for status reports and for other controllers.
 
 use std::time::Duration;
 
@@ -24,6 +24,9 @@ pub(crate) struct Findings {
     pub(crate) offer: Offer,
     /// Why a new cluster has no configuration yet.
     pub(crate) blocked: Option<Remark>,
+    /// The longest recent delay of a heartbeat, and the warning about it.
+    pub(crate) longest_delay: Duration,
+    pub(crate) late: Option<Remark>,
 }
 
 pub(crate) type Board = watch::Sender<Findings>;

@@ -17,6 +17,7 @@ use super::freshness::{Freshness, Leadership};
 use super::handle::{CoreHandle, Message, Reply, SubmitError};
 use super::log_lines::{log, warn_of_watchdog, without_quorum};
 use super::metrics::Metrics;
+use super::power::PowerMeter;
 use super::report::{Cached, View};
 use super::snapshots::{self, Schedule};
 use super::submissions::Submissions;
@@ -25,6 +26,7 @@ use super::watchdog::SelfFencing;
 use crate::base::clock::{Clock, thread_time};
 use crate::host::config::{Config, ControllerAddress};
 use crate::host::fabric::FromController;
+use crate::host::priority;
 use crate::model::cluster::command::{Command, Entry};
 use crate::model::cluster::event::{Event, What};
 use crate::model::controller::{Controller, Effect, Input, Reaction};
@@ -105,6 +107,8 @@ pub(crate) fn start(
         SelfFencing::new(&about.config, about.is_machine, move || drop(runtime.spawn(touch)))?;
     let alerts = Alerts::new(&about, &group);
     let core = Core {
+        power: PowerMeter::new(&about.config)?,
+        silence: handle.silence(),
         watchdog,
         began: about.clock.unix_s(),
         fenced: None,
@@ -186,6 +190,8 @@ pub(super) struct Core {
     /// What to do if this node was fenced but is still running.
     fenced: Option<Reaction>,
     alerts: Alerts,
+    power: PowerMeter,
+    silence: Silence,
     /// Sends answers to the core itself. Weak, so that it does not keep the thread running.
     pub(super) inbox: mpsc::WeakSender<Message>,
 }
@@ -193,11 +199,13 @@ pub(super) struct Core {
 impl Core {
     /// Runs until all senders are gone. An error is a reason to stop the process.
     fn run(mut self, mut messages: mpsc::Receiver<Message>) -> Result<(), Ended> {
+        priority::raise_this_thread(priority::Duty::Watchdog);
         while let Some(message) = messages.blocking_recv() {
             match message {
                 Message::Input(input) => {
                     if let Input::Tick = &input {
                         self.tend_watchdog();
+                        self.watch_absences();
                         for connection in
                             self.controller.release_executors(self.about.clock.moment())
                         {
@@ -218,6 +226,10 @@ impl Core {
                 Message::Ask(question) => question(&View::new(&self)),
                 Message::NotProposed(entry, reason) => self.not_proposed(entry, reason)?,
                 Message::InTouch(asked_ms) => self.in_touch(asked_ms),
+                Message::IsOff(query) => {
+                    self.controller.machine_is_off(&query);
+                    self.step(Input::Tick)?;
+                }
                 Message::Leave(reply) => {
                     self.controller.leave(&self.about.me.node, self.about.clock.moment());
                     drop(reply.send(self.controller.departure().cloned()));
@@ -260,6 +272,14 @@ impl Core {
             self.give_first_cib();
         }
         Ok(())
+    }
+
+    /// Finds out what it can about the machines whose executors are absent.
+    fn watch_absences(&mut self) {
+        self.controller.set_answering(|| self.silence.answering(&self.group.status().members));
+        for query in self.controller.power_queries(self.about.clock.moment()) {
+            self.runtime.spawn(self.power.clone().ask(query, self.inbox.clone()));
+        }
     }
 
     /// Feeds or disarms the watchdog, if that is due.

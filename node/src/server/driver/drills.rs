@@ -257,7 +257,7 @@ impl CoreHandle {
 /// The first change after a state.
 fn onset(view: &View<'_>, previous: &Version) -> Onset {
     let cluster = view.cluster();
-    let plan = cluster.history().find(previous.plan + 1);
+    let plan = cluster.history().record(previous.plan + 1).map(|record| &record.head);
     let change = match plan {
         _ if cluster.epoch() != previous.epoch => format!("configuration {}", cluster.epoch()),
         Some(plan) => format!("plan {}, after {}", plan.transition, plan.told_reason()),

@@ -19,7 +19,7 @@ use crate::model::cluster::Refusal;
 use crate::model::cluster::command::{Command, Entry};
 use crate::model::cluster::event::Event;
 use crate::model::cluster::versions::TooEarly;
-use crate::model::controller::{Departure, Input, Joined};
+use crate::model::controller::{Departure, Input, Joined, PowerQuery};
 use crate::model::orders::ConnectionId;
 
 /// Time limit for a submitted command.
@@ -62,6 +62,8 @@ pub(crate) enum Message {
     /// This controller has applied everything that was committed at this time, in milliseconds by
     /// its clock.
     InTouch(u64),
+    /// Fence devices have answered that a silent machine is off.
+    IsOff(PowerQuery),
     /// The timers have changed.
     Timers(Timers),
     /// The start-up has applied everything that the next plan must respect.

@@ -61,7 +61,7 @@ impl CoreHandle {
         };
         let (until, free_space) = tokio::task::spawn_blocking(read).await.unwrap_or_default();
         let until = until.filter(|until| *until > 0);
-        let Findings { remarks, link_numbers, blocked, .. } = self.board.borrow().clone();
+        let Findings { remarks, link_numbers, blocked, late, .. } = self.board.borrow().clone();
         OwnFacts {
             disk_full: self.is_disk_full(),
             free_space,
@@ -69,7 +69,7 @@ impl CoreHandle {
             refused: self.refused_connections(),
             links: self.link_states(),
             link_numbers,
-            remarks: blocked.into_iter().chain(remarks).collect(),
+            remarks: blocked.into_iter().chain(late).chain(remarks).collect(),
             ..of_core
         }
     }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use lockstep_consensus::types::NodeId;
+use lockstep_consensus::types::{Members, NodeId};
 
 use super::handle::CoreHandle;
 use crate::analysis::assessment::Voters;
@@ -49,6 +49,13 @@ impl Silence {
     /// The controller answers, or is none any more.
     pub(super) fn ends(&self, id: NodeId) {
         self.lock().remove(&id);
+    }
+
+    /// The nodes of the members that answer at this moment.
+    pub(super) fn answering(&self, members: &Members) -> BTreeSet<String> {
+        let silent = self.lock();
+        let answering = members.names.iter().filter(|(id, _)| !silent.contains_key(id));
+        answering.map(|(_, node)| node.clone()).collect()
     }
 
     /// The controllers that have not answered for some seconds.

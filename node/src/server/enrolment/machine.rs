@@ -15,7 +15,7 @@ use crate::host::founding::origin::is_own;
 use crate::host::security::files::{self, Files};
 use crate::host::security::join;
 use crate::host::security::token::{self, Admits, Token};
-use crate::server::daemon::claim_new;
+use crate::server::daemon::{claim_new, presets};
 
 /// A machine that founds a cluster or joins one.
 #[derive(Clone, Debug)]
@@ -66,7 +66,8 @@ impl Machine {
         self.ensure_new()?;
         let authority = files::found(cluster, Clock::start().unix_s())?;
         let me = ControllerAddress { id: 1, node: self.node.clone(), address: self.address };
-        self.found_with(cluster, &authority, vec![me], timers)
+        self.found_with(cluster, &authority, vec![me], timers)?;
+        presets::request(&self.data_dir).map_err(EnrolError::writing(&self.data_dir))
     }
 
     /// Makes this machine one of the first controllers of a new cluster. All of them must use the same list.

@@ -15,7 +15,7 @@ use super::trial::with_engine;
 use crate::api::types::{PlannedGraph, ProgressText, SavedPlanText};
 use crate::base::hex::hex;
 use crate::model::cluster::Cluster;
-use crate::model::cluster::history::SavedPlan;
+use crate::model::cluster::history::{Record, SavedPlan};
 use crate::model::cluster::transition::Progress;
 use crate::server::driver::CoreHandle;
 
@@ -41,7 +41,7 @@ pub(super) async fn list(
 ) -> Response {
     let all = core.ask(move |view| {
         let cluster = view.cluster();
-        let latest = cluster.history().iter().rev();
+        let latest = cluster.history().records().rev();
         let latest = latest.take(last.unwrap_or(usize::MAX));
         let mut plans: Vec<_> = latest.map(|plan| described(cluster, plan, brief)).collect();
         plans.reverse();
@@ -59,7 +59,7 @@ pub(super) async fn list(
 pub(super) async fn one(State(core): State<CoreHandle>, Number(transition): Number) -> Response {
     let found = core.ask(move |view| {
         let cluster = view.cluster();
-        let plan = cluster.history().find(transition);
+        let plan = cluster.history().record(transition);
         plan.map(|plan| described(cluster, plan, false))
     });
     match found.await {
@@ -112,7 +112,7 @@ pub(super) async fn changes(
 ) -> Response {
     let found = core.ask(move |view| {
         let history = view.cluster().history();
-        let previous = history.iter().rev().find(|plan| plan.transition < transition);
+        let previous = transition.checked_sub(1).and_then(|number| history.find(number));
         Some((previous.cloned(), history.find(transition)?.clone()))
     });
     let (before, after) = match found.await {
@@ -161,7 +161,8 @@ fn progress(cluster: &Cluster, number: u64) -> &[Progress] {
 }
 
 /// A saved plan, and how it ended; `brief` omits the progress of each action.
-pub(crate) fn described(cluster: &Cluster, plan: &SavedPlan, brief: bool) -> SavedPlanText {
+pub(crate) fn described(cluster: &Cluster, record: &Record, brief: bool) -> SavedPlanText {
+    let plan = &record.head;
     let in_force = cluster.transition().filter(|transition| transition.number == plan.transition);
     let ending = cluster.endings().find(plan.transition);
     let aborted = match (in_force, ending) {
@@ -185,7 +186,7 @@ pub(crate) fn described(cluster: &Cluster, plan: &SavedPlan, brief: bool) -> Sav
         utc_offset: plan.utc_offset,
         reason: plan.told_reason().to_owned(),
         digest: plan.digest.as_ref().map(|digest| hex(digest)),
-        bytes: plan.cib.len(),
+        bytes: record.input.len(),
         state: state.to_owned(),
         abandoned: aborted.clone(),
         actions: progress.len(),

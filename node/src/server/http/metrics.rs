@@ -29,6 +29,7 @@ struct Seen {
     status: Status,
     members: MembersAnswer,
     metrics: Metrics,
+    longest_delay: std::time::Duration,
     /// When this node's certificate expires, in seconds since the epoch.
     certified_until: Option<i64>,
 }
@@ -86,6 +87,7 @@ async fn answer(State((core, membership)): State<(CoreHandle, Membership)>) -> R
             status,
             members,
             metrics,
+            longest_delay: core.board.borrow().longest_delay,
             certified_until: files.good_until().ok().filter(|until| *until > 0),
         };
         let mut page = Page::default();

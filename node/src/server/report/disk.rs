@@ -58,7 +58,7 @@ impl Left {
         match (path, saved) {
             ("/v1/cib", _) => Ok(self.0.cib().to_xml()),
             ("/v1/history", _) => {
-                let plans = self.0.history().iter();
+                let plans = self.0.history().records();
                 let plans: Vec<_> = plans.map(|plan| described(&self.0, plan, false)).collect();
                 serde_json::to_string(&plans).map_err(|error| error.to_string())
             }

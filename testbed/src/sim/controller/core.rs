@@ -35,6 +35,7 @@ impl World {
         self.promote_learners(machine);
         self.take_vote_if_due(machine);
         self.pump_core(machine);
+        self.ask_for_power(machine);
         self.release_executors(machine);
         self.refuse_removed_executors(machine);
         self.guard(machine);

@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures_util::StreamExt as _;
 use tokio::sync::Mutex;
 use zbus::message::{Message, Type};
-use zbus::{Connection, MatchRule, MessageStream, OwnedObjectPath, OwnedVariant, fdo};
+use zbus::{Connection, MatchRule, MessageStream, OwnedObjectPath, OwnedVariant, Variant, fdo};
 
 use super::super::Bus;
 
@@ -92,15 +92,26 @@ impl Manager {
         unit: &OwnedObjectPath,
         name: &str,
     ) -> Result<String, ManagerError> {
+        String::try_from(self.value(unit, name).await?).map_err(ManagerError::Refused)
+    }
+
+    /// Whether systemd is known to have read the present files of a unit.
+    pub(super) async fn is_current(&self, unit: &OwnedObjectPath) -> bool {
+        matches!(self.value(unit, "NeedDaemonReload").await.map(bool::try_from), Ok(Ok(false)))
+    }
+
+    async fn value(
+        &self,
+        unit: &OwnedObjectPath,
+        name: &str,
+    ) -> Result<OwnedVariant, ManagerError> {
         let connection = self.connection().await?;
         let asked = (UNIT, name);
         let reply = connection
             .call_method(Some(NAME), unit, Some(PROPERTIES), "Get", &asked)
             .await
             .map_err(read_error)?;
-        let body = reply.body();
-        let value: OwnedVariant = body.deserialize().map_err(ManagerError::Refused)?;
-        String::try_from(value).map_err(ManagerError::Refused)
+        reply.body().deserialize().map_err(ManagerError::Refused)
     }
 
     /// The programs that a service has to run at its start. Those in a root of its own are not paths of this machine.
@@ -153,11 +164,45 @@ impl Manager {
     /// Does something with a unit and waits until that is over; the result is in systemd's words:
     /// `done`, `failed`, `timeout`, `canceled`, `dependency`, `skipped`.
     pub(super) async fn carry_out(&self, job: Job, unit: &str) -> Result<String, ManagerError> {
+        self.await_job(self.ask(job.method(), &(unit, "replace"))).await
+    }
+
+    /// Moves a process into a new scope, which ends with the last of its descendants.
+    pub(super) async fn start_scope(
+        &self,
+        name: &str,
+        process: u32,
+    ) -> Result<String, ManagerError> {
+        let properties = [
+            // Only the cluster stops a service: not the end of one process for lack of memory, nor a shutdown.
+            ("OOMPolicy", Variant::from("continue")),
+            ("DefaultDependencies", Variant::from(false)),
+            ("PIDs", Variant::from(vec![process])),
+            ("TasksMax", Variant::from(u64::MAX)),
+            ("CollectMode", Variant::from("inactive-or-failed")),
+        ];
+        type Properties<'p> = &'p [(&'p str, Variant<'p>)];
+        let no_other_units: &[(&str, Properties<'_>)] = &[];
+        let request = |first: usize| (name, "fail", &properties[first..], no_other_units);
+        match self.await_job(self.ask("StartTransientUnit", &request(0))).await {
+            // Scopes of older versions have no `OOMPolicy`, and always continue.
+            Err(ManagerError::Refused(_)) => {
+                self.await_job(self.ask("StartTransientUnit", &request(1))).await
+            }
+            ended => ended,
+        }
+    }
+
+    /// Sends a request that queues a job, and waits for the job's result.
+    async fn await_job(
+        &self,
+        request: impl Future<Output = Result<Message, ManagerError>>,
+    ) -> Result<String, ManagerError> {
         let connection = self.connection().await?;
         // Before the job is there: it may be over before we know its name.
         let mut signals =
             signals(&connection, PATH, MANAGER, JOB_REMOVED).await.map_err(read_error)?;
-        let reply = self.ask(job.method(), &(unit, "replace")).await?;
+        let reply = request.await?;
         let queued = object_path(&reply)?;
         let header = reply.header();
         let systemd = header.sender();

@@ -28,6 +28,11 @@ pub(super) fn kind_of_file(path: &str) -> Option<&str> {
     extension(file).map(|_| file.strip_suffix(SERVICE).unwrap_or(file))
 }
 
+/// The description of a unit that has an override.
+pub(super) fn description(unit: &str) -> String {
+    format!("Cluster Controlled {unit}")
+}
+
 fn extension(name: &str) -> Option<&'static str> {
     EXTENSIONS.into_iter().find(|end| name.ends_with(end))
 }
@@ -45,8 +50,9 @@ impl Override {
     /// The addition to a unit; `folder` is where systemd looks for settings that do not survive a
     /// boot.
     pub(super) fn of(folder: &Path, unit: &str) -> Self {
+        let description = description(unit);
         let mut text = format!(
-            "[Unit]\nDescription=Cluster Controlled {unit}\n\
+            "[Unit]\nDescription={description}\n\
              Before=lockstep.service lockstep-executor.service\n"
         );
         if unit.ends_with(SERVICE) {

@@ -2,29 +2,31 @@
 
 use std::collections::{BTreeMap, BTreeSet, btree_set};
 
-/// Merges queues of synapses in ascending order.
+use super::urgency::Ranked;
+
+/// Merges queues of synapses, the most urgent first.
 #[derive(Default)]
 pub(crate) struct Candidates<'t> {
     /// The queues that are not used up, by their next synapse.
-    queues: BTreeMap<u32, Queue<'t>>,
+    queues: BTreeMap<Ranked, Queue<'t>>,
 }
 
 struct Queue<'t> {
     /// The node on which all of its synapses need room.
     node: Option<&'t str>,
-    rest: btree_set::Iter<'t, u32>,
+    rest: btree_set::Iter<'t, Ranked>,
 }
 
 impl<'t> Candidates<'t> {
     /// Adds synapses that are in no other queue.
-    pub(super) fn add(&mut self, node: Option<&'t str>, synapses: &'t BTreeSet<u32>) {
+    pub(super) fn add(&mut self, node: Option<&'t str>, synapses: &'t BTreeSet<Ranked>) {
         self.advance(Queue { node, rest: synapses.iter() });
     }
 
     /// The next synapse whose node has room. A node that was full once is not asked about again.
     pub(crate) fn next_with_room(&mut self, mut has_room: impl FnMut(&str) -> bool) -> Option<u32> {
         loop {
-            let (synapse, queue) = self.queues.pop_first()?;
+            let ((_, synapse), queue) = self.queues.pop_first()?;
             if queue.node.is_none_or(&mut has_room) {
                 self.advance(queue);
                 return Some(synapse);
@@ -41,13 +43,16 @@ impl<'t> Candidates<'t> {
 
 #[cfg(test)]
 mod tests {
+    use super::super::urgency::Urgency;
     use super::*;
 
     #[test]
     fn the_work_does_not_grow_with_the_queues_of_full_nodes() {
         for count in [100, 20_000] {
-            let (even, odd) = (0..count).partition(|synapse| synapse % 2 == 0);
-            let elsewhere = BTreeSet::from([count]);
+            let (even, odd) = (0..count)
+                .map(|at| (Urgency::Usual, at))
+                .partition(|(_, synapse)| synapse % 2 == 0);
+            let elsewhere = BTreeSet::from([(Urgency::Usual, count)]);
             let mut candidates = Candidates::default();
             candidates.add(None, &elsewhere);
             candidates.add(Some("n1"), &even);

@@ -9,6 +9,7 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind, Synapse};
 
 use super::candidates::Candidates;
+use super::urgency::{Ranked, Urgency};
 use crate::model::cluster::action::{is_on_connection, is_probe};
 
 /// Pacemaker's infinite priority: such a synapse also follows a failed input, and is carried out
@@ -18,35 +19,61 @@ pub(super) const INFINITY: i32 = 1_000_000;
 /// Synapses whose inputs are complete, and that have no result yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Ready {
+    /// The urgency of every synapse of the graph.
+    urgencies: Vec<Urgency>,
     all: BTreeSet<u32>,
     /// Those whose agent runs on a single node, by the node's name.
-    on_node: BTreeMap<String, BTreeSet<u32>>,
+    on_node: BTreeMap<String, BTreeSet<Ranked>>,
     /// All others.
-    elsewhere: BTreeSet<u32>,
+    elsewhere: Subset,
     /// Those that are also carried out after an abort.
-    lasting: BTreeSet<u32>,
+    lasting: Subset,
     /// The number of probes among them.
     probes: usize,
     /// All that ever were ready, in the order in which they became so.
     released: Vec<u32>,
 }
 
+/// Some synapses, in both of their orders. The replicated state goes by number, and the leader by urgency.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct Subset {
+    by_number: BTreeSet<u32>,
+    by_urgency: BTreeSet<Ranked>,
+}
+
+impl Subset {
+    fn insert(&mut self, ranked: Ranked) {
+        self.by_number.insert(ranked.1);
+        self.by_urgency.insert(ranked);
+    }
+
+    fn remove(&mut self, ranked: Ranked) {
+        self.by_number.remove(&ranked.1);
+        self.by_urgency.remove(&ranked);
+    }
+}
+
 impl Ready {
+    pub(super) fn new(urgencies: Vec<Urgency>) -> Self {
+        Self { urgencies, ..Self::default() }
+    }
+
     pub(super) fn insert(&mut self, at: u32, synapse: &Synapse) {
         if self.all.insert(at) && is_probe(&synapse.action) {
             self.probes += 1;
         }
         self.released.push(at);
+        let ranked = (self.urgencies[at as usize], at);
         if outlives_abort(synapse) {
-            self.lasting.insert(at);
+            self.lasting.insert(ranked);
         }
         match single_node(&synapse.action) {
             // Most nodes are there already.
             Some(node) => match self.on_node.get_mut(node) {
-                Some(here) => drop(here.insert(at)),
-                None => drop(self.on_node.insert(node.to_owned(), BTreeSet::from([at]))),
+                Some(here) => drop(here.insert(ranked)),
+                None => drop(self.on_node.insert(node.to_owned(), BTreeSet::from([ranked]))),
             },
-            None => drop(self.elsewhere.insert(at)),
+            None => self.elsewhere.insert(ranked),
         }
     }
 
@@ -54,13 +81,11 @@ impl Ready {
         if self.all.remove(&at) && is_probe(&synapse.action) {
             self.probes -= 1;
         }
-        self.lasting.remove(&at);
-        let place = match single_node(&synapse.action) {
-            Some(node) => self.on_node.get_mut(node),
-            None => Some(&mut self.elsewhere),
-        };
-        if let Some(place) = place {
-            place.remove(&at);
+        let ranked = (self.urgencies[at as usize], at);
+        self.lasting.remove(ranked);
+        match single_node(&synapse.action).and_then(|node| self.on_node.get_mut(node)) {
+            Some(here) => drop(here.remove(&ranked)),
+            None => self.elsewhere.remove(ranked),
         }
     }
 
@@ -69,12 +94,12 @@ impl Ready {
     }
 
     pub(super) fn lasting(&self) -> &BTreeSet<u32> {
-        &self.lasting
+        &self.lasting.by_number
     }
 
     /// Those that no agent on a single node carries out.
     pub(super) fn elsewhere(&self) -> &BTreeSet<u32> {
-        &self.elsewhere
+        &self.elsewhere.by_number
     }
 
     pub(super) fn has_probes(&self) -> bool {
@@ -88,17 +113,23 @@ impl Ready {
     /// Like [`Ready::by_node`], without the agents of other nodes than these.
     pub(super) fn of_nodes(&self, nodes: &BTreeSet<&str>) -> Candidates<'_> {
         let mut candidates = Candidates::default();
-        candidates.add(None, &self.elsewhere);
+        candidates.add(None, &self.elsewhere.by_urgency);
         for (node, synapses) in nodes.iter().filter_map(|node| self.on_node.get_key_value(*node)) {
             candidates.add(Some(node), synapses);
         }
         candidates
     }
 
+    pub(super) fn after_abort(&self) -> Candidates<'_> {
+        let mut candidates = Candidates::default();
+        candidates.add(None, &self.lasting.by_urgency);
+        candidates
+    }
+
     /// All of them, in one queue for each node.
     pub(super) fn by_node(&self) -> Candidates<'_> {
         let mut candidates = Candidates::default();
-        candidates.add(None, &self.elsewhere);
+        candidates.add(None, &self.elsewhere.by_urgency);
         for (node, synapses) in &self.on_node {
             candidates.add(Some(node), synapses);
         }

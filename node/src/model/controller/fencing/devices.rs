@@ -38,6 +38,13 @@ impl Configured {
         self.cuts_power && (!self.uses_disks() || voters == 2)
     }
 
+    /// Whether its action `status` may tell that a machine has no power. A site's own agent gets the benefit of the doubt.
+    pub(super) fn is_power_switch(&self) -> bool {
+        let only_listens =
+            matches!(self.agent.kind.as_str(), "fence_kdump" | "fence_heuristics_ping");
+        !only_listens && !self.unfences && !self.uses_disks()
+    }
+
     /// Whether it fences through shared disks.
     pub(super) fn uses_disks(&self) -> bool {
         sbd::is_agent(&self.agent.kind)

@@ -3,7 +3,7 @@
 use super::*;
 use crate::model::policy::Engine;
 
-const CIB: &str = r#"<cib><configuration><crm_config/><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/>
+pub(super) const CIB: &str = r#"<cib><configuration><crm_config/><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/>
     <node id="3" uname="n3"/></nodes><resources><primitive id="power" class="stonith" type="fence_x">
     <instance_attributes id="i"><nvpair id="l" name="pcmk_host_list" value="n1 n2 n3"/></instance_attributes></primitive>
     </resources><constraints/></configuration><status/></cib>"#;
@@ -125,4 +125,15 @@ fn a_node_that_only_itself_can_unfence_is_asked_again() {
     }
     assert_eq!(fails(&mut sim, Outcome::new(ResultCode::OK, Status::Done, "")), "n2");
     assert_eq!(sim.leading().cluster().failed_fencings().len(), 0);
+}
+
+#[test]
+fn no_limit_holds_back_a_fencing() {
+    let mut plan = graph(&["n2", "n3"].map(|node| cluster_step("stonith", node, &[])));
+    plan.attributes.batch_limit = "1".into();
+    let mut sim = Sim::with(vec![Scripted::new(vec![plan]) as Arc<dyn Policy>; 3]);
+    sim.elect(0);
+    sim.configure_as(CIB);
+    ["n1", "n2", "n3"].iter().for_each(|node| sim.boot(node, 1));
+    assert_eq!(sim.leading().under_way().count(), 2);
 }

@@ -71,8 +71,8 @@ fn a_node_gets_no_more_to_do_than_it_can_take() {
         ("1", None, "1:1 1:4", is_full),
         ("0", Some(one_core(None)), "1:1 1:2 1:4", is_full),
         ("3", Some(one_core(Some(10))), "1:1 1:2 1:3 1:4", ""),
-        // It has far too much to do, and then one of two nodes does something at a time.
-        ("3", Some(one_core(Some(900))), "1:1", "the load of n1 exceeds load-threshold"),
+        // The load of one node does not slow down the other.
+        ("3", Some(one_core(Some(900))), "1:1 1:4", "the load of n1 exceeds load-threshold"),
     ] {
         assert_eq!(running(option, capacity), (orders.to_owned(), why.to_owned()));
     }
@@ -118,4 +118,24 @@ fn what_is_known_of_a_service_is_deleted_after_it_was_stopped() {
     assert_eq!(sim.running_orders(), ["1:3"]);
     sim.end("n1", "1:3", 0);
     assert_eq!(sim.running_orders(), ["1:4"], "the history is gone");
+}
+
+#[test]
+fn an_outage_is_ended_before_first_monitors_and_rebalancing() {
+    let mut plan = graph(&[
+        step("healthy_stop_0", "n1", &[]),
+        step("healthy_start_0", "n2", &[0]),
+        step("cache_start_0", "n1", &[]),
+        step("cache_monitor_10000", "n1", &[2]),
+        step("db_notify_0", "n2", &[]),
+        step("db_promote_0", "n1", &[4]),
+        step("address_start_0", "n1", &[5]),
+    ]);
+    plan.attributes.batch_limit = "1".into();
+    let mut sim = Sim::with(vec![Scripted::new(vec![plan]) as Arc<dyn Policy>; 3]).run_up();
+    for action in [5, 6, 3, 7, 4, 1, 2] {
+        let order = format!("1:{action}");
+        assert_eq!(sim.running_orders(), [order.as_str()]);
+        sim.end(if matches!(action, 2 | 5) { "n2" } else { "n1" }, &order, 0);
+    }
 }

@@ -91,6 +91,7 @@ impl Disks {
     fn begin(&mut self, poll: Poll) {
         let (answer, own) = (self.answer.clone(), poll.clone());
         let spawned = thread::Builder::new().name("shared disk".into()).spawn(move || {
+            crate::host::priority::favour_this_thread();
             let device = BlockDevice::open(&own.path).map_err(DiskError::from);
             let reading = device.and_then(|device| own.run(device));
             // The core may have ended.

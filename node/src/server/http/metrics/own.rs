@@ -63,10 +63,15 @@ fn write_reserve(page: &mut Page, Seen { status, .. }: &Seen) {
     page.gauges("lockstep_drill_recovery_seconds", help, recovery);
 }
 
-fn write_controller(page: &mut Page, Seen { status, certified_until, .. }: &Seen) {
+fn write_controller(page: &mut Page, Seen { status, certified_until, longest_delay, .. }: &Seen) {
     let controller = &status.controller;
     let gauges = [
         ("lockstep_leader", "Whether this controller leads", yes(controller.role == "leader")),
+        (
+            "lockstep_longest_delay_seconds",
+            "The longest delay of a heartbeat in the last five minutes",
+            longest_delay.as_secs_f64(),
+        ),
         ("lockstep_term", "The term of the leader", real(controller.term)),
         ("lockstep_committed_index", "The last committed log entry", real(controller.commit)),
         (

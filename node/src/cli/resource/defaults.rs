@@ -1,0 +1,52 @@
+//! `resource defaults`.
+
+use std::collections::BTreeMap;
+
+use super::create::{check_options, pairs};
+use super::{Then, finish};
+use crate::cli::live::Live;
+use crate::cli::revise::{Force, revise};
+use crate::cli::{Outcome, output};
+use crate::model::edit::defaults;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Args {
+    /// Resource options; an empty value removes a default
+    #[arg(value_name = "NAME=VALUE")]
+    options: Vec<String>,
+    #[command(flatten)]
+    force: Force,
+    #[command(flatten)]
+    then: Then,
+}
+
+pub(super) fn run(arguments: &Args) -> Outcome {
+    let Args { options, force, then } = arguments;
+    let live = Live::or_file(&then.target)?;
+    if options.is_empty() {
+        return list(&live, then.json);
+    }
+    let wanted = pairs(options)?;
+    check_options(&wanted, force.force)?;
+    let changed = revise(&live, (*force).into(), |cib| {
+        wanted.iter().for_each(|(name, value)| defaults::set(cib, name, value));
+        Ok(())
+    })?;
+    let done = wanted.iter().map(|(name, value)| match value.as_str() {
+        "" => format!("the default of {name} is removed"),
+        _ => format!("{name}={value} is the default"),
+    });
+    finish(&live, then, &done.collect::<Vec<_>>().join(", "), &changed, None)
+}
+
+fn list(live: &Live, json: bool) -> Outcome {
+    let cib = live.cib()?;
+    let all: BTreeMap<_, _> = defaults::all(&cib).collect();
+    if json {
+        return output::json(&all);
+    }
+    if all.is_empty() {
+        output::remark("No defaults are set for all resources.");
+    }
+    output::print(&all.iter().map(|(name, value)| format!("{name}={value}\n")).collect::<String>())
+}

@@ -1,0 +1,42 @@
+//! Fence devices that are asked whether a silent machine is off. Some answer late, wrongly, or not at all.
+
+use lockstep_consensus::random::Random;
+use lockstep_node::controller::PowerQuery;
+
+use super::bugs::Bug;
+use super::world::{Event, MachineId, Part, Process, World, note};
+
+impl World {
+    pub(super) fn ask_for_power(&mut self, asker: MachineId) {
+        if self.stands_still(asker, Part::Controller) {
+            return;
+        }
+        let now = self.moment(asker);
+        let Some(controller) = self.machines[asker].controller.as_mut() else { return };
+        for query in controller.core.power_queries(now) {
+            let Some(target) = self.machine_of(&query.node) else { continue };
+            let mut random = Random::new(self.now + target as u64);
+            // A device that calls a running machine off has it fenced. That is safe, but not harmless.
+            let may_lie = self.is_trouble() && self.harmless.is_none();
+            let says_off = if self.machines[target].on {
+                may_lie && random.per_mille(200) || self.bug == Some(Bug::SilentMeansOff)
+            } else {
+                random.per_mille(800)
+            };
+            let longest_us = if random.per_mille(250) { 20_000_000 } else { 300_000 };
+            if says_off {
+                let answer = Event::SaysOff(self.process(asker, Part::Controller), query);
+                self.after(1_000 + random.below(longest_us), answer);
+            }
+        }
+    }
+
+    pub(super) fn device_says_off(&mut self, asker: Process, query: &PowerQuery) {
+        if self.lives(asker)
+            && let Some(controller) = self.machines[asker.machine].controller.as_mut()
+        {
+            controller.core.machine_is_off(query);
+            note!(self, "controller {} hears that {} is off", asker.machine + 1, query.node);
+        }
+    }
+}

@@ -1,0 +1,39 @@
+# shellcheck shell=bash
+# Clients of the web site and of the database, and questions to PostgreSQL.
+
+clients=()
+
+# start_client http|sql HOST...: returns once it is served.
+start_client() {
+    local output=$work/client${#clients[@]}
+    rm -f "$output"
+    testbed/system/lib/client "$@" >"$output" &
+    clients+=($!)
+    await test -s "$output"
+}
+
+# stop_client: waits until the latest client is served, and prints its result. Fails if it has lost a write.
+stop_client() {
+    local status=0
+    kill "${clients[-1]}"
+    wait "${clients[-1]}" || status=$?
+    unset 'clients[-1]'
+    tail -n 1 "$work/client${#clients[@]}"
+    return $status
+}
+
+# sql MACHINE QUERY
+sql() { on "$1" runuser -u postgres -- /usr/lib/postgresql/15/bin/psql -qAt --command "$2" 2>/dev/null; }
+
+primary() {
+    local machine
+    for machine in "${machines[@]}"; do
+        [ "$(sql "$machine" 'select pg_is_in_recovery()')" != f ] || { echo "$machine"; return; }
+    done
+    false
+}
+
+has_two_replicas() {
+    local machine query="select count(*) = 2 and bool_or(sync_state <> 'async') from pg_stat_replication where state = 'streaming'"
+    machine=$(primary) && [ "$(sql "$machine" "$query")" = t ]
+}
