@@ -3,7 +3,8 @@
 use arbitrary::Arbitrary;
 use lockstep_node::agent::{Outcome, ResultCode, Status};
 use lockstep_node::cluster::command::{
-    Cleanup, CleanupOperation, Command, Epoch, Lifetime, PowerAction, TicketChange, VERSION,
+    Cleanup, CleanupOperation, Command, Epoch, Lifetime, PowerAction, RolloutJob, RolloutStep,
+    TicketChange, VERSION,
 };
 use lockstep_node::cluster::{Cluster, as_patch};
 use lockstep_node::executor::{OrderKey, Report};
@@ -135,6 +136,11 @@ pub enum AnyCommand {
         key: u8,
     },
     Preset,
+    Rollout {
+        step: u8,
+        node: Name,
+        back: u8,
+    },
 }
 
 /// A new replicated command does not compile until it is listed here. Give [`AnyCommand`] a variant for it first.
@@ -164,6 +170,7 @@ const _: fn(&Command) = |command| match command {
     | Command::Fence { .. }
     | Command::RemoveNode { .. }
     | Command::Preset
+    | Command::Rollout { .. }
     | Command::AdmitNode { .. } => {}
 };
 
@@ -385,6 +392,20 @@ impl AnyCommand {
                 action: reboot
                     .map(|reboot| if reboot { PowerAction::Reboot } else { PowerAction::Off }),
             },
+            AnyCommand::Rollout { step, node, back } => {
+                let steps = [
+                    RolloutStep::Begin { job: RolloutJob::default(), nodes: vec![node.text()] },
+                    RolloutStep::Empty { node: node.text() },
+                    RolloutStep::Prepare,
+                    RolloutStep::Restart { life: node.text() },
+                    RolloutStep::Rejoin,
+                    RolloutStep::Finish,
+                    RolloutStep::Stop { why: node.text() },
+                    RolloutStep::Cancel,
+                ];
+                let version = cluster.index().saturating_sub(u64::from(*back));
+                Command::Rollout { version, step: crate::pick(&steps, *step).clone() }
+            }
             AnyCommand::Preset => Command::Preset,
             AnyCommand::Remove { node } => Command::RemoveNode { node: node.text() },
             AnyCommand::Admit { node, key } => {

@@ -307,7 +307,8 @@ impl Scene {
                 match resource.shape {
                     Shape::Unique { max, .. } => {
                         ids.extend(
-                            (0..count(max, 2, 3)).map(|instance| format!("p{index}x{member}:{instance}")),
+                            (0..count(max, 2, 3))
+                                .map(|instance| format!("p{index}x{member}:{instance}")),
                         );
                     }
                     Shape::Primitive | Shape::Fencing => ids.push(format!("p{index}")),

@@ -31,6 +31,7 @@ mod profile;
 mod remoted;
 mod report;
 mod resource;
+mod review;
 mod revise;
 mod shadow;
 mod simulate;
@@ -141,11 +142,21 @@ impl Failure {
     pub(crate) fn new(exit: Exit, message: impl std::fmt::Display) -> Self {
         Self { exit, message: message.to_string() }
     }
+
+    /// Whether the same request may succeed later, for example after a restart of the controller.
+    fn may_pass(&self) -> bool {
+        matches!(self.exit, Exit::Unavailable | Exit::Timeout | Exit::TryLater)
+    }
 }
 
 impl From<ClientError> for Failure {
     fn from(error: ClientError) -> Self {
         let hint = match error {
+            ClientError::Unreachable { ref address, .. }
+                if *address == Target::local().api.into() && !is_set_up() =>
+            {
+                "\nThis machine is not in a cluster yet: lockstep cluster create --help"
+            }
             ClientError::Unreachable { .. } => {
                 "\nStart it: systemctl start lockstep. Its log: journalctl -u lockstep\n\
                  Another controller can be asked with `--api`."
@@ -154,6 +165,13 @@ impl From<ClientError> for Failure {
         };
         Self::new(error.exit(), format!("{error}{hint}"))
     }
+}
+
+/// Whether this machine has a configuration, as far as this user can tell.
+fn is_set_up() -> bool {
+    [ConfigFile::DEFAULT, crate::host::founding::COROSYNC_CONF]
+        .iter()
+        .any(|file| std::fs::exists(file).unwrap_or(true))
 }
 
 impl From<EnrolError> for Failure {

@@ -55,6 +55,7 @@ mod api {
 /// Conclusions about a cluster: problems, drills, incidents. No I/O.
 mod analysis {
     pub mod assessment;
+    pub(crate) mod changes;
     pub(crate) mod checklist;
     pub mod decisions;
     pub mod drill;
@@ -62,6 +63,7 @@ mod analysis {
     pub mod problems;
     pub(crate) mod redact;
     pub(crate) mod remedies;
+    pub(crate) mod rollout;
 }
 
 /// The machine of a node: its files, keys, connections and agents.

@@ -39,6 +39,8 @@ mod operations;
 mod overtaken;
 pub(crate) mod policy;
 mod power_status;
+#[cfg(test)]
+mod previews;
 mod runbooks;
 mod scenario;
 pub mod seed_list;

@@ -53,6 +53,8 @@ pub struct Explainer<'a> {
     ends: Ends,
     /// The order in which the graph can be executed.
     order: Order,
+    /// Filled when the first node is explained.
+    by_node: std::sync::OnceLock<nodes::ByNode>,
 }
 
 impl<'a> Explainer<'a> {
@@ -68,7 +70,15 @@ impl<'a> Explainer<'a> {
         let world = cluster.world(cib, &decided.constraints, now);
         let trails = Trails::new(world, &decided.placement.ledger);
         let (index, order) = (Index::new(world, decided), decided.transition.order());
-        Explainer { world, decided, trails, index, ends: Ends::default(), order }
+        Explainer {
+            world,
+            decided,
+            trails,
+            index,
+            ends: Ends::default(),
+            order,
+            by_node: std::sync::OnceLock::new(),
+        }
     }
 
     /// Explains a resource, on all nodes or only on one.

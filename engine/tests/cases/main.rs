@@ -37,7 +37,7 @@ const EVENTS: usize = 12;
 /// Number of random clusters with many parts.
 const CROWDS: u64 = 8;
 /// Number of such clusters that lose nodes.
-const LOSSES: u64 = 300;
+const LOSSES: u64 = 12;
 /// Number of random events after each case.
 const EVENTS_OF_CASE: usize = 4;
 

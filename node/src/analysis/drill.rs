@@ -9,6 +9,7 @@
 
 mod durations;
 mod play;
+mod preview;
 mod quorum;
 pub(crate) mod reserve;
 pub(crate) mod saved;
@@ -24,6 +25,8 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::places;
 use lockstep_engine::time::Timestamp;
 
+pub use preview::preview;
+pub(crate) use preview::preview_restart;
 pub use scenario::Scenario;
 pub(crate) use scenario::{AgentFailure, Fault, TimedFault};
 
@@ -169,7 +172,7 @@ impl Baseline {
 }
 
 /// The CIB that a cluster would have after its configuration was replaced by that of `new`.
-pub(crate) fn with_configuration(cib: &Document, new: &Document) -> Document {
+pub fn with_configuration(cib: &Document, new: &Document) -> Document {
     let members = status::node_names(cib);
     let nodes =
         members.iter().map(|name| (name.as_str(), status::member_since(cib, name).is_some()));

@@ -226,6 +226,14 @@ fn without(text: &str, value: &str) -> String {
     out + rest
 }
 
+/// The value of a setting as an operator may be shown it.
+pub(crate) fn without_secret(name: &str, value: &str) -> String {
+    if is_secret(name) {
+        return "(hidden)".to_owned();
+    }
+    Secrets::of_parameters(&[(name.to_owned(), value.to_owned())]).take_out(value)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

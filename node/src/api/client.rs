@@ -133,6 +133,7 @@ pub struct Client {
     user: Option<String>,
     /// Says whether this machine's controller is running, although it refuses connections.
     is_starting: Option<fn() -> bool>,
+    is_read_only: bool,
 }
 
 /// Prints a warning if answers are out of date. Remembers the last text, so that it is not repeated
@@ -167,7 +168,7 @@ impl Client {
     /// The API at an address.
     pub fn new(address: impl Into<Address>) -> Self {
         let address = address.into();
-        Self { address, tells: None, user: None, is_starting: None }
+        Self { address, tells: None, user: None, is_starting: None, is_read_only: false }
     }
 
     /// Calls `tell` when a controller reports that it is behind, before returning its answer.
@@ -179,6 +180,11 @@ impl Client {
     /// Waits a moment for a controller on this machine that refuses connections, as long as `is_starting` says so.
     pub(crate) fn waiting_while(self, is_starting: fn() -> bool) -> Self {
         Self { is_starting: Some(is_starting), ..self }
+    }
+
+    /// Never sends a request that could change something.
+    pub(crate) fn read_only(self, is_read_only: bool) -> Self {
+        Self { is_read_only, ..self }
     }
 
     /// Asks with the rights of another user. Controllers heed that from root and `hacluster` only.
@@ -213,6 +219,13 @@ impl Client {
         path: &str,
         body: Vec<u8>,
     ) -> Result<T, ClientError> {
+        if self.is_read_only {
+            let problem = Problem {
+                problem: "this change has no preview; nothing was changed".into(),
+                hint: None,
+            };
+            return Err(ClientError::Refused { code: 405, problem });
+        }
         self.parse(self.send("POST", path, body.into()).await?)
     }
 
@@ -276,12 +289,13 @@ impl Client {
             Some(user) => behalf::add(path, user),
             None => path.to_owned(),
         };
-        let request = hyper::Request::builder()
+        let mut request = hyper::Request::builder()
             .method(method)
             .uri(path)
             .header("host", self.host())
             .body(Full::new(body))
             .map_err(|error| self.foreign(error.to_string()))?;
+        sudo_user().map(|user| request.headers_mut().insert(super::types::SUDO_USER, user));
         let answer = sender.send_request(request).await.map_err(|error| {
             if error.is_parse() { self.foreign(error.to_string()) } else { silent(error) }
         })?;
@@ -305,6 +319,11 @@ impl Client {
         });
         Err(ClientError::Refused { code: code.as_u16(), problem })
     }
+}
+
+#[expect(clippy::disallowed_methods, reason = "it only names the author of a change")]
+fn sudo_user() -> Option<hyper::header::HeaderValue> {
+    std::env::var("SUDO_USER").ok().filter(|user| !user.is_empty())?.try_into().ok()
 }
 
 #[cfg(test)]

@@ -17,6 +17,7 @@ mod fence;
 mod links;
 mod problem;
 mod removal;
+mod upkeep;
 
 pub use change::*;
 pub use drill::*;
@@ -25,6 +26,7 @@ pub use fence::*;
 pub use links::*;
 pub use problem::*;
 pub use removal::*;
+pub use upkeep::*;
 
 /// The header of an answer that may be out of date.
 pub(crate) const BEHIND: &str = "lockstep-behind";
@@ -204,6 +206,38 @@ pub struct ParentText {
     pub id: String,
     /// `group`, `clone` or `bundle`.
     pub kind: String,
+}
+
+impl Status {
+    /// Whether it is current, and the cluster has nothing left to do.
+    pub(crate) fn is_at_rest(&self) -> bool {
+        let is_over = self.plan.as_ref().is_none_or(|plan| plan.state != "running");
+        self.behind.is_none()
+            && self.controller.leader.is_some()
+            && self.wanted.is_none()
+            && is_over
+    }
+
+    pub(crate) fn all_nodes(&self) -> impl Iterator<Item = &NodeStatus> {
+        self.nodes.iter().chain(&self.remote_nodes)
+    }
+}
+
+impl ResourceStatus {
+    pub(crate) fn is_fence_device(&self) -> bool {
+        self.agent.starts_with("stonith:")
+    }
+
+    /// Its role on a node, if it is active there.
+    pub(crate) fn role_on(&self, node: &str) -> Option<&str> {
+        let there = self.active.iter().filter(|active| active.node == node);
+        there.map(|active| active.role.as_str()).find(|role| *role != "stopped")
+    }
+
+    /// Its own name, and those of the groups, clones and bundles around it.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.parents.iter().map(|parent| parent.id.as_str()).chain([self.id.as_str()])
+    }
 }
 
 impl From<view::Resource> for ResourceStatus {

@@ -81,6 +81,11 @@ pub fn time_of_day(at: i64) -> String {
     }
 }
 
+/// `2026-03-01 14:05:09`, in this machine's time zone.
+pub(crate) fn date_and_time(at: i64) -> String {
+    formatted(u64::try_from(at).unwrap_or(0).saturating_mul(1_000_000), "%F %T").unwrap_or_default()
+}
+
 /// Formats a time in microseconds since the epoch, like `date`: `%H:%M:%S.%06N`.
 pub fn formatted(at_us: u64, format: &str) -> Option<String> {
     let at = jiff::Timestamp::from_microsecond(i64::try_from(at_us).ok()?).ok()?;

@@ -32,3 +32,10 @@ pub(crate) fn free_space(folder: &std::path::Path) -> Option<u64> {
     let system = rustix::fs::statvfs(folder).ok()?;
     Some(system.f_bavail.saturating_mul(system.f_frsize))
 }
+
+/// The unit of Lockstep that this process belongs to, if any.
+pub(crate) fn own_unit() -> Option<&'static str> {
+    let groups = std::fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
+    let is_own = |unit: &&str| groups.lines().any(|line| line.rsplit('/').next() == Some(unit));
+    ["lockstep.service", "lockstep-executor.service"].into_iter().find(is_own)
+}

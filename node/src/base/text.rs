@@ -11,6 +11,17 @@ pub(crate) fn listed(names: &[String]) -> String {
     }
 }
 
+/// The same, but a long list ends with `and 7 more`.
+pub(crate) fn some_of(names: &[String]) -> String {
+    const MAX_NAMED: usize = 12;
+    match names.split_at_checked(MAX_NAMED) {
+        Some((named, others)) if others.len() > 1 => {
+            format!("{} and {} more", named.join(", "), others.len())
+        }
+        _ => listed(names),
+    }
+}
+
 /// `1 node`, `2 nodes`.
 pub(crate) fn counted(count: usize, what: &str) -> String {
     format!("{count} {what}{}", if count == 1 { "" } else { "s" })

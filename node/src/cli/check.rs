@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use super::live::{Live, POLL};
-use super::status::{Look, write_problems};
+use super::status::{Look, problems_text};
 use super::{Failure, Outcome, Target, output};
 use crate::api::client::Client;
 use crate::api::types::{AttributeBody, AttributeRequest, HoldRequest, LifetimeText, Status};
@@ -137,7 +137,7 @@ fn text(reports: &BTreeMap<String, Report>, status: &Status) -> String {
     text.push('\n');
     let mut problems = status.amiss.clone().unwrap_or_default();
     problems.retain(|problem| problem.severity != "notice");
-    let _ = write_problems(&mut text, &problems, Look::of_stdout());
+    text += &problems_text(&problems, Look::of_stdout());
     match status.reserve.as_ref().filter(|reserve| !reserve.outdated) {
         Some(reserve) => text + &format!("The cluster {}\n", reserve.text),
         None => format!("{}\n", text.trim_end()),

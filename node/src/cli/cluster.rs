@@ -9,6 +9,7 @@
 //! | `platform.rs` | detects where this machine runs, and chooses timers |
 //! | `members.rs` | lists and changes the controllers: members, transfer, take-over, leave |
 //! | `remove.rs` | removes a machine |
+//! | `restart.rs` | restarts all machines, one after the other |
 //! | `addresses.rs` | gives controllers new addresses |
 
 mod addresses;
@@ -19,6 +20,7 @@ pub(super) mod members;
 pub(super) mod platform;
 mod qdevice;
 pub(super) mod remove;
+mod restart;
 mod ssh;
 
 use clap::Subcommand;
@@ -48,6 +50,7 @@ enum Command {
     Address(addresses::Args),
     Transfer(members::Transfer),
     Remove(remove::Args),
+    Restart(restart::Args),
     TakeOver(members::TakeOver),
     Leave(members::Leave),
     Qdevice(qdevice::Qdevice),
@@ -67,6 +70,7 @@ pub(super) fn run(arguments: Args) -> Outcome {
         Command::Address(arguments) => addresses::run(&arguments),
         Command::Transfer(arguments) => members::transfer(&arguments),
         Command::Remove(arguments) => remove::run(&arguments),
+        Command::Restart(arguments) => restart::run(arguments),
         Command::TakeOver(arguments) => members::take_over(&arguments),
         Command::Leave(arguments) => members::leave(&arguments),
         Command::Qdevice(arguments) => qdevice::qdevice(&arguments),

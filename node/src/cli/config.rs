@@ -3,6 +3,7 @@
 mod diff;
 mod edit;
 mod export;
+mod versions;
 
 use std::path::{Path, PathBuf};
 
@@ -10,9 +11,10 @@ use clap::Subcommand;
 use lockstep_engine::Severity;
 use lockstep_engine::parse::{Document, Limits};
 
-use super::drill::guard;
-use super::live::{Live, without_status};
-use super::revise::{self, NewErrors};
+pub(super) use self::versions::{name_undo, summary};
+use super::live::{Live, Waiting, without_status};
+use super::review::{self, Changing};
+use super::revise::{self, Consent};
 use super::{Failure, Outcome, Target, cib_file, output};
 use crate::api::client::Client;
 use crate::api::types::NoteText;
@@ -27,6 +29,8 @@ use crate::model::policy::{self, NotAdmitted};
     lockstep config show > cib.xml                    save a copy\n  \
     lockstep config show constraints                  show one section only\n  \
     lockstep config edit                              change it in $EDITOR\n  \
+    lockstep config history                           who changed what, and when\n  \
+    lockstep config revert                            undo the last change\n  \
     lockstep config verify cib.xml                    check it without applying it\n  \
     lockstep config replace cib.xml --expected 0.12   apply it if 0.12 is still in force\n  \
     lockstep config diff cib.xml                      compare it with the running cluster\n  \
@@ -53,9 +57,7 @@ enum Command {
     #[command(after_help = "Example: EDITOR=vi lockstep config edit")]
     Edit {
         #[command(flatten)]
-        insist: Insist,
-        #[command(flatten)]
-        target: Target,
+        then: Then,
     },
     /// Replace the configuration, if the engine accepts the new one
     #[command(after_help = "Example: lockstep config replace cib.xml --expected 0.12")]
@@ -70,9 +72,7 @@ enum Command {
         #[arg(long)]
         exactly: bool,
         #[command(flatten)]
-        insist: Insist,
-        #[command(flatten)]
-        target: Target,
+        then: Then,
     },
     /// Apply a difference made by `config diff` or crm_diff
     ///
@@ -86,24 +86,27 @@ enum Command {
         #[arg(long)]
         any_version: bool,
         #[command(flatten)]
-        insist: Insist,
-        #[command(flatten)]
-        target: Target,
+        then: Then,
     },
-    /// Compare two configurations, and print the difference in Pacemaker's XML format
+    /// Compare two configurations
     ///
-    /// Exit code: 0 if they are equal, 1 if not.
-    #[command(after_help = "Example: lockstep config diff old.xml new.xml")]
-    Diff {
-        /// File with a CIB, or - for standard input
-        old: PathBuf,
-        /// Another one; without it, FILE is compared with the running cluster
-        new: Option<PathBuf>,
-        /// Also compare the status, which only the cluster can change
-        #[arg(long)]
-        status: bool,
+    /// A terminal gets the difference in words, a pipe in Pacemaker's XML format. Exit code: 0 if they are equal, 1 if not.
+    #[command(
+        after_help = "Examples:\n  lockstep config diff old.xml new.xml\n  lockstep config diff 0.26   what operators have changed since that version"
+    )]
+    Diff(diff::Args),
+    /// List the changes of the configuration, with their times and authors
+    #[command(after_help = "Example: lockstep config history web --since yesterday")]
+    History(versions::HistoryArgs),
+    /// Undo the last change, or return to a version
+    ///
+    /// What agents have written since then stays.
+    #[command(after_help = "Example: lockstep config revert 0.26")]
+    Revert {
+        /// A version from `config history`; by default the one before the last change
+        version: Option<String>,
         #[command(flatten)]
-        target: Target,
+        then: Then,
     },
     Export(export::Args),
     /// Check a configuration for errors and warnings, without applying it
@@ -119,38 +122,45 @@ enum Command {
     },
 }
 
-#[derive(Clone, Copy, Debug, clap::Args)]
-struct Insist {
+// Options of the commands that apply a whole configuration.
+#[derive(Debug, clap::Args)]
+struct Then {
     /// Apply it even if it causes an error, reduces the reserve, or if ignored options can do damage
     #[arg(long)]
     force: bool,
+    #[command(flatten)]
+    waiting: Waiting,
+    #[command(flatten)]
+    changing: Changing,
 }
 
-impl From<Insist> for revise::Force {
-    fn from(Insist { force }: Insist) -> Self {
-        Self { force }
+impl Then {
+    fn cluster(&self) -> Result<Live, Failure> {
+        Ok(self.changing.cluster()?.insisting(self.force))
     }
-}
 
-impl From<Insist> for NewErrors {
-    fn from(Insist { force }: Insist) -> Self {
-        revise::Force { force }.into()
+    fn consent(&self) -> Consent {
+        Consent::to_all(self.force)
+    }
+
+    fn finish(&self, live: &Live, version: &str, index: u64) -> Outcome {
+        output::print(&format!("configuration {version} is in force\n"))?;
+        self.waiting.follow(live, Some(index), None)?;
+        if self.waiting.wait { super::goal::check_all(live) } else { Ok(()) }
     }
 }
 
 pub(super) fn run(arguments: Args) -> Outcome {
     match arguments.command {
         Command::Show { section, target } => show(section.as_deref(), &target),
-        Command::Edit { insist, target } => edit::run(insist, &target),
-        Command::Replace { file, expected, exactly, insist, target } => {
-            replace(&file, expected.as_deref(), exactly, insist, &target)
+        Command::Edit { then } => edit::run(&then),
+        Command::Replace { file, expected, exactly, then } => {
+            replace(&file, expected.as_deref(), exactly, &then)
         }
-        Command::Patch { file, any_version, insist, target } => {
-            diff::patch(&file, any_version, insist, &target)
-        }
-        Command::Diff { old, new, status, target } => {
-            diff::diff(&old, new.as_deref(), status, &target)
-        }
+        Command::Patch { file, any_version, then } => diff::patch(&file, any_version, &then),
+        Command::Diff(arguments) => diff::diff(&arguments),
+        Command::History(arguments) => versions::history(&arguments),
+        Command::Revert { version, then } => versions::revert(version.as_deref(), &then),
         Command::Export(arguments) => export::run(&arguments),
         Command::Verify { file, json, target } => verify(file.as_deref(), json, &target),
     }
@@ -183,14 +193,8 @@ fn sections(cib: &Document) -> Vec<&str> {
     all.chain(sections.map(|e| cib.name(e))).collect()
 }
 
-fn replace(
-    file: &Path,
-    expected: Option<&str>,
-    exactly: bool,
-    insist: Insist,
-    target: &Target,
-) -> Outcome {
-    let live = Live::unless_file(target)?.insisting(insist.force);
+fn replace(file: &Path, expected: Option<&str>, exactly: bool, then: &Then) -> Outcome {
+    let live = then.cluster()?;
     let mut cib = read(file)?;
     if let Some(epoch) = expected.filter(|epoch| !is_epoch(epoch)) {
         let message = format!("--expected {epoch}: not ADMIN.EPOCH, as in 0.12");
@@ -208,9 +212,9 @@ fn replace(
     if let Some(new) = &new {
         caused.extend(revise::unread_parameters(&before, new, Severity::Warning));
     }
-    revise::check(&caused, insist.into())
+    revise::check(&caused, then.consent())
         .map_err(|failure| Failure::new(failure.exit, format!("{name}: {}", failure.message)))?;
-    guard::configuration(&live, &before, &cib, insist.into())?;
+    review::configuration(&live, &before, &cib, then.consent())?;
     let answer = live.replace(expected, cib).map_err(|error| {
         let Failure { exit, message } = error.into();
         Failure::new(exit, format!("{}: {message}", file.display()))
@@ -219,7 +223,7 @@ fn replace(
     for what in lost {
         output::remark(&format!("dropped, because {name} does not contain it: {what}"));
     }
-    output::print(&format!("configuration {} is in force\n", answer.epoch))
+    then.finish(&live, &answer.epoch, answer.index)
 }
 
 /// A configuration with the parts of the present one that it does not mention.
@@ -280,7 +284,7 @@ fn half_cannot_go_on(cib: &Document, target: &Target) -> Option<String> {
 }
 
 /// Explains why a configuration was refused, and where the problem is.
-fn not_admitted(name: &str, refused: &NotAdmitted) -> Failure {
+pub(super) fn not_admitted(name: &str, refused: &NotAdmitted) -> Failure {
     let exit = if refused.malformed { Exit::BadData } else { Exit::Config };
     let hint = refused.hint.as_ref().map(|hint| format!("\n{hint}"));
     Failure::new(exit, format!("{name}: {refused}{}", hint.unwrap_or_default()))

@@ -2,6 +2,8 @@
 
 use std::io::{BufRead, IsTerminal, Write};
 
+use super::live::Live;
+use super::review::Review;
 use super::{Failure, Outcome, output};
 use crate::base::exit::Exit;
 
@@ -14,23 +16,26 @@ pub(super) enum Unattended {
     NeedsForce,
 }
 
-/// Asks whether to go on, unless `force` is set.
-///
-/// `danger` is one sentence that says what is going to happen.
-pub(super) fn confirm(danger: &str, force: bool, unattended: Unattended) -> Outcome {
-    if force {
-        return Ok(());
-    }
-    let asks = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
-    match (asks, unattended) {
-        (true, _) => ask(danger, &mut std::io::stdin().lock(), &mut std::io::stderr()),
-        (false, Unattended::Proceeds) => {
-            output::remark(danger);
-            Ok(())
-        }
-        (false, Unattended::NeedsForce) => {
-            let message = format!("{danger}\nNothing was changed. Confirm it with --force.");
-            Err(Failure::new(Exit::NotSafe, message))
+pub(super) fn has_terminal() -> bool {
+    std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
+}
+
+impl Live {
+    /// Asks whether to go on, unless `force` is set. `danger` is one sentence that says what is going to happen.
+    pub(super) fn confirm(&self, danger: &str, force: bool, unattended: Unattended) -> Outcome {
+        match (self.review(), unattended) {
+            _ if force => Ok(()),
+            (Review::Ask, _) if has_terminal() => {
+                ask(danger, &mut std::io::stdin().lock(), &mut std::io::stderr())
+            }
+            (Review::Ask, Unattended::NeedsForce) => {
+                let message = format!("{danger}\nNothing was changed. Confirm it with --force.");
+                Err(Failure::new(Exit::NotSafe, message))
+            }
+            _ => {
+                output::remark(danger);
+                Ok(())
+            }
         }
     }
 }
@@ -62,6 +67,5 @@ mod tests {
             assert_eq!(outcome.is_ok(), goes_on, "{answer:?}");
             assert_eq!(question, b"n2 is switched off now.\nContinue? [y/N] ");
         }
-        assert!(confirm("n2 is switched off now.", true, Unattended::NeedsForce).is_ok());
     }
 }

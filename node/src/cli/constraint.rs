@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use lockstep_engine::parse::Document;
 
-use super::live::{Changed, Live};
+use super::live::{Changed, Live, epoch};
 use super::resource::{self, Then, finish};
 use super::revise::{Force, revise};
 use super::{Failure, Outcome, Target, output};
@@ -87,10 +87,11 @@ enum Command {
         #[command(flatten)]
         then: Then,
     },
-    /// Remove a constraint
+    /// Remove constraints
     #[command(after_help = "Example: lockstep constraint delete order-db-web-mandatory")]
     Delete {
-        id: String,
+        #[arg(required = true)]
+        id: Vec<String>,
         #[command(flatten)]
         force: Force,
         #[command(flatten)]
@@ -141,7 +142,7 @@ fn make(
     resources: &[&str],
     mut make: impl FnMut(&Live, &mut Document) -> Result<String, Failure>,
 ) -> Outcome {
-    let live = Live::or_file(&then.target)?;
+    let live = then.cluster_or_file()?;
     let mut replaced = Vec::new();
     let changed = revise(&live, force.into(), |cib| {
         for id in resources {
@@ -166,17 +167,23 @@ fn ids(cib: &Document) -> BTreeSet<String> {
     constrain::all(cib).filter_map(|constraint| cib.id(constraint).map(str::to_owned)).collect()
 }
 
-fn delete(id: &str, force: Force, then: &Then) -> Outcome {
-    let live = Live::or_file(&then.target)?;
+fn delete(names: &[String], force: Force, then: &Then) -> Outcome {
+    let live = then.cluster_or_file()?;
+    let mut version = String::new();
     let changed = revise(&live, force.into(), |cib| {
-        if constrain::remove(cib, id) {
-            return Ok(());
-        }
         let ids = ids(cib);
+        version = epoch(cib);
+        let Some(id) = names.iter().find(|id| !constrain::remove(cib, id) && !ids.contains(*id))
+        else {
+            return Ok(());
+        };
         let known = ids.iter().map(String::as_str);
         Err(resource::no_such("constraint", id, known, "lockstep constraint list"))
     })?;
-    done_with(&live, then, &format!("constraint {id} is removed"), changed)
+    let done: Vec<String> = names.iter().map(|id| format!("constraint {id} is removed")).collect();
+    done_with(&live, then, &done.join("\n"), changed)?;
+    super::config::name_undo(&live, &version);
+    Ok(())
 }
 
 fn done_with<T>(live: &Live, then: &Then, done: &str, changed: Changed<T>) -> Outcome {

@@ -1,6 +1,5 @@
 //! `lockstep drill`: predicts what would happen if machines or services failed.
 
-pub(super) mod guard;
 pub(super) mod text;
 
 use std::collections::BTreeMap;

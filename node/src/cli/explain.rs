@@ -12,7 +12,7 @@ use lockstep_engine::time::Timestamp;
 
 use super::live::Live;
 use super::output::print;
-use super::status::{Look, waits, write_problems};
+use super::status::{Look, problems_text, waits};
 use super::{Failure, Outcome, Target, cib_file, simulate};
 use crate::analysis::problems::{Problem, Seen};
 use crate::analysis::remedies::prove;
@@ -198,8 +198,7 @@ impl Answer {
     fn begin_with(&mut self, problems: impl Iterator<Item = TroubleText>) {
         let problems: Vec<_> = problems.collect();
         let mut text = String::new();
-        // Writing to a String does not fail.
-        let _ = write_problems(&mut text, &problems, Look::of_stdout());
+        text += &problems_text(&problems, Look::of_stdout());
         if self.text.is_empty() {
             self.text = if problems.iter().any(|problem| problem.severity == "error") {
                 "The cluster cannot solve this by itself.\n"

@@ -13,6 +13,7 @@ use super::{Failure, Outcome};
 use crate::api::client::Client;
 use crate::api::types::{ResourceStatus, Status, TroubleText};
 use crate::base::exit::Exit;
+use crate::base::text::listed;
 use crate::model::edit;
 
 /// The state that a command expects once the cluster has nothing left to do.
@@ -26,8 +27,8 @@ pub(super) enum Goal<'w> {
     On(&'w str, &'w str, Promoted),
     /// The resource does not run there, or is not promoted there.
     NotOn(&'w str, &'w str, Promoted),
-    /// Nothing runs on a node.
-    Empty(&'w str),
+    /// Nothing runs on these nodes.
+    Empty(&'w [String]),
     /// These resources have no problems.
     Well(&'w [&'w str]),
 }
@@ -51,6 +52,26 @@ fn runs(resource: &ResourceStatus) -> bool {
 }
 
 impl Goal<'_> {
+    /// The goal as a fact.
+    pub(super) fn reached(self) -> String {
+        match self {
+            Self::Runs(id) => format!("{id} is up"),
+            Self::Stopped(id) => format!("{id} is stopped"),
+            Self::On(id, node, Promoted(true)) => format!("{id} is promoted on {node}"),
+            Self::On(id, node, _) => format!("{id} runs on {node}"),
+            Self::NotOn(id, node, Promoted(true)) => format!("{id} is not promoted on {node}"),
+            Self::NotOn(id, node, _) => format!("{id} is off {node}"),
+            Self::Empty([node]) => format!("{node} is empty"),
+            Self::Empty(nodes) => format!("{} are empty", listed(nodes)),
+            Self::Well(_) => "the failures are gone".to_owned(),
+        }
+    }
+
+    /// Whether the goal says where a resource is.
+    pub(super) fn tells_of(self, resource: &ResourceStatus) -> bool {
+        matches!(self, Self::Stopped(id) | Self::On(id, ..) if resource.names().any(|name| name == id))
+    }
+
     /// Returns an error with the reason if the cluster is not in this state.
     pub(super) fn check(self, live: &Live) -> Outcome {
         let cib = live.cib()?;
@@ -88,7 +109,10 @@ impl Goal<'_> {
                 format!("{id} is still on {node}"),
                 of(id).into_iter().filter(|one| promoted.is(one, node)).collect(),
             ),
-            Self::Empty(node) => {
+            Self::Empty(nodes) => {
+                let node = nodes
+                    .iter()
+                    .find(|node| status.resources.iter().any(|one| one.role_on(node).is_some()))?;
                 let all = status.resources.iter();
                 let left = all.filter(|one| Promoted(false).is(one, node));
                 (format!("{node} still runs something"), left.collect())
@@ -215,10 +239,10 @@ mod tests {
         );
         assert_eq!(unmet(Goal::On("shop", "n2", Promoted(false)), &on_n2), None);
         assert_eq!(
-            unmet(Goal::Empty("n2"), &on_n2[1..]).as_deref(),
+            unmet(Goal::Empty(&["n1".into(), "n2".into()]), &on_n2[1..]).as_deref(),
             Some("n2 still runs something\n  db: started on n2")
         );
-        assert_eq!(unmet(Goal::Empty("n1"), &on_n2), None);
+        assert_eq!(unmet(Goal::Empty(&["n1".into()]), &on_n2), None);
     }
 
     #[test]

@@ -14,7 +14,7 @@ use serde::Serialize;
 use super::live::Live;
 use super::{Failure, Outcome, Target, explain, output};
 use crate::api::client::Client;
-use crate::api::types::{ProgressText, SavedPlanText};
+use crate::api::types::{ConfigVersion, ProgressText, SavedPlanText};
 use crate::base::clock;
 use crate::base::exit::Exit;
 use crate::base::hex::hex;
@@ -184,12 +184,31 @@ fn count(entry: &SavedPlanText, wanted: ProgressText) -> usize {
     entry.progress.iter().filter(|at| **at == wanted).count()
 }
 
+/// Empty if the controller is older, or if this user may not read them.
+fn versions(live: &Live) -> Vec<ConfigVersion> {
+    live.get("/v1/config/history").unwrap_or_default()
+}
+
+/// The reason for a plan, with the operators' changes since the plan before it.
+fn reason(plan: &SavedPlanText, all: &[SavedPlanText], versions: &[ConfigVersion]) -> String {
+    let earlier = all.iter().rfind(|other| other.index < plan.index).unwrap_or(plan).index;
+    let causes = versions
+        .iter()
+        .filter(|one| one.author.is_some() && (earlier..plan.index).contains(&one.index));
+    match Vec::from_iter(causes.map(super::config::summary)).join("; ") {
+        changes if changes.is_empty() => plan.reason.clone(),
+        changes => format!("{} ({changes})", plan.reason),
+    }
+}
+
 fn list(target: &Target, last: usize, json: bool) -> Outcome {
-    let all = all(&Live::new(target)?)?;
+    let live = Live::new(target)?;
+    let all = all(&live)?;
     let shown = &all[all.len().saturating_sub(last)..];
     if json {
         return output::json(&shown);
     }
+    let versions = versions(&live);
     let lines = shown.iter().map(|entry| {
         let digest = entry.digest.as_deref().and_then(|digest| digest.get(..8));
         let failed = match count(entry, ProgressText::Failed) {
@@ -202,7 +221,7 @@ fn list(target: &Target, last: usize, json: bool) -> Outcome {
             when(entry.now),
             digest.unwrap_or("-").to_owned(),
             format!("{}{failed}", entry.state),
-            entry.reason.clone(),
+            reason(entry, &all, &versions),
         ]
     });
     output::print(&output::table(&lines.collect::<Vec<_>>()))
@@ -249,7 +268,7 @@ fn show(which: &Which, json: bool) -> Outcome {
         entry.transition,
         when(entry.now),
         entry.index,
-        entry.reason,
+        reason(entry, &all(&live)?, &versions(&live)),
         entry.state
     );
     match &entry.abandoned {

@@ -10,64 +10,39 @@
 //! the cluster.
 
 mod on_file;
+mod progress;
+mod wait;
 
-use std::io::Write;
 use std::time::Duration;
 
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
-use lockstep_engine::time::{Date, Span, Timestamp};
+use lockstep_engine::time::{Date, Timestamp};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
+pub(super) use self::progress::{participle, spinner};
+pub(super) use self::wait::{Patience, Waiting, is_settled};
 use super::cib_file::CibFile;
-use super::status::waits;
+use super::review::Review;
 use super::{Failure, Outcome, Target, runtime};
 use crate::api::client::{Client, ClientError};
 use crate::api::types::{
-    AppliedAnswer, ConfigAnswer, DisableRequest, EventText, MembersAnswer, NoteText, Problem,
-    Status,
+    AppliedAnswer, ConfigAnswer, DisableRequest, MembersAnswer, NoteText, Problem, Status,
 };
-use crate::base::clock::{self, Clock};
+use crate::base::clock::Clock;
 use crate::base::exit::Exit;
 use crate::model::cluster::status;
 use crate::server::http::MAX_CIB;
 
 /// Number of attempts to change a configuration that others are changing, too.
 const ATTEMPTS: usize = 20;
-/// Time that a controller waits for events before it answers, in milliseconds.
-const WAIT_MS: u64 = 5_000;
 /// Time for a controller to catch up with a leader, in milliseconds. An election takes less.
 const CATCH_UP_MS: u64 = 10_000;
 /// Pause between two queries for a state that no event announces.
 pub(super) const POLL: Duration = Duration::from_millis(200);
-
-// How to wait for the cluster.
-#[derive(Clone, Debug, clap::Args)]
-pub(super) struct Waiting {
-    /// Wait until the cluster has finished what follows from the change
-    #[arg(long)]
-    pub(super) wait: bool,
-    #[command(flatten)]
-    pub(super) patience: Patience,
-}
-
-// How long to wait.
-#[derive(Clone, Debug, clap::Args)]
-pub(super) struct Patience {
-    /// Stop waiting after SECONDS (exit code 124)
-    #[arg(long, value_name = "SECONDS", default_value_t = 3600)]
-    pub(super) timeout: u64,
-}
-
-impl Patience {
-    fn deadline_ms(&self, clock: &Clock) -> u64 {
-        let timeout_ms = self.timeout.saturating_mul(1000);
-        clock.monotonic_ms().saturating_add(timeout_ms)
-    }
-}
 
 /// The cluster, through one of its controllers.
 pub(super) struct Live {
@@ -79,6 +54,7 @@ pub(super) struct Live {
     force: bool,
     /// The file that stands in for the cluster, if there is one.
     file: Option<CibFile>,
+    review: Review,
 }
 
 /// Whether a signal asked this command to end.
@@ -91,13 +67,36 @@ impl Live {
 
     /// The cluster behind a client's controller.
     pub(super) fn of(client: Client) -> Result<Self, Failure> {
-        Ok(Self { runtime: runtime(1)?, client, interrupted: None, force: false, file: None })
+        Ok(Self {
+            runtime: runtime(1)?,
+            client,
+            interrupted: None,
+            force: false,
+            file: None,
+            review: Review::Agreed,
+        })
     }
 
     /// Accepts configurations with options that this version ignores, even if that can do damage.
     pub(super) fn insisting(mut self, force: bool) -> Self {
         self.force = force;
         self
+    }
+
+    pub(super) fn reviewing(self, review: Review) -> Self {
+        Self {
+            review,
+            client: self.client.read_only(matches!(review, Review::DryRun { .. })),
+            ..self
+        }
+    }
+
+    pub(super) fn review(&self) -> Review {
+        self.review
+    }
+
+    pub(super) fn is_dry_run(&self) -> bool {
+        matches!(self.review, Review::DryRun { .. })
     }
 
     /// Handles Ctrl-C, SIGTERM and the end of the terminal from now on: they end only what is
@@ -221,7 +220,15 @@ impl Live {
         self.file.as_ref().map_or_else(|| parse_cib(&self.send(Client::cib)?), CibFile::read)
     }
 
-    /// The same, with an entry for each operation under way, as in Pacemaker's CIB. Controllers of
+    /// `None` if this user may only see the status.
+    pub(super) fn cib_if_permitted(&self) -> Result<Option<Document>, Failure> {
+        match self.cib() {
+            Err(Failure { exit: Exit::NoPermission, .. }) => Ok(None),
+            cib => cib.map(Some),
+        }
+    }
+
+    /// The CIB with an entry for each operation under way, as in Pacemaker's CIB. Controllers of
     /// version 0.1 leave those out.
     pub(super) fn cib_with_pending(&self) -> Result<Document, Failure> {
         let ask = || parse_cib(&self.send(Client::cib_with_pending)?);
@@ -335,78 +342,6 @@ impl Live {
         ))
     }
 
-    /// Waits until the cluster has finished what follows from everything up to an index. Reports
-    /// progress on standard error, unless `quiet`.
-    pub(super) fn settle(
-        &self,
-        since: u64,
-        patience: &Patience,
-        quiet: bool,
-    ) -> Result<Status, Failure> {
-        self.watch(since, patience, quiet, Self::brief_status, |status| is_settled(status, since))?;
-        let status = self.status()?;
-        if !awaits_silent_node(&status) {
-            return Ok(status);
-        }
-        self.until(0, patience, quiet, |status| {
-            is_settled(status, since) && !awaits_silent_node(status)
-        })
-    }
-
-    /// Waits until `is_done` accepts the status, and reports progress.
-    pub(super) fn until(
-        &self,
-        since: u64,
-        patience: &Patience,
-        quiet: bool,
-        is_done: impl FnMut(&Status) -> bool,
-    ) -> Result<Status, Failure> {
-        self.watch(since, patience, quiet, Self::status, is_done)
-    }
-
-    /// The same, with the status that `look` returns.
-    fn watch(
-        &self,
-        since: u64,
-        patience: &Patience,
-        quiet: bool,
-        look: fn(&Self) -> Result<Status, Failure>,
-        mut is_done: impl FnMut(&Status) -> bool,
-    ) -> Result<Status, Failure> {
-        let clock = Clock::start();
-        let deadline_ms = patience.deadline_ms(&clock);
-        // Without a change to wait for, report events from now on.
-        let mut seen = match since {
-            0 => self.brief_status()?.controller.applied,
-            since => since,
-        };
-        loop {
-            let status = look(self)?;
-            let news = self.ask(|client| client.events(seen, 0))?;
-            seen = seen.max(news.next);
-            if !quiet {
-                // A closed standard error does not end it.
-                for line in news.events.iter().filter_map(progress) {
-                    let _ = writeln!(std::io::stderr(), "{line}");
-                }
-            }
-            if is_done(&status) {
-                return Ok(status);
-            }
-            let left_ms = deadline_ms.saturating_sub(clock.monotonic_ms());
-            if left_ms == 0 {
-                let seconds = patience.timeout;
-                let doing = pending(&self.status().unwrap_or(status));
-                let message = format!("not finished after {seconds} s: {doing}");
-                return Err(Failure::new(Exit::Timeout, message));
-            }
-            // The events may be newer than the status, which has to be read again then.
-            let after = status.controller.applied;
-            let wait_ms = WAIT_MS.min(left_ms);
-            self.ask(|client| client.events(after, wait_ms))?;
-        }
-    }
-
     /// The time on this machine.
     pub(super) fn now() -> Timestamp {
         Clock::start().local()
@@ -465,60 +400,14 @@ pub(super) fn node_name(status: &Status, given: &str) -> String {
     status::spelled_among(nodes.map(|node| node.name.as_str()), given)
 }
 
-/// Whether the cluster has finished what follows from everything up to an index.
-pub(super) fn is_settled(status: &Status, since: u64) -> bool {
-    let over = status.plan.as_ref().is_none_or(|plan| plan.state != "running");
-    status.controller.applied >= since && is_current(status) && status.wanted.is_none() && over
-}
-
-/// Whether the leader has no connection to a node that still counts as online. What the status says about that node is
-/// uncertain until it reconnects or is declared lost. A follower cannot tell: only its own connection may be broken.
-fn awaits_silent_node(status: &Status) -> bool {
-    let is_leader = status.controller.leader == Some(status.controller.id);
-    is_leader && status.nodes.iter().any(|node| node.online && !node.connected)
-}
-
-/// Describes the work that the cluster has left to do.
-fn pending(status: &Status) -> String {
-    let under_way = status.plan.as_ref().and_then(waits);
-    match (&status.wanted, under_way) {
-        _ if status.controller.leader.is_none() => "there is no leader".to_owned(),
-        (Some(reason), Some(plan)) => format!("{plan}; a new plan follows ({reason})"),
-        (Some(reason), None) => format!("a new plan is due ({reason})"),
-        (None, Some(plan)) => plan,
-        (None, None) if awaits_silent_node(status) => "a node does not answer".to_owned(),
-        (None, None) => "this controller has not applied the change yet".to_owned(),
-    }
-}
-
-/// A progress line about an event; `None` if it is not worth one.
-fn progress(event: &EventText) -> Option<String> {
-    let kinds = [
-        "planned",
-        "not_planned",
-        "done",
-        "observed",
-        "aborted",
-        "completed",
-        "node_up",
-        "node_lost",
-        "leads",
-    ];
-    let date = Date::new(clock::local(event.at));
-    let (hour, minute, second) = date.hour_minute_second();
-    kinds
-        .contains(&event.kind.as_str())
-        .then(|| format!("{hour:02}:{minute:02}:{second:02}  {}", event.text))
-}
-
-/// The end of a lifetime that starts now, from an ISO 8601 duration.
+/// The end of a lifetime that starts now.
 pub(super) fn until(lifetime: Option<&str>) -> Result<Option<Date>, Failure> {
     let Some(text) = lifetime else {
         return Ok(None);
     };
-    let span = Span::parse(text).map_err(|error| {
+    let span = super::date::span(text).map_err(|error| {
         let message =
-            format!("--lifetime {text}: {error} (use an ISO 8601 duration, for example PT30M)");
+            format!("--lifetime {text}: {error} (write 30min, 2h, 1d, or an ISO 8601 duration such as PT30M)");
         Failure::new(Exit::Usage, message)
     })?;
     let mut date = Date::new(Live::now());

@@ -1,13 +1,28 @@
 //! `lockstep login`: creates a login link for the web page.
 
-use super::{Outcome, Target, output, runtime};
+use std::net::SocketAddr;
+
+use super::live::{Live, POLL};
+use super::{ConfigFile, Failure, Outcome, Target, cib_file, output};
 use crate::api::types::LoginAnswer;
+use crate::base::clock::Clock;
+use crate::base::exit::Exit;
+
+/// The port that `--enable` chooses.
+const PORT: u16 = 4749;
+/// Time for the controller to open it, in milliseconds.
+const OPENS_MS: u64 = 10_000;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \
     lockstep login             print a link that works on any machine\n  \
     sudo lockstep login        the same as root, who may change everything")]
 pub(super) struct Args {
+    /// First turn the page on, at port 4749 of this controller's address
+    #[arg(long)]
+    enable: bool,
+    #[command(flatten)]
+    file: ConfigFile,
     /// Print as JSON
     #[arg(long)]
     json: bool,
@@ -16,12 +31,38 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(arguments: &Args) -> Outcome {
-    let client = arguments.target.client();
-    let given: LoginAnswer = runtime(1)?.block_on(client.post("/v1/login", Vec::new()))?;
+    let (live, clock) = (Live::new(&arguments.target)?, Clock::start());
+    if arguments.enable {
+        enable(&arguments.file)?;
+    }
+    let given: LoginAnswer = loop {
+        match live.post("/v1/login") {
+            Err(_) if arguments.enable && !clock.until_ms(OPENS_MS).is_zero() => live.pause(POLL),
+            Err(Failure { exit: Exit::NoSuch, .. }) if arguments.enable => {
+                return Err(Failure::new(
+                    Exit::Unavailable,
+                    "the controller has not opened the port: see `journalctl -u lockstep`",
+                ));
+            }
+            answer => break answer?,
+        }
+    };
     if arguments.json {
         return output::json(&given);
     }
     output::print(&told(&given))
+}
+
+fn enable(file: &ConfigFile) -> Outcome {
+    let config = file.read()?;
+    let (None, Some(own)) = (config.page, config.controller()) else { return Ok(()) };
+    let text = std::fs::read_to_string(&file.config)
+        .map_err(|error| Failure::new(Exit::NoInput, error))?;
+    let address = SocketAddr::new(own.address.ip(), PORT);
+    cib_file::write(
+        &file.config,
+        &format!("page = \"{address}\"\n{}", text.trim_start_matches('\u{feff}')),
+    )
 }
 
 fn told(given: &LoginAnswer) -> String {

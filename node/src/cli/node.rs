@@ -5,23 +5,21 @@ pub(super) mod confirm_down;
 pub(super) mod fence;
 mod ready;
 pub(super) mod run;
+mod show;
 mod shutdown;
+mod wait;
 
 use std::sync::Arc;
 
-use serde::Serialize;
-
 pub(super) use run::{daemon_runtime, exit_with_stdin, signals};
 
-use super::drill::guard;
 use super::goal::Goal;
-use super::live::{Live, Waiting};
-use super::revise::Force;
-use super::status::node_state;
+use super::live::Waiting;
+use super::review::Changing;
+use super::revise::{Consent, Force};
 use super::{Outcome, Target, output};
-use crate::api::types::{AttributeRequest, LifetimeText, ResourceStatus};
+use crate::api::types::{AttributeRequest, LifetimeText};
 use crate::model::cluster::policy::Policy;
-use crate::model::cluster::status;
 
 #[derive(Debug, clap::Args)]
 #[command(
@@ -54,10 +52,25 @@ enum Command {
         #[command(flatten)]
         target: Target,
     },
+    /// Show one node: its state, services, attributes and problems
+    #[command(after_help = "Example: lockstep node show n2")]
+    Show {
+        node: String,
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Wait until a node is fully back, or until it can be spared
+    ///
+    /// A node is back when it is online, its controller votes, the cluster has settled, and its replicas could be promoted.
+    #[command(
+        after_help = "Examples:\n  lockstep node wait n2 --spare   before a reboot\n  lockstep node wait n2           after it"
+    )]
+    Wait(wait::Args),
     /// Move all resources off a node, and keep them off
     #[command(after_help = "Example: lockstep node standby n2 --wait")]
     Standby {
-        node: String,
+        #[arg(required = true)]
+        node: Vec<String>,
         /// `forever`, or until the node leaves the cluster (`reboot`)
         #[arg(long, value_enum, default_value = "forever")]
         lifetime: Lifetime,
@@ -69,14 +82,16 @@ enum Command {
     /// End standby
     #[command(after_help = "Example: lockstep node online n2")]
     Online {
-        node: String,
+        #[arg(required = true)]
+        node: Vec<String>,
         #[command(flatten)]
         then: Then,
     },
     /// Leave the resources on a node alone, whatever happens to them
     #[command(after_help = "Example: lockstep node maintenance n2")]
     Maintenance {
-        node: String,
+        #[arg(required = true)]
+        node: Vec<String>,
         #[command(flatten)]
         then: Then,
     },
@@ -85,7 +100,8 @@ enum Command {
     /// Waits for a node on which Lockstep is being restarted.
     #[command(after_help = "Example: lockstep node ready n2")]
     Ready {
-        node: String,
+        #[arg(required = true)]
+        node: Vec<String>,
         /// Also if the node's services are still running, but Lockstep is not
         #[arg(long)]
         force: bool,
@@ -98,7 +114,7 @@ enum Command {
     #[command(after_help = "Example: lockstep node shutdown n2 --wait")]
     Shutdown {
         node: String,
-        /// Do not ask, even if the remaining controllers are not a majority
+        /// Do not ask, even if no majority of the controllers remains; accept a reduced reserve
         #[arg(long)]
         force: bool,
         #[command(flatten)]
@@ -110,7 +126,7 @@ enum Command {
     #[command(after_help = "Example: lockstep node fence n2 --wait")]
     Fence {
         node: String,
-        /// Do not ask
+        /// Do not ask; accept a reduced reserve
         #[arg(long)]
         force: bool,
         #[command(flatten)]
@@ -155,7 +171,7 @@ struct Then {
     #[command(flatten)]
     waiting: Waiting,
     #[command(flatten)]
-    target: Target,
+    changing: Changing,
 }
 
 pub(super) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
@@ -163,29 +179,29 @@ pub(super) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
         return run::run(arguments.run, policy);
     };
     match command {
-        Command::List { json, target } => list(&target, json),
+        Command::List { json, target } => show::list(&target, json),
+        Command::Show { node, target } => show::describe(&node, &target),
+        Command::Wait(arguments) => wait::run(&arguments),
         Command::Standby { node, lifetime, force, then } => {
-            let live = Live::or_file(&then.target)?;
-            let node = live.node_name(&node)?;
-            guard::attribute(&live, &node, ("standby", Some("on")), lifetime.into(), force)?;
-            let value = Some("on".to_owned());
-            let changes = [("standby", value, lifetime.into())];
-            change(&node, &changes, &then, "is standby: everything moves off it")?;
-            if then.waiting.wait {
-                Goal::Empty(&node).check(&Live::or_file(&then.target)?)
-            } else {
-                Ok(())
-            }
+            let means = "is standby: everything moves off it";
+            Switch { name: "standby", value: Some("on"), lifetimes: &[lifetime.into()], means }
+                .apply(&node, force.into(), &then)
         }
         Command::Online { node, then } => {
-            let changes =
-                [("standby", None, LifetimeText::Forever), ("standby", None, LifetimeText::Reboot)];
-            change(&node, &changes, &then, "may run resources")
+            let lifetimes = &[LifetimeText::Forever, LifetimeText::Reboot];
+            Switch { name: "standby", value: None, lifetimes, means: "may run resources" }.apply(
+                &node,
+                Consent::ROUTINE,
+                &then,
+            )
         }
         Command::Maintenance { node, then } => {
-            let value = Some("true".to_owned());
-            let changes = [("maintenance", value, LifetimeText::Forever)];
-            change(&node, &changes, &then, "is in maintenance: left as it is")
+            let (lifetimes, means) = (&[LifetimeText::Forever], "is in maintenance: left as it is");
+            Switch { name: "maintenance", value: Some("true"), lifetimes, means }.apply(
+                &node,
+                Consent::ROUTINE,
+                &then,
+            )
         }
         Command::Ready { node, force, then } => ready::run(&node, force, &then),
         Command::Fence { node, force, then } => fence::run(&node, force, &then),
@@ -195,92 +211,39 @@ pub(super) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
     }
 }
 
-/// Sets or removes attributes of a node, and says what that means.
-fn change(
-    node: &str,
-    changes: &[(&str, Option<String>, LifetimeText)],
-    then: &Then,
-    means: &str,
-) -> Outcome {
-    let live = Live::or_file(&then.target)?;
-    let node = live.node_name(node)?;
-    let mut index = None;
-    for (name, value, lifetime) in changes {
-        let request = AttributeRequest {
-            node: node.clone(),
-            name: (*name).to_owned(),
-            value: value.clone(),
-            lifetime: *lifetime,
-        };
-        let answer = live.set_attribute(&request)?;
-        if !answer.events.is_empty() {
-            index = Some(answer.index);
+/// A change of an attribute that is a state of nodes.
+struct Switch<'s> {
+    name: &'s str,
+    value: Option<&'s str>,
+    lifetimes: &'s [LifetimeText],
+    /// What it means for a node.
+    means: &'s str,
+}
+
+impl Switch<'_> {
+    fn apply(self, nodes: &[String], consent: Consent, then: &Then) -> Outcome {
+        let live = then.changing.cluster_or_file()?;
+        let nodes: Vec<String> =
+            nodes.iter().map(|node| live.node_name(node)).collect::<Result<_, _>>()?;
+        // A wrong name must not leave half of the change behind.
+        if nodes.len() > 1 {
+            let cib = live.cib()?;
+            nodes.iter().try_for_each(|node| super::resource::find_node(&cib, node).map(drop))?;
         }
+        let requests = nodes.iter().flat_map(|node| {
+            self.lifetimes.iter().map(|&lifetime| AttributeRequest {
+                node: node.clone(),
+                name: self.name.to_owned(),
+                value: self.value.map(str::to_owned),
+                lifetime,
+            })
+        });
+        let index = live.revise_attributes(&Vec::from_iter(requests), consent)?;
+        let already = if index.is_none() { " already" } else { "" };
+        nodes.iter().try_for_each(|node| {
+            output::print(&format!("node {node} {}{already}\n", self.means))
+        })?;
+        let empties = self.name == "standby" && self.value.is_some();
+        then.waiting.follow(&live, index, empties.then_some(Goal::Empty(&nodes)))
     }
-    let already = if index.is_none() { " already" } else { "" };
-    output::print(&format!("node {node} {means}{already}\n"))?;
-    wait(&live, index, then)
-}
-
-fn wait(live: &Live, index: Option<u64>, then: &Then) -> Outcome {
-    if then.waiting.wait {
-        live.settle(index.unwrap_or(0), &then.waiting.patience, false)?;
-    }
-    Ok(())
-}
-
-/// A node, as printed by `node list --json`.
-#[derive(Debug, Serialize)]
-struct NodeRow {
-    name: String,
-    id: String,
-    online: bool,
-    connected: bool,
-    standby: bool,
-    maintenance: bool,
-    resources: usize,
-    /// The state as text.
-    #[serde(skip)]
-    state: String,
-}
-
-fn list(target: &Target, json: bool) -> Outcome {
-    let live = Live::new(target)?;
-    let present = live.status()?;
-    let cib = live.cib()?;
-    let all = present.nodes.iter().chain(&present.remote_nodes);
-    let rows = all.map(|node| {
-        let is = |state: &str| node.states.iter().any(|known| known == state);
-        let here = present.resources.iter();
-        NodeRow {
-            name: node.name.clone(),
-            // A remote node has the name of its connection resource.
-            id: status::node_id(&cib, &node.name).unwrap_or_else(|| node.name.clone()),
-            online: node.online,
-            connected: node.connected,
-            standby: is("standby"),
-            maintenance: is("maintenance"),
-            resources: here.filter(|r| runs_on(r, &node.name)).count(),
-            state: node_state(node),
-        }
-    });
-    let rows: Vec<_> = rows.collect();
-    if json {
-        return output::json(&rows);
-    }
-    let lines: Vec<_> = rows.iter().map(line).collect();
-    output::print(&output::table(&lines))
-}
-
-fn line(row: &NodeRow) -> Vec<String> {
-    let count = match row.resources {
-        1 => "1 resource".to_owned(),
-        count => format!("{count} resources"),
-    };
-    vec![row.name.clone(), row.state.clone(), count]
-}
-
-fn runs_on(resource: &ResourceStatus, node: &str) -> bool {
-    let mut active = resource.active.iter();
-    active.any(|active| active.node == node && active.role != "stopped")
 }

@@ -116,7 +116,7 @@ fn set(options: &BTreeMap<String, String>, force: bool, then: &Then) -> Outcome 
             check(name, value)?;
         }
     }
-    let live = Live::or_file(&then.target)?.insisting(force);
+    let live = then.cluster_or_file()?.insisting(force);
     let changed = revise(&live, Force { force }.into(), |cib| {
         for (name, value) in options {
             option::set(cib, name, value);
@@ -132,7 +132,7 @@ fn set(options: &BTreeMap<String, String>, force: bool, then: &Then) -> Outcome 
 }
 
 fn unset(name: &str, force: Force, then: &Then) -> Outcome {
-    let live = Live::or_file(&then.target)?;
+    let live = then.cluster_or_file()?;
     let changed = revise(&live, force.into(), |cib| {
         option::unset(cib, name);
         Ok(())

@@ -3,6 +3,7 @@
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
 
+use comfy_table::{ColumnConstraint, ContentArrangement, Table, presets};
 use serde::Serialize;
 
 use super::{Failure, Outcome};
@@ -18,20 +19,30 @@ pub(crate) fn json(value: &impl Serialize) -> Result<(), Failure> {
 
 /// Aligns the columns of a table, without trailing spaces.
 pub(crate) fn table(rows: &[Vec<String>]) -> String {
-    let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
-    let width = |at: usize| {
-        let cells = rows.iter().filter_map(|row| row.get(at));
-        cells.map(|cell| cell.chars().count()).max().unwrap_or(0)
-    };
-    let widths: Vec<_> = (0..columns).map(width).collect();
-    let mut text = String::new();
-    for row in rows {
-        let cells = row.iter().zip(&widths);
-        let line: String = cells.map(|(cell, width)| format!("{cell:width$}  ")).collect();
-        text += line.trim_end();
-        text.push('\n');
+    table_within(rows, None)
+}
+
+/// The same. The last column is wrapped at `width`.
+pub(super) fn table_within(rows: &[Vec<String>], width: Option<usize>) -> String {
+    let mut table = Table::new();
+    table.load_preset(presets::NOTHING).add_rows(rows);
+    let count = table.column_count();
+    for (number, column) in (1..).zip(table.column_iter_mut()) {
+        column.set_padding((0, 0));
+        if number < count {
+            column.set_padding((0, 2)).set_constraint(ColumnConstraint::ContentWidth);
+        }
     }
-    text
+    if let Some(width) = width.and_then(|width| width.try_into().ok()) {
+        table.set_content_arrangement(ContentArrangement::Dynamic).set_width(width);
+    }
+    table.lines().map(|line| format!("{}\n", line.trim_end())).collect()
+}
+
+/// A title, indented lines and an empty line; nothing if there are no lines.
+pub(super) fn section(title: &str, lines: &str) -> String {
+    let indented: String = lines.lines().map(|line| format!("  {line}\n")).collect();
+    if lines.is_empty() { String::new() } else { format!("{title}\n{indented}\n") }
 }
 
 /// Prints to standard output, without characters that a terminal would obey.

@@ -3,13 +3,14 @@
 mod create;
 mod defaults;
 mod delete;
+mod describe;
 mod disks;
 mod group;
 mod log;
 pub(super) mod place;
 pub(super) mod restart;
 mod role;
-mod show;
+pub(super) mod show;
 mod update;
 mod upkeep;
 
@@ -22,6 +23,7 @@ use lockstep_engine::spelling::nearest;
 
 use super::goal::Goal;
 use super::live::{Changed, Live, Waiting};
+use super::review::Changing;
 use super::{Failure, Outcome, Target, explain, output, revise};
 use crate::api::types::{MembersAnswer, Status};
 use crate::base::exit::Exit;
@@ -35,7 +37,7 @@ use crate::model::edit::{self, meta};
     lockstep resource create web systemd:nginx    run nginx somewhere\n  \
     lockstep resource update db port=5433         change a parameter\n  \
     lockstep resource move db n2 --wait           run db on n2 from now on\n  \
-    lockstep resource move db n2 --lifetime PT1H  … for an hour\n  \
+    lockstep resource move db n2 --lifetime 1h    … for an hour\n  \
     lockstep resource clear db                    let the cluster choose again\n  \
     lockstep resource disable web --wait          stop web\n  \
     lockstep resource cleanup db                  clear db's failures, and try again\n  \
@@ -50,7 +52,7 @@ enum Command {
     /// List all resources and where they run
     #[command(after_help = "Example: lockstep resource list --json")]
     List(show::ListArgs),
-    /// Show one resource: where it runs, its failures, constraints and definition
+    /// Show one resource: its state, settings, constraints and failures
     #[command(after_help = "Example: lockstep resource show db")]
     Show(show::ShowArgs),
     /// Create a resource, with the timeouts that its agent recommends
@@ -136,7 +138,13 @@ pub(super) struct Then {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    pub(super) target: Target,
+    changing: Changing,
+}
+
+impl Then {
+    pub(super) fn cluster_or_file(&self) -> Result<Live, Failure> {
+        Ok(self.changing.cluster_or_file()?.reviewing(self.changing.review(self.json)))
+    }
 }
 
 pub(super) fn run(arguments: Args) -> Outcome {
@@ -262,6 +270,7 @@ pub(super) fn finish(
     if !then.json {
         let already = if changed.index.is_none() { " already" } else { "" };
         output::print(&format!("{done}{already}\n"))?;
+        return then.waiting.follow(live, changed.index, goal);
     }
     let status: Option<Status> = if then.waiting.wait {
         let index = changed.index.unwrap_or(0);
@@ -269,14 +278,12 @@ pub(super) fn finish(
     } else {
         None
     };
-    if then.json {
-        let resources = status.as_ref().map(|status| &status.resources);
-        output::json(&serde_json::json!({
-            "changed": changed.index.is_some(),
-            "index": changed.index,
-            "resources": resources,
-        }))?;
-    }
+    let resources = status.as_ref().map(|status| &status.resources);
+    output::json(&serde_json::json!({
+                "changed": changed.index.is_some(),
+                "index": changed.index,
+                "resources": resources,
+    }))?;
     match goal.filter(|_| then.waiting.wait) {
         Some(goal) => goal.check(live),
         None => Ok(()),

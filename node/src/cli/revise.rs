@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use lockstep_engine::Severity;
 use lockstep_engine::parse::Document;
 
-use super::drill::guard;
 use super::live::{Changed, Live, without_status};
+use super::review;
 use super::{Failure, agent, output};
 use crate::api::types::NoteText;
 use crate::base::exit::Exit;
@@ -25,34 +25,36 @@ pub(super) struct Force {
     pub(super) force: bool,
 }
 
-/// What to do with a change that causes an error.
+/// What the operator accepts in advance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum NewErrors {
-    Refuse,
-    Accept,
+pub(super) struct Consent {
+    /// New errors in the configuration.
+    pub(super) errors: bool,
+    /// A reduced reserve, in spite of `drill-policy`.
+    pub(super) reserve: bool,
+    /// Services that stay down without being named.
+    pub(super) outages: bool,
 }
 
-impl From<Force> for NewErrors {
-    fn from(Force { force }: Force) -> Self {
-        if force { Self::Accept } else { Self::Refuse }
+impl Consent {
+    /// For commands without `--force`, which are never refused.
+    pub(super) const ROUTINE: Self = Self { errors: true, reserve: true, outages: false };
+
+    pub(super) fn to_all(force: bool) -> Self {
+        Self { errors: force, reserve: force, outages: force }
     }
 }
 
-/// Changes the configuration like [`Live::change`]. The notes are only those that the change
-/// causes.
-pub(super) fn revise<T>(
-    live: &Live,
-    errors: NewErrors,
-    edit: impl FnMut(&mut Document) -> Result<T, Failure>,
-) -> Result<Changed<T>, Failure> {
-    revise_with(live, errors, Force { force: errors == NewErrors::Accept }, edit)
+impl From<Force> for Consent {
+    fn from(Force { force }: Force) -> Self {
+        Self::to_all(force)
+    }
 }
 
-/// The same for commands that accept errors in any case. `force` overrides `drill-policy`.
-pub(super) fn revise_with<T>(
+/// Changes the configuration like [`Live::change`], after a review. The notes are only those that the change causes.
+pub(super) fn revise<T>(
     live: &Live,
-    errors: NewErrors,
-    force: Force,
+    consent: Consent,
     mut edit: impl FnMut(&mut Document) -> Result<T, Failure>,
 ) -> Result<Changed<T>, Failure> {
     let mut caused: Vec<Note> = Vec::new();
@@ -63,9 +65,12 @@ pub(super) fn revise_with<T>(
         // The operator has not seen the text that places refer to.
         let notes = caused_notes(&old, &new).into_iter();
         caused = notes.map(|note| Note { place: None, ..note }).collect();
-        check(&caused, errors)?;
-        if old != new {
-            guard::configuration(live, &before, new.as_bytes(), force)?;
+        check(&caused, consent)?;
+        if live.is_dry_run() {
+            tell(&Vec::from_iter(caused.iter().cloned().map(NoteText::from)));
+        }
+        if old != new || live.is_dry_run() {
+            review::configuration(live, &before, new.as_bytes(), consent)?;
         }
         Ok(result)
     })?;
@@ -112,10 +117,10 @@ pub(super) fn unread_parameters(
 }
 
 /// Refuses a change that causes an error.
-pub(super) fn check(caused: &[Note], errors: NewErrors) -> Result<(), Failure> {
+pub(super) fn check(caused: &[Note], consent: Consent) -> Result<(), Failure> {
     let wrong = caused.iter().filter(|note| note.severity == Severity::Error);
     let wrong: Vec<String> = wrong.map(text_with_place).collect();
-    if wrong.is_empty() || errors == NewErrors::Accept {
+    if wrong.is_empty() || consent.errors {
         return Ok(());
     }
     let message = format!(

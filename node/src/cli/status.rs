@@ -2,20 +2,32 @@
 
 #[cfg(test)]
 mod breakages;
+mod look;
+mod plan;
+mod problems;
+mod screen;
+mod states;
 #[cfg(test)]
 mod tests;
 mod text;
+mod tree;
 
 use lockstep_engine::listing::{Asked, Fenced, Sections, status_text, status_xml};
 use lockstep_engine::parse::Document;
 
+use super::confirm::has_terminal;
 use super::{Failure, Outcome, Target, output, runtime};
-use crate::api::types::{FencingText, Status};
+use crate::api::client::Client;
+use crate::api::types::{FencingText, ResourceStatus, Status};
 use crate::base::clock::{self, Clock};
 use crate::base::exit::Exit;
 
-use text::text;
-pub(super) use text::{Look, node_state, sentence, waits, whereabouts, write_problems};
+pub(super) use look::Look;
+pub(super) use plan::waits;
+pub(super) use problems::{problems_text, sentence};
+pub(super) use states::{fencings, node_state, whereabouts};
+use text::{Focus, text};
+pub(super) use tree::tree;
 
 /// Show problems and remedies, nodes, resources and the current plan.
 ///
@@ -23,11 +35,14 @@ pub(super) use text::{Look, node_state, sentence, waits, whereabouts, write_prob
 #[derive(Debug, clap::Args)]
 #[command(long_about = None, after_help = "Examples:\n  \
     lockstep status                    problems first, then nodes, resources and the plan\n  \
+    lockstep status web                only one resource or node\n  \
     lockstep status --check            one line and an exit code, for monitoring\n  \
     lockstep status --watch            update it after every event\n  \
     lockstep status --output-as=text   in crm_mon's format\n  \
     lockstep status --output-as=xml    in crm_mon's XML format")]
 pub(super) struct Args {
+    #[command(flatten)]
+    focus: Focus,
     #[command(flatten)]
     target: Target,
     /// Print JSON
@@ -39,7 +54,7 @@ pub(super) struct Args {
     /// Print in the format of `crm_mon`
     #[arg(long, value_enum, conflicts_with = "json")]
     output_as: Option<OutputAs>,
-    /// Print it again after every event, until Ctrl-C
+    /// Keep it up to date, until q or Ctrl-C
     #[arg(long)]
     watch: bool,
 }
@@ -52,44 +67,105 @@ pub(super) enum OutputAs {
 }
 
 /// Time that a controller waits for events before it answers, in milliseconds.
-const WAIT_MS: u64 = 10_000;
+const WAIT_MS: u64 = 2_000;
 
 pub(super) fn run(arguments: Args) -> Outcome {
     let client = arguments.target.client();
     runtime(1)?.block_on(async {
-        let mut shown: Option<String> = None;
-        let mut after = 0;
-        loop {
-            // crm_mon's formats have no place for problems, and finding them costs a run of the
-            // engine.
-            let status = match arguments.output_as {
-                Some(_) => client.status().await?,
-                None => client.status_with_problems().await?,
-            };
-            if arguments.check {
-                return check(&status);
-            }
-            after = after.max(status.controller.applied);
-            let text = match arguments.output_as {
-                Some(form) => {
-                    let cib = super::live::parse_cib(&client.cib_with_pending().await?)?;
-                    as_crm_mon(&cib, &status, form)?
-                }
-                None if arguments.json => shape(&status, true)?,
-                None => shape(&status, false)? + &super::cluster::links::summary(&client).await,
-            };
-            // The controller's own problems may change without an event.
-            if shown.as_ref() != Some(&text) {
-                output::print(&text)?;
-                shown = Some(text);
-            }
-            if !arguments.watch {
-                return Ok(());
-            }
-            let news = client.events(after, WAIT_MS).await?;
-            after = after.max(news.next);
+        if arguments.check {
+            return check(&client.status_with_problems().await?);
+        }
+        let first = arguments.look(&client).await?;
+        let has_screen = has_terminal() && Look::of_stdout().columns.is_some() && !arguments.json;
+        match (arguments.watch, has_screen) {
+            (false, _) => output::print(&first.text),
+            (true, false) => arguments.follow(&client, first).await,
+            (true, true) => tokio::select! {
+                ended = arguments.keep_on_screen(&client) => ended,
+                () = screen::quit() => Ok(()),
+            },
         }
     })
+}
+
+/// The output for the status at a log index.
+struct Seen {
+    text: String,
+    index: u64,
+}
+
+impl Args {
+    async fn look(&self, client: &Client) -> Result<Seen, Failure> {
+        // crm_mon's formats have no place for problems, and finding them costs a run of the engine.
+        let status = match self.output_as {
+            Some(_) => client.status().await?,
+            None => client.status_with_problems().await?,
+        };
+        let names = || {
+            status
+                .resources
+                .iter()
+                .flat_map(ResourceStatus::names)
+                .chain(status.all_nodes().map(|node| node.name.as_str()))
+        };
+        if let Some(name) =
+            self.focus.name.as_ref().filter(|name| !names().any(|known| known == *name))
+        {
+            return Err(super::resource::no_such(
+                "resource or node",
+                name,
+                names(),
+                "lockstep status",
+            ));
+        }
+        let text = match self.output_as {
+            Some(form) => as_crm_mon(
+                &super::live::parse_cib(&client.cib_with_pending().await?)?,
+                &status,
+                form,
+            )?,
+            None if self.json => {
+                serde_json::to_string_pretty(&status)
+                    .map_err(|error| Failure::new(Exit::Software, error))?
+                    + "\n"
+            }
+            None => {
+                text(&status, &self.focus, Look::of_stdout())
+                    + &super::cluster::links::summary(client, self.focus.verbose).await
+            }
+        };
+        Ok(Seen { text, index: status.controller.applied })
+    }
+
+    /// Prints every new status below the last one.
+    async fn follow(&self, client: &Client, mut last: Seen) -> Outcome {
+        output::print(&last.text)?;
+        loop {
+            // The controller's own problems may change without an event.
+            client.events(last.index, WAIT_MS).await?;
+            let seen = self.look(client).await?;
+            if seen.text != last.text {
+                output::print(&seen.text)?;
+            }
+            last = seen;
+        }
+    }
+
+    /// Also outlasts a restart of the controller.
+    async fn keep_on_screen(&self, client: &Client) -> Outcome {
+        loop {
+            match self.look(client).await {
+                Ok(Seen { text, index }) => {
+                    screen::draw(&text)?;
+                    if client.events(index, WAIT_MS).await.is_ok() {
+                        continue;
+                    }
+                }
+                Err(Failure { message, .. }) => screen::draw(&message)?,
+            }
+            tokio::time::sleep(std::time::Duration::from_millis(WAIT_MS)).await;
+        }
+    }
 }
 
 /// The status in the format of `crm_mon`, with the leader as its DC.
@@ -139,7 +215,7 @@ pub(super) fn fenced(record: &FencingText) -> Fenced {
 
 /// Prints one line about problems. The exit codes are those of monitoring plug-ins.
 fn check(status: &Status) -> Outcome {
-    let problems = text::problems(status);
+    let problems = problems::problems(status);
     let headline = status.headline.iter().map(|headline| headline.severity.as_str());
     let severities: Vec<&str> =
         problems.iter().map(|problem| problem.severity.as_str()).chain(headline).collect();
@@ -149,7 +225,7 @@ fn check(status: &Status) -> Outcome {
         _ => ("OK", Exit::Ok),
     };
     let severe = problems.iter().filter(|one| one.severity != "notice");
-    let severe: Vec<String> = severe.map(text::sentence).collect();
+    let severe: Vec<String> = severe.map(sentence).collect();
     let line = match (&severe[..], &status.headline) {
         ([], Some(headline)) => headline.text.clone(),
         ([], None) => format!("cluster {}", status.cluster),
@@ -167,12 +243,4 @@ fn check(status: &Status) -> Outcome {
         Exit::Ok => Ok(()),
         exit => Err(Failure::new(exit, "")),
     }
-}
-
-fn shape(status: &Status, json: bool) -> Result<String, Failure> {
-    if !json {
-        return Ok(text(status, &Look::of_stdout()));
-    }
-    let text = serde_json::to_string_pretty(status);
-    text.map(|text| text + "\n").map_err(|error| Failure::new(Exit::Software, error))
 }

@@ -4,10 +4,13 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::places;
 use serde::Serialize;
 
-use super::confirm::{Unattended, confirm};
+use super::confirm::Unattended;
 use super::live::{Live, Waiting};
+use super::review::{self, Changing};
+use super::revise::Consent;
 use super::{Outcome, Target, output};
 use crate::api::types::{TicketChangeText, TicketRequest};
+use crate::model::cluster::command;
 use crate::model::edit;
 
 #[derive(Debug, clap::Args)]
@@ -96,7 +99,7 @@ struct Then {
     #[command(flatten)]
     waiting: Waiting,
     #[command(flatten)]
-    target: Target,
+    changing: Changing,
 }
 
 pub(super) fn run(arguments: Args) -> Outcome {
@@ -127,7 +130,11 @@ pub(super) fn run(arguments: Args) -> Outcome {
         }
         Command::Remove { ticket, then } => (ticket, Change::Remove, then),
     };
-    let live = Live::or_file(&then.target)?;
+    let live = then.changing.cluster_or_file()?;
+    let command =
+        command::Command::Ticket { ticket: ticket.clone(), change: change.clone().into() };
+    let is_confirmed = matches!(change, Change::Grant | Change::Revoke);
+    review::commands(&live, [command], Consent { outages: is_confirmed, ..Consent::ROUTINE })?;
     let request = TicketRequest { ticket, change };
     let answer = live.change_ticket(&request)?;
     let done = answer.events.first().map_or_else(
@@ -135,16 +142,13 @@ pub(super) fn run(arguments: Args) -> Outcome {
         |event| event.text.clone(),
     );
     output::print(&(done + "\n"))?;
-    if then.waiting.wait {
-        live.settle(answer.index, &then.waiting.patience, false)?;
-    }
-    Ok(())
+    then.waiting.follow(&live, Some(answer.index), None)
 }
 
 /// A change of a file endangers nothing.
 fn confirm_on_cluster(danger: &str, force: bool, then: &Then) -> Outcome {
-    let is_file = Live::or_file(&then.target)?.is_file();
-    confirm(danger, force || is_file, Unattended::NeedsForce)
+    let live = then.changing.cluster_or_file()?;
+    live.confirm(danger, force || live.is_file(), Unattended::NeedsForce)
 }
 
 /// A ticket, as printed by `ticket list --json`.

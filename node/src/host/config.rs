@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use lockstep_engine::value::duration_ms;
 use serde::{Deserialize, Serialize};
 
 use crate::base::bounded;
@@ -137,7 +138,7 @@ pub enum ConfigError {
     #[error("cannot read the configuration file {path}: {error}", path = path.display())]
     Read { path: PathBuf, error: std::io::Error },
     /// Invalid TOML, or an unknown field; the text shows the place.
-    #[error("error in the configuration file {path}:\n{error}", path = path.display())]
+    #[error("error in the configuration file {path}:\n{error}{}", remedy(error), path = path.display())]
     Syntax { path: PathBuf, error: Box<toml::de::Error> },
     /// A value is not valid.
     #[error("error in the configuration file {path}: {problem}", path = path.display())]
@@ -146,6 +147,40 @@ pub enum ConfigError {
         /// The error and its remedy.
         problem: String,
     },
+}
+
+/// What to write instead. The parser's errors have no kinds, only a message.
+fn remedy(error: &toml::de::Error) -> String {
+    const TOP_KEYS: [&str; 13] = [
+        "cluster",
+        "node",
+        "data_dir",
+        "api",
+        "metrics",
+        "page",
+        "page_certificate",
+        "page_key",
+        "executor",
+        "witness",
+        "first_cib",
+        "watchdog",
+        "listen",
+    ];
+    let message = error.message();
+    let misplaced =
+        TOP_KEYS.iter().find(|key| message.starts_with(&format!("unknown field `{key}`")));
+    let duration_ms =
+        message.split('"').nth(1).and_then(|text| text.parse().ok().or_else(|| duration_ms(text)));
+    match (misplaced, duration_ms) {
+        (Some(key), _) => format!("`{key}` has to be above the first section."),
+        (_, Some(ms)) if message.ends_with("expected u64") => {
+            format!("Write milliseconds, without quotes: {ms}")
+        }
+        _ if message.contains("socket address") => {
+            "Write an IP address and a port: \"10.77.0.1:4748\"".to_owned()
+        }
+        _ => String::new(),
+    }
 }
 
 impl ConfigError {

@@ -39,6 +39,7 @@ mod directory;
 pub mod journal;
 mod keeper;
 mod relay;
+mod rollout;
 pub mod shell;
 mod stall;
 mod symptoms;

@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 use lockstep_engine::parse::Document;
 use serde::{Deserialize, Serialize};
 
+use crate::model::cluster::command::RolloutJob;
+use crate::model::cluster::rollout::{Rollout, Stage};
 use crate::model::cluster::{base_name, held, view};
 use crate::model::orders::{AgentName, Operation};
 
@@ -22,6 +24,7 @@ pub const REPORT: &str = "lockstep-checked";
 pub(crate) const WATCH_PATH: &str = "/v1/checks/watch";
 pub(crate) const LIST_PATH: &str = "/v1/checks/list";
 pub(crate) const REPORT_PATH: &str = "/v1/checks/report";
+pub(crate) const ROLLOUT_PATH: &str = "/v1/checks/rollout";
 
 /// Less free space than this in a data folder is a warning, in bytes.
 pub(crate) const LITTLE_SPACE: u64 = 100 << 20;
@@ -35,6 +38,29 @@ pub(crate) struct Demand {
     pub(crate) request: Option<String>,
     /// Whether the cluster has a report of this node.
     pub(crate) has_report: bool,
+    /// Its part in a rolling restart, while it has one.
+    #[serde(default)]
+    pub(crate) chore: Option<Chore>,
+}
+
+/// What a rolling restart wants of an executor.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Chore {
+    pub(crate) version: u64,
+    pub(crate) job: RolloutJob,
+    pub(crate) stage: Stage,
+}
+
+impl Chore {
+    pub(crate) fn of(rollout: &Rollout, node: &str) -> Option<Self> {
+        let turn =
+            rollout.turn.as_ref().filter(|turn| turn.node == node && rollout.is_under_way())?;
+        matches!(turn.stage, Stage::Preparing | Stage::Restarting { .. }).then(|| Self {
+            version: rollout.version,
+            job: rollout.job.clone(),
+            stage: turn.stage.clone(),
+        })
+    }
 }
 
 /// The checks of one node.

@@ -8,6 +8,7 @@ pub mod action;
 mod additions;
 pub mod agreement;
 mod arrivals;
+pub mod changelog;
 pub mod command;
 mod configuration;
 pub(crate) mod duplicates;
@@ -29,6 +30,7 @@ mod remains;
 pub mod remote;
 pub mod removal;
 mod results;
+pub(crate) mod rollout;
 pub(crate) mod sandbox;
 pub mod self_fencing;
 mod shared_disks;
@@ -369,7 +371,11 @@ impl Cluster {
         // Time never goes back, even if the clocks of two leaders differ.
         self.clock = self.clock.max(entry.at);
         let mut happened = Vec::new();
+        let original = self.original_for(&entry.command);
         let outcome = self.carry_out(entry.command, &mut happened);
+        if let Some(original) = original.filter(|_| outcome.is_ok()) {
+            self.record_change(original);
+        }
         self.complete_removals(&mut happened);
         self.note_watchdogs();
         let event = |what| Event { index, at: self.clock, what };
@@ -388,6 +394,7 @@ impl Cluster {
             }
             Command::ReplaceConfig { expected, cib } => self.replace_config(expected, &cib, news),
             Command::PatchConfig { expected, patch } => self.patch_config(expected, &patch, news),
+            Command::Rollout { version, step } => self.step_rollout(version, step, news),
             Command::Preset => self.preset(),
             Command::Disable { resource } => self.disable(&resource, news),
             Command::NodeUp { node, .. } if self.is_removed(&node) => Err(Refusal::Superseded),
@@ -448,6 +455,7 @@ impl Cluster {
                 Ok(())
             }
             Command::Sign { index, user, node } => {
+                self.additions.changelog.sign(index, &user, &node);
                 news.push(What::Signed { index, user, node });
                 Ok(())
             }

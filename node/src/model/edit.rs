@@ -7,6 +7,7 @@
 pub mod constrain;
 pub mod create;
 pub(crate) mod defaults;
+pub mod difference;
 pub mod group;
 pub(crate) mod id;
 pub mod keep;

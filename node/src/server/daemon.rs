@@ -8,6 +8,7 @@ pub(crate) mod identity;
 mod leave;
 mod listener;
 mod network;
+mod page;
 mod planning;
 pub(crate) mod presets;
 mod settings;
@@ -49,7 +50,7 @@ use crate::server::driver::links::Links;
 use crate::server::driver::membership::addresses;
 use crate::server::driver::withdrawal::Forwarded;
 use crate::server::driver::{core, proposer};
-use crate::server::http::{self, Login};
+use crate::server::http::{self};
 use crate::server::report::{self, wire::REPORTS};
 
 pub use identity::{IdentityError, claim_new};
@@ -400,17 +401,12 @@ impl Running {
         tasks.spawn(listener::serve(sockets.nodes, about));
         tasks.spawn(admissions.clone().serve(sockets.admissions));
         let (asked, changed) = (core.clone(), membership.clone());
-        let page = sockets.page.and_then(|listener| {
-            let login = Login::new(config.clone(), listener.local_addr().ok()?);
-            Some((listener, login))
-        });
+        let page = page::opened(sockets.page, config.clone(), admissions.path.clone());
         // The first client already finds the defaults of a new cluster.
         let presets = presets::apply(config.data_dir.clone(), core.clone());
-        match page {
-            Some(page) => tasks
-                .spawn(presets.then(|()| http::serve_with_page(sockets.api, page, asked, changed))),
-            None => tasks.spawn(presets.then(|()| http::serve(sockets.api, asked, changed))),
-        };
+        tasks.spawn(
+            presets.then(|()| http::serve_with_later_page(sockets.api, page, asked, changed)),
+        );
         if let Some(listener) = sockets.metrics {
             let (core, membership) = (core.clone(), membership.clone());
             tasks.spawn(http::serve_metrics(listener, core, membership));
@@ -425,6 +421,7 @@ impl Running {
             let keep = copies::keep(core.clone(), membership.clone(), cluster, is_described, file);
             tasks.spawn(start_up.done().then(|()| keep));
             tasks.spawn(core.clone().keep_drilling());
+            tasks.spawn(core.clone().drive_rollouts());
         }
         let path = admissions.path.clone();
         tasks.spawn(network::follow(config.clone(), path, sockets.entrance, core.clone()));

@@ -27,6 +27,7 @@ mod pair;
 mod power;
 pub(crate) mod proposer;
 mod report;
+mod rollout;
 mod silence;
 mod snapshots;
 mod status;

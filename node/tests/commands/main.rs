@@ -1,6 +1,7 @@
 //! Runs the program as operators and agents do: on files, and against clusters of real processes.
 
 mod bad_input;
+mod changes;
 mod check;
 mod config;
 mod controllers;

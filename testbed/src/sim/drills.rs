@@ -36,7 +36,7 @@ impl Outcome {
 }
 
 /// A random cluster that has settled, and whose plans do not depend on the date.
-fn settled(seed: u64, random: &mut Random) -> World {
+pub(super) fn settled(seed: u64, random: &mut Random) -> World {
     let halves = seed % 5 == 3;
     let setup = Setup { size: if halves { Size::Halves } else { Size::Odd }, ..Setup::default() };
     let calm =

@@ -37,3 +37,13 @@ has_two_replicas() {
     local machine query="select count(*) = 2 and bool_or(sync_state <> 'async') from pg_stat_replication where state = 'streaming'"
     machine=$(primary) && [ "$(sql "$machine" "$query")" = t ]
 }
+
+# add_site AGENT, add_database: as the guides set them up.
+add_site() {
+    quietly on n1 lockstep resource create address ocf:heartbeat:IPaddr2 ip=10.77.0.100 cidr_netmask=24 --group web
+    quietly on n1 lockstep resource create server "$1" --group web --wait
+}
+add_database() {
+    type_section docs/operate/databases.md "Set up replication"
+    type_section docs/operate/databases.md "Hand it to the cluster"
+}

@@ -44,12 +44,15 @@ install_there() {
     rm "$LOCKSTEP_DEBIAN/usr/sbin/policy-rc.d"
 }
 
-# own_groups: this script's control groups, in the hierarchies in which systemd tracks processes.
+# own_groups: this script's control groups, in the hierarchies in which systemd tracks processes, and in that for memory.
 own_groups() {
+    local hierarchy
     findmnt --noheadings --first-only --output TARGET --types cgroup2 |
         sed "s|$|$(sed -n 's/^0:://p' /proc/self/cgroup)|" || true
-    findmnt --noheadings --first-only --output TARGET --types cgroup --options name=systemd |
-        sed "s|$|$(sed -n 's/.*:name=systemd://p' /proc/self/cgroup)|" || true
+    for hierarchy in name=systemd memory; do
+        findmnt --noheadings --first-only --output TARGET --types cgroup --options "rw,$hierarchy" |
+            sed "s|$|$(sed -n "s/.*:$hierarchy://p" /proc/self/cgroup)|" || true
+    done
 }
 
 # apart COMMAND...: has machines, mounts, control groups and the network end with this command.

@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2034
 # Lockstep as its guides set it up, with the timers for virtual machines.
 units=(lockstep)
 
@@ -7,15 +7,11 @@ set_up() {
         echo LOCKSTEP_LOG=info,lockstep_node::host=debug >"$work/$machine/root/etc/default/lockstep"
     done
     found_shop --platform hypervisor
-    if [ "$service" = db ]; then
-        type_section docs/operate/databases.md "Set up replication"
-        type_section docs/operate/databases.md "Hand it to the cluster"
-        return
-    fi
-    local agent=systemd:nginx
-    [ "$service" = unit ] || agent=ocf:heartbeat:nginx
-    quietly on n1 lockstep resource create address ocf:heartbeat:IPaddr2 ip=10.77.0.100 cidr_netmask=24 --group web
-    quietly on n1 lockstep resource create server $agent --group web --wait
+    case $service in
+    db) add_database ;;
+    unit) add_site systemd:nginx ;;
+    agent) add_site ocf:heartbeat:nginx ;;
+    esac
 }
 
 is_ready() {

@@ -66,3 +66,22 @@ impl Document {
             && (now.start as usize) < self.source.text.len()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::super::Limits;
+    use super::*;
+
+    #[test]
+    fn the_id_of_a_removed_element_is_gone_however_much_is_edited() {
+        let mut cib = Document::parse(b"<cib/>", &Limits::default()).unwrap();
+        for round in 0..200 {
+            let e = cib.append(cib.root(), "node");
+            cib.set_attr(e, "id", "n1");
+            assert!(cib.has_id("n1"));
+            cib.remove(e);
+            cib.set_attr(cib.root(), "note", &"x".repeat(10_000 + round));
+            assert!(!cib.has_id("n1"));
+        }
+    }
+}

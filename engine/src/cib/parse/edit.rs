@@ -336,9 +336,11 @@ impl Document {
         let base = self.source.text.len();
         let mut packed = String::with_capacity(self.edits.len() - self.stale_edits);
         let live: Vec<ElementId> = self.subtree_nodes(self.root()).collect();
+        let mut is_live = vec![false; self.attributes.len()];
         for e in live {
             let element = &self.elements[e.index()];
             let first = element.first_attribute as usize;
+            is_live[first..first + element.attributes as usize].fill(true);
             for attribute in &mut self.attributes[first..first + element.attributes as usize] {
                 let Some(start) = (attribute.start as usize).checked_sub(base) else {
                     continue;
@@ -346,6 +348,12 @@ impl Document {
                 let value = &self.edits[start..start + attribute.len as usize];
                 attribute.start = (base + packed.len()) as u32;
                 packed.push_str(value);
+            }
+        }
+        // Removed attributes stay in the table, and must not point beyond the new text.
+        for (attribute, is_live) in self.attributes.iter_mut().zip(is_live) {
+            if !is_live && attribute.start as usize >= base {
+                (attribute.start, attribute.len) = (0, 0);
             }
         }
         self.edits = packed;

@@ -1,12 +1,21 @@
 //! Explains the state of a node.
 
 use super::{Explainer, NoFencing, NodeExplanation, NodeFact, ResourceFact, Why};
+use crate::base::id::ActionId;
 use crate::base::id::NodeId;
 use crate::plan::config::{HealthStrategy, NoQuorumPolicy, NodeKind, OnFail};
 use crate::plan::draft::fencing;
 use crate::plan::state;
 use crate::plan::state::topology;
 use crate::plan::task::Task;
+use std::collections::BTreeMap;
+
+/// The resources that are placed on each node, and the actions that take it down.
+#[derive(Debug, Default)]
+pub(super) struct ByNode {
+    placed: BTreeMap<String, Vec<super::Placed>>,
+    actions: BTreeMap<NodeId, Vec<ActionId>>,
+}
 
 impl Explainer<'_> {
     /// Explains a node.
@@ -26,13 +35,7 @@ impl Explainer<'_> {
             facts.extend(obstacle.map(|why| Why::Node(NodeFact::CannotFence { why })));
         }
         let running = self.state().node_states[node].running.iter();
-        let top = self.state().top.iter();
-        let placed = top.flat_map(|&id| self.placed(id));
-        let about = |task: &Task| matches!(task, Task::Fence | Task::Shutdown);
-        let actions = self.draft().actions.enumerate();
-        let actions = actions.filter(|(_, action)| {
-            action.node == Some(node) && about(&action.task) && !action.optional
-        });
+        let ByNode { placed, actions } = self.by_node.get_or_init(|| self.sort_by_node());
         NodeExplanation {
             node: configured.name.clone(),
             kind: match configured.kind {
@@ -43,9 +46,23 @@ impl Explainer<'_> {
             usable,
             facts,
             running: running.map(|&id| self.name(id)).collect(),
-            placed: placed.filter(|placed| placed.node == configured.name).collect(),
-            actions: actions.map(|(id, _)| self.action(id)).collect(),
+            placed: placed.get(&configured.name).cloned().unwrap_or_default(),
+            actions: actions.get(&node).into_iter().flatten().map(|id| self.action(*id)).collect(),
         }
+    }
+
+    fn sort_by_node(&self) -> ByNode {
+        let mut sorted = ByNode::default();
+        for placed in self.state().top.iter().flat_map(|&id| self.placed(id)) {
+            sorted.placed.entry(placed.node.clone()).or_default().push(placed);
+        }
+        for (id, action) in self.draft().actions.enumerate().filter(|(_, action)| !action.optional)
+        {
+            if let (Task::Fence | Task::Shutdown, Some(node)) = (&action.task, action.node) {
+                sorted.actions.entry(node).or_default().push(id);
+            }
+        }
+        sorted
     }
 
     /// Why a node can run no resources; empty if it can.

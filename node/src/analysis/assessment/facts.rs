@@ -7,7 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::types::ControllerLinks;
 use crate::base::moment::Moment;
+use crate::base::text::counted;
 use crate::model::checks::LITTLE_SPACE;
+use crate::model::cluster::rollout::Rollout;
 use crate::model::controller::{Controller, Repeated};
 
 /// What a controller knows about itself, and what it does as the leader. Controllers send it to each other as JSON.
@@ -47,6 +49,10 @@ impl OwnFacts {
             unconnected: controller.unconnected_nodes(now),
             held: waiting.map(|(order, why)| (order.to_string(), why.to_string())).collect(),
             repeated: controller.repeated(),
+            remarks: Vec::from_iter(
+                Remark::of_rollout(controller.cluster().rollout())
+                    .filter(|_| controller.is_in_charge()),
+            ),
             ..Self::default()
         }
     }
@@ -106,6 +112,25 @@ impl Remark {
     ) -> Self {
         let (headline, reason, advice) = (headline.into(), reason.into(), advice.into());
         Self { weight: Weight::Warning, headline, reason, advice, command: None }
+    }
+
+    fn of_rollout(rollout: &Rollout) -> Option<Self> {
+        let node = rollout.turn.iter().map(|turn| &turn.node).chain(&rollout.waiting).next()?;
+        let remark = match &rollout.stopped {
+            Some(why) => Self::warning(
+                format!("The rolling restart has stopped at {node}"),
+                why,
+                "fix the cause and repeat its command, or:",
+            ),
+            None => {
+                let progress = format!("{} done", counted(rollout.done.len(), "machine"));
+                Self {
+                    weight: Weight::Notice,
+                    ..Self::warning("A rolling restart is under way", progress, "to give it up:")
+                }
+            }
+        };
+        Some(remark.with_command("lockstep cluster restart --cancel"))
     }
 
     pub(crate) fn with_command(self, command: impl Into<String>) -> Self {

@@ -6,6 +6,7 @@ mod verdict;
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::config::{Evaluation, OperationContext, operation, operation_meta};
+use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Input, plan};
 
@@ -15,7 +16,7 @@ use super::timeline::Timeline;
 use super::{
     AgentFailure, Baseline, DrillError, Fault, Scenario, TimedFault, duration_text, quorum,
 };
-use crate::api::types::{Drill, DrillStep, OutagePhase};
+use crate::api::types::{Drill, DrillStep, OutagePhase, parts_of};
 use crate::model::cluster::sandbox::Sandbox;
 use crate::model::cluster::view::Role;
 use crate::model::cluster::{attributes, base_name};
@@ -43,6 +44,14 @@ pub(super) struct Play<'b> {
     assumptions: BTreeSet<String>,
 }
 
+/// The services of a cluster that has settled.
+pub(super) struct Aftermath {
+    pub(super) services: Services,
+    /// The nodes on which each service was stopped on the way.
+    pub(super) stopped: BTreeMap<String, BTreeSet<String>>,
+    pub(super) assumptions: BTreeSet<String>,
+}
+
 impl<'b> Play<'b> {
     pub(super) fn new(baseline: &'b Baseline) -> Self {
         Self {
@@ -64,6 +73,31 @@ impl<'b> Play<'b> {
     pub(super) fn into_settled(mut self) -> Result<Sandbox, DrillError> {
         self.settle()?;
         Ok(self.sandbox)
+    }
+
+    /// Lets the cluster settle, and then gives it another configuration.
+    pub(super) fn then_configure(mut self, cib: &Document) -> Result<Self, DrillError> {
+        self.settle()?;
+        self.sandbox.configure(cib);
+        Ok(self)
+    }
+
+    /// Lets the cluster settle, after the loss of a machine if one is given.
+    pub(super) fn into_aftermath(mut self, lost: Option<&str>) -> Result<Aftermath, DrillError> {
+        if let Some(node) = lost {
+            self.strike(&Fault::MachineDies { node: node.to_owned() });
+            self.check_quorum();
+        }
+        self.settle()?;
+        let mut stopped: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        for DrillStep { key, node, .. } in self.steps {
+            if let Some((resource, "stop", _)) = parts_of(&key)
+                && let Some(service) = self.services.find(resource)
+            {
+                stopped.entry(service.name.clone()).or_default().insert(node);
+            }
+        }
+        Ok(Aftermath { services: self.services, stopped, assumptions: self.assumptions })
     }
 
     /// Faults with the same time strike together. Later ones wait until the cluster has settled.

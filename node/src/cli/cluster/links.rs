@@ -66,15 +66,16 @@ pub(super) fn run(Args { add, remove, file }: &Args) -> Outcome {
 }
 
 /// What `lockstep status` says about the network.
-pub(in crate::cli) async fn summary(client: &Client) -> String {
+pub(in crate::cli) async fn summary(client: &Client, verbose: bool) -> String {
     // An older controller does not know this request.
     let Ok(answer) = client.links().await else { return String::new() };
     let lost_ms = answer.silence_ms.saturating_add(answer.node_lost_ms);
-    let mut text = format!(
+    let timer = format!(
         "A silent machine counts as lost after {}.{} s\n",
         lost_ms / 1000,
         lost_ms % 1000 / 100
     );
+    let mut text = if verbose { timer } else { String::new() };
     if answer.controllers.iter().any(|controller| controller.links.len() > 1) {
         text += &format!("\n{}", table(&answer.controllers, &ConfigFile::default().config));
     }

@@ -4,6 +4,9 @@ use std::fmt::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use super::super::live::Live;
+use super::super::review::{self, Review};
+use super::super::revise::Consent;
 use super::super::{ConfigFile, Failure, Outcome, Target, output, runtime};
 use super::machine::is_node;
 use crate::api::client::{Client, ClientError};
@@ -138,12 +141,21 @@ pub(super) fn take_over(arguments: &TakeOver) -> Outcome {
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example: lockstep cluster leave")]
 pub(super) struct Leave {
+    /// Only say what would happen
+    #[arg(long)]
+    dry_run: bool,
     #[command(flatten)]
     file: ConfigFile,
 }
 
 pub(super) fn leave(arguments: &Leave) -> Outcome {
-    let leaving = Leaving::begin(&arguments.file.read()?)?;
+    let config = arguments.file.read()?;
+    if arguments.dry_run {
+        let live =
+            Live::new(&Target { api: config.api })?.reviewing(Review::DryRun { json: false });
+        return review::departure(&live, &config.node, false, Consent::ROUTINE);
+    }
+    let leaving = Leaving::begin(&config)?;
     output::print("leaving: what runs here is moved to other nodes\n")?;
     let id = leaving.finish()?;
     output::print(&format!("controller {id} is not a member any more\n"))

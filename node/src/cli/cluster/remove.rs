@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
-use super::super::confirm::{Unattended, confirm};
+use super::super::confirm::Unattended;
 use super::super::live::Live;
-use super::super::{Failure, Outcome, Target, output};
+use super::super::review::{self, Changing};
+use super::super::revise::Consent;
+use super::super::{Failure, Outcome, output};
 use crate::api::types::behalf::encoded;
 use crate::api::types::{MembersAnswer, RemovalAnswer, StaysText};
 use crate::base::exit::Exit;
@@ -27,11 +29,11 @@ pub(super) struct Args {
     #[arg(long)]
     force: bool,
     #[command(flatten)]
-    target: Target,
+    changing: Changing,
 }
 
-pub(super) fn run(Args { who, force, target }: &Args) -> Outcome {
-    let live = Live::unless_file(target)?;
+pub(super) fn run(Args { who, force, changing }: &Args) -> Outcome {
+    let live = changing.cluster()?;
     let MembersAnswer { members, .. } = live.members()?;
     let who = &live.node_name(who)?;
     let member = members.iter().find(|member| member.node == *who || member.id.to_string() == *who);
@@ -52,7 +54,10 @@ pub(super) fn run(Args { who, force, target }: &Args) -> Outcome {
         }
     };
     if let Some(danger) = danger {
-        confirm(&danger, *force, Unattended::NeedsForce)?;
+        live.confirm(&danger, *force, Unattended::NeedsForce)?;
+    }
+    if live.is_dry_run() {
+        return review::departure(&live, node, false, Consent::ROUTINE);
     }
     let answer: RemovalAnswer = live.post(&format!("/v1/members/remove?who={}", encoded(who)))?;
     if let Some(id) = answer.controller {

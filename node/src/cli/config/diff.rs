@@ -1,23 +1,53 @@
-//! `lockstep config diff` and `patch`: XML differences in Pacemaker's format.
+//! `lockstep config diff` and `patch`: differences in words, and in Pacemaker's XML format.
 
-use std::path::Path;
+use std::io::IsTerminal;
+use std::path::{Path, PathBuf};
 
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::patch::{self, COUNTERS};
 use lockstep_engine::places;
 
 use super::super::cib_file::only_cib;
-use super::super::live::Live;
+use super::super::live::{Live, parse_cib};
 use super::super::revise::{self, revise};
 use super::super::{Failure, Outcome, Target, output};
-use super::{Insist, read};
+use super::versions::reverted;
+use super::{Then, is_epoch, read};
+use crate::analysis::changes;
 use crate::base::exit::Exit;
 use crate::model::cluster::status;
 
-pub(super) fn diff(old: &Path, new: Option<&Path>, status: bool, target: &Target) -> Outcome {
-    let cib = |file| only_cib(document(file)?, file);
+#[derive(Debug, clap::Args)]
+pub(super) struct Args {
+    /// File with a CIB, - for standard input, or a version from `config history`
+    old: PathBuf,
+    /// Another one; without it, OLD is compared with the running cluster
+    new: Option<PathBuf>,
+    /// Also compare the status, which only the cluster can change
+    #[arg(long)]
+    status: bool,
+    /// Print XML, also on a terminal
+    #[arg(long)]
+    xml: bool,
+    /// Print words, also into a pipe
+    #[arg(long, conflicts_with_all = ["xml", "status"])]
+    words: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+fn as_version(argument: &Path) -> Option<&str> {
+    argument.to_str().filter(|text| is_epoch(text) && !argument.exists())
+}
+
+pub(super) fn diff(Args { old, new, status, xml, words, target }: &Args) -> Outcome {
+    let cib = |file| match as_version(file) {
+        Some(version) => parse_cib(&reverted(&Live::new(target)?, Some(version))?.cib),
+        None => only_cib(document(file)?, file),
+    };
     let (mut old, mut new) = match new {
         Some(new) => (cib(old)?, cib(new)?),
+        None if as_version(old).is_some() => (cib(old)?, Live::new(target)?.cib()?),
         None => (Live::new(target)?.cib()?, cib(old)?),
     };
     if !status {
@@ -29,13 +59,20 @@ pub(super) fn diff(old: &Path, new: Option<&Path>, status: bool, target: &Target
     match patch::make(&old, &new) {
         None => Ok(()),
         Some(diff) => {
-            output::print(&diff.to_xml())?;
+            let in_words = *words || std::io::stdout().is_terminal() && !xml && !status;
+            output::print(
+                &match in_words.then(|| changes::between(&old, &new).sentences).as_deref() {
+                    None => diff.to_xml(),
+                    Some([]) => "only their versions and other bookkeeping differ\n".to_owned(),
+                    Some(sentences) => sentences.join("\n") + "\n",
+                },
+            )?;
             Err(Failure::new(Exit::Error, ""))
         }
     }
 }
 
-pub(super) fn patch(file: &Path, any_version: bool, insist: Insist, target: &Target) -> Outcome {
+pub(super) fn patch(file: &Path, any_version: bool, then: &Then) -> Outcome {
     let diff = document(file)?;
     let of_status = patch::paths(&diff).filter(|path| path.starts_with("/cib/status"));
     let count = of_status.count();
@@ -45,8 +82,8 @@ pub(super) fn patch(file: &Path, any_version: bool, insist: Insist, target: &Tar
             file.display()
         );
     }
-    let live = Live::or_file(target)?.insisting(insist.force);
-    let changed = revise(&live, insist.into(), |cib| {
+    let live = then.changing.cluster_or_file()?.insisting(then.force);
+    let changed = revise(&live, then.consent(), |cib| {
         if !any_version {
             check_version(cib, &diff, file)?;
         }
@@ -60,9 +97,7 @@ pub(super) fn patch(file: &Path, any_version: bool, insist: Insist, target: &Tar
     revise::tell(&changed.notes);
     match changed.index {
         Some(_) if live.is_file() => Ok(()),
-        Some(_) => {
-            output::print(&format!("configuration {} is in force\n", live.brief_status()?.epoch))
-        }
+        Some(index) => then.finish(&live, &live.brief_status()?.epoch, index),
         None => output::print("the configuration already has these changes\n"),
     }
 }

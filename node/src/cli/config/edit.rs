@@ -8,19 +8,19 @@ use lockstep_engine::Severity;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
 
-use super::super::drill::guard;
 use super::super::live::{Live, epoch};
-use super::super::revise;
-use super::super::{Failure, Outcome, Target, output};
-use super::{Insist, not_admitted};
+use super::super::review;
+use super::super::revise::{self, Consent};
+use super::super::{Failure, Outcome, output};
+use super::{Then, not_admitted};
 use crate::api::client::ClientError;
 use crate::api::types::NoteText;
 use crate::base::exit::Exit;
 use crate::base::private;
 use crate::model::policy;
 
-pub(super) fn run(insist: Insist, target: &Target) -> Outcome {
-    let live = Live::unless_file(target)?.insisting(insist.force);
+pub(super) fn run(then: &Then) -> Outcome {
+    let live = then.cluster()?;
     let mut cib = live.cib()?;
     let expected = epoch(&cib);
     // The status is what the cluster observes: editing it makes no sense.
@@ -36,14 +36,14 @@ pub(super) fn run(insist: Insist, target: &Target) -> Outcome {
         if text == before.as_bytes() {
             return output::print("no changes\n");
         }
-        let refused = match review(&live, &before, &text, insist) {
+        let refused = match review(&live, &before, &text, then.consent()) {
+            Err(ended @ Failure { exit: Exit::Ok, .. }) => return Err(keep(folder, ended)),
             Err(refused) => refused,
             Ok(None) => return output::print("no changes\n"),
             Ok(Some(caused)) => match live.replace(Some(&expected), text) {
                 Ok(answer) => {
                     revise::tell(&caused);
-                    let text = format!("configuration {} is in force\n", answer.epoch);
-                    return output::print(&text);
+                    return then.finish(&live, &answer.epoch, answer.index);
                 }
                 Err(error @ ClientError::Refused { .. }) => error.into(),
                 Err(error) => return Err(keep(folder, error.into())),
@@ -60,7 +60,7 @@ fn review(
     live: &Live,
     before: &str,
     text: &[u8],
-    insist: Insist,
+    consent: Consent,
 ) -> Result<Option<Vec<NoteText>>, Failure> {
     policy::admit(text, Live::now())
         .map_err(|error| not_admitted("the edited configuration", &error))?;
@@ -73,8 +73,8 @@ fn review(
     if let (Ok(before), Ok(after)) = (parsed(before), parsed(&after)) {
         caused.extend(revise::unread_parameters(&before, &after, Severity::Error));
     }
-    revise::check(&caused, insist.into())?;
-    guard::configuration(live, &live.cib()?, text, insist.into())?;
+    revise::check(&caused, consent)?;
+    review::configuration(live, &live.cib()?, text, consent)?;
     Ok(Some(caused.into_iter().map(NoteText::from).collect()))
 }
 
@@ -118,5 +118,5 @@ fn asks_again(refused: &Failure) -> bool {
 fn keep(folder: tempfile::TempDir, failure: Failure) -> Failure {
     let path = folder.keep().join("cib.xml");
     let message = format!("{}\nYour changes are in {}", failure.message, path.display());
-    Failure::new(failure.exit, message)
+    Failure::new(failure.exit, message.trim_start())
 }

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use crate::api::types::{EventText, parts_of};
+use crate::cli::live::participle;
 use crate::cli::local_cluster::LocalCluster;
 
 /// Exit codes by which a check says that a resource is active, by the OCF standard.
@@ -125,16 +126,9 @@ impl Printer {
         if event.expected != Some(true) {
             return Line::Own(event.text.clone());
         }
-        let word = match task {
-            "start" => "started",
-            "stop" => "stopped",
-            "promote" => "promoted",
-            "demote" => "demoted",
-            "migrate_from" => "migrated",
-            // Recurring checks and notifications.
-            _ => return Line::None,
-        };
-        Line::Shared(What::Done(word), format!("{resource} on {node}"))
+        participle(task).map_or(Line::None, |word| {
+            Line::Shared(What::Done(word), format!("{resource} on {node}"))
+        })
     }
 
     fn computed(&mut self, event: &EventText, controllers: usize) -> Line {

@@ -9,7 +9,8 @@ use crate::api::client::Client;
 use crate::api::types::{AppliedAnswer, AttributeRequest, CleanupRequest, TicketRequest};
 use crate::base::exit::Exit;
 use crate::cli::cib_file::{CibFile, Instead, needs_cluster};
-use crate::cli::{Failure, Target};
+use crate::cli::revise::Consent;
+use crate::cli::{Failure, Target, review};
 use crate::model::cluster::command::Command;
 use crate::model::cluster::event::Event;
 use crate::model::cluster::{Refusal, sandbox};
@@ -47,8 +48,20 @@ impl Live {
         let Some(file) = &self.file else {
             return self.send(|client| client.set_attribute(request));
         };
-        let AttributeRequest { node, name, value, lifetime } = request.clone();
-        carry_out(file, Command::SetAttribute { node, name, value, lifetime: lifetime.into() })
+        carry_out(file, setting(request))
+    }
+
+    /// Reviews changes of attributes together, and makes them. Returns the index of the last one that had an effect.
+    pub(in crate::cli) fn revise_attributes(
+        &self,
+        requests: &[AttributeRequest],
+        consent: Consent,
+    ) -> Result<Option<u64>, Failure> {
+        review::commands(self, requests.iter().map(setting), consent)?;
+        requests.iter().try_fold(None, |index, request| {
+            let answer = self.set_attribute(request)?;
+            Ok(if answer.events.is_empty() { index } else { Some(answer.index) })
+        })
     }
 
     pub(in crate::cli) fn clean_up(
@@ -73,6 +86,11 @@ impl Live {
     }
 }
 
+fn setting(request: &AttributeRequest) -> Command {
+    let AttributeRequest { node, name, value, lifetime } = request.clone();
+    Command::SetAttribute { node, name, value, lifetime: lifetime.into() }
+}
+
 pub(super) fn change<T>(
     file: &CibFile,
     edit: impl FnOnce(&mut Document) -> Result<T, Failure>,
@@ -88,19 +106,21 @@ pub(super) fn change<T>(
     })
 }
 
-fn carry_out(file: &CibFile, command: Command) -> Result<AppliedAnswer, Failure> {
-    let at = Live::now().seconds;
-    let refused = |refusal: Refusal| {
+impl From<Refusal> for Failure {
+    fn from(refusal: Refusal) -> Self {
         let exit = match refusal {
             Refusal::UnknownNode(_) | Refusal::UnknownResource(_) | Refusal::UnknownTicket(_) => {
                 Exit::NoSuch
             }
             _ => Exit::BadData,
         };
-        Failure::new(exit, refusal)
-    };
-    let news =
-        file.change(|cib| sandbox::carry_out(cib, command, at, Arc::new(Engine)).map_err(refused))?;
+        Self::new(exit, refusal)
+    }
+}
+
+fn carry_out(file: &CibFile, command: Command) -> Result<AppliedAnswer, Failure> {
+    let at = Live::now().seconds;
+    let news = file.change(|cib| Ok(sandbox::carry_out(cib, command, at, Arc::new(Engine))?))?;
     let events = news.into_iter().map(|what| (&Event { index: NO_INDEX, at, what }).into());
     Ok(AppliedAnswer { index: NO_INDEX, events: events.collect() })
 }

@@ -17,7 +17,7 @@ use crate::model::edit::option;
 /// The option by which both leave all services as they are.
 pub(super) const MAINTENANCE: &str = "maintenance-mode";
 /// Time for a system to come up and find what runs.
-const PATIENCE: Patience = Patience { timeout: 180 };
+const PATIENCE: Patience = Patience::seconds(180);
 const LOOK: Duration = Duration::from_millis(500);
 /// How attributes begin that say something about the system that set them.
 const OWN: [&str; 5] = ["#", "fail-count-", "last-failure-", "probe_complete", "shutdown"];

@@ -2,8 +2,8 @@
 
 use serde::Serialize;
 
-use super::super::drill::guard;
 use super::super::live::Live;
+use super::super::review::Changing;
 use super::super::revise::Force;
 use super::super::{Failure, Outcome, Target, output};
 use super::Lifetime;
@@ -55,7 +55,7 @@ enum Command {
         #[command(flatten)]
         force: Force,
         #[command(flatten)]
-        target: Target,
+        changing: Changing,
     },
     /// Delete an attribute
     #[command(after_help = "Example: lockstep node attribute delete n2 rack")]
@@ -68,7 +68,7 @@ enum Command {
         #[command(flatten)]
         force: Force,
         #[command(flatten)]
-        target: Target,
+        changing: Changing,
     },
 }
 
@@ -103,28 +103,27 @@ pub(in crate::cli) fn run(arguments: Args) -> Outcome {
                 )),
             }
         }
-        Command::Set { node, name, value, lifetime, force, target } => {
-            set(&target, &node, name, Some(value), lifetime, force)
+        Command::Set { node, name, value, lifetime, force, changing } => {
+            set(&changing, &node, name, Some(value), lifetime, force)
         }
-        Command::Delete { node, name, lifetime, force, target } => {
-            set(&target, &node, name, None, lifetime, force)
+        Command::Delete { node, name, lifetime, force, changing } => {
+            set(&changing, &node, name, None, lifetime, force)
         }
     }
 }
 
 fn set(
-    target: &Target,
+    changing: &Changing,
     node: &str,
     name: String,
     value: Option<String>,
     lifetime: Lifetime,
     force: Force,
 ) -> Outcome {
-    let live = Live::or_file(target)?;
+    let live = changing.cluster_or_file()?;
     let node = live.node_name(node)?;
-    guard::attribute(&live, &node, (&name, value.as_deref()), lifetime.into(), force)?;
     let request = AttributeRequest { node, name, value, lifetime: lifetime.into() };
-    live.set_attribute(&request).map(drop)
+    live.revise_attributes(&[request], force.into()).map(drop)
 }
 
 /// Transient attributes before permanent ones, because they take precedence.

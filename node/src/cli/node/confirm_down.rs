@@ -4,9 +4,13 @@ use super::Then;
 use crate::api::client::Client;
 use crate::api::types::{AppliedAnswer, ConfirmFencedRequest};
 use crate::base::clock::Clock;
-use crate::cli::confirm::{Unattended, confirm};
+use crate::base::exit::Exit;
+use crate::cli::confirm::Unattended;
 use crate::cli::live::{Live, POLL, is_current};
-use crate::cli::{Failure, Outcome, output};
+use crate::cli::resource::find_node;
+use crate::cli::revise::Consent;
+use crate::cli::{Failure, Outcome, output, review};
+use crate::model::cluster::status;
 
 /// Time that the cluster may need beyond its timers to notice a loss, in milliseconds.
 const MARGIN_MS: u64 = 2_000;
@@ -16,12 +20,22 @@ pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
         "if {node} is not down, its services will run twice, and their data may be destroyed: make \
          sure that it is off"
     );
-    confirm(&danger, force, Unattended::NeedsForce)?;
-    let live = Live::unless_file(&then.target)?;
+    let live = then.changing.cluster()?;
+    live.confirm(&danger, force, Unattended::NeedsForce)?;
     let node = live.node_name(node)?;
+    if live.is_dry_run() {
+        return review::edit(&live, Consent::ROUTINE, |cib| {
+            let id = status::node_id(cib, &find_node(cib, &node)?).unwrap_or_else(|| node.clone());
+            if status::members(cib).any(|member| member == node) {
+                return Err(Failure::new(Exit::NotSafe, format!("{node} is online")));
+            }
+            status::node_left(cib, &id, &node, true);
+            Ok(())
+        });
+    }
     let answer = send(&live, &node)?;
     output::print(&format!("node {node} now counts as down\n"))?;
-    super::wait(&live, Some(answer.index), then)
+    then.waiting.follow(&live, Some(answer.index), None)
 }
 
 /// Sends the confirmation. The cluster refuses it if the node is online, or if there is no quorum even with it.

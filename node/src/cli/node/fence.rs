@@ -10,9 +10,10 @@ use crate::api::types::{
 };
 use crate::base::clock::Clock;
 use crate::base::exit::Exit;
-use crate::cli::confirm::{Unattended, confirm};
+use crate::cli::confirm::Unattended;
 use crate::cli::live::{Live, POLL, Patience, is_current, is_settled, node_name, not_current};
-use crate::cli::{Failure, Outcome, output};
+use crate::cli::revise::Consent;
+use crate::cli::{Failure, Outcome, output, review};
 use crate::model::cluster::attributes::TERMINATE;
 use crate::model::edit::{is_true, option};
 
@@ -21,8 +22,9 @@ pub(in crate::cli) const TIMEOUT_S: u64 = 120;
 
 pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
     let danger = format!("{node} is switched off or restarted at once, whatever runs there");
-    confirm(&danger, force, Unattended::Proceeds)?;
-    let live = Live::unless_file(&then.target)?;
+    let live = then.changing.cluster()?;
+    review::departure(&live, &live.node_name(node)?, true, Consent::to_all(force))?;
+    live.confirm(&danger, force, Unattended::Proceeds)?;
     let patience = &then.waiting.patience;
     let fencing = Fencing::new(&live, node)?;
     let request = fencing.request(None, patience.timeout.min(TIMEOUT_S))?;
@@ -32,7 +34,7 @@ pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
     if then.waiting.wait {
         fencing.wait(request, patience.timeout)?;
     }
-    super::wait(&live, index, then)
+    then.waiting.follow(&live, index, None)
 }
 
 /// The fencing of one node.
@@ -103,7 +105,7 @@ impl<'l> Fencing<'l> {
     /// Waits for the result, until `timeout_s` after the beginning.
     pub(in crate::cli) fn wait(&self, request: Request, timeout_s: u64) -> Outcome {
         let left = self.clock.until_ms(timeout_s.saturating_mul(1000));
-        let patience = Patience { timeout: left.as_secs() };
+        let patience = Patience::seconds(left.as_secs());
         match request {
             Request::Unnecessary => Ok(()),
             Request::Command(index) => self.wait_for_command(index, &patience),

@@ -1,24 +1,30 @@
 //! `lockstep node ready`: ends a node's maintenance.
 
-use super::Then;
 use super::shutdown::{is_online, running_on};
+use super::{Switch, Then};
 use crate::api::types::LifetimeText;
 use crate::base::clock::Clock;
 use crate::base::exit::Exit;
 use crate::cli::live::{Live, POLL, node_name};
+use crate::cli::revise::Consent;
 use crate::cli::{Failure, Outcome};
 use crate::model::cluster::status;
 
 /// Time for a node to return after Lockstep was restarted there, in milliseconds.
 const BACK_MS: u64 = 60_000;
 
-pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
-    let live = Live::or_file(&then.target)?;
-    if !force && !live.is_file() {
-        until_back(&live, node)?;
+pub(super) fn run(nodes: &[String], force: bool, then: &Then) -> Outcome {
+    let live = then.changing.cluster_or_file()?;
+    if !force && !live.is_file() && !live.is_dry_run() {
+        nodes.iter().try_for_each(|node| until_back(&live, node))?;
     }
-    let changes = [("maintenance", None, LifetimeText::Forever)];
-    super::change(node, &changes, then, "is managed")
+    Switch {
+        name: "maintenance",
+        value: None,
+        lifetimes: &[LifetimeText::Forever],
+        means: "is managed",
+    }
+    .apply(nodes, Consent::ROUTINE, then)
 }
 
 /// The services of a node in maintenance continue when Lockstep stops there. If maintenance ended

@@ -8,6 +8,7 @@ use tokio::sync::watch;
 
 use super::super::{ConfigFile, Failure, Logging, Outcome};
 use crate::base::exit::Exit;
+use crate::cli::confirm::has_terminal;
 use crate::host::config::Config;
 use crate::host::founding::COROSYNC_CONF;
 use crate::host::founding::admission::Elsewhere;
@@ -34,6 +35,13 @@ pub(in crate::cli) struct Args {
 }
 
 pub(in crate::cli) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
+    if has_terminal() && std::env::args_os().count() == 2 {
+        let message = format!(
+            "`lockstep node list` shows the nodes.\nTo run a controller by hand: lockstep node --config {}",
+            ConfigFile::DEFAULT
+        );
+        return Err(Failure::new(Exit::Usage, message));
+    }
     arguments.logging.start()?;
     if arguments.exit_with_stdin {
         exit_with_stdin();

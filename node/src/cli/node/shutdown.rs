@@ -7,9 +7,10 @@ use crate::api::types::{AttributeRequest, LifetimeText, MembersAnswer, Status};
 use crate::base::clock::Clock;
 use crate::base::exit::Exit;
 use crate::base::process::Process;
-use crate::cli::confirm::{Unattended, confirm};
+use crate::cli::confirm::Unattended;
 use crate::cli::live::{Live, node_name};
-use crate::cli::{Failure, Outcome, output};
+use crate::cli::revise::Consent;
+use crate::cli::{Failure, Outcome, output, review};
 use crate::model::cluster::attributes::SHUTDOWN;
 
 /// Time for the controller to end after its node has left, in milliseconds.
@@ -18,7 +19,7 @@ const ENDS_WITHIN_MS: u64 = 30_000;
 const AGAIN: Duration = Duration::from_millis(50);
 
 pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
-    let live = Live::unless_file(&then.target)?;
+    let live = then.changing.cluster()?;
     let members = live.members()?;
     let before = live.current_status()?;
     let node = node_name(&before, node);
@@ -32,7 +33,7 @@ pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
             "without {node}, {left}, which is not a majority: services will stop everywhere"
         );
         // Scripts that shut down a whole cluster node by node are not asked.
-        confirm(&danger, force, Unattended::Proceeds)?;
+        live.confirm(&danger, force, Unattended::Proceeds)?;
     }
     let Some(known) = before.nodes.iter().find(|known| known.name == node) else {
         return Err(Failure::new(Exit::NoSuch, format!("there is no node '{node}'")));
@@ -40,6 +41,7 @@ pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
     if !known.online {
         return output::print(&format!("node {node} is already offline\n"));
     }
+    review::departure(&live, &node, false, Consent::to_all(force))?;
     let request = AttributeRequest {
         node: node.clone(),
         name: SHUTDOWN.to_owned(),
@@ -107,7 +109,7 @@ pub(super) fn is_online(status: &Status, node: &str) -> bool {
 }
 
 pub(super) fn running_on(status: &Status, node: &str) -> usize {
-    let runs = status.resources.iter().filter(|resource| super::runs_on(resource, node));
+    let runs = status.resources.iter().filter(|resource| resource.role_on(node).is_some());
     runs.count()
 }
 

@@ -118,7 +118,7 @@ pub(super) fn run(arguments: &CreateArgs) -> Outcome {
     let options = pairs(&arguments.options)?;
     check_options(&options, arguments.force.force)?;
     let metadata = (!arguments.unchecked).then(|| agent::checked(agent)).transpose()?;
-    let live = Live::or_file(&then.target)?;
+    let live = then.cluster_or_file()?;
     let metadata = metadata.as_ref();
     let new = New { id, agent, metadata, parameters: &parameters, options: &options, place };
     let mut outermost = String::new();
@@ -218,7 +218,7 @@ impl FenceArgs {
 pub(in crate::cli) fn fence(arguments: &FenceArgs) -> Outcome {
     let FenceArgs { id, shared, then, .. } = arguments;
     let agent = &arguments.agent()?;
-    let live = Live::or_file(&then.target)?;
+    let live = then.cluster_or_file()?;
     let cib = live.cib()?;
     let find = |node| super::find_node_or_member(&live, &cib, node);
     let nodes = match &arguments.nodes {
@@ -238,7 +238,7 @@ pub(in crate::cli) fn fence(arguments: &FenceArgs) -> Outcome {
     let changed = revise(&live, arguments.force.into(), |cib| {
         // A device for all nodes is also for those that join later.
         make_device(cib, &new, if arguments.nodes.is_some() { &nodes } else { &[] })?;
-        shared.prepare(&plugs(&parameters, &nodes))
+        if live.is_dry_run() { Ok(()) } else { shared.prepare(&plugs(&parameters, &nodes)) }
     })?;
     if !shared.disks.is_empty() && then.waiting.wait {
         wait_for_watchers(&live, then, &nodes).map_err(|failure| {

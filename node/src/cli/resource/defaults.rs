@@ -22,7 +22,7 @@ pub(super) struct Args {
 
 pub(super) fn run(arguments: &Args) -> Outcome {
     let Args { options, force, then } = arguments;
-    let live = Live::or_file(&then.target)?;
+    let live = then.cluster_or_file()?;
     if options.is_empty() {
         return list(&live, then.json);
     }

@@ -5,11 +5,11 @@
 
 use lockstep_engine::parse::{Document, ElementId};
 
-use super::super::confirm::{Unattended, confirm};
+use super::super::confirm::Unattended;
 use super::super::goal::Goal;
-use super::super::live::Live;
+use super::super::live::{Live, epoch};
 use super::super::revise::{Force, revise};
-use super::super::{Failure, Outcome};
+use super::super::{Failure, Outcome, config};
 use super::{Then, find, finish, is_managed, whereabouts};
 use crate::base::exit::Exit;
 use crate::model::edit::{self, meta};
@@ -25,23 +25,24 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(Args { id, force, then }: &Args) -> Outcome {
-    let live = Live::or_file(&then.target)?;
+    let live = then.cluster_or_file()?;
     let force = Force { force: *force };
     // Nothing runs in a file, whatever its status says.
     let runs = |cib: &Document, id| runs(cib, id).map(|runs| runs && !live.is_file());
-    if runs(&live.cib()?, id)? {
+    if runs(&live.cib()?, id)? && !live.is_dry_run() {
         let danger = format!(
             "{id} is running, and would be stopped first (`lockstep resource disable {id} --wait` only stops it)"
         );
-        confirm(&danger, force.force, Unattended::NeedsForce)?;
+        live.confirm(&danger, force.force, Unattended::NeedsForce)?;
     }
     // This includes a resource that is being started.
-    if runs(&live.cib_with_pending()?, id)? {
+    let version = epoch(&live.cib()?);
+    if runs(&live.cib_with_pending()?, id)? && !live.is_dry_run() {
         stop(&live, id, force, then)?;
     }
     let mut gone = Vec::new();
     let changed = revise(&live, force.into(), |cib| {
-        if runs(cib, id)? {
+        if runs(cib, id)? && !live.is_dry_run() {
             let message = format!("{id} has just been started: try again");
             return Err(Failure::new(Exit::NotSafe, message));
         }
@@ -54,7 +55,9 @@ pub(super) fn run(Args { id, force, then }: &Args) -> Outcome {
     } else {
         format!("{id} is deleted, with {}", gone.join(", "))
     };
-    finish(&live, then, &done, &changed, None)
+    finish(&live, then, &done, &changed, None)?;
+    config::name_undo(&live, &version);
+    Ok(())
 }
 
 fn runs(cib: &Document, id: &str) -> Result<bool, Failure> {
@@ -90,7 +93,7 @@ fn disable(cib: &mut Document, resource: ElementId) -> Outcome {
     }
     for e in all {
         if e == resource || meta::get(cib, e, "target-role").is_some() {
-            meta::disable(cib, e);
+            meta::disable_for_deletion(cib, e);
         }
     }
     Ok(())

@@ -1,6 +1,5 @@
 //! `resource group`.
 
-use super::super::live::Live;
 use super::super::revise::{Force, revise};
 use super::super::{Failure, Outcome};
 use super::{Then, finish};
@@ -93,7 +92,7 @@ fn change(
     done: &str,
     edit: impl Fn(&mut lockstep_engine::parse::Document) -> Result<Vec<String>, CannotGroup>,
 ) -> Outcome {
-    let live = Live::or_file(&then.target)?;
+    let live = then.cluster_or_file()?;
     let mut deleted = Vec::new();
     let changed = revise(&live, force.into(), |cib| {
         deleted = edit(cib)?;

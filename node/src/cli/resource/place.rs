@@ -6,21 +6,25 @@ use lockstep_engine::parse::Document;
 
 use super::super::goal::{Goal, Promoted};
 use super::super::live::{Live, until};
-use super::super::revise::{self, Force, NewErrors, revise, revise_with};
+use super::super::revise::{self, Consent, revise};
 use super::super::{Failure, Outcome, output};
 use super::{Then, find, find_node, finish, whereabouts};
 use crate::base::exit::Exit;
+use crate::model::edit::constrain::outermost;
 use crate::model::edit::{self, place};
 
 // Arguments that `move` and `ban` share.
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 struct Limits {
     /// Only for the promoted role
     #[arg(long)]
     promoted: bool,
-    /// Until this time has passed: an ISO 8601 duration, for example PT30M or P1D
+    /// Until this time has passed: 30min, 2h, 1d, or an ISO 8601 duration
     #[arg(long, value_name = "DURATION")]
     lifetime: Option<String>,
+    /// Whether the name of a promotable clone's member stands for its primary.
+    #[arg(skip)]
+    moves_primary: bool,
 }
 
 #[derive(Debug, clap::Args)]
@@ -70,6 +74,7 @@ type Made = (Option<String>, String);
 
 pub(super) fn move_to(arguments: &MoveArgs) -> Outcome {
     let MoveArgs { resource, node, limits, force, then } = arguments;
+    let limits = &Limits { moves_primary: true, ..limits.clone() };
     let Some(node) = node else {
         return constrain(resource, None, limits, *force, then, |cib, placement| {
             Some(place::ban(cib, placement))
@@ -122,11 +127,18 @@ fn constrain(
     mut make: impl FnMut(&mut Document, &place::Placement<'_>) -> Option<String>,
 ) -> Outcome {
     let until = until(limits.lifetime.as_deref())?;
-    let live = Live::or_file(&then.target)?;
-    let changed =
-        revise_with(&live, NewErrors::Accept, Force { force }, |cib| -> Result<Made, Failure> {
+    let live = then.cluster_or_file()?;
+    let (named, mut whole, mut promoted) = (resource, String::new(), false);
+    let changed = revise(
+        &live,
+        Consent { errors: true, ..Consent::to_all(force) },
+        |cib| -> Result<Made, Failure> {
+            // Constraints can only name a clone as a whole.
+            whole = outermost(cib, named);
+            let resource = whole.as_str();
             let element = find(cib, resource)?;
-            let promoted = limits.promoted;
+            promoted = limits.promoted
+                || limits.moves_primary && resource != named && edit::is_promotable(cib, element);
             if promoted && !edit::is_promotable(cib, element) {
                 let message = format!("{resource} cannot be promoted: omit --promoted");
                 return Err(Failure::new(Exit::Usage, message));
@@ -137,13 +149,16 @@ fn constrain(
             };
             let placement = place::Placement { resource, node: &node, promoted, until };
             Ok((make(cib, &placement), node))
-        })?;
-    let (id, node) = &changed.result;
+        },
+    )?;
+    let (resource, (id, node)) = (whole.as_str(), &changed.result);
     let done = match id {
         None => format!("{resource} runs on {node}"),
         Some(id) => {
             let what = if id.starts_with("cli-ban-") {
                 format!("{resource} is banned from {node}")
+            } else if promoted {
+                format!("the primary of {resource} prefers {node}")
             } else {
                 format!("{resource} prefers {node}")
             };
@@ -155,7 +170,7 @@ fn constrain(
         }
     };
     let changed = super::Changed { result: (), index: changed.index, notes: changed.notes };
-    let promoted = Promoted(limits.promoted);
+    let promoted = Promoted(promoted);
     let goal = match id {
         Some(id) if id.starts_with("cli-ban-") => Goal::NotOn(resource, node, promoted),
         _ => Goal::On(resource, node, promoted),
@@ -183,14 +198,16 @@ pub(in crate::cli) fn only_node(cib: &Document, resource: &str) -> Result<String
 
 pub(super) fn clear(arguments: &ClearArgs) -> Outcome {
     let ClearArgs { resource, node, expired, then } = arguments;
-    let live = Live::or_file(&then.target)?;
-    let changed = revise(&live, NewErrors::Accept, |cib| {
+    let live = then.cluster_or_file()?;
+    let changed = revise(&live, Consent::ROUTINE, |cib| {
         if let Some(resource) = resource {
             find(cib, resource)?;
         }
         let (resource, node) = (resource.as_deref(), node.as_deref());
         Ok(match (expired, resource) {
-            (false, Some(resource)) => place::clear(cib, resource, node),
+            (false, Some(resource)) => {
+                [resource, &outermost(cib, resource)].map(|id| place::clear(cib, id, node)).concat()
+            }
             _ => place::clear_expired(cib, resource, node, Live::now()),
         })
     })?;
@@ -205,7 +222,7 @@ pub(super) fn clear(arguments: &ClearArgs) -> Outcome {
     }
     if then.waiting.wait {
         let index = changed.index.unwrap_or(0);
-        live.settle(index, &then.waiting.patience, then.json)?;
+        live.reach(index, &then.waiting.patience, then.json, None)?;
     }
     if then.json { output::json(&serde_json::json!({ "removed": changed.result })) } else { Ok(()) }
 }

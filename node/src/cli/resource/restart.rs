@@ -10,10 +10,13 @@ use std::time::Duration;
 use lockstep_engine::config::Role;
 use lockstep_engine::parse::{Document, ElementId};
 
+use super::super::drill::conditions;
 use super::super::goal::{Goal, Promoted};
 use super::super::live::{Changed, Live, Patience};
-use super::super::{Failure, Outcome, Target, output};
+use super::super::review::{self, Changing};
+use super::super::{Failure, Outcome, output};
 use super::{find, find_node, is_managed, whereabouts};
+use crate::analysis::drill::preview_restart;
 use crate::base::clock::Clock;
 use crate::base::exit::Exit;
 use crate::model::edit::{self, meta, place};
@@ -34,7 +37,7 @@ pub(super) struct Args {
     #[command(flatten)]
     patience: Patience,
     #[command(flatten)]
-    target: Target,
+    changing: Changing,
 }
 
 /// The change that stopped the resource, and that has to be undone.
@@ -56,8 +59,18 @@ impl Stop {
 }
 
 pub(super) fn run(arguments: &Args) -> Outcome {
-    let live = Live::unless_file(&arguments.target)?;
+    let live = arguments.changing.cluster()?;
     let Args { resource, node, patience, quiet, .. } = arguments;
+    if live.is_dry_run() {
+        let before = live.cib()?;
+        let mut stopped = before.clone();
+        stop(&mut stopped, resource, node.as_deref())?;
+        return review::show(
+            &live,
+            &[],
+            &preview_restart([&before, &stopped], Live::now(), &conditions(&live)?)?,
+        );
+    }
     restart(live, resource, node.as_deref(), patience, *quiet)
 }
 

@@ -4,8 +4,8 @@ use lockstep_engine::parse::{Document, ElementId};
 
 use super::super::Outcome;
 use super::super::goal::Goal;
-use super::super::live::Live;
-use super::super::revise::{NewErrors, revise};
+use super::super::review;
+use super::super::revise::{Consent, revise};
 use super::{Then, find, finish};
 use crate::model::edit::{self, meta};
 
@@ -27,12 +27,20 @@ pub(super) enum Change {
 
 pub(super) fn run(arguments: &Args, change: Change) -> Outcome {
     let Args { resource: id, then } = arguments;
-    let live = Live::or_file(&then.target)?;
+    let live = then.cluster_or_file()?;
     let mut held_by = None;
-    let at_once = if matches!(change, Change::Disable) { live.disable(id)? } else { None };
+    let (at_once, consent) = match change {
+        Change::Disable => {
+            review::edit(&live, Consent::ROUTINE, |cib| {
+                find(cib, id).map(|resource| apply(cib, resource, change))
+            })?;
+            (live.disable(id)?, Consent::to_all(true))
+        }
+        _ => (None, Consent::ROUTINE),
+    };
     let changed = match at_once {
         Some(changed) => changed,
-        None => revise(&live, NewErrors::Accept, |cib| {
+        None => revise(&live, consent, |cib| {
             let resource = find(cib, id)?;
             apply(cib, resource, change);
             held_by = holder(cib, resource, change);

@@ -7,26 +7,29 @@ use serde::Serialize;
 
 use super::super::goal::problems_of;
 use super::super::live::Live;
-use super::super::status::{Look, whereabouts, write_problems};
+use super::super::status::{Look, problems_text, tree, whereabouts};
 use super::super::{Outcome, Target, output};
-use super::find;
+use super::{describe, find};
 use crate::api::client::Client;
 use crate::api::types::{ActiveOn, ResourceStatus, Status};
 use crate::model::cluster::{attributes, failures, status};
 use crate::model::edit::{self, meta};
 
 #[derive(Debug, clap::Args)]
-pub(super) struct ListArgs {
+pub(in crate::cli) struct ListArgs {
     /// Print as JSON
     #[arg(long)]
-    json: bool,
+    pub(in crate::cli) json: bool,
     #[command(flatten)]
-    target: Target,
+    pub(in crate::cli) target: Target,
 }
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ShowArgs {
     resource: String,
+    /// Print only its definition, with its passwords
+    #[arg(long, conflicts_with = "json")]
+    xml: bool,
     /// Print as JSON
     #[arg(long)]
     json: bool,
@@ -36,8 +39,8 @@ pub(super) struct ShowArgs {
 
 /// A resource, as printed by `--json`.
 #[derive(Debug, Serialize)]
-struct Row {
-    id: String,
+pub(in crate::cli) struct Row {
+    pub(in crate::cli) id: String,
     /// `primitive`, `group`, …
     kind: String,
     /// Agent of a primitive.
@@ -72,13 +75,17 @@ struct Shown {
 
 pub(super) fn list(arguments: &ListArgs) -> Outcome {
     let live = Live::new(&arguments.target)?;
-    let (cib, status) = (live.cib()?, live.status()?);
+    let status = live.status()?;
+    let cib = if arguments.json { Some(live.cib()?) } else { live.cib_if_permitted()? };
+    let Some(cib) = cib else {
+        return output::print(&tree(&status.resources, &status, Look::of_stdout()));
+    };
     let rows = rows(&cib, &status.resources);
     if arguments.json {
         return output::json(&rows);
     }
     let lines: Vec<_> = rows.iter().map(|row| line(row, &status)).collect();
-    output::print(&output::table(&lines))
+    output::print(&Look::of_stdout().states(&lines))
 }
 
 fn line(row: &Row, status: &Status) -> Vec<String> {
@@ -98,7 +105,7 @@ fn line(row: &Row, status: &Status) -> Vec<String> {
 }
 
 /// All resources, each before its members.
-fn rows(cib: &Document, statuses: &[ResourceStatus]) -> Vec<Row> {
+pub(in crate::cli) fn rows(cib: &Document, statuses: &[ResourceStatus]) -> Vec<Row> {
     let all = edit::section(cib, "resources");
     let all = all.into_iter().flat_map(|e| cib.descendants(e));
     let resources = all.filter(|e| edit::is_resource(cib, *e));
@@ -142,23 +149,30 @@ pub(super) fn show(arguments: &ShowArgs) -> Outcome {
     if arguments.json {
         return output::json(&shown);
     }
-    let all = rows(&cib, &status.resources);
-    let inside: Vec<_> = cib.subtree(resource).filter_map(|e| cib.id(e)).collect();
-    let of_it = all.iter().filter(|row| inside.contains(&row.id.as_str()));
-    let lines: Vec<_> = of_it.map(|row| line(row, &status)).collect();
-    let mut text = output::table(&lines);
-    let problems = problems_of(&status, |id| inside.contains(&id));
-    let problems: Vec<_> = problems.cloned().collect();
-    if !problems.is_empty() {
-        text.push('\n');
-        // Writing to a String does not fail.
-        let _ = write_problems(&mut text, &problems, Look::of_stdout());
+    if arguments.xml {
+        return output::print(shown.definition.trim_start());
     }
-    if !shown.constraints.is_empty() {
-        text += &format!("constraints: {}\n", shown.constraints.join(", "));
+    let look = Look::of_stdout();
+    let inside = cib.subtree(resource).filter(|e| edit::is_resource(&cib, *e));
+    let inside: Vec<Row> = inside
+        .map(|e| row(&cib, e, &status.resources))
+        .map(|row| Row { depth: row.depth - shown.row.depth, ..row })
+        .collect();
+    let mut text = look.states(&Vec::from_iter(inside.iter().map(|row| line(row, &status)))) + "\n";
+    text += &problems_text(problems_of(&status, |id| inside.iter().any(|row| row.id == id)), look);
+    text += &describe::settings(&cib, resource, look);
+    let around = std::iter::successors(edit::parent(&cib, resource), |e| edit::parent(&cib, *e))
+        .filter_map(|e| cib.id(e));
+    let ids: Vec<String> =
+        around.flat_map(|id| constraints(&cib, id)).chain(shown.constraints).collect();
+    text += &describe::constraints(&cib, &ids, look);
+    let failures = shown.failures.into_iter().map(|one| vec![one.node, one.operation, one.count]);
+    text += &output::section("Fail counts", &output::table(&Vec::from_iter(failures)));
+    // Scripts read the definition from here.
+    if look.columns.is_none() {
+        text += describe::definition(cib, resource).trim_start();
     }
-    text = format!("{}\n\n{}", text.trim_end(), shown.definition.trim_start());
-    output::print(&text)
+    output::print(&format!("{}\n", text.trim_end()))
 }
 
 /// Fail counts of a resource's primitives.

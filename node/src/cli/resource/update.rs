@@ -1,6 +1,6 @@
 //! `resource update`.
 
-use super::super::live::Live;
+use super::super::goal::Goal;
 use super::super::revise::{Force, revise};
 use super::super::{Failure, Outcome};
 use super::create::{check_options, pairs};
@@ -56,9 +56,10 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         return Err(Failure::new(Exit::Usage, message));
     }
     check_options(&options, force.force)?;
-    let live = Live::or_file(&then.target)?;
+    let live = then.cluster_or_file()?;
     let cib = live.cib()?;
-    find(&cib, id)?;
+    let has_run = !super::whereabouts(&cib, find(&cib, id)?).active.is_empty();
+    let goal = (has_run && !options.contains_key("target-role")).then_some(Goal::Runs(id));
     let agent = agent_of(&cib, id).filter(|_| !parameters.is_empty() && !arguments.unchecked);
     let metadata = agent.map(|agent| agent::checked(&agent)).transpose()?;
     let change = Update {
@@ -69,5 +70,5 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         metadata: metadata.as_ref(),
     };
     let changed = revise(&live, (*force).into(), |cib| Ok(update(cib, &change)?))?;
-    finish(&live, then, &format!("{id} is changed"), &changed, None)
+    finish(&live, then, &format!("{id} is changed"), &changed, goal)
 }

@@ -1,11 +1,15 @@
 //! `resource cleanup`, `refresh` and `wait`.
 
+use lockstep_engine::parse::Document;
+
 use super::super::goal::{Goal, check_all};
 use super::super::live::{Live, Patience};
+use super::super::revise::Consent;
 use super::super::status::whereabouts;
-use super::super::{Outcome, Target, output};
+use super::super::{Outcome, Target, output, review};
 use super::{Then, find};
 use crate::api::types::CleanupRequest;
+use crate::model::cluster::{failures, status};
 use crate::model::edit;
 
 #[derive(Debug, clap::Args)]
@@ -41,7 +45,7 @@ pub(super) struct WaitArgs {
 /// Clears failures or, with `everything`, the whole known state.
 pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
     let then = arguments.then;
-    let live = Live::or_file(&then.target)?;
+    let live = then.cluster_or_file()?;
     let request = CleanupRequest {
         resource: arguments.resource,
         node: arguments.node.map(|node| live.node_name(&node)).transpose()?,
@@ -49,6 +53,9 @@ pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
         interval_ms: arguments.interval,
         everything,
     };
+    if live.is_dry_run() {
+        return review::edit(&live, Consent::ROUTINE, |cib| forget_failures(cib, &request));
+    }
     let answer = live.clean_up(&request)?;
     let cleaned = answer.events.iter().filter(|event| event.kind == "cleaned");
     let cleaned: Vec<_> = cleaned.collect();
@@ -60,18 +67,32 @@ pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
         let lines: String = done.map(|event| format!("{}\n", event.text)).collect();
         output::print(if lines.is_empty() { "there was nothing to clean up\n" } else { &lines })?;
     }
-    if then.waiting.wait {
-        live.settle(answer.index, &then.waiting.patience, then.json)?;
-    }
+    let names: Vec<&str> = cleaned.iter().filter_map(|event| event.resource.as_deref()).collect();
+    // A cleanup is expected to solve the problem; a refresh only looks.
+    let goal = (!everything).then_some(Goal::Well(&names));
+    let reached = then
+        .waiting
+        .wait
+        .then(|| live.reach(answer.index, &then.waiting.patience, then.json, goal));
     if then.json {
         output::json(&answer)?;
     }
-    // A cleanup is expected to solve the problem; a refresh only looks.
-    if everything || !then.waiting.wait {
-        return Ok(());
+    reached.unwrap_or(Ok(()))
+}
+
+/// The lasting effect of a cleanup, if its probes find what is known now.
+fn forget_failures(cib: &mut Document, request: &CleanupRequest) -> Outcome {
+    let scope = request.resource.as_ref().map_or(Ok(cib.root()), |id| find(cib, id))?;
+    let primitives: Vec<String> =
+        edit::primitives(cib, scope).into_iter().map(str::to_owned).collect();
+    let operation = request.task.as_deref().map(|task| (task, request.interval_ms));
+    for node in request.node.clone().map_or_else(|| status::node_names(cib), |node| vec![node]) {
+        for id in &primitives {
+            failures::clear(cib, &node, id, operation);
+            failures::forget_last(cib, &node, id, operation);
+        }
     }
-    let names = cleaned.iter().filter_map(|event| event.resource.as_deref());
-    Goal::Well(&names.collect::<Vec<_>>()).check(&live)
+    Ok(())
 }
 
 pub(super) fn wait(arguments: &WaitArgs) -> Outcome {

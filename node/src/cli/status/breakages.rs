@@ -6,7 +6,7 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 use serde_json::json;
 
-use super::text::{Look, text};
+use super::{Focus, Look, text};
 use crate::analysis::assessment::{Drilled, Knowledge, OwnFacts, Placement, Voters, of_controller};
 use crate::analysis::problems::Past;
 use crate::api::types::{Reserve, ResourceStatus, Status};
@@ -318,7 +318,7 @@ fn the_first_line_names_what_is_wrong() {
             first_line: "NO QUORUM",
             says: &[
                 "2 of 3 controllers are needed",
-                "Resources on n1 (elsewhere: unknown)",
+                "Services on n1 (elsewhere: unknown)",
                 "open that TCP port",
             ],
             ..whole()
@@ -402,7 +402,8 @@ fn the_first_line_names_what_is_wrong() {
         },
     ];
     for case in cases {
-        let text = text(&case.status(), &Look { width: 500, colour: false });
+        let text =
+            text(&case.status(), &Focus::default(), Look { columns: Some(500), colour: false });
         let first = text.lines().next().unwrap_or_default();
         assert_eq!(first, case.first_line, "{}:\n{text}", case.what);
         let is_in_danger = text.contains("ERROR") || text.contains("nearly full");

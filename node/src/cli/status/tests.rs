@@ -1,11 +1,15 @@
-//! Tests the first lines of the status.
+//! Tests the layout of the status.
 
 use serde_json::json;
 
-use super::text::{Look, text, whereabouts};
+use super::{Focus, Look, whereabouts};
 use crate::api::types::Status;
 
-const PLAIN: Look = Look { width: 80, colour: false };
+const PLAIN: Look = Look { columns: Some(80), colour: false };
+
+fn text(status: &Status, look: &Look) -> String {
+    super::text(status, &Focus::default(), *look)
+}
 
 /// A cluster in which several things are wrong, with names as long as people make them.
 fn status() -> Status {
@@ -24,8 +28,9 @@ fn status() -> Status {
         "nodes": [node("n1", true, &["standby"]), node("n2", false, &["unclean"]), node("n3", true, &[])],
         "remote_nodes": [node("r1", true, &["maintenance"])],
         "resources": [
-            {"id": "web", "agent": "ocf:heartbeat:nginx", "active": [on("n1", "started")]},
+            {"id": "web", "agent": "ocf:heartbeat:nginx", "parents": [{"id": "site", "kind": "group"}], "active": [on("n1", "started")]},
             {"id": "database-of-the-second-shop", "agent": "ocf:heartbeat:some-agent-with-a-long-name",
+             "parents": [{"id": "databases", "kind": "clone"}],
              "active": [on("n1", "started"), on("n2", "started"), on("n3", "promoted")]},
         ],
         "plan": {"transition": 17, "digest": "81f8c285869c3245", "state": "running", "abandoned": null,
@@ -69,7 +74,7 @@ fn nodes_are_shown_with_all_that_is_to_be_said_of_them() {
         ("r1", "online, maintenance (remote)"),
     ];
     for (node, state) in shown {
-        let line = format!("  {node:20} {state}");
+        let line = format!("  {node}  {state}");
         assert!(text.lines().any(|known| known == line), "no {line} in:\n{text}");
     }
 }
@@ -79,4 +84,36 @@ fn places_are_told_by_role_and_with_what_is_being_done() {
     let status = status();
     let shown: Vec<_> = status.resources.iter().map(|one| whereabouts(one, &status)).collect();
     assert_eq!(shown, ["stopping on n1", "promoted on n3, started on n1, n2 (UNCLEAN)"]);
+}
+
+#[test]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the developer who runs the test wants the files written"
+)]
+fn the_layout_follows_the_width_of_the_terminal() {
+    for columns in [60, 80, 200] {
+        let file = format!("{}/src/cli/status/golden/{columns}.txt", env!("CARGO_MANIFEST_DIR"));
+        let text = text(&status(), &Look { columns: Some(columns), ..PLAIN });
+        if std::env::var_os("LOCKSTEP_UPDATE").is_some() {
+            std::fs::write(&file, &text).unwrap();
+        }
+        assert_eq!(text, std::fs::read_to_string(file).unwrap());
+        assert!(text.lines().all(|line| line.chars().count() <= columns), "{text}");
+    }
+}
+
+#[test]
+fn healthy_services_of_a_large_cluster_are_folded_only_on_a_terminal() {
+    let mut status = status();
+    let healthy = |at| json!({"id": format!("r{at}"), "agent": "a", "active": [{"node": "n3", "role": "started", "failed": false}]});
+    status.resources.extend((0..500).map(|at| serde_json::from_value(healthy(at)).unwrap()));
+    let folded = text(&status, &PLAIN);
+    assert!(
+        folded.contains("and 500 healthy")
+            && folded.contains("second-shop")
+            && !folded.contains("r499"),
+        "{folded}"
+    );
+    assert!(text(&status, &Look { columns: None, ..PLAIN }).contains("r499"));
 }

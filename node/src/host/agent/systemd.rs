@@ -55,7 +55,7 @@ impl Systemd {
         Self {
             manager: Manager::new(services.bus.clone()),
             overrides: services.unit_folder.clone(),
-            is_own_unit: scope::is_own_unit(),
+            is_own_unit: crate::base::machine::own_unit().is_some(),
             is_reload_pending: AtomicBool::new(false),
         }
     }

@@ -90,7 +90,8 @@ impl Checker {
     /// Never ends.
     pub(super) async fn run(self) {
         let (demands, news) = watch::channel(Demand::default());
-        tokio::join!(follow(self.relay.clone(), demands), self.check_when_due(news));
+        let chores = super::rollout::do_chores(self.relay.clone(), news.clone());
+        tokio::join!(follow(self.relay.clone(), demands), chores, self.check_when_due(news));
     }
 
     async fn check_when_due(mut self, mut news: watch::Receiver<Demand>) {
@@ -176,7 +177,11 @@ async fn follow(relay: Relay, demands: watch::Sender<Demand>) {
     }
 }
 
-async fn ask<T: DeserializeOwned>(relay: &Relay, path: &str, body: &impl Serialize) -> Option<T> {
+pub(super) async fn ask<T: DeserializeOwned>(
+    relay: &Relay,
+    path: &str,
+    body: &impl Serialize,
+) -> Option<T> {
     let asked = Asked { change: true, path: path.to_owned(), body: serde_json::to_vec(body).ok()? };
     let answer = relay.ask_within(ANSWER_TIME, asked).await;
     serde_json::from_slice(&answer.body).ok().filter(|_| answer.code == 200)
@@ -223,7 +228,7 @@ mod tests {
             (421, "0.4", Some("1"), true, 420),
         ] {
             let (epoch, request) = (epoch.to_owned(), request.map(str::to_owned));
-            schedule.learn(Demand { epoch, request, has_report }, at(now_s));
+            schedule.learn(Demand { epoch, request, has_report, chore: None }, at(now_s));
             assert_eq!(schedule.due, at(due_s), "at {now_s} s");
         }
     }

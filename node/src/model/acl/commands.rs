@@ -51,6 +51,7 @@ impl Rights {
             | Command::ReleaseAttribute { .. }
             | Command::RemoveNode { .. }
             | Command::Report { .. }
+            | Command::Rollout { .. }
             | Command::Sign { .. }
             | Command::SwitchedOff { .. }
             | Command::Understands { .. } => Err(self.denied("do what only root may do")),

@@ -9,9 +9,11 @@ use std::collections::BTreeMap;
 use bincode::{Decode, Encode};
 
 use super::arrivals::Arrivals;
+use super::changelog::Changelog;
 use super::fencing_loops::FencingLoops;
 use super::fencing_requests::RequestResults;
 use super::removal::Removal;
+use super::rollout::Rollout;
 
 /// The state that snapshots of layout 7 have in addition to those of layout 5.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -21,4 +23,6 @@ pub(super) struct Additions {
     pub(super) request_results: RequestResults,
     /// The names of nodes that were removed or replaced.
     pub(super) removals: BTreeMap<String, Removal>,
+    pub(super) changelog: Changelog,
+    pub(super) rollout: Rollout,
 }

@@ -34,6 +34,14 @@ pub struct Epoch {
     pub epoch: u64,
 }
 
+impl Epoch {
+    /// Reads `ADMIN.EPOCH`.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let (admin, epoch) = text.split_once('.')?;
+        Some(Self { admin: admin.parse().ok()?, epoch: epoch.parse().ok()? })
+    }
+}
+
 impl std::fmt::Display for Epoch {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{}.{}", self.admin, self.epoch)
@@ -208,6 +216,43 @@ pub enum Command {
     },
     /// Give a cluster that has no configuration yet the defaults of a new one. It still counts as not configured.
     Preset,
+    /// Take a step of a rolling restart, if that is still at this version.
+    Rollout { version: u64, step: RolloutStep },
+}
+
+/// What a rolling restart does on each machine.
+#[derive(
+    Clone, Debug, Default, PartialEq, Eq, Encode, Decode, serde::Serialize, serde::Deserialize,
+)]
+pub struct RolloutJob {
+    /// Whether the machine is rebooted. Otherwise Lockstep is restarted there.
+    pub reboot: bool,
+    /// The path of a program that runs before that.
+    pub hook: Option<String>,
+}
+
+/// A step of a rolling restart. Those from `Empty` to `Finish` are taken for each machine.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode, serde::Serialize, serde::Deserialize)]
+pub enum RolloutStep {
+    /// Begin, or go on after a stop.
+    Begin {
+        job: RolloutJob,
+        nodes: Vec<String>,
+    },
+    Empty {
+        node: String,
+    },
+    Prepare,
+    /// `life` is the id of the boot or of the process that has to end.
+    Restart {
+        life: String,
+    },
+    Rejoin,
+    Finish,
+    Stop {
+        why: String,
+    },
+    Cancel,
 }
 
 impl Command {
@@ -236,6 +281,7 @@ impl Command {
             Self::Sign { .. } => Feature::NamesUsers.since(),
             Self::PatchConfig { .. } | Self::Disable { .. } => Feature::ReplicatesChanges.since(),
             Self::RemoveNode { .. } | Self::AdmitNode { .. } => Feature::RevokesAccess.since(),
+            Self::Rollout { .. } => Feature::RollsOut.since(),
             Self::Preset => Feature::HasPresets.since(),
             Self::Fence { .. } => Feature::FencesInAnyState.since(),
         }

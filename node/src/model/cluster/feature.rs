@@ -80,6 +80,10 @@ pub enum Feature {
     ProbesAfterCleanup,
     /// A new cluster begins with a stickiness.
     HasPresets,
+    /// The state has the latest changes of the configuration.
+    RecordsChanges,
+    /// The state has the progress of a rolling restart.
+    RollsOut,
 }
 
 impl Feature {
@@ -121,6 +125,8 @@ impl Feature {
             | Self::DoubtsOpenMigrations
             | Self::ProbesAfterCleanup
             | Self::HasPresets
+            | Self::RecordsChanges
+            | Self::RollsOut
             | Self::EndsFencingLoops
             | Self::FencesInAnyState => 5,
         }

@@ -69,7 +69,12 @@ impl CoreHandle {
             refused: self.refused_connections(),
             links: self.link_states(),
             link_numbers,
-            remarks: blocked.into_iter().chain(late).chain(remarks).collect(),
+            remarks: blocked
+                .into_iter()
+                .chain(late)
+                .chain(remarks)
+                .chain(of_core.remarks)
+                .collect(),
             ..of_core
         }
     }

@@ -33,6 +33,18 @@ impl Draft {
 }
 
 impl CoreHandle {
+    /// Why there is no quorum, if it has been gone for longer than an election or a take-over by half takes.
+    pub(crate) async fn lasting_loss_of_quorum(&self) -> Option<String> {
+        const ELECTION_S: i64 = 5;
+        const TAKE_OVER_S: i64 = 60;
+        let group = Some(self.group()).filter(|group| group.leader.is_none())?;
+        let patience_s =
+            if group.members.voters.len().is_multiple_of(2) { TAKE_OVER_S } else { ELECTION_S };
+        let since = self.behind(super::Asker::Operator).await?.since;
+        self.ask(move |view| view.no_quorum().filter(|_| view.now().at - since >= patience_s))
+            .await?
+    }
+
     /// The status without problems; `None` if the core has ended.
     pub(crate) async fn status(&self) -> Option<Status> {
         self.ask(|view| view.status_draft()).await?.complete_aside().await

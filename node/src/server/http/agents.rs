@@ -19,10 +19,8 @@ use super::{behalf, members, restricted, threads, unknown};
 use crate::api::types::{AttributeRequest, LifetimeText};
 use crate::host::fabric::{Answer, Asked};
 use crate::model::acl::{self, Person};
+use crate::model::cluster::changelog::AGENT;
 use crate::server::driver::{Asker, CoreHandle};
-
-/// The author of an agent's changes.
-const AGENT: &str = "an agent";
 
 /// Answers an agent that may do everything.
 pub async fn answer(core: CoreHandle, asked: Asked) -> Answer {

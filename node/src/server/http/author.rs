@@ -1,10 +1,12 @@
 //! Records in the log which user made a change, so that every controller's history can say so.
 
 use axum::extract::{Request, State};
+use axum::http::HeaderMap;
 use axum::middleware::Next;
 use axum::response::Response;
 use tokio::task::spawn_blocking;
 
+use crate::api::types::SUDO_USER;
 use crate::model::acl::Person;
 use crate::model::cluster::command::Command;
 use crate::server::driver::CoreHandle;
@@ -31,6 +33,13 @@ impl Author {
     pub(super) fn on(user: &str, node: &str) -> Self {
         Self { user: user.to_owned(), node: Some(node.to_owned()) }
     }
+}
+
+/// The user who has called `sudo`, according to a client that may do everything.
+pub(super) fn behind_sudo(headers: &HeaderMap) -> Option<String> {
+    const MAX_NAME: usize = 256;
+    let name = headers.get(SUDO_USER)?.to_str().ok().filter(|name| name.len() <= MAX_NAME)?;
+    Some(format!("{name} (sudo)"))
 }
 
 /// Marks an answer to a request that has changed something: the log index of the change.

@@ -19,7 +19,7 @@ use axum::serve::IncomingStream;
 use http_body_util::{BodyExt, Limited};
 use tokio::net::TcpListener;
 
-use super::author::Author;
+use super::author::{Author, behind_sudo};
 use super::owner::owner;
 use super::server::{MAX_CIB, problem, stopping};
 use super::turns::{self, Sender};
@@ -157,7 +157,7 @@ async fn answer(
     };
     let may_do_all = uid.is_some_and(is_trusted) || person.is_privileged();
     if !reads {
-        let author = user.clone().filter(|_| may_do_all);
+        let author = user.clone().or_else(|| behind_sudo(request.headers())).filter(|_| may_do_all);
         Author::find(author, uid).await.map(|author| request.extensions_mut().insert(author));
     }
     match core {

@@ -11,9 +11,10 @@ use super::change;
 use crate::analysis::checklist;
 use crate::host::fabric::{Answer, Asked};
 use crate::model::checks::{
-    Check, Checklist, Demand, LIST_PATH, REPORT, REPORT_PATH, REQUEST, Report, WATCH_PATH,
+    Check, Checklist, Chore, Demand, LIST_PATH, REPORT, REPORT_PATH, REQUEST, ROLLOUT_PATH, Report,
+    WATCH_PATH,
 };
-use crate::model::cluster::command::Command;
+use crate::model::cluster::command::{Command, RolloutStep};
 use crate::model::cluster::{Cluster, held};
 use crate::server::driver::{Asker, CoreHandle};
 
@@ -62,6 +63,7 @@ impl Checks {
             WATCH_PATH => self.watch(node, &asked.body).await,
             LIST_PATH => self.list(core, node).await,
             REPORT_PATH => record(core, node, &asked.body).await,
+            ROLLOUT_PATH => step_rollout(core, node, &asked.body).await,
             _ => return None,
         };
         Some(answer.unwrap_or_else(|| Answer::problem(400, "this cannot be answered now")))
@@ -108,6 +110,7 @@ fn demands(cluster: &Cluster) -> BTreeMap<String, Demand> {
         epoch: epoch.clone(),
         request: requests.get(node.as_str()).map(|request| (*request).to_owned()),
         has_report: reports.contains_key(node.as_str()),
+        chore: Chore::of(cluster.rollout(), node),
     };
     cluster.nodes().keys().map(|node| (node.clone(), demand(node))).collect()
 }
@@ -119,6 +122,22 @@ async fn record(core: &CoreHandle, node: &str, body: &[u8]) -> Option<Answer> {
     let (node, name) = (node.to_owned(), REPORT.to_owned());
     let command = Command::HoldAttribute { node, name, value: Some(text), delay_ms: None };
     json(&core.submit(command).await.ok()?)
+}
+
+/// Confirms that a node's chore is still at this version, and takes the step that the node reports, if any.
+async fn step_rollout(core: &CoreHandle, node: &str, body: &[u8]) -> Option<Answer> {
+    change::check(&[], std::str::from_utf8(body).ok()).ok()?;
+    let (version, step): (u64, Option<RolloutStep>) = serde_json::from_slice(body).ok()?;
+    if core.behind(Asker::Operator).await.is_some() {
+        return None;
+    }
+    let node = node.to_owned();
+    let chore = core.ask(move |view| Chore::of(view.cluster().rollout(), &node)).await?;
+    let is_current = chore.is_some_and(|chore| chore.version == version);
+    if let Some(step) = step.filter(|step| is_current && *step != RolloutStep::Cancel) {
+        core.submit(Command::Rollout { version, step }).await.ok()?;
+    }
+    json(&is_current)
 }
 
 fn json(answer: &impl Serialize) -> Option<Answer> {

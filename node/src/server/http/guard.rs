@@ -41,6 +41,13 @@ impl FromRequestParts<CoreHandle> for Guarded {
 impl Guarded {
     /// Has a command applied, if the sender may give it. Returns its index.
     pub(super) async fn submit(&self, mut command: Command) -> Result<u64, NotDone> {
+        // A confirmation may be what brings the quorum back.
+        if !matches!(command, Command::ConfirmFenced { .. })
+            && let Some(why) = self.core.lasting_loss_of_quorum().await
+        {
+            let why = format!("nothing was changed, because there is no quorum: {why}");
+            return Err(NotDone::Failed(SubmitError::NotProposed(why)));
+        }
         if let Some(restriction) = self.restriction.clone() {
             let check = move || {
                 let Restriction { rights, cib } = &*restriction;

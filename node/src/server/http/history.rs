@@ -19,8 +19,6 @@ use crate::model::cluster::history::{Record, SavedPlan};
 use crate::model::cluster::transition::Progress;
 use crate::server::driver::CoreHandle;
 
-mod changes;
-
 /// Selects the parts of the history.
 #[derive(Default, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
@@ -102,8 +100,7 @@ pub(super) fn input(plan: &SavedPlan) -> Result<(Document, Timestamp), String> {
 
 /// List what was changed in the configuration before a saved plan
 ///
-/// In words, in comparison with the saved plan before it. Parameters of agents are named without
-/// their values.
+/// In words, in comparison with the saved plan before it. Passwords are named without their values.
 #[utoipa::path(get, path = "/v1/history/{transition}/changes", params(("transition" = u64, Path, description = "Its number")),
     responses((status = 200, body = [String])))]
 pub(super) async fn changes(
@@ -123,7 +120,7 @@ pub(super) async fn changes(
     };
     with_engine(move || {
         let ((before, _), (after, _)) = (input(&before)?, input(&after)?);
-        Ok(Json(changes::between(&before, &after)).into_response())
+        Ok(Json(crate::analysis::changes::between(&before, &after).sentences).into_response())
     })
     .await
 }

@@ -63,6 +63,9 @@ struct Inner {
     ends: watch::Sender<()>,
 }
 
+/// The entry point, once the page is turned on.
+pub(super) type Opened = Arc<std::sync::OnceLock<Login>>;
+
 /// The address of a browser.
 #[derive(Clone, Copy, Debug)]
 struct From(IpAddr);
@@ -128,19 +131,19 @@ pub(super) fn sessions() -> OpenApiRouter<Login> {
 }
 
 /// The request by which a user of this machine creates a login.
-pub(super) fn giving() -> OpenApiRouter<Option<Login>> {
+pub(super) fn giving() -> OpenApiRouter<Opened> {
     OpenApiRouter::new().routes(routes!(give))
 }
 
 /// Create a login for another machine
 #[utoipa::path(post, path = "/v1/login", responses((status = 200, body = LoginAnswer)))]
 async fn give(
-    State(login): State<Option<Login>>,
+    State(login): State<Opened>,
     caller: Option<Extension<ConnectInfo<Caller>>>,
 ) -> Response {
-    let Some(login) = login else {
+    let Some(login) = login.get() else {
         let text = "this controller does not serve browsers on other machines";
-        let hint = "set `page` in its configuration file to an address for them";
+        let hint = "`lockstep login --enable` sets `page` in its configuration file";
         return problem(StatusCode::NOT_FOUND, text, Some(hint));
     };
     let shown = match login.shown() {

@@ -13,6 +13,7 @@ const PARTS: &[(&str, &str, &str)] = &[
     ("/api.js", SCRIPT, include_str!("page/api.js")),
     ("/cluster.js", SCRIPT, include_str!("page/cluster.js")),
     ("/confirm.js", SCRIPT, include_str!("page/confirm.js")),
+    ("/details.js", SCRIPT, include_str!("page/details.js")),
     ("/dom.js", SCRIPT, include_str!("page/dom.js")),
     ("/drills.js", SCRIPT, include_str!("page/drills.js")),
     ("/fresh.js", SCRIPT, include_str!("page/fresh.js")),

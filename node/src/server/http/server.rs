@@ -56,8 +56,7 @@ pub(super) fn max_connections() -> usize {
 
 /// Serves requests without end.
 pub async fn serve(listener: TcpListener, core: CoreHandle, membership: Membership) {
-    let routes = routes(core, membership, giving(None));
-    serve_near(listener, routes).await;
+    serve_with_later_page(listener, std::future::pending(), core, membership).await;
 }
 
 /// The same, including those of browsers on other machines.
@@ -67,12 +66,27 @@ pub async fn serve_with_page(
     core: CoreHandle,
     membership: Membership,
 ) {
-    let far = routes(core.clone(), membership.clone(), Router::new());
-    let near = routes(core, membership, giving(Some(login.clone())));
-    tokio::join!(serve_near(listener, near), login::serve(page, login, far));
+    serve_with_later_page(listener, std::future::ready((page, login)), core, membership).await;
 }
 
-fn giving(login: Option<Login>) -> Router {
+/// The same, but those browsers are served once their port is open.
+pub(crate) async fn serve_with_later_page(
+    listener: TcpListener,
+    page: impl Future<Output = (TcpListener, Login)>,
+    core: CoreHandle,
+    membership: Membership,
+) {
+    let opened = login::Opened::default();
+    let near = routes(core.clone(), membership.clone(), giving(opened.clone()));
+    let far = async {
+        let (page, login) = page.await;
+        opened.get_or_init(|| login.clone());
+        login::serve(page, login, routes(core, membership, Router::new())).await;
+    };
+    tokio::join!(far, serve_near(listener, near));
+}
+
+fn giving(login: login::Opened) -> Router {
     Router::from(login::giving()).with_state(login)
 }
 
@@ -180,6 +194,11 @@ pub(super) fn operators() -> OpenApiRouter<CoreHandle> {
         .routes(routes!(plan::plan))
         .routes(routes!(trial::explain))
         .routes(routes!(trial::what_if))
+        .routes(routes!(trial::preview))
+        .routes(routes!(super::versions::versions))
+        .routes(routes!(super::versions::reverted))
+        .routes(routes!(super::settings::settings))
+        .routes(routes!(super::restart::request_restart, super::restart::restart_progress))
         .routes(routes!(drill::list))
         .routes(routes!(drill::conditions))
         .routes(routes!(drill::one))

@@ -15,12 +15,11 @@ use utoipa::IntoParams;
 use super::history;
 use super::query::Parameters;
 use super::server::{problem, stopping};
+use crate::analysis::drill;
 use crate::analysis::drill::reserve::{DrillPolicy, Impact, PATIENCE, impact};
 use crate::analysis::problems::{Problem, problems};
 use crate::analysis::remedies::prove;
-use crate::api::types::{
-    ConfigText, DrillConditions, Explained, PlannedGraph, Supposed, TroubleText,
-};
+use crate::api::types::{ConfigText, DrillConditions, Explained, PlannedGraph, Preview, Supposed};
 use crate::base::clock::thread_time;
 use crate::model::cluster::history::SavedPlan;
 use crate::model::cluster::policy::guarded;
@@ -72,6 +71,8 @@ pub(super) struct Supposition {
     operation: Option<Operation>,
     /// The node to which the resource moves, or for which it gets the `score`.
     node: Option<String>,
+    /// The number of seconds after which a move ends by itself.
+    seconds: Option<u32>,
     /// A number, `INFINITY` or `-INFINITY`.
     #[param(pattern = r"^[+-]?(INFINITY|[0-9]+)$")]
     score: Option<String>,
@@ -133,8 +134,36 @@ pub(super) async fn what_if(
             conditions.and_then(|known| reserve_warnings(&cib, now, &supposition, &known));
         let mut supposed = supposed(cib, now, supposition)?;
         let severe = supposed.amiss.partition_point(|problem| problem.severity != "notice");
-        supposed.amiss.splice(severe..severe, warnings.unwrap_or_default());
+        let problem = |why: String| {
+            Problem::new(Severity::Warning, "This reduces the reserve").because(&why).into()
+        };
+        supposed.amiss.splice(severe..severe, warnings.into_iter().flatten().map(problem));
         Ok(Json(supposed).into_response())
+    })
+    .await
+}
+
+/// Say what an assumed change would do to the services
+///
+/// Nothing is changed. `--dry-run` prints the same.
+#[utoipa::path(get, path = "/v1/preview", params(Supposition), responses((status = 200, body = Preview)))]
+pub(super) async fn preview(
+    State(core): State<CoreHandle>,
+    Parameters(wanted): Parameters<Supposition>,
+) -> Response {
+    let asked = core.ask(|view| (view.cluster().cib().clone(), view.time()));
+    let (Some((cib, now)), Some(conditions)) = (asked.await, core.drill_conditions().await) else {
+        return stopping();
+    };
+    with_engine(move || {
+        let mut after = cib.clone();
+        assume(&mut after, now, &wanted)?;
+        let preview = match wanted.operation {
+            Some(Operation::Restart) => drill::preview_restart([&cib, &after], now, &conditions),
+            _ => drill::preview([&cib, &after], wanted.off.as_deref(), now, &conditions),
+        };
+        let reserve = reserve_warnings(&cib, now, &wanted, &conditions);
+        Ok(Json(Preview { reserve, ..preview.map_err(|error| error.to_string())? }).into_response())
     })
     .await
 }
@@ -218,7 +247,7 @@ fn reserve_warnings(
     now: Timestamp,
     wanted: &Supposition,
     conditions: &DrillConditions,
-) -> Option<Vec<TroubleText>> {
+) -> Option<Vec<String>> {
     let mut after = cib.clone();
     let is_change = assume(&mut after, now, wanted).ok()?.is_some() || wanted.standby.is_some();
     if !is_change || DrillPolicy::of(cib) == DrillPolicy::Off {
@@ -229,10 +258,7 @@ fn reserve_warnings(
     let Ok(Impact::Known(warnings)) = found else {
         return None;
     };
-    let problem = |why: String| {
-        Problem::new(Severity::Warning, "This reduces the reserve").because(&why).into()
-    };
-    Some(warnings.into_iter().map(problem).collect())
+    Some(warnings)
 }
 
 fn supposed(mut cib: Document, now: Timestamp, wanted: Supposition) -> Result<Supposed, String> {
@@ -266,7 +292,14 @@ fn changed(cib: &mut Document, wanted: &Supposition, now: Timestamp) -> Result<C
     }
     match (&wanted.resource, wanted.operation) {
         (Some(resource), Some(operation)) => {
-            operation::carry_out(cib, operation, resource, wanted.node.as_deref(), now)?;
+            operation::carry_out(
+                cib,
+                operation,
+                resource,
+                wanted.node.as_deref(),
+                wanted.seconds,
+                now,
+            )?;
         }
         (Some(resource), None) => rescore(cib, resource, wanted)?,
         (None, _) => {}

@@ -61,7 +61,7 @@ pub(super) fn run(all: &super::Args, answer: &mut Answer) -> Option<Outcome> {
 impl Args {
     fn patience(&self) -> Result<Patience, Failure> {
         let Some(text) = &self.timeout else {
-            return Ok(Patience { timeout: LONG });
+            return Ok(Patience::seconds(LONG));
         };
         let ms = u64::try_from(timeout_ms(Some(text))).unwrap_or_default();
         match ms {
@@ -69,7 +69,7 @@ impl Args {
                 let message = format!("--timeout {text}: no length of time, as 30s");
                 Err(Failure::new(Exit::Usage, message))
             }
-            ms => Ok(Patience { timeout: ms.div_ceil(1000) }),
+            ms => Ok(Patience::seconds(ms.div_ceil(1000))),
         }
     }
 }

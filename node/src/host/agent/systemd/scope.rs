@@ -62,10 +62,3 @@ fn name(resource: &str, agent: u32) -> String {
     let resource: String = resource.chars().map(permitted).take(MAX_NAME).collect();
     format!("resource-{resource}-{agent}.scope")
 }
-
-/// Whether this process belongs to one of Lockstep's units.
-pub(super) fn is_own_unit() -> bool {
-    let groups = std::fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-    let mut units = groups.lines().filter_map(|line| line.rsplit('/').next());
-    units.any(|unit| matches!(unit, "lockstep.service" | "lockstep-executor.service"))
-}

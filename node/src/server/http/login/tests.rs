@@ -63,7 +63,7 @@ impl Host {
         let mut serving = JoinSet::new();
         let api = Router::new().route("/uid", get(uid).post(uid)).route("/endless", get(endless));
         serving.spawn(serve(far, login.clone(), api));
-        let routes = Router::from(giving()).with_state(Some(login));
+        let routes = Router::from(giving()).with_state(Arc::new(login.into()));
         let routes = routes.into_make_service_with_connect_info::<Caller>();
         serving.spawn(async move { axum::serve(near, routes).await.expect("it serves") });
         Self {

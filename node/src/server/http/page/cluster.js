@@ -48,3 +48,5 @@ export const isBusy = ({ plan, wanted }) => plan?.state === "running" || Boolean
 /** The resources with a name: one service, or all members of a group or clone. */
 export const membersOf = (services, name) =>
   services.filter(({ id, parents }) => id === name || parents.some((parent) => parent.id === name));
+
+export const isDevice = ({ agent }) => agent.startsWith("stonith:");

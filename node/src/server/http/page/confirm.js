@@ -10,14 +10,14 @@ let pending = null;
 /** Hides the question. */
 export function forget() {
   pending = null;
-  at("confirm").hidden = true;
+  at("confirm").hidden = at("result").hidden = true;
 }
 
-/** Asks about an operation; `to` is the machine for a move. */
-export async function confirm(operation, target, to = "") {
-  const { label, question, command, words, risk = false, make } = OPERATIONS[operation];
+/** Asks about an operation; `to` has its further parameters. */
+export async function confirm(operation, target, to = {}) {
+  const { label, question, command, words, lasting, risk = false, make } = OPERATIONS[operation];
   const asked = pending = { operation, target, to, trial: null };
-  const name = question ? label : `${label} ${target}${to ? ` to ${to}` : ""}`;
+  const name = question ? label : `${label} ${target}`;
   at("question").textContent = question?.(target, to) ?? `${name}?`;
   at("outcome").textContent = "";
   at("same").hidden = !command;
@@ -25,6 +25,8 @@ export async function confirm(operation, target, to = "") {
   at("copy").dataset.copy = command?.(target, to) ?? "";
   Object.assign(at("do"), { textContent: name, hidden: !make, disabled: true, className: risk ? "risk" : "main" });
   show(at("consequences"), [made("li", {}, words ?? "Trying it out …")]);
+  at("lasting").textContent = lasting ? `Afterwards, ${lasting(target, to)}.` : "";
+  at("result").hidden = true;
   at("confirm").hidden = false;
   at("question").focus();
   at("confirm").scrollIntoView({ block: "nearest" });
@@ -39,6 +41,16 @@ export async function confirm(operation, target, to = "") {
   }
 }
 
+/** Replaces the question by what has been done, and the way back. */
+function showResult({ operation, target, to }) {
+  const { lasting, undo } = OPERATIONS[operation];
+  forget();
+  show(at("result"), [made("b", {}, lasting ? `Done: ${lasting(target, to)}` : "Done"),
+    undo ? made("button", { type: "button", data: { operation: undo[0] } }, undo[1]) : null]);
+  at("result").hidden = false;
+  at("result").focus();
+}
+
 async function carryOut() {
   const asked = pending;
   const tell = (text) => {
@@ -48,8 +60,7 @@ async function carryOut() {
   tell("Asking the cluster …");
   try {
     await OPERATIONS[asked.operation].make(asked.target, asked.trial, tell);
-    tell("Done.");
-    if (pending === asked) at("do").hidden = true;
+    if (pending === asked) showResult(asked);
   } catch (error) {
     // Somebody else has changed the configuration: the preview may be wrong now.
     if (error.code === 409 && pending === asked) await confirm(asked.operation, asked.target, asked.to);

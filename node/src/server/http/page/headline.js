@@ -42,7 +42,8 @@ export function facts(services, machines) {
 
 export function showHeadline(status, services, machines) {
   const { severity, title, more = "" } = summary(status, services, machines);
-  at("headline").className = `${severity}${title.length > LONG ? " long" : ""}`;
+  const hasCards = (status.amiss ?? []).some((problem) => problem.severity !== "notice");
+  at("headline").className = `${severity}${title.length > LONG ? " long" : ""}${hasCards ? " low" : ""}`;
   at("title").textContent = title;
   at("more").textContent = more;
   at("facts").textContent = facts(services, machines);

@@ -3,20 +3,21 @@
 import { ask, askEngine } from "./api.js";
 import { at, made, showEach } from "./dom.js";
 import { Story } from "./story.js";
-import { clock, described, listed, worded } from "./words.js";
+import { dated, described, listed, worded } from "./words.js";
 
 /** How far back the page reads when it is opened, in entries of the log. */
 const BACK = 5_000;
-/** How many entries are shown. */
+/** How many entries are shown at a time. */
 const SHOWN = 60;
-/** How many changes of the configuration are described. The controller has to read two configurations for each. */
-const CHANGES_READ = 8;
 /** How many events are kept for those who want to see everything. */
 const KEPT = 1_000;
 
 const story = new Story();
 let events = [];
 let after = null;
+let versions = [];
+let versionsKey = null;
+let shown = SHOWN;
 
 /** Waits for news, at most the given time. Returns whether there are any. */
 export async function readEvents(applied, wait) {
@@ -29,16 +30,22 @@ export async function readEvents(applied, wait) {
   return isNews;
 }
 
-/** Says what has changed instead of the number of a configuration, once the plan after it is known. */
-export async function describeChanges() {
-  const changes = story.entries.filter(({ kind, plan, isMinor }) => kind === "configured" && plan && !isMinor);
-  for (const change of changes.slice(-CHANGES_READ).filter(({ isRead }) => !isRead)) {
-    change.isRead = true;
-    // Several changes may have led to one plan. Without the right to read the configuration, there is no answer.
-    const isLast = changes.findLast(({ plan }) => plan === change.plan) === change;
-    const found = isLast ? await askEngine(`/v1/history/${change.plan}/changes`, {}).catch(() => []) : [];
-    if (found.length) change.text = listed(found, 4);
-  }
+/** Reads the recorded changes when there is a new one. Its author follows a moment later, with its plan. */
+export async function readVersions({ epoch, plan }) {
+  const key = versions.at(-1)?.author ? epoch : `${epoch} ${plan?.transition} ${plan?.state}`;
+  if (key === versionsKey) return;
+  versionsKey = key;
+  // Without the right to read the configuration, there is no answer.
+  versions = await askEngine("/v1/config/history", {}).catch(() => versions);
+}
+
+/** The story, in which the recorded changes stand for their events. */
+function withVersions() {
+  const told = new Map(story.entries.map((one) => [one.index, one]));
+  const changes = versions.map(({ index, at: seconds, author, changes: sentences }) =>
+    ({ ...told.get(index), at: seconds, is: "change", by: author ?? told.get(index)?.by, text: listed(sentences, 4) }));
+  const recorded = new Set(versions.map(({ index }) => index));
+  return [...changes.filter(({ by }) => by), ...story.entries.filter(({ isMinor, index }) => !isMinor && !recorded.has(index))];
 }
 
 export const idleSince = () => story.idleSince;
@@ -62,15 +69,23 @@ function plain({ at: seconds, kind, key, node, result, text, expected, transitio
 export function showHistory({ fencing: fencings = [] }) {
   const all = at("everything").checked;
   const told = all ? events.map(plain)
-    : [...story.entries.filter(({ isMinor }) => !isMinor), ...fencings.map(fencing)].sort((one, other) => one.at - other.at);
-  const latest = told.slice(-SHOWN).reverse();
+    : [...withVersions(), ...fencings.map(fencing)].sort((one, other) => one.at - other.at);
+  const wanted = at("search").value.trim().toLowerCase();
+  const found = told.filter((one) => !wanted || `${dated(one.at)} ${one.by ?? ""}: ${one.text}`.toLowerCase().includes(wanted));
+  const latest = found.slice(-shown).reverse();
+  at("older").hidden = found.length <= shown;
+  at("nothing-yet").textContent = wanted ? "Nothing in the history matches that." : "Nothing has failed, moved or been changed lately.";
   at("nothing-yet").hidden = latest.length > 0;
   showEach(at("events"), latest, entry);
 }
 
 function entry({ at: seconds, is, text, by, count, plan }) {
   const what = made("span", { className: "what" }, by ? made("b", {}, `${by}: `) : null, text, count ? ` (${count} times)` : "");
-  const time = made("time", { dateTime: new Date(seconds * 1000).toISOString() }, clock(seconds));
+  const time = made("time", { dateTime: new Date(seconds * 1000).toISOString() }, dated(seconds));
   return made("li", { className: is }, time, what,
     plan ? made("button", { type: "button", title: "What was done, and why", ariaLabel: `Why: ${text}`, data: { plan } }, "Why?") : null);
 }
+
+at("older").addEventListener("click", () => {
+  shown += SHOWN;
+});

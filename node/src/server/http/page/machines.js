@@ -1,5 +1,6 @@
 // What runs where: services that do not run come first, then each machine with its services.
 
+import { isDevice } from "./cluster.js";
 import { at, made, showEach } from "./dom.js";
 import { moving } from "./motion.js";
 import { counted } from "./words.js";
@@ -32,7 +33,7 @@ export function showMachines(services, machines) {
   });
   // Among many machines, those with a problem would be hard to find.
   if (isLarge) cards.sort((one, other) => other.needsCare - one.needsCare);
-  const absent = services.filter((service) => isMatch(service) && service.state in ABSENT);
+  const absent = services.filter((service) => isMatch(service) && !isDevice(service) && service.state in ABSENT);
   moving(at("places"), () => {
     showAbsent(absent);
     at("machines").classList.toggle("dense", isLarge);
@@ -42,28 +43,26 @@ export function showMachines(services, machines) {
   at("no-match").textContent = `No machine or service is called “${at("filter").value.trim()}”.`;
 }
 
-/** Services that run nowhere, by state and reason. */
+/** Services that run nowhere, by state. The problems above them have the reasons. */
 function showAbsent(absent) {
-  const groups = new Map();
-  for (const { id, state, why = "" } of absent) {
-    const key = `${state} ${why}`;
-    if (!groups.has(key)) groups.set(key, { state, why, names: [] });
-    groups.get(key).names.push(id);
-  }
-  const order = Object.keys(ABSENT);
-  const sorted = [...groups.values()].sort((one, other) => order.indexOf(one.state) - order.indexOf(other.state));
-  showEach(at("absent"), sorted, ({ state, why, names }) => made("li", { className: `absent ${state}` },
+  const groups = Object.keys(ABSENT).map((state) => ({ state, names: absent.filter((one) => one.state === state).map(({ id }) => id) }));
+  showEach(at("absent"), groups.filter(({ names }) => names.length), ({ state, names }) => made("li", { className: `absent ${state}` },
     made("h3", {}, ABSENT[state]),
     made("ul", { className: "services" }, ...names.slice(0, MOST_NAMED).map((name) =>
       made("li", {}, made("button", { type: "button", className: "service", data: { resource: name } }, name))),
-    names.length > MOST_NAMED ? made("li", { className: "quiet" }, `and ${names.length - MOST_NAMED} more`) : null),
-    why && made("p", { className: "quiet" }, why)));
+    names.length > MOST_NAMED ? made("li", { className: "quiet" }, `and ${names.length - MOST_NAMED} more`) : null)));
 }
 
-function card({ name, condition, services, isFolded, canFold }) {
+/** A fence device, as a mark on the machine that watches it. */
+const mark = ({ id, failed }) => made("button",
+  { type: "button", className: `label device${failed ? " failed" : ""}`, data: { resource: id } }, `fence device ${id}`);
+
+function card({ name, condition, services: all, isFolded, canFold }) {
+  const services = all.filter((one) => !isDevice(one));
   const head = made("h3", {},
     made("button", { type: "button", className: "name", data: { node: name } }, name),
     CONDITIONS[condition] ? made("span", { className: "condition" }, CONDITIONS[condition]) : null,
+    isFolded ? null : all.filter(isDevice).map(mark),
     canFold ? made("button", { type: "button", className: "fold", ariaExpanded: String(!isFolded), data: { fold: name } },
       counted(services.length, "service")) : null);
   const inside = isFolded ? dots(services) : made("ul", { className: "services" }, ...units(services));

@@ -8,15 +8,25 @@ const attribute = (node, name, value) =>
 
 /** An operation that changes the configuration for a resource, with the trial's parameters. */
 const operated = (operation) => ({
-  trial: (resource, to) => ({ resource, operation, ...(to ? { node: to } : {}) }),
+  trial: (resource, to) => ({ resource, operation, ...to }),
   make: (_, trial) => applyTrial(trial),
 });
 
+/** `lasting` is the effect that stays, and `undo` the operation that ends it. */
 export const OPERATIONS = {
-  stop: { ...operated("stop"), label: "Stop", risk: true, command: (name) => `lockstep resource disable ${name}` },
+  stop: {
+    ...operated("stop"), label: "Stop", risk: true, command: (name) => `lockstep resource disable ${name}`,
+    lasting: (name) => `${name} is kept stopped`, undo: ["start", "Start it again"],
+  },
   start: { ...operated("start"), label: "Start", command: (name) => `lockstep resource enable ${name}` },
   restart: { ...operated("restart"), label: "Restart", risk: true, make: restart, command: (name) => `lockstep resource restart ${name}` },
-  move: { ...operated("move"), label: "Move", command: (name, to) => `lockstep resource move ${name}${to ? ` ${to}` : ""}` },
+  move: {
+    ...operated("move"), label: "Move", undo: ["clear", "Let the cluster choose again"],
+    question: (name, { node }) => `Move ${name}${node ? ` to ${node}` : ""}?`,
+    lasting: (name, { node, seconds }) =>
+      `${name} ${node ? `prefers ${node}` : "is banned from its former machine"} ${seconds ? "for an hour" : "until that is cleared"}`,
+    command: (name, { node, seconds }) => `lockstep resource move ${name}${node ? ` ${node}` : ""}${seconds ? " --lifetime 1h" : ""}`,
+  },
   clear: { ...operated("clear"), label: "Let the cluster choose the machine for", command: (name) => `lockstep resource clear ${name}` },
   manage: { ...operated("manage"), label: "Manage", command: (name) => `lockstep resource manage ${name}` },
   cleanup: {
@@ -26,6 +36,7 @@ export const OPERATIONS = {
   },
   standby: {
     label: "Put into standby", risk: true, command: (name) => `lockstep node standby ${name}`,
+    question: (name) => `Put ${name} into standby?`, lasting: (name) => `${name} is in standby`, undo: ["online", "End standby"],
     trial: (node) => ({ standby: node }), make: (node) => attribute(node, "standby", "on"),
   },
   online: {
@@ -49,13 +60,14 @@ export const OPERATIONS = {
     label: "Apply", question: (resource, stickiness) => `A stickiness of ${stickiness} for ${resource}?`,
     trial: (resource, stickiness) => ({ resource, stickiness }), make: (_, trial) => applyTrial(trial),
   },
-  off: { label: "What if this machine failed:", trial: (node) => ({ off: node }) },
+  off: { question: (node) => `What if ${node} failed?`, trial: (node) => ({ off: node }) },
 };
 
 /** What would happen: the cluster with the change, and without it. */
 export async function tryOut(operation, target, to) {
   const { trial } = OPERATIONS[operation];
   if (!trial) return null;
-  const [then, now] = await Promise.all([askEngine("/v1/what-if", trial(target, to)), askEngine("/v1/what-if", {})]);
-  return { then, now };
+  const change = trial(target, to);
+  const [then, now, preview] = await Promise.all([askEngine("/v1/what-if", change), askEngine("/v1/what-if", {}), askEngine("/v1/preview", change)]);
+  return { then, now, preview };
 }

@@ -1,12 +1,12 @@
 // Follows the cluster as long as the page is open, and has every part of the page show it.
 
 import { ask } from "./api.js";
-import { machinesOf, servicesOf } from "./cluster.js";
+import { isDevice, machinesOf, servicesOf } from "./cluster.js";
 import { at } from "./dom.js";
 import { readDrills, showDrills } from "./drills.js";
 import { answered, watch } from "./fresh.js";
 import { showHeadline } from "./headline.js";
-import { describeChanges, idleSince, readEvents, showHistory } from "./history.js";
+import { idleSince, readEvents, readVersions, showHistory } from "./history.js";
 import { enter, isOut } from "./login.js";
 import { fold, showMachines } from "./machines.js";
 import { readPlan, showNow } from "./now.js";
@@ -31,13 +31,13 @@ let isShown = false;
 function showAll() {
   const services = servicesOf(now);
   const machines = machinesOf(now, services);
-  showHeadline(now, services, machines);
+  showHeadline(now, services.filter((one) => !isDevice(one)), machines);
   showProblems(now);
   showNow(now, idleSince());
   showMachines(services, machines);
   showDrills(now);
   showHistory(now);
-  refresh(services, [...now.nodes, ...(now.remote_nodes ?? [])]);
+  refresh(services, [...now.nodes, ...(now.remote_nodes ?? [])], `${now.epoch} ${now.plan?.transition} ${now.plan?.state}`);
 }
 
 /** Asks for the status, and shows it. Returns when to ask again, if nothing happens before. */
@@ -46,7 +46,7 @@ async function look() {
   now = await ask("/v1/status?amiss=true");
   const took = performance.now() - began;
   answered(now);
-  await Promise.all([readPlan(now), readDrills(now)]);
+  await Promise.all([readPlan(now), readDrills(now), readVersions(now)]);
   return performance.now() + Math.max(LOOK_MS, took * REST);
 }
 
@@ -64,10 +64,7 @@ async function run() {
       }
       const isNews = await readEvents(now.controller.applied, WAIT_MS);
       answered(now);
-      if (isNews) {
-        due = 0;
-        await describeChanges();
-      }
+      if (isNews) due = 0;
     } catch (error) {
       due = 0;
       if (!isOut(error)) await new Promise((again) => setTimeout(again, AGAIN_MS));
@@ -92,8 +89,8 @@ document.addEventListener("click", async ({ target }) => {
     button.textContent = "Copied";
   }
 });
-at("filter").addEventListener("input", () => now && showAll());
-for (const choice of ["everything", "more-problems"]) at(choice).addEventListener("click", () => now && showAll());
+for (const field of ["filter", "search"]) at(field).addEventListener("input", () => now && showAll());
+for (const choice of ["everything", "more-problems", "older"]) at(choice).addEventListener("click", () => now && showAll());
 document.addEventListener("keydown", (event) => {
   if (event.key !== "/" || event.target.closest("input, select, dialog")) return;
   event.preventDefault();

@@ -4,6 +4,7 @@
 import { ask, askEngine } from "./api.js";
 import { conditionOf, membersOf, runs } from "./cluster.js";
 import { confirm, forget } from "./confirm.js";
+import { showDetails, showReasons } from "./details.js";
 import { at, made, show } from "./dom.js";
 import { showDrill } from "./drills.js";
 import { OPERATIONS } from "./operations.js";
@@ -13,13 +14,21 @@ import { clock, described, listed, parsed } from "./words.js";
 /** What the panel is about. */
 let subject = { kind: null, name: null };
 /** The cluster as it was shown last. */
-let known = { services: [], nodes: [] };
+let known = { services: [], nodes: [], version: null };
 
-/** Keeps what the panel shows up to date. */
-export function refresh(services, nodes) {
-  known = { services, nodes };
-  if (subject.kind === "resource") describeService(subject.name);
-  if (subject.kind === "node") describeMachine(subject.name);
+/** Keeps what the panel shows up to date. Explanations are read again when `version` changes. */
+export function refresh(services, nodes, version) {
+  known = { services, nodes, version };
+  const mine = subject;
+  const { kind, name } = mine;
+  if (kind === "resource") describeService(name);
+  if (kind === "node") describeMachine(name);
+  if (!["resource", "node"].includes(kind) || mine.version === version) return;
+  mine.version = version;
+  const isWanted = () => subject === mine && mine.version === version;
+  explain(kind, name, isWanted);
+  showDetails(kind, name, isWanted);
+  if (kind === "resource") showFailure(name, isWanted);
 }
 
 /** The address of a panel. */
@@ -38,18 +47,16 @@ export function follow() {
 function open(kind, name) {
   subject = { kind, name };
   forget();
-  for (const part of ["operations", "failure", "changed", "done", "predicted", "scores"]) at(part).hidden = true;
+  for (const part of ["operations", "details", "failure", "changed", "done", "predicted", "scores"]) at(part).hidden = true;
   at("subject").textContent = name;
-  at("reasons").textContent = "…";
+  at("reasons").textContent = kind === "option" ? "" : "…";
   show(at("buttons"), []);
   if (!at("panel").open) at("panel").showModal();
   const mine = subject;
   const isWanted = () => subject === mine;
   if (kind === "plan") return void showPast(Number(name), isWanted);
   if (kind === "drill") return void showDrill(name, isWanted);
-  refresh(known.services, known.nodes);
-  explain(kind, name, isWanted);
-  if (kind === "resource") showFailure(name, isWanted);
+  refresh(known.services, known.nodes, known.version);
 }
 
 /** Opens the question about an operation, beside what it is about. */
@@ -64,9 +71,8 @@ export function operate({ operation, target }) {
 }
 
 async function explain(kind, name, isWanted) {
-  if (!["resource", "node"].includes(kind)) return void (at("reasons").textContent = "");
   const told = await askEngine("/v1/explain", { [kind]: name }).catch((error) => ({ text: error.message }));
-  if (isWanted()) at("reasons").textContent = told.text;
+  if (isWanted()) showReasons(told.text);
 }
 
 /** The latest failure of a resource, with what its agent said. */
@@ -126,13 +132,14 @@ function describeMachine(name) {
     ...(condition === "maintenance" ? [["ready", "End maintenance"]] : []), ...(node.online ? [["off", "What if it failed?"]] : [])]);
 }
 
-at("buttons").addEventListener("click", ({ target }) => {
+at("panel").addEventListener("click", ({ target }) => {
   const { operation } = target.dataset;
   if (operation) confirm(operation, subject.name);
 });
 at("move").addEventListener("submit", (event) => {
   event.preventDefault();
-  confirm("move", subject.name, at("to").value);
+  const [node, seconds] = [at("to").value, at("how-long").value];
+  confirm("move", subject.name, { ...(node && { node }), ...(seconds && { seconds }) });
 });
 at("placed").addEventListener("submit", (event) => {
   event.preventDefault();

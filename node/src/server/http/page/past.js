@@ -1,6 +1,7 @@
 // A past plan: what led to it, what was done, and the reasons.
 
 import { ask, askEngine } from "./api.js";
+import { showReasons } from "./details.js";
 import { at, made, show } from "./dom.js";
 import { lanesOf, showLanes } from "./plan.js";
 import { clock, worded } from "./words.js";
@@ -24,5 +25,5 @@ export async function showPast(number, isWanted) {
   const lanes = graph ? lanesOf(graph) : [];
   at("done").hidden = !lanes.length;
   showLanes(at("past-lanes"), lanes, ({ progress }) => (progress === "waiting" && state === "abandoned" ? "dropped" : progress));
-  at("reasons").textContent = told.text || "Nothing had to be done.";
+  showReasons(told.text || "Nothing had to be done.");
 }

@@ -6,7 +6,11 @@ import { counted, described, parsed, verb } from "./words.js";
 /** As many actions of one kind are shown one by one; more are counted. */
 const MOST_ALIKE = 3;
 
-/** The column of each action, to the right of everything that it waits for. Ordering points take no room. */
+/** Whether an action changes something for users, or has failed. */
+export const isStep = ({ key, is_point: isPoint, progress }) =>
+  !isPoint && (progress === "failed" || !/notify|monitor|cancel/.test(parsed(key).task));
+
+/** The column of each action, to the right of everything that it waits for. Only steps take room. */
 function columnsOf(actions) {
   const columns = new Map(actions.map(({ action }) => [action, 0]));
   const followers = new Map(actions.map(({ action }) => [action, []]));
@@ -16,7 +20,7 @@ function columnsOf(actions) {
     missing.set(action, inputs.length);
     for (const input of inputs) followers.get(input).push(action);
   }
-  const points = new Set(actions.filter(({ is_point: isPoint }) => isPoint).map(({ action }) => action));
+  const points = new Set(actions.filter((action) => !isStep(action)).map(({ action }) => action));
   const ready = [...missing].filter(([, count]) => !count).map(([action]) => action);
   for (const action of ready) {
     const next = columns.get(action) + (points.has(action) ? 0 : 1);
@@ -32,7 +36,7 @@ function columnsOf(actions) {
 /** The steps of a plan: for each machine a list of columns, and in each column the actions that begin together. */
 export function lanesOf({ actions }) {
   const columns = columnsOf(actions);
-  const real = actions.filter(({ is_point: isPoint }) => !isPoint);
+  const real = actions.filter(isStep);
   const used = [...new Set(real.map(({ action }) => columns.get(action)))].sort((one, other) => one - other);
   const lanes = new Map();
   for (const action of real) {

@@ -92,11 +92,18 @@ export class Story {
     }
   }
 
-  #told({ index, at, kind, text }) {
-    const entry = { at, is: TOLD[kind], kind, text };
+  #told({ index, at, kind, text: words, resource }) {
+    const text = words.replace(/^attribute terminate of (\S+) is now true$/, "asked to fence $1");
+    const entry = { index, at, is: TOLD[kind], kind, text };
     if (entry.is === "change") {
       // A change of an attribute is a change of the configuration, too. Agents set attributes all the time.
       const known = this.#changes.get(index);
+      if (kind === "cleaned") {
+        // One cleanup has an event for each resource and node.
+        const cleaned = [...new Set([...(known?.cleaned ?? []), resource])];
+        Object.assign(known ?? entry, { cleaned, text: `cleaned up ${listed(cleaned)}` });
+        if (known) return;
+      }
       if (known?.kind === "configured") return Object.assign(known, { kind, text });
       if (known && kind === "configured") return;
       this.#changes.set(index, entry);

@@ -6,9 +6,11 @@ const DAY = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short" })
 /** A time in seconds since 1970: 12:38:04, or 3 Dec 12:38:04 if it is not today. */
 export function clock(seconds) {
   const [date, today] = [new Date(seconds * 1000), new Date()];
-  const time = TIME.format(date);
-  return date.toDateString() === today.toDateString() ? time : `${DAY.format(date)} ${time}`;
+  return date.toDateString() === today.toDateString() ? TIME.format(date) : dated(seconds);
 }
+
+/** `3 Dec 12:38:04`, also today. */
+export const dated = (seconds) => `${DAY.format(seconds * 1000)} ${TIME.format(seconds * 1000)}`;
 
 /** `1 service`, `2 services`. */
 export const counted = (count, what) => `${count.toLocaleString("en")} ${what}${count === 1 ? "" : "s"}`;
@@ -46,9 +48,9 @@ export function verb({ task, every }) {
 }
 
 /** A text in which operation keys are replaced by words: `monitor of disk on n1: not running`. */
-export const worded = (text) => text.replace(/\S+_\d+(?=\s)/g, (key) => {
+export const worded = (text) => text.replace(/[\w:.-]+_\d+(?=[\s,:)]|$)|stonith-\S+-(?:off|reboot)/g, (key) => {
   const { task, resource } = parsed(key);
-  return task ? `${task} of ${resource}` : key;
+  return task in TASKS || task.includes("notify") ? `${task === "fence" ? "fencing" : task} of ${resource}` : key;
 });
 
 /** An operation in words: `stop database`, `watch database every 2 s`. */

@@ -38,6 +38,7 @@ pub(super) fn carry_out(
     operation: Operation,
     id: &str,
     node: Option<&str>,
+    seconds: Option<u32>,
     now: Timestamp,
 ) -> Result<(), String> {
     let resource = edit::resource(cib, id).ok_or_else(|| format!("there is no resource '{id}'"))?;
@@ -59,7 +60,7 @@ pub(super) fn carry_out(
         }
         Operation::Restart => stop_for_restart(cib, resource, now),
         Operation::Resume => resume(cib, resource),
-        Operation::Move => move_away_or_to(cib, resource, node, now)?,
+        Operation::Move => move_away_or_to(cib, resource, node, seconds, now)?,
         Operation::Clear => {
             for name in names(cib, resource) {
                 place::clear(cib, &name, node);
@@ -130,12 +131,15 @@ fn move_away_or_to(
     cib: &mut Document,
     resource: ElementId,
     node: Option<&str>,
+    seconds: Option<u32>,
     now: Timestamp,
 ) -> Result<(), String> {
+    let until =
+        seconds.map(|more| Date::new(Timestamp { seconds: now.seconds + i64::from(more), ..now }));
     let whole = with_parents(cib, resource).last().copied().unwrap_or(resource);
     let name = cib.id(whole).unwrap_or_default().to_owned();
     let promoted = edit::is_promotable(cib, whole);
-    let placement = |node| place::Placement { resource: &name, node, promoted, until: None };
+    let placement = |node| place::Placement { resource: &name, node, promoted, until };
     if let Some(node) = node {
         place::move_to(cib, &placement(node));
         return Ok(());

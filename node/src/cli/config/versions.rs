@@ -1,0 +1,108 @@
+//! `lockstep config history` and `config revert`.
+
+use super::Then;
+use crate::analysis::changes;
+use crate::analysis::drill::with_configuration;
+use crate::api::types::behalf::encoded;
+use crate::api::types::{ConfigText, ConfigVersion};
+use crate::base::clock;
+use crate::cli::confirm::{Unattended, has_terminal};
+use crate::cli::live::{Live, parse_cib};
+use crate::cli::revise::Consent;
+use crate::cli::status::Look;
+use crate::cli::{Failure, Outcome, Target, date, output, review};
+
+#[derive(Debug, clap::Args)]
+pub(super) struct HistoryArgs {
+    /// Only changes of this resource or node
+    name: Option<String>,
+    /// Only changes since then: today, yesterday, 2h, 7d, or a date such as "2026-03-01 14:00:00"
+    #[arg(long, value_name = "TIME", value_parser = moment)]
+    since: Option<u32>,
+    /// Print as JSON
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+fn moment(text: &str) -> Result<u32, &'static str> {
+    let seconds =
+        date::past(text, Live::now()).ok_or("write today, yesterday, 2h, 7d or 2026-03-01")?;
+    Ok(seconds.max(0).try_into().unwrap_or(u32::MAX))
+}
+
+pub(super) fn history(HistoryArgs { name, since, json, target }: &HistoryArgs) -> Outcome {
+    let name = name.as_ref().map_or_else(String::new, |name| format!("&name={}", encoded(name)));
+    let versions: Vec<ConfigVersion> = Live::new(target)?
+        .get(&format!("/v1/config/history?since={}{name}", since.unwrap_or(0)))?;
+    if *json {
+        return output::json(&versions);
+    }
+    if versions.is_empty() {
+        output::remark("no such change is recorded");
+    }
+    let row = |one: &ConfigVersion| {
+        vec![
+            one.version.clone(),
+            clock::date_and_time(one.at),
+            author(one).to_owned(),
+            one.changes.join("; "),
+        ]
+    };
+    output::print(&Look::of_stdout().table(&Vec::from_iter(versions.iter().map(row))))
+}
+
+fn author(version: &ConfigVersion) -> &str {
+    version.author.as_deref().unwrap_or("the cluster")
+}
+
+/// `root on n1: stopped web`
+pub(in crate::cli) fn summary(version: &ConfigVersion) -> String {
+    match version.changes.as_slice() {
+        [first, others @ ..] if others.len() > 2 => {
+            format!("{}: {first}, and {} more changes", author(version), others.len())
+        }
+        all => format!("{}: {}", author(version), all.join("; ")),
+    }
+}
+
+/// The present configuration without the operators' changes since a version.
+pub(super) fn reverted(live: &Live, version: Option<&str>) -> Result<ConfigText, Failure> {
+    let query =
+        version.map_or_else(String::new, |version| format!("?version={}", encoded(version)));
+    live.get(&format!("/v1/config/reverted{query}"))
+}
+
+pub(super) fn revert(version: Option<&str>, then: &Then) -> Outcome {
+    let live = then.cluster()?;
+    live.catch_up()?;
+    let ConfigText { cib, expected } = reverted(&live, version)?;
+    let before = live.cib()?;
+    let after = with_configuration(&before, &parse_cib(&cib)?);
+    let changes = changes::between(&before, &after).sentences;
+    if changes.is_empty() {
+        return output::print("there is nothing to undo\n");
+    }
+    review::configuration(
+        &live,
+        &before,
+        cib.as_bytes(),
+        Consent { outages: true, ..then.consent() },
+    )?;
+    output::print(&review::text(&changes, &review::predict(&live, [&before, &after], None)?))?;
+    live.confirm(
+        &format!("this replaces configuration {expected}"),
+        then.force || !has_terminal(),
+        Unattended::Proceeds,
+    )?;
+    let answer = live.replace(Some(&expected), cib.into_bytes())?;
+    then.finish(&live, &answer.epoch, answer.index)
+}
+
+/// Prints the command that returns to a version, if the cluster has recorded the changes since.
+pub(in crate::cli) fn name_undo(live: &Live, version: &str) {
+    if reverted(live, Some(version)).is_ok() {
+        output::remark(&format!("to undo it: lockstep config revert {version}"));
+    }
+}
