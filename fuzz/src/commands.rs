@@ -403,7 +403,7 @@ impl AnyCommand {
                     RolloutStep::Stop { why: node.text() },
                     RolloutStep::Cancel,
                 ];
-                let version = cluster.index().saturating_sub(u64::from(*back));
+                let version = state.index().saturating_sub(u64::from(*back));
                 Command::Rollout { version, step: crate::pick(&steps, *step).clone() }
             }
             AnyCommand::Preset => Command::Preset,

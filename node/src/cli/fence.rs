@@ -32,7 +32,7 @@ enum Command {
     #[command(after_help = "Example: lockstep fence create board1 fence_ipmilan n1 ip=10.0.1.1 \
                             username=admin password=secret lanplus=1\n\
                             With a shared disk: lockstep fence create sbd --disk /dev/disk/by-id/scsi-3600a")]
-    Create(FenceArgs),
+    Create(Box<FenceArgs>),
 }
 
 pub(super) fn run(arguments: &Args) -> Outcome {

@@ -56,8 +56,10 @@ const CHANGES: &[&str] = &[
     "crm_ticket --ticket site --standby",
     "EDITOR='sed -i s/Stopped/Started/' lockstep config edit",
     "lockstep check",
+    "lockstep cluster restart",
     "lockstep config patch patch.xml --any-version",
     "lockstep config replace cib.xml",
+    "lockstep config revert",
     "lockstep constraint colocation db off",
     "lockstep constraint delete location-db-n1-100",
     "lockstep constraint location db n1 --score 100",
@@ -73,12 +75,14 @@ const CHANGES: &[&str] = &[
     "lockstep node ready n1 --force",
     "lockstep node shutdown w1",
     "lockstep node standby w1",
+    "lockstep node wait n1 --timeout 1",
     "lockstep option set fencing-enabled=true",
     "lockstep option unset maintenance-mode",
     "lockstep resource ban db w1",
     "lockstep resource cleanup",
     "lockstep resource clear db",
     "lockstep resource create new ocf:lockstep:Dummy --unchecked",
+    "lockstep resource defaults resource-stickiness=5",
     "lockstep resource delete db --force",
     "lockstep resource disable off",
     "lockstep resource enable db",
@@ -121,6 +125,7 @@ const REFUSED: &[&str] = &[
 /// subcommands.
 const OTHER_COMMANDS: &str = "agent, cluster address, cluster create, cluster init, cluster join, cluster leave, \
     cluster links, cluster members, cluster renew, cluster replace, cluster token, config diff, config export, \
+    config history, fence list, node show, \
     config show, config verify, constraint list, demo, drill, executor, explain, history, incident input, \
     incident list, incident play, incident save, login, manual, migrate, node attribute get, node attribute list, \
     node list, option list, report, resource explain, resource list, resource log, resource show, shadow, simulate, \

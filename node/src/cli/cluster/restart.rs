@@ -15,7 +15,7 @@ use crate::model::cluster::attributes;
 
 const PATH: &str = "/v1/restart";
 const PAUSE: Duration = Duration::from_millis(500);
-/// This machine's controller may be away for so many pauses.
+/// Number of pauses for which the controller may be away.
 const MAX_SILENCE: u32 = 1_200;
 
 /// Restart or reboot all machines, one after the other

@@ -140,7 +140,7 @@ fn one_of_two_machines_takes_over_only_if_it_can_cut_the_power() {
 
 #[test]
 fn a_failed_service_is_recovered_only_if_a_monitor_notices() {
-    has(&drill(0, SHOP, "web"), "web is back on n2 after about 7 s: 5 s to notice");
+    has(&drill(0, SHOP, "web"), "web is back on n2 after about 2 s: 1 s* to stop");
     let unwatched: String = SHOP.lines().filter(|line| !line.contains("web-monitor")).collect();
     has(&drill(1, &unwatched, "service:web"), "no monitor watches it on n2");
 }
