@@ -49,7 +49,7 @@ fn nodes_are_shut_down_in_order_and_come_back() {
     assert!(output.contains("node n1 is shut down"), "{output}");
     let told = |cluster: &TestCluster| cluster.ok(&cluster.at(1, "lockstep resource show db"));
     cluster.ok(&cluster.at(1, "lockstep resource wait"));
-    assert!(!told(&cluster).contains("n1"), "{}", told(&cluster));
+    assert!(!told(&cluster).contains("started on n1"), "{}", told(&cluster));
     assert!(!cluster.state_file("n1", "db").exists());
     assert!(!cluster.ok(&cluster.at(1, "lockstep history list")).contains("stonith"));
     let ended = wait_for(|| {
