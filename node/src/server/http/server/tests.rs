@@ -56,6 +56,8 @@ async fn what_an_agent_changes_does_not_wait_for_a_leader() {
         body: serde_json::to_vec(&request).expect("it is text"),
     };
     let without_leader = async {
+        // The question about the quorum stays without an answer.
+        drop(messages.recv().await);
         let Some(Message::Submit(_, reply)) = messages.recv().await else {
             panic!("it is submitted");
         };
