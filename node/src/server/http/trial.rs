@@ -72,6 +72,7 @@ pub(super) struct Supposition {
     /// The node to which the resource moves, or for which it gets the `score`.
     node: Option<String>,
     /// The number of seconds after which a move ends by itself.
+    #[param(value_type = Option<u64>, maximum = 4294967295.0)]
     seconds: Option<u32>,
     /// A number, `INFINITY` or `-INFINITY`.
     #[param(pattern = r"^[+-]?(INFINITY|[0-9]+)$")]

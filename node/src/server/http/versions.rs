@@ -22,6 +22,7 @@ use crate::server::driver::CoreHandle;
 #[serde(default)]
 pub(super) struct Selection {
     /// Only changes from this time on, in seconds since 1970.
+    #[param(value_type = Option<u64>, maximum = 4294967295.0)]
     since: Option<u32>,
     /// Only changes of this resource or node.
     name: Option<String>,
