@@ -82,6 +82,15 @@ pub(super) struct Supposition {
     stickiness: Option<String>,
 }
 
+impl Supposition {
+    /// The answer if a score cannot be read.
+    fn refusal(&self) -> Option<Response> {
+        let wrong = self.score.iter().chain(&self.stickiness).find(|score| !is_score(score))?;
+        let hint = "use a number, INFINITY or -INFINITY";
+        Some(problem(StatusCode::BAD_REQUEST, format!("'{wrong}' is not a score"), Some(hint)))
+    }
+}
+
 /// Explain why a resource or a node is in its state
 #[utoipa::path(get, path = "/v1/explain", params(About), responses((status = 200, body = Explained)))]
 pub(super) async fn explain(
@@ -123,11 +132,8 @@ pub(super) async fn what_if(
     let Some((cib, now)) = asked.await else {
         return stopping();
     };
-    let scores = [&supposition.score, &supposition.stickiness];
-    if let Some(wrong) = scores.into_iter().flatten().find(|score| !is_score(score)) {
-        let text = format!("'{wrong}' is not a score");
-        let hint = "use a number, INFINITY or -INFINITY";
-        return problem(StatusCode::BAD_REQUEST, text, Some(hint));
+    if let Some(refusal) = supposition.refusal() {
+        return refusal;
     }
     let conditions = core.drill_conditions().await;
     with_engine(move || {
@@ -156,6 +162,9 @@ pub(super) async fn preview(
     let (Some((cib, now)), Some(conditions)) = (asked.await, core.drill_conditions().await) else {
         return stopping();
     };
+    if let Some(refusal) = wanted.refusal() {
+        return refusal;
+    }
     with_engine(move || {
         let mut after = cib.clone();
         assume(&mut after, now, &wanted)?;
