@@ -87,7 +87,10 @@ pub fn configuration(nodes: usize, moves_at: Option<Date>) -> String {
       <group id="{SHOP}">{cart}{till}</group>
       <clone id="{WATCH}-all">{watch}</clone>
       <clone id="{STORE}-all">
-        <meta_attributes id="{STORE}-meta"><nvpair id="{STORE}-promotable" name="promotable" value="true"/></meta_attributes>
+        <meta_attributes id="{STORE}-meta">
+          <nvpair id="{STORE}-promotable" name="promotable" value="true"/>
+          <nvpair id="{STORE}-notify" name="notify" value="false"/>
+        </meta_attributes>
         {store}
       </clone>
     </resources>
