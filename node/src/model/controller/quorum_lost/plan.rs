@@ -84,6 +84,7 @@ impl Situation<'_> {
             trusted.is_some_and(|inventory| !inventory.running.contains_key(resource))
                 || may_have_arrived.contains_key(resource)
         });
+        steps.may_have_arrived = may_have_arrived.into_keys().collect();
         steps.is_blocked = goal == Goal::Leave && !has(Task::Shutdown) && !is_idle;
         Ok(steps)
     }

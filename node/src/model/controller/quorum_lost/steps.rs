@@ -93,11 +93,19 @@ pub(super) struct Steps {
     monitors: Vec<GraphAction>,
     /// Whether the plan lacks the stop of a resource that has to stop.
     pub(super) is_blocked: bool,
+    /// Resources that a migration may have brought here. They are stopped unless their probe proves them absent.
+    pub(super) may_have_arrived: BTreeSet<String>,
 }
 
 impl Steps {
     pub(super) fn none(attempt: Attempt) -> Self {
-        Self { attempt, all: Vec::new(), monitors: Vec::new(), is_blocked: false }
+        Self {
+            attempt,
+            all: Vec::new(),
+            monitors: Vec::new(),
+            is_blocked: false,
+            may_have_arrived: BTreeSet::new(),
+        }
     }
 
     /// The selected actions of a graph on `node`, each with those that come before it, directly or indirectly.
@@ -260,7 +268,12 @@ impl Steps {
             && match self.result(step.resource(), Task::Monitor) {
                 None | Some(ResultCode::RUNNING_PROMOTED | ResultCode::FAILED_PROMOTED) => false,
                 Some(ResultCode::OK) => step.is(Task::Demote),
-                Some(_) => true,
+                Some(
+                    ResultCode::NOT_RUNNING
+                    | ResultCode::NOT_INSTALLED
+                    | ResultCode::INVALID_PARAMETER,
+                ) => true,
+                Some(_) => !self.may_have_arrived.contains(step.resource()),
             }
     }
 }
