@@ -51,12 +51,13 @@ const CALLS: &[&str] = &[
     "lockstep resource clear _ | _ --expired",
     "lockstep resource create _ ocf:fuzz:None --unchecked | _ --group=_ --clone --promotable --option=_ --op=_ --force",
     "lockstep resource delete _ | _ --force",
-    "lockstep resource disable _ | _",
+    "lockstep resource disable _ | _ --dry-run",
     "lockstep resource group add _ _ | _",
     "lockstep resource move _ | _ --promoted --lifetime=_ --force",
-    "lockstep resource update _ --unchecked | _ --option=_ --op=_ --force",
+    "lockstep resource update _ --unchecked | _ --option=_ --op=_ --force --dry-run",
     "lockstep ticket grant _ | --force",
     "lockstep ticket set _ _ | _",
+    "lockstep resource defaults | _",
 ];
 
 /// The tools that work on the machine or on a running cluster, which a fuzzer must not. They only parse.

@@ -191,6 +191,19 @@ pub(super) fn installed(site: &Site) -> Result<Vec<AgentName>, Failure> {
     Ok(installed::all(site, units))
 }
 
+/// The agents of one class. systemd may take seconds to list its units, so it is only asked if they are wanted.
+pub(super) fn of_class(class: &str) -> Result<Vec<AgentName>, Failure> {
+    let classes: &[&str] = if class == "service" { &["lsb", "systemd"] } else { &[class] };
+    let site = site()?;
+    let mut all = if classes.contains(&"systemd") {
+        installed(&site)?
+    } else {
+        installed::all(&site, Vec::new())
+    };
+    all.retain(|agent| classes.contains(&agent.class.as_str()));
+    Ok(all)
+}
+
 /// An agent's metadata, as the agent prints it.
 pub(super) fn description(agent: &AgentName) -> Result<String, Failure> {
     let agents = Agents::new(site()?);

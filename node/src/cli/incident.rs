@@ -18,6 +18,7 @@ use crate::api::types::{PlannedGraph, SavedPlanText};
 use crate::base::clock;
 use crate::base::exit::Exit;
 use crate::base::private;
+use crate::cli::review::DryRun;
 use crate::host::agent::secrets::stored_values;
 use crate::model::edit;
 
@@ -59,6 +60,8 @@ enum Command {
         /// Its name, from `incident list`
         name: String,
         #[command(flatten)]
+        dry_run: DryRun,
+        #[command(flatten)]
         target: Target,
     },
 }
@@ -78,6 +81,8 @@ struct SaveArgs {
     file_only: bool,
     #[command(flatten)]
     target: Target,
+    #[command(flatten)]
+    dry_run: DryRun,
 }
 
 #[derive(Debug, clap::Args)]
@@ -134,8 +139,11 @@ pub(super) fn run(arguments: Args) -> Outcome {
                 saved::all(&cib).map(|(name, faults)| format!("{name}\n{}", fault_lines(&faults)));
             output::print(&each.collect::<String>())
         }
-        Command::Delete { name, target } => {
+        Command::Delete { name, dry_run, target } => {
             let changed = Live::unless_file(&target)?.change(|cib| {
+                if saved::all(cib).any(|(known, _)| known == name) {
+                    dry_run.stops_before(&format!("no longer play incident {name}"))?;
+                }
                 saved::remove(cib, &name);
                 Ok(())
             })?;
@@ -147,7 +155,7 @@ pub(super) fn run(arguments: Args) -> Outcome {
     }
 }
 
-fn save(SaveArgs { plan, name, within, file_only, target }: &SaveArgs) -> Outcome {
+fn save(SaveArgs { plan, name, within, file_only, target, dry_run }: &SaveArgs) -> Outcome {
     let live = Live::new(target)?;
     if !file_only && saved::all(&live.cib()?).any(|(known, _)| known == name) {
         return Err(Failure::new(
@@ -168,6 +176,11 @@ fn save(SaveArgs { plan, name, within, file_only, target }: &SaveArgs) -> Outcom
         );
     }
     let path = format!("{name}.incident");
+    dry_run.stops_before(&format!(
+        "save {} as {path}\n{}",
+        extent(&incident),
+        fault_lines(&faults)
+    ))?;
     let written = incident.to_bytes().and_then(|bytes| {
         private::write_new(Path::new(&path), &bytes)?;
         Ok(bytes.len().div_ceil(1000))

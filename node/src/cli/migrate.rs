@@ -22,6 +22,7 @@ mod system;
 mod units;
 
 use super::{ConfigFile, Failure, Outcome, output};
+use crate::cli::review::DryRun;
 
 /// Move a running cluster from Pacemaker to Lockstep, or back, without stopping its services
 ///
@@ -50,12 +51,16 @@ enum Command {
         /// Also if `check` says that services would not run on undisturbed
         #[arg(long)]
         force: bool,
+        #[command(flatten)]
+        dry_run: DryRun,
     },
     /// Have this machine join, and end Pacemaker here
     #[command(after_help = "Example: lockstep migrate join lockstep1/10.0.0.1:4748/…")]
     Join {
         /// A token that `lockstep cluster token` printed; - to read it from standard input
         token: String,
+        #[command(flatten)]
+        dry_run: DryRun,
     },
     /// Have services looked after again, by the system that runs on all machines now
     #[command(after_help = "Example: lockstep migrate finish")]
@@ -63,6 +68,8 @@ enum Command {
         /// Also if services are stopped, started or moved then
         #[arg(long)]
         force: bool,
+        #[command(flatten)]
+        dry_run: DryRun,
     },
     /// Give this machine back to Pacemaker, with the configuration as it is now
     #[command(after_help = "Example: lockstep migrate back")]
@@ -70,16 +77,18 @@ enum Command {
         /// Leave out what that Pacemaker cannot say
         #[arg(long)]
         force: bool,
+        #[command(flatten)]
+        dry_run: DryRun,
     },
 }
 
 pub(super) fn run(arguments: &Args) -> Outcome {
     match &arguments.command {
         Command::Check => forth::check(),
-        Command::Begin { force } => forth::begin(*force),
-        Command::Join { token } => forth::join(token),
-        Command::Finish { force } => finish::finish(*force),
-        Command::Back { force } => back::back(*force),
+        Command::Begin { force, dry_run } => forth::begin(*force, *dry_run),
+        Command::Join { token, dry_run } => forth::join(token, *dry_run),
+        Command::Finish { force, dry_run } => finish::finish(*force, *dry_run),
+        Command::Back { force, dry_run } => back::back(*force, *dry_run),
     }
 }
 

@@ -42,6 +42,25 @@ pub(super) struct Changing {
     target: Target,
 }
 
+// The argument of commands that change machines or controllers, and leave the services alone.
+#[derive(Clone, Copy, Debug, clap::Args)]
+pub(super) struct DryRun {
+    /// Only say what would happen
+    #[arg(long = "dry-run", id = "dry_run")]
+    pub(super) is_set: bool,
+}
+
+impl DryRun {
+    /// A dry run prints the change, and ends the command here.
+    pub(super) fn stops_before(self, change: &str) -> Outcome {
+        if !self.is_set {
+            return Ok(());
+        }
+        output::print(&(output::section("Change", change) + NOTHING_CHANGED))?;
+        Err(Failure::new(Exit::Ok, ""))
+    }
+}
+
 /// What happens before a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Review {

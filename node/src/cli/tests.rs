@@ -100,37 +100,31 @@ fn every_command_shows_an_example_that_is_a_command() {
 /// A new command has a preview, or gets a place in one of these lists.
 #[test]
 fn every_command_that_changes_the_cluster_has_a_dry_run() {
-    const READING: [&str; 12] = [
+    const READING: [&str; 15] = [
         "list", "show", "get", "log", "explain", "wait", "history", "diff", "export", "verify",
-        "members", "help",
+        "members", "help", "play", "input", "check",
     ];
-    const ABOUT_CONTROLLERS: [&str; 12] = [
-        "create",
-        "init",
-        "token",
-        "replace",
-        "join",
-        "renew",
-        "links",
-        "address",
-        "transfer",
-        "take-over",
-        "qdevice",
-        "qnetd",
-    ];
+    const DAEMONS: [&str; 2] = ["qdevice", "qnetd"];
     fn visit(command: &clap::Command) {
-        let is_exempt = |name| {
-            READING.contains(&name)
-                || command.get_name() == "cluster" && ABOUT_CONTROLLERS.contains(&name)
-        };
+        let is_exempt = |name| READING.contains(&name) || DAEMONS.contains(&name);
         command.get_subcommands().filter(|inner| !is_exempt(inner.get_name())).for_each(visit);
         let has_it = command.get_arguments().any(|argument| argument.get_long() == Some("dry-run"));
         assert!(has_it || command.has_subcommands(), "{:?}", command.get_bin_name());
     }
     let mut command = Cli::command();
     command.build();
-    for name in ["cluster", "config", "resource", "constraint", "fence", "option", "node", "ticket"]
-    {
+    for name in [
+        "cluster",
+        "config",
+        "resource",
+        "constraint",
+        "fence",
+        "option",
+        "node",
+        "ticket",
+        "incident",
+        "migrate",
+    ] {
         visit(command.find_subcommand(name).unwrap());
     }
 }

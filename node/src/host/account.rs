@@ -1,5 +1,6 @@
 //! Looks up users and their groups in the system's user database.
 
+use std::collections::BTreeSet;
 use std::process::Command;
 
 use crate::model::acl::Person;
@@ -26,6 +27,26 @@ impl Person {
     }
 }
 
+/// The users who have been added to a group, or have it as their primary one.
+pub(crate) fn members(group: &str) -> BTreeSet<String> {
+    let getent = |arguments: &[&str]| {
+        let answer = Command::new("getent").args(arguments).output();
+        answer
+            .map(|answer| String::from_utf8_lossy(&answer.stdout).into_owned())
+            .unwrap_or_default()
+    };
+    members_in(&getent(&["group", group]), &getent(&["passwd"]))
+}
+
+fn members_in(group: &str, users: &str) -> BTreeSet<String> {
+    let [_, _, number, added] = Vec::from_iter(group.trim().split(':'))[..] else {
+        return BTreeSet::new();
+    };
+    let primary = users.lines().filter(|user| user.split(':').nth(3) == Some(number));
+    let primary = primary.filter_map(|user| user.split(':').next());
+    added.split_terminator(',').chain(primary).map(str::to_owned).collect()
+}
+
 fn groups(user: &str) -> Option<Vec<String>> {
     let groups = id("-Gnz", user)?;
     Some(groups.split('\0').filter(|group| !group.is_empty()).map(str::to_owned).collect())
@@ -35,4 +56,21 @@ fn groups(user: &str) -> Option<Vec<String>> {
 fn id(what: &str, user: &str) -> Option<String> {
     let answer = Command::new("id").args([what, "--", user]).output().ok()?;
     answer.status.success().then(|| String::from_utf8(answer.stdout).ok())?
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_group_has_added_members_and_primary_ones() {
+        let users = "root:x:0:0::/:\nhawk:x:7:110::/:\n";
+        assert_eq!(
+            Vec::from_iter(members_in("haclient:x:110:ha1adm,bob\n", users)),
+            ["bob", "ha1adm", "hawk"]
+        );
+        assert!(
+            members_in("haclient:x:7:\n", users).is_empty() && members_in("", users).is_empty()
+        );
+    }
 }

@@ -89,6 +89,14 @@ pub fn are_in_force(cib: &Document) -> bool {
     status::option(cib, "enable-acl").is_some_and(edit::is_true)
 }
 
+/// The group whose members may use Pacemaker.
+pub(crate) const CLIENT_GROUP: &str = "haclient";
+
+/// Whether the members of [`CLIENT_GROUP`] may do everything, as under Pacemaker without ACLs.
+pub(crate) fn trusts_client_group(cib: &Document) -> bool {
+    status::option(cib, "trust-haclient").is_some_and(edit::is_true) && !are_in_force(cib)
+}
+
 impl Rights {
     /// The rights of a person; `None` while ACLs are not in force.
     #[must_use]

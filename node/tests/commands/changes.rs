@@ -33,6 +33,8 @@ fn a_dry_run_tells_the_effect_and_changes_nothing() {
         ("node fence n1", "n1 → n"),
         ("cluster remove n1", "n1 → n"),
         ("cluster restart --reboot", "3. n1"),
+        ("cluster transfer n2", "let n2 lead"),
+        ("cluster take-over --force", "the cluster has a quorum"),
         ("ticket grant site", "No service would be"),
         ("config revert", "removed constraint"),
     ] {

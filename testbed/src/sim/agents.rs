@@ -31,7 +31,7 @@ fn service(operation: &Operation) -> String {
 }
 
 /// Time for which an agent waits until its attribute is set, in microseconds. Then its executor buffers the attribute.
-const ATTRIBUTE_US: u64 = 1_000_000;
+const ATTRIBUTE_US: u64 = 2_000_000;
 /// Pause between two checks whether the attribute is set, in microseconds.
 const ATTRIBUTE_POLL_US: u64 = 5_000;
 
@@ -294,9 +294,11 @@ impl World {
             return self.after(wait, Event::Agent(number));
         }
         let attribute = self.runs.get(&number).and_then(|run| run.attribute);
-        if attribute
-            .is_some_and(|(change, until_us)| self.is_pending(change) && self.now < until_us)
+        if let Some((change, until_us)) = attribute
+            && self.is_pending(change)
+            && self.now < until_us
         {
+            self.relay_again(change);
             return self.after(ATTRIBUTE_POLL_US, Event::Agent(number));
         }
         let Some(run) = self.runs.get_mut(&number) else {
@@ -349,8 +351,8 @@ impl World {
             "monitor" if runs && operation.interval_ms == 0 => "start",
             task => task,
         };
-        let is_favourite =
-            operation.parameter("favourite") == Some(self.machines[machine].name.as_str());
+        let is_favourite = self.agents_have_favourites
+            && operation.parameter("favourite") == Some(self.machines[machine].name.as_str());
         let score = match task {
             "start" | "reload-agent" if is_favourite => Some("1000"),
             "start" | "reload-agent" => Some("5"),

@@ -35,8 +35,8 @@ impl Outcome {
     }
 }
 
-/// A random cluster that has settled, and whose plans do not depend on the date.
-pub(super) fn settled(seed: u64, random: &mut Random) -> World {
+/// A random cluster without faults, whose plans do not depend on the date.
+pub(super) fn calm(seed: u64, random: &mut Random) -> World {
     let halves = seed % 5 == 3;
     let setup = Setup { size: if halves { Size::Halves } else { Size::Odd }, ..Setup::default() };
     let calm =
@@ -45,6 +45,11 @@ pub(super) fn settled(seed: u64, random: &mut Random) -> World {
     world.scenario.operations.clear();
     world.scenario.trouble_us = 2_000_000;
     world.configuration = Configuration::new(random, world.configuration.nodes.clone(), false);
+    world
+}
+
+fn settled(seed: u64, random: &mut Random) -> World {
+    let mut world = calm(seed, random);
     world.run().unwrap_or_else(|finding| panic!("seed {seed}: {finding:?}"));
     world
 }

@@ -313,9 +313,22 @@ impl World {
         self.ask(change);
     }
 
+    #[cfg(test)]
+    pub(super) fn give_up_changes(&mut self) {
+        self.client.changes.clear();
+    }
+
     /// Whether a change still waits for its answer.
     pub(super) fn is_pending(&self, change: u64) -> bool {
         self.client.changes.contains_key(&change)
+    }
+
+    /// Asks another controller if the one that was asked has ended, as an executor does for its agents.
+    pub(super) fn relay_again(&mut self, change: u64) {
+        let asked = self.client.changes.get(&change).and_then(|change| change.asked);
+        if asked.is_some_and(|(process, _)| !self.lives(process)) {
+            self.ask(change);
+        }
     }
 
     /// Sets an attribute of the agent's node, which is kept until the node goes down. Returns the change's number.

@@ -9,7 +9,7 @@ use lockstep_node::drill::{preview, with_configuration};
 use lockstep_node::edit::difference;
 use lockstep_node::http::types::{DrillConditions, Preview};
 
-use super::drills::settled;
+use super::drills::calm;
 use super::operations::OPERATIONS;
 use super::world::{ServiceRole, World};
 
@@ -95,13 +95,17 @@ fn settle(world: &mut World) -> BTreeSet<String> {
 }
 
 #[test]
-#[ignore = "fails: previews miss some restarts, and the promotion scores that agents will set"]
 fn changes_end_as_their_previews_say_and_can_be_reverted() {
     let operations = Vec::from_iter(OPERATIONS.iter().filter(|one| CHANGES.contains(&one.name)));
     let (mut effective, mut wrong) = (0, Vec::new());
     for seed in 0..20 {
         let mut random = Random::new(seed);
-        let mut world = settled(seed, &mut random);
+        let mut world = calm(seed, &mut random);
+        // No preview can know which node an agent will prefer. It names that as an assumption.
+        world.agents_have_favourites = false;
+        world.run().unwrap();
+        // An unanswered request for the first configuration would be repeated, as a second change beside the previewed one.
+        world.give_up_changes();
         let mut versions = Vec::new();
         while versions.len() < 10 {
             let (version, before, were) =

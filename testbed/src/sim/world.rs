@@ -294,6 +294,8 @@ pub(super) struct World {
     pub(super) plans: Option<SharedPlans>,
     pub(super) situations: Situations,
     pub(super) configuration: Configuration,
+    /// Whether the agents of promotable clones give one node a higher score.
+    pub(super) agents_have_favourites: bool,
     pub(super) client: Client,
     pub(super) runbooks: Option<Runbooks>,
     pub(super) checks: Checks,
@@ -390,6 +392,7 @@ impl World {
             scenario,
             machines,
             configuration,
+            agents_have_favourites: true,
             checks,
             upgrade,
             overtaking: Overtaking::of(simulation.seed),

@@ -1,6 +1,7 @@
 //! Plays one scenario: lets its faults strike, and plans until the cluster has settled.
 
 mod execute;
+mod scores;
 mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,9 +18,9 @@ use super::{
     AgentFailure, Baseline, DrillError, Fault, Scenario, TimedFault, duration_text, quorum,
 };
 use crate::api::types::{Drill, DrillStep, OutagePhase, parts_of};
+use crate::model::cluster::base_name;
 use crate::model::cluster::sandbox::Sandbox;
 use crate::model::cluster::view::Role;
-use crate::model::cluster::{attributes, base_name};
 
 /// Upper bound on the plans after one fault. Some configurations repeat a failed start for ever.
 const MAX_PLANS: usize = 50;
@@ -41,6 +42,7 @@ pub(super) struct Play<'b> {
     obstacle: Option<String>,
     /// Services whose failure the cluster does not notice, each with its node.
     unnoticed: BTreeMap<String, String>,
+    agents_score: bool,
     assumptions: BTreeSet<String>,
 }
 
@@ -65,8 +67,14 @@ impl<'b> Play<'b> {
             no_quorum: None,
             obstacle: None,
             unnoticed: BTreeMap::new(),
+            agents_score: false,
             assumptions: BTreeSet::new(),
         }
+    }
+
+    /// Lets agents set a promotion score at each start, and delete it at each stop, as nearly all do.
+    pub(super) fn with_scoring_agents(self) -> Self {
+        Self { agents_score: true, ..self }
     }
 
     /// The cluster once it has settled without any fault.
@@ -261,22 +269,5 @@ impl<'b> Play<'b> {
         }
         self.obstacle = Some(format!("the cluster has not settled after {MAX_PLANS} plans"));
         Ok(())
-    }
-
-    /// Stands in for agents that set a promotion score only when they start, or when the promoted instance is gone.
-    fn assume_promotion_scores(&mut self) {
-        for service in self.services.iter().filter(|service| service.is_down()) {
-            for (node, resource) in service.instances.keys() {
-                let (cib, name) = (self.sandbox.cluster().cib(), format!("master-{resource}"));
-                if attributes::transient(cib, node, &name)
-                    .or(attributes::permanent(cib, node, &name))
-                    .is_none()
-                {
-                    self.sandbox.set_attribute(node, &name, Some("1"));
-                    self.assumptions
-                        .insert(format!("the agent of {} sets a promotion score", service.name));
-                }
-            }
-        }
     }
 }

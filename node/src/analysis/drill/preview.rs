@@ -7,8 +7,9 @@ use lockstep_engine::time::Timestamp;
 
 use super::play::{Aftermath, Play};
 use super::services::Service;
-use super::{Baseline, DrillError, catching, duration_text, listed};
+use super::{Baseline, DrillError, catching, duration_text};
 use crate::api::types::{Consequence, DrillConditions, Preview};
+use crate::base::text;
 use crate::model::cluster::view::Role;
 
 /// Compares what becomes of a cluster without a change, and with it. With the change, the machine `lost` is fenced.
@@ -47,7 +48,7 @@ fn play(
 ) -> Result<Aftermath, DrillError> {
     let mut baseline = Baseline::unsettled(cib.clone(), now, conditions.clone())?;
     baseline.services.expect_promotions();
-    catching(|| to_end(Play::new(&baseline)))
+    catching(|| to_end(Play::new(&baseline).with_scoring_agents()))
 }
 
 fn compare(without: &Aftermath, with: &Aftermath) -> Preview {
@@ -84,6 +85,15 @@ fn newly_stopped<'a>(service: &str, without: &Aftermath, with: &'a Aftermath) ->
 fn nodes(service: Option<&Service>, least: Role) -> BTreeSet<&str> {
     let instances = service.into_iter().flat_map(|service| &service.instances);
     instances.filter(|(_, role)| **role >= least).map(|((node, _), _)| node.as_str()).collect()
+}
+
+fn listed(nodes: BTreeSet<&str>) -> String {
+    // A cluster of the usual size is named in full.
+    if nodes.len() > 16 {
+        super::listed(nodes)
+    } else {
+        text::listed(&Vec::from_iter(nodes.into_iter().map(str::to_owned)))
+    }
 }
 
 /// `None` if nothing happens to the service.

@@ -27,7 +27,7 @@ pub(super) struct Service {
     pub(super) expendable: bool,
     pub(super) unmanaged: bool,
     pub(super) needs_quorum: bool,
-    promotable: bool,
+    pub(super) promotable: bool,
     pub(super) instances: BTreeMap<Instance, Role>,
     /// The role in which it works.
     pub(super) needed: Role,

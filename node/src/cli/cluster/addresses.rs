@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 
 use super::super::{ConfigFile, Failure, Outcome, output};
 use crate::base::exit::Exit;
+use crate::cli::review::DryRun;
 use crate::host::address;
 use crate::host::config::Config;
 use crate::host::config::addresses::{self, AddressError, Addresses};
@@ -22,6 +23,8 @@ pub(super) struct Args {
     addresses: Vec<(String, SocketAddr)>,
     #[command(flatten)]
     file: ConfigFile,
+    #[command(flatten)]
+    dry_run: DryRun,
 }
 
 fn assignment(text: &str) -> Result<(String, SocketAddr), String> {
@@ -29,7 +32,7 @@ fn assignment(text: &str) -> Result<(String, SocketAddr), String> {
     Ok((node.to_owned(), address::of_cluster(host)?))
 }
 
-pub(super) fn run(Args { addresses: given, file }: &Args) -> Outcome {
+pub(super) fn run(Args { addresses: given, file, dry_run }: &Args) -> Outcome {
     let usage = |message: String| Failure::new(Exit::Usage, message);
     let config = file.read()?;
     if let Ok(Some(Origin { conf, .. })) = Origin::read(&file.config) {
@@ -42,6 +45,11 @@ pub(super) fn run(Args { addresses: given, file }: &Args) -> Outcome {
     let own = config.controller().and_then(|me| addresses.get(&me.node).copied());
     let mut network =
         NetworkSettings::read(&file.config).map_err(|error| Failure::new(error.exit(), error))?;
+    let change = String::from_iter(addresses.iter().map(|(node, address)| {
+        let verb = if own == Some(*address) { "listens" } else { "is looked for" };
+        format!("{node} {verb} at {address}\n")
+    }));
+    dry_run.stops_before(&change)?;
     addresses::save(&file.config, &addresses).map_err(|error| match error {
         AddressError::Config(error) => usage(format!("nothing is changed, to avoid this {error}")),
         AddressError::Write(_) => Failure::new(Exit::CannotCreate, error),
@@ -53,10 +61,7 @@ pub(super) fn run(Args { addresses: given, file }: &Args) -> Outcome {
             Failure::new(Exit::CannotCreate, format!("cannot save the links: {error}"))
         })?;
     }
-    for (node, address) in &addresses {
-        let verb = if own == Some(*address) { "listens" } else { "is looked for" };
-        output::print(&format!("{node} {verb} at {address}\n"))?;
-    }
+    output::print(&change)?;
     match (own, config.listen) {
         (Some(_), Some(listen)) => output::remark(&format!("`listen` is still {listen}")),
         (Some(own), None) if !is_local(own) => {

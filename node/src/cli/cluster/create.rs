@@ -15,6 +15,8 @@ use crate::api::types::MembersAnswer;
 use crate::base::clock::Clock;
 use crate::base::exit::Exit;
 use crate::base::machine::{host_name, is_own, source_towards};
+use crate::base::text::listed;
+use crate::cli::review::DryRun;
 use crate::host::config::Config;
 use crate::host::security::token::Admits;
 use crate::server::enrolment::{Machine, new_token};
@@ -48,6 +50,8 @@ pub(super) struct Create {
     /// The command for SSH, with its options
     #[arg(long, value_name = "COMMAND", default_value = "ssh")]
     ssh: String,
+    #[command(flatten)]
+    dry_run: DryRun,
 }
 
 /// The machines of the new cluster.
@@ -60,7 +64,7 @@ struct Machines {
 }
 
 pub(super) fn create(arguments: &Create) -> Outcome {
-    let Create { machines, name, platform, ssh } = arguments;
+    let Create { machines, name, platform, ssh, dry_run } = arguments;
     let usage = |message: String| Failure::new(Exit::Usage, message);
     let own_name = host_name();
     let machines = Machines::of(machines, &own_name, &Resolver).map_err(usage)?;
@@ -85,6 +89,11 @@ pub(super) fn create(arguments: &Create) -> Outcome {
     let hosts = machines.others.iter().map(|(host, _)| host.as_str());
     let all: Vec<_> = std::iter::once(("this machine", &own)).chain(hosts.zip(&found)).collect();
     check(name, &all)?;
+    let nodes = Vec::from_iter(all.iter().map(|(_, found)| found.node.clone()));
+    dry_run.stops_before(&format!(
+        "make cluster '{name}' of {}, and start Lockstep there",
+        listed(&nodes)
+    ))?;
 
     if known.is_none() {
         let platform = platform.unwrap_or_else(Platform::detect);

@@ -8,6 +8,7 @@ use super::super::{ConfigFile, Failure, Outcome, Target, address, output};
 use crate::api::client::Client;
 use crate::api::types::{ControllerLinks, LinkText};
 use crate::base::exit::Exit;
+use crate::cli::review::DryRun;
 use crate::host::config::network::{NetworkSettings, check_links};
 use crate::host::founding::described::LinkNumbers;
 use crate::host::founding::origin::Origin;
@@ -27,9 +28,11 @@ pub(super) struct Args {
     remove: Vec<SocketAddr>,
     #[command(flatten)]
     file: ConfigFile,
+    #[command(flatten)]
+    dry_run: DryRun,
 }
 
-pub(super) fn run(Args { add, remove, file }: &Args) -> Outcome {
+pub(super) fn run(Args { add, remove, file, dry_run }: &Args) -> Outcome {
     let usage = |message: String| Failure::new(Exit::Usage, message);
     let config = file.read()?;
     let Some(me) = config.controller() else {
@@ -58,11 +61,13 @@ pub(super) fn run(Args { add, remove, file }: &Args) -> Outcome {
     settings.links.retain(|link| !remove.contains(link));
     settings.links.extend(add);
     check_links(&settings.links).map_err(usage)?;
+    let all = [&me.address].into_iter().chain(&settings.links).map(ToString::to_string);
+    let change = format!("links of {}: {}\n", me.node, Vec::from_iter(all).join(", "));
+    dry_run.stops_before(&change)?;
     settings.write(&file.config).map_err(|error| {
         Failure::new(Exit::CannotCreate, format!("cannot save the links: {error}"))
     })?;
-    let all = [me.address].into_iter().chain(settings.links).map(|link| link.to_string());
-    output::print(&format!("links of {}: {}\n", me.node, Vec::from_iter(all).join(", ")))
+    output::print(&change)
 }
 
 /// What `lockstep status` says about the network.

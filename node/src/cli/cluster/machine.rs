@@ -9,6 +9,7 @@ use super::super::{ConfigFile, Failure, Outcome, Target, address, output, runtim
 use super::platform::Platform;
 use crate::base::clock::Clock;
 use crate::base::exit::Exit;
+use crate::cli::review::DryRun;
 use crate::host::config::{Config, Timers};
 use crate::host::founding::origin::host_name;
 use crate::host::security::files::Files;
@@ -42,9 +43,24 @@ struct MachineArgs {
     api: SocketAddr,
     #[command(flatten)]
     file: ConfigFile,
+    #[command(flatten)]
+    dry_run: DryRun,
 }
 
 impl MachineArgs {
+    /// Ends a dry run. `deed` is what the machine would do.
+    fn preview(&self, deed: &str) -> Outcome {
+        if self.dry_run.is_set {
+            Files::of(&self.data_dir).ensure_new().map_err(security)?;
+        }
+        let Machine { node, address, config, data_dir, .. } = self.machine();
+        self.dry_run.stops_before(&format!(
+            "write {} and {}\n{node} at {address}: {deed}",
+            config.display(),
+            data_dir.display()
+        ))
+    }
+
     fn machine(&self) -> Machine {
         Machine {
             node: self.node.clone().unwrap_or_else(host_name),
@@ -83,6 +99,7 @@ pub(super) struct Init {
 pub(super) fn init(arguments: &Init) -> Outcome {
     let Init { name, platform, machine } = arguments;
     let platform = platform.unwrap_or_else(Platform::detect);
+    machine.preview(&format!("found cluster '{name}'\n{}", platform.describe_timers()))?;
     let founder = machine.machine();
     founder.found(name, platform.timers())?;
     let node = founder.node;
@@ -132,6 +149,8 @@ pub(super) struct TokenArgs {
     life: Life,
     #[command(flatten)]
     file: ConfigFile,
+    #[command(flatten)]
+    dry_run: DryRun,
 }
 
 #[derive(Debug, clap::Args)]
@@ -145,6 +164,10 @@ struct Life {
 pub(super) fn token(arguments: &TokenArgs) -> Outcome {
     let admits = if arguments.worker { Admits::Worker } else { Admits::Controller };
     let config = arguments.file.read()?;
+    arguments.dry_run.stops_before(&format!(
+        "make a token that admits one machine to cluster '{}'",
+        config.cluster
+    ))?;
     give_out(&config, admits, None, &arguments.life)
 }
 
@@ -166,19 +189,15 @@ pub(super) struct Replace {
     life: Life,
     #[command(flatten)]
     file: ConfigFile,
+    #[command(flatten)]
+    dry_run: DryRun,
 }
 
 pub(super) fn replace(arguments: &Replace) -> Outcome {
     let config = arguments.file.read()?;
     let target = Target { api: config.api };
     let answer = runtime(1)?.block_on(target.client().members())?;
-    let who = &arguments.who;
-    let found =
-        answer.members.iter().find(|member| member.node == *who || member.id.to_string() == *who);
-    let Some(old) = found else {
-        let message = format!("'{who}' is not a controller: `lockstep cluster members` lists them");
-        return Err(Failure::new(Exit::Usage, message));
-    };
+    let old = super::members::find(&answer, &arguments.who)?;
     if old.id == answer.controller || old.connected == Some(true) {
         let message = format!(
             "the controller of '{0}' is running: run `lockstep cluster leave` on {0}, then join again with a new token",
@@ -186,6 +205,10 @@ pub(super) fn replace(arguments: &Replace) -> Outcome {
         );
         return Err(Failure::new(Exit::Usage, message));
     }
+    arguments.dry_run.stops_before(&format!(
+        "make a token whose holder replaces the controller of {}",
+        old.node
+    ))?;
     give_out(&config, Admits::Controller, Some(old.id), &arguments.life)
 }
 
@@ -210,6 +233,7 @@ pub(super) struct Join {
 
 pub(super) fn join(arguments: &Join) -> Outcome {
     let Join { token, witness, machine } = arguments;
+    machine.preview("join the cluster that made the token, if that is still valid")?;
     let newcomer = machine.machine();
     let Enrolled { cluster, id, controllers, timers } =
         newcomer.join(&read_token(token)?, *witness)?;
@@ -277,6 +301,8 @@ pub(in crate::cli) fn read_token(argument: &str) -> Result<String, Failure> {
 pub(super) struct Renew {
     #[command(flatten)]
     file: ConfigFile,
+    #[command(flatten)]
+    dry_run: DryRun,
 }
 
 pub(super) fn renew(arguments: &Renew) -> Outcome {
@@ -287,6 +313,7 @@ pub(super) fn renew(arguments: &Renew) -> Outcome {
         let message = format!("node '{}' has no controller", config.node);
         return Err(Failure::new(Exit::Config, message));
     };
+    arguments.dry_run.stops_before(&format!("renew the certificate of {}", config.node))?;
     let now = Clock::start().unix_s();
     let renewed = renewal::renew(&files, &config.cluster, &config.node, me.id, now);
     let days = (renewed.map_err(security)? - now) / (24 * 3_600);

@@ -13,6 +13,8 @@ use crate::api::client::{Client, ClientError};
 use crate::api::types::behalf::encoded;
 use crate::api::types::{MemberAnswer, MemberText, MembersAnswer};
 use crate::base::exit::Exit;
+use crate::base::text::listed;
+use crate::cli::review::DryRun;
 use crate::host::config::Config;
 
 /// Pause between two checks whether the controller has ended.
@@ -90,6 +92,14 @@ fn state(member: &MemberText) -> String {
     parts.join(", ")
 }
 
+/// The controller with this number, or of the node with this name.
+pub(super) fn find<'a>(answer: &'a MembersAnswer, who: &str) -> Result<&'a MemberText, Failure> {
+    let found =
+        answer.members.iter().find(|member| member.node == who || member.id.to_string() == who);
+    let unknown = format!("'{who}' is not a controller: `lockstep cluster members` lists them");
+    found.ok_or_else(|| Failure::new(Exit::Usage, unknown))
+}
+
 /// Have another controller lead
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example: lockstep cluster transfer n2")]
@@ -99,9 +109,21 @@ pub(super) struct Transfer {
     to: Option<String>,
     #[command(flatten)]
     target: Target,
+    #[command(flatten)]
+    dry_run: DryRun,
 }
 
 pub(super) fn transfer(arguments: &Transfer) -> Outcome {
+    if arguments.dry_run.is_set {
+        let answer = Live::new(&arguments.target)?.members()?;
+        let to = match &arguments.to {
+            Some(who) => &find(&answer, who)?.node,
+            None => "the controller that is furthest along",
+        };
+        return arguments
+            .dry_run
+            .stops_before(&format!("let {to} lead; services are not affected"));
+    }
     let path = match &arguments.to {
         Some(to) => format!("/v1/members/transfer?to={}", encoded(to)),
         None => "/v1/members/transfer".to_owned(),
@@ -124,9 +146,23 @@ pub(super) struct TakeOver {
     force: bool,
     #[command(flatten)]
     target: Target,
+    #[command(flatten)]
+    dry_run: DryRun,
 }
 
 pub(super) fn take_over(arguments: &TakeOver) -> Outcome {
+    if arguments.dry_run.is_set {
+        let MembersAnswer { members, leader, .. } = Live::new(&arguments.target)?.members()?;
+        let gone = members.into_iter().filter(|member| member.connected == Some(false));
+        let gone = Vec::from_iter(gone.map(|member| member.node));
+        return arguments.dry_run.stops_before(&match leader {
+            None if !gone.is_empty() => format!(
+                "count {} as switched off, and recover the services from there",
+                listed(&gone)
+            ),
+            _ => "none: the cluster has a quorum".to_owned(),
+        });
+    }
     let path = format!("/v1/members/take-over?force={}", arguments.force);
     let client = arguments.target.client();
     let answer: MemberAnswer = runtime(1)?.block_on(client.post(&path, Vec::new()))?;
@@ -141,16 +177,15 @@ pub(super) fn take_over(arguments: &TakeOver) -> Outcome {
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example: lockstep cluster leave")]
 pub(super) struct Leave {
-    /// Only say what would happen
-    #[arg(long)]
-    dry_run: bool,
+    #[command(flatten)]
+    dry_run: DryRun,
     #[command(flatten)]
     file: ConfigFile,
 }
 
 pub(super) fn leave(arguments: &Leave) -> Outcome {
     let config = arguments.file.read()?;
-    if arguments.dry_run {
+    if arguments.dry_run.is_set {
         let live =
             Live::new(&Target { api: config.api })?.reviewing(Review::DryRun { json: false });
         return review::departure(&live, &config.node, false, Consent::ROUTINE);

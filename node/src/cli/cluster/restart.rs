@@ -95,6 +95,7 @@ fn follow(live: &Live, mut left: Vec<String>) -> Outcome {
             }
             progress => progress?,
         };
+        silence = 0;
         left.extract_if(.., |node| progress.done.contains(node))
             .try_for_each(|node| print(&format!("{node} is done")))?;
         if let Some(why) = progress.stopped {

@@ -7,11 +7,8 @@ use std::collections::BTreeMap;
 use crate::api::types::{EventText, parts_of};
 use crate::cli::live::participle;
 use crate::cli::local_cluster::LocalCluster;
+use crate::model::orders::ResultCode;
 
-/// Exit codes by which a check says that a resource is active, by the OCF standard.
-const ACTIVE: [i32; 4] = [0, 8, 190, 191];
-/// The code for one that is not.
-const STOPPED: i32 = 7;
 /// A line with more items says only how many there are.
 const NAMED: usize = 6;
 
@@ -111,8 +108,10 @@ impl Printer {
                 None => event.text.clone(),
             });
         };
-        let is_active = event.code.is_some_and(|code| ACTIVE.contains(&code));
-        if (task, interval_ms) == ("monitor", 0) && (is_active || event.code == Some(STOPPED)) {
+        let is_active = event.code.is_some_and(|code| ResultCode(code).is_active());
+        if (task, interval_ms) == ("monitor", 0)
+            && (is_active || event.code == Some(ResultCode::NOT_RUNNING.0))
+        {
             if is_active {
                 return Line::Shared(What::Found, format!("{resource} on {node}"));
             }
@@ -173,7 +172,7 @@ impl Group {
 fn observed(event: &EventText) -> String {
     let resource = event.key.as_deref().and_then(parts_of).map(|(resource, ..)| resource);
     match (resource, event.code, &event.node) {
-        (Some(resource), Some(STOPPED), Some(node)) => {
+        (Some(resource), Some(code), Some(node)) if code == ResultCode::NOT_RUNNING.0 => {
             format!("{resource} on {node} is not running any more")
         }
         _ => event.text.clone(),

@@ -11,10 +11,8 @@ use crate::api::types::{ActionStatus, EventText, ResourceStatus, Status, parts_o
 use crate::base::clock::{self, Clock};
 use crate::base::text::{counted, for_terminal, some_of};
 use crate::cli::goal::Goal;
+use crate::model::orders::ResultCode;
 
-/// The codes by which a monitor says that a resource is active, and that it is stopped.
-const ACTIVE: [i32; 4] = [0, 8, 190, 191];
-const STOPPED: i32 = 7;
 /// The result names this many places.
 const PLACES_SHOWN: usize = 5;
 
@@ -133,7 +131,7 @@ fn in_words(event: &EventText) -> Option<String> {
             .contains(&event.kind.as_str())
             .then(|| event.text.clone());
     };
-    let is_expected = event.expected.unwrap_or_else(|| ACTIVE.contains(code));
+    let is_expected = event.expected.unwrap_or_else(|| ResultCode(*code).is_active());
     let Some((resource, task, interval_ms)) = parts_of(key) else {
         let (target, action) = key.strip_prefix("stonith-")?.rsplit_once('-')?;
         let fenced = if action == "on" { "unfenced" } else { "fenced" };
@@ -146,7 +144,12 @@ fn in_words(event: &EventText) -> Option<String> {
     let resource = primitive(resource);
     match task {
         _ if is_expected => Some(format!("{} {resource} on {node}", participle(task)?)),
-        "monitor" if interval_ms == 0 && (ACTIVE.contains(code) || *code == STOPPED) => None,
+        "monitor"
+            if interval_ms == 0
+                && (ResultCode(*code).is_active() || *code == ResultCode::NOT_RUNNING.0) =>
+        {
+            None
+        }
         _ => Some(format!("{task} of {resource} on {node} FAILED: {result}")),
     }
 }

@@ -14,16 +14,19 @@ use super::system::{System, hand_over, lockstep};
 use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, PACEMAKER};
 use super::{Failure, Outcome, step};
 use crate::base::exit::Exit;
+use crate::cli::review::DryRun;
 use crate::host::config::Config;
 use crate::model::cluster::status;
 use crate::model::edit::older::to_older;
 
-pub(super) fn back(force: bool) -> Outcome {
+pub(super) fn back(force: bool, dry_run: DryRun) -> Outcome {
     let file = ConfigFile::default();
     let config = file.read()?;
     let pacemaker = Pacemaker::installed()?;
     units::ensure_own_names()?;
     let live = lockstep()?;
+    dry_run
+        .stops_before("start Pacemaker, and end Lockstep here; services run on, in maintenance")?;
     step("Lockstep leaves all services as they are")?;
     live.maintain(true)?;
     let before = live.cib()?;

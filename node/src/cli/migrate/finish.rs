@@ -5,15 +5,18 @@ use super::pacemaker::Pacemaker;
 use super::system::{System, lockstep};
 use super::{Failure, Outcome, is_ours, review, step};
 use crate::base::exit::Exit;
+use crate::cli::review::DryRun;
 
-pub(super) fn finish(force: bool) -> Outcome {
+pub(super) fn finish(force: bool, dry_run: DryRun) -> Outcome {
     let (name, system): (_, Box<dyn System>) = if is_ours() {
         ("Lockstep", Box::new(lockstep()?))
     } else {
         ("Pacemaker", Box::new(Pacemaker::running()?))
     };
-    // What it found last is to be known.
-    system.maintain(true)?;
+    if !dry_run.is_set {
+        // What it found last is to be known.
+        system.maintain(true)?;
+    }
     let follows = review::consequences(&system.cib()?)?;
     if !follows.is_empty() {
         let follows = follows.join("\n  ");
@@ -25,6 +28,8 @@ pub(super) fn finish(force: bool) -> Outcome {
         }
         output::print(&format!("  {follows}\n"))?;
     }
-    step(&format!("{name} looks after services again"))?;
+    let change = format!("{name} looks after services again");
+    dry_run.stops_before(&change)?;
+    step(&change)?;
     system.maintain(false)
 }

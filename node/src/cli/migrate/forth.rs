@@ -9,6 +9,7 @@ use super::system::{MAINTENANCE, System, hand_over, lockstep};
 use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, PACEMAKER};
 use super::{Failure, Outcome, is_ours, review, step};
 use crate::base::exit::Exit;
+use crate::cli::review::DryRun;
 use crate::host::config::Timers;
 use crate::model::edit::option;
 use crate::server::enrolment::Machine;
@@ -18,9 +19,12 @@ pub(super) fn check() -> Outcome {
     output::print("nothing stands in the way: `lockstep migrate begin` on the first machine\n")
 }
 
-pub(super) fn begin(force: bool) -> Outcome {
+pub(super) fn begin(force: bool, dry_run: DryRun) -> Outcome {
     let pacemaker = Pacemaker::running()?;
     review::look_at(&pacemaker.cib()?, force)?;
+    dry_run.stops_before(
+        "found the cluster, and end Pacemaker here; services run on, in maintenance",
+    )?;
     step("Pacemaker leaves all services as they are")?;
     pacemaker.maintain(true)?;
     let Here { cluster, node, address, links, token_ms } = pacemaker.here()?;
@@ -49,7 +53,7 @@ pub(super) fn begin(force: bool) -> Outcome {
     )
 }
 
-pub(super) fn join(token: &str) -> Outcome {
+pub(super) fn join(token: &str, dry_run: DryRun) -> Outcome {
     let pacemaker = Pacemaker::running()?;
     if !option::all(&pacemaker.cib()?).contains(&(MAINTENANCE, "true")) {
         let message =
@@ -57,6 +61,9 @@ pub(super) fn join(token: &str) -> Outcome {
         return Err(Failure::new(Exit::NotSafe, message));
     }
     let Here { node, address, links, .. } = pacemaker.here()?;
+    dry_run.stops_before(&format!(
+        "{node} joins at {address}, and ends its Pacemaker; services run on"
+    ))?;
     if !is_ours() {
         step(&format!("node '{node}' joins, at {address}"))?;
         let machine = Machine { links, ..Machine::new(node.clone(), address) };

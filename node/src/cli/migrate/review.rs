@@ -13,7 +13,9 @@ use super::super::live::Live;
 use super::super::{config, output};
 use super::{Failure, Outcome};
 use crate::base::exit::Exit;
+use crate::host::account;
 use crate::host::agent::TOOLS;
+use crate::model::acl;
 use crate::model::cluster::policy::{Policy, Reached};
 use crate::model::cluster::view::{self, Role};
 use crate::model::edit::option;
@@ -48,6 +50,15 @@ pub(super) fn look_at(cib: &Document, force: bool) -> Outcome {
     config::tell(name, &notes.map(Into::into).collect::<Vec<_>>());
     for (agent, tool) in unknown_tools(cib) {
         output::remark(&format!("{agent} calls {tool}, which Lockstep does not have"));
+    }
+    let clients = account::members(acl::CLIENT_GROUP).into_iter();
+    let clients = Vec::from_iter(clients.filter(|user| !acl::is_privileged(user)));
+    if !clients.is_empty() && !acl::are_in_force(cib) && !acl::trusts_client_group(cib) {
+        output::remark(&format!(
+            "the members of haclient ({}) will only see the state. This gives them their rights back: lockstep option set \
+             trust-haclient=true",
+            clients.join(", ")
+        ));
     }
     let mut harm: Vec<String> = admitted.harmful.iter().map(ToString::to_string).collect();
     harm.extend(immovable(cib));

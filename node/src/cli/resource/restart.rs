@@ -172,14 +172,13 @@ fn put_back(live: &Live, id: &str, stop: &Stop) -> Result<Option<u64>, Failure> 
     let clock = Clock::start();
     let deadline_ms = clock.monotonic_ms() + PUT_BACK_MS;
     loop {
-        let Failure { exit, message } = match live.change(|cib| restore(cib, id, stop)) {
+        let failure = match live.change(|cib| restore(cib, id, stop)) {
             Ok(changed) => return Ok(changed.index),
             Err(failure) => failure,
         };
-        let may_pass =
-            matches!(exit, Exit::Unavailable | Exit::Timeout | Exit::TryLater | Exit::Exists);
+        let may_pass = failure.may_pass() || failure.exit == Exit::Exists;
         if !may_pass || clock.monotonic_ms() >= deadline_ms {
-            let undo = stop.undone_by(id);
+            let (Failure { exit, message }, undo) = (failure, stop.undone_by(id));
             let message = format!(
                 "{id} is KEPT STOPPED, because that could not be undone: {message}\n\
                  `{undo}` lets it run again"

@@ -182,9 +182,8 @@ fn counted(names: &[String], what: &str) -> String {
 }
 
 fn installed(answer: &mut Answer) -> Outcome {
-    let all = agent::installed(&agent::site()?)?.into_iter();
-    let found: Vec<String> =
-        all.filter(|agent| agent.class == "stonith").map(|agent| agent.kind).collect();
+    let all = agent::of_class("stonith")?.into_iter();
+    let found: Vec<String> = all.map(|agent| agent.kind).collect();
     list(&found, "installed fence devices", answer)
 }
 

@@ -43,6 +43,11 @@ impl ResultCode {
     pub const fn effective(self) -> Self {
         Self(effective_code(self.0))
     }
+
+    /// Whether a monitor with this code has found a working service.
+    pub(crate) const fn is_active(self) -> bool {
+        matches!(self.effective(), Self::OK | Self::RUNNING_PROMOTED)
+    }
 }
 
 /// Whether and how an operation ended, with Pacemaker's numbers.

@@ -17,6 +17,7 @@ use axum::middleware::Next;
 use axum::response::Response;
 use axum::serve::IncomingStream;
 use http_body_util::{BodyExt, Limited};
+use lockstep_engine::parse::Document;
 use tokio::net::TcpListener;
 
 use super::author::{Author, behind_sudo};
@@ -131,12 +132,13 @@ async fn answer(
     next: Next,
 ) -> Response {
     let (Requester { uid, user, is_near }, reads) = (requester, reads(&request));
-    let is_restricting = match &core {
-        Some(core) => match core.ask(|view| acl::are_in_force(view.cluster().cib())).await {
-            Some(are) => are,
+    let rules = |cib: &Document| (acl::are_in_force(cib), acl::trusts_client_group(cib));
+    let (is_restricting, trusts_clients) = match &core {
+        Some(core) => match core.ask(move |view| rules(view.cluster().cib())).await {
+            Some(rules) => rules,
             None => return stopping(),
         },
-        None => false,
+        None => (false, false),
     };
     if !is_restricting && reads && description::is_open(request.uri().path()) {
         return next.run(request).await;
@@ -155,7 +157,8 @@ async fn answer(
         Some(uid) if !is_trusted(uid) => restricted::person(uid).await.unwrap_or_default(),
         _ => Person::default(),
     };
-    let may_do_all = uid.is_some_and(is_trusted) || person.is_privileged();
+    let is_client = trusts_clients && person.groups.iter().any(|group| group == acl::CLIENT_GROUP);
+    let may_do_all = uid.is_some_and(is_trusted) || person.is_privileged() || is_client;
     if !reads {
         let author = user.clone().or_else(|| behind_sudo(request.headers())).filter(|_| may_do_all);
         Author::find(author, uid).await.map(|author| request.extensions_mut().insert(author));

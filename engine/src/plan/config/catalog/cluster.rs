@@ -266,4 +266,5 @@ pub const OPTIONS: &[OptionSpec] = &[
         "What to do about a change after which a failure is no longer survived",
     )
     .of(Other),
+    option("trust-haclient", Boolean, "false", "Whether members of the group haclient may do everything while ACLs are off").of(Other),
 ];

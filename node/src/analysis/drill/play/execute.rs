@@ -161,6 +161,9 @@ impl Play<'_> {
         let now_ms = self.timeline.now_ms();
         let success = || Outcome::new(ResultCode(expected_code(&action)), Status::Done, "");
         self.sandbox.set_clock(self.now().seconds);
+        if self.agents_score && failure.is_none() {
+            self.update_score(action.to_task(), &instance(&action));
+        }
         self.sandbox.end(synapse, failure.map_or_else(success, AgentFailure::outcome));
         match action.to_task() {
             _ if failure.is_some() => {}

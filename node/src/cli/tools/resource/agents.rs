@@ -158,7 +158,7 @@ fn standards(answer: &mut Answer) -> Outcome {
 /// Providers of OCF agents, or of one kind of them.
 fn providers(kind: Option<&str>, answer: &mut Answer) -> Outcome {
     // Leave out agents that only simulate a service.
-    let all = agent::installed(&agent::site()?)?.into_iter();
+    let all = agent::of_class("ocf")?.into_iter();
     let all = all.filter(|agent| agent.provider.as_deref() != Some("lockstep"));
     let wanted = all.filter(|agent| kind.is_none_or(|kind| agent.kind == kind));
     let found: BTreeSet<String> = wanted.filter_map(|agent| agent.provider).collect();
@@ -177,14 +177,9 @@ fn list(wanted: &str, answer: &mut Answer) -> Outcome {
         Some((class, provider)) => (class, Some(provider)),
         None => (wanted, None),
     };
-    let of_class = |agent: &AgentName| match class {
-        "service" => ["lsb", "systemd"].contains(&agent.class.as_str()),
-        class => agent.class == class,
-    };
-    let all = agent::installed(&agent::site()?)?.into_iter();
-    let found = all.filter(|agent| {
-        of_class(agent) && provider.is_none_or(|wanted| agent.provider.as_deref() == Some(wanted))
-    });
+    let all = agent::of_class(class)?.into_iter();
+    let found =
+        all.filter(|agent| provider.is_none_or(|wanted| agent.provider.as_deref() == Some(wanted)));
     let kinds: BTreeSet<String> = found.map(|agent| agent.kind).collect();
     if !kinds.is_empty() {
         let mut attributes = vec![("standard", class)];

@@ -7,14 +7,17 @@ import { clock, counted, listed, sentence } from "./words.js";
 const TITLES = { error: "Error", warning: "Warning", notice: "Note" };
 /** More problems than this are folded: what runs where should stay in sight. */
 const MOST_SHOWN = 4;
+/** The same beside an error, whose card is taller. */
+const MOST_WITH_ERROR = 2;
 
 /** Whether the user has unfolded them. */
 let isUnfolded = false;
 
 export function showProblems({ amiss = [] }) {
   at("problems").hidden = !amiss.length;
-  const folded = amiss.slice(MOST_SHOWN);
-  showEach(at("amiss"), isUnfolded ? amiss : amiss.slice(0, MOST_SHOWN), card);
+  const most = amiss[0]?.severity === "error" ? MOST_WITH_ERROR : MOST_SHOWN;
+  const folded = amiss.slice(most);
+  showEach(at("amiss"), isUnfolded ? amiss : amiss.slice(0, most), card);
   at("more-problems").hidden = !folded.length;
   at("more-problems").ariaExpanded = String(isUnfolded);
   at("more-problems").textContent = isUnfolded ? "Show fewer" : `Show ${folded.length} more: ${kinds(folded)}`;
