@@ -86,6 +86,7 @@ fi
 %license %{_datadir}/licenses/lockstep
 %doc %{_docdir}/lockstep
 /usr/bin/lockstep
+/usr/lib/firewalld/services/lockstep.xml
 /usr/lib/systemd/system/lockstep.service
 /usr/lib/systemd/system/lockstep-executor.service
 /usr/share/bash-completion/completions/lockstep
@@ -101,5 +102,6 @@ fi
 /usr/lib/systemd/system/corosync-qnetd.service.d
 /usr/lib/systemd/system/lockstep.service.d
 /usr/lib/systemd/system/pacemaker.service
+/usr/lib/systemd/system/sbd.service.d
 /usr/libexec/pacemaker
 /usr/sbin/*

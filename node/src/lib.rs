@@ -68,7 +68,7 @@ mod analysis {
 
 /// The machine of a node: its files, keys, connections and agents.
 mod host {
-    mod account;
+    pub(crate) mod account;
     pub(crate) mod address;
     pub mod agent;
     pub(crate) mod alerts;

@@ -45,6 +45,7 @@ impl Place {
         let mut command = Command::new("sh");
         command.arg(Path::new(PACKAGING).join(script)).args(arguments);
         command.env_clear().env("PATH", path).env("HA_RSCTMP", self.folder.path());
+        command.env("HA_VARRUN", self.folder.path());
         command.env("OCF_RESOURCE_INSTANCE", "r").envs(given.iter().copied());
         command.output().expect("sh runs")
     }
@@ -59,11 +60,14 @@ fn agents_describe_themselves_and_know_whether_they_run() {
     let place = Place::new();
     place.stand_in("ping", "");
     place.stand_in("smartctl", "echo 'SMART overall-health self-assessment test result: PASSED'");
-    for agent in ["ping", "attribute", "HealthCPU", "HealthSMART"] {
+    place.stand_in("crm_attribute", "");
+    for file in fs::read_dir(Path::new(PACKAGING).join("agents")).expect("a folder") {
+        let name = file.expect("a file").file_name();
+        let agent = name.to_str().expect("text");
         let described = place.run(&format!("agents/{agent}"), &["meta-data"], &[]);
         let metadata = Document::parse(&described.stdout, &Limits::default()).expect("XML");
         assert_eq!(metadata.attr(metadata.root(), "name"), Some(agent));
-        let given = [("OCF_RESKEY_host_list", "a")];
+        let given = [("OCF_RESKEY_host_list", "a"), ("OCF_RESKEY_iface", "lo")];
         assert_eq!(place.exit(agent, "monitor", &given), Some(7), "{agent} is stopped");
         assert_eq!(place.exit(agent, "start", &given), Some(0), "{agent}");
         assert_eq!(place.exit(agent, "monitor", &given), Some(0), "{agent} runs");
@@ -84,6 +88,80 @@ fn ping_counts_the_hosts_that_answer() {
     given.push(("OCF_RESKEY_failure_score", "300"));
     assert_eq!(place.exit("ping", "monitor", &given), Some(1));
     assert_eq!(place.exit("ping", "validate-all", &[]), Some(6), "there are no hosts");
+}
+
+#[test]
+fn stateful_has_roles_and_scores() {
+    let place = Place::new();
+    place.stand_in("crm_attribute", "");
+    for (action, code, score) in [
+        ("promote", 7, ""),
+        ("start", 0, "-v 5"),
+        ("promote", 0, "-v 10"),
+        ("monitor", 8, "-v 10"),
+        ("demote", 0, "-v 5"),
+        ("stop", 0, "-D"),
+    ] {
+        assert_eq!(place.exit("Stateful", action, &[]), Some(code), "{action}");
+        assert_eq!(place.notes().trim().trim_start_matches("crm_attribute --promotion "), score);
+    }
+}
+
+#[test]
+fn a_node_with_a_full_disk_is_red() {
+    let place = Place::new();
+    place.stand_in("df", "echo Avail; echo 2147483648");
+    for (least, colour) in [("", "green"), ("500m", "green"), ("1GiB", "green"), ("3", "red")] {
+        let given = [("OCF_RESKEY_min_disk_free", least), ("OCF_RESKEY_disks", "/var/log")];
+        assert_eq!(place.exit("SysInfo", "start", &given), Some(0));
+        let notes = place.notes();
+        assert!(
+            notes.contains("var_log_free -B 2 ")
+                && notes.contains(&format!("#health_disk -B {colour}")),
+            "{notes}"
+        );
+    }
+    assert_eq!(
+        place.exit("SysInfo", "validate-all", &[("OCF_RESKEY_min_disk_free", "much")]),
+        Some(6)
+    );
+}
+
+#[test]
+fn a_vlan_on_a_bond_is_as_fast_as_the_working_ports() {
+    let place = Place::new();
+    let files = "v/carrier=1 v/lower_b= b/carrier=1 b/bonding/mode=802.3ad b/lower_x= b/lower_y= \
+                 x/carrier=1 x/speed=10000 y/carrier=0 y/speed=1000";
+    for (name, value) in files.split(' ').filter_map(|file| file.split_once('=')) {
+        fs::create_dir_all(place.path(name).parent().expect("a parent")).expect("a folder");
+        fs::write(place.path(name), value).expect("a file");
+    }
+    let given = [
+        ("LOCKSTEP_SYS_NET", place.folder.path().to_str().expect("text")),
+        ("OCF_RESKEY_iface", "v"),
+    ];
+    assert_eq!(place.exit("ifspeed", "start", &given), Some(0));
+    assert_eq!(place.notes(), "attrd_updater -n ifspeed -B 8000 -d 5\n");
+}
+
+#[test]
+fn a_node_that_waits_for_its_disks_is_yellow() {
+    let place = Place::new();
+    let stat = place.path("stat");
+    for (action, times) in
+        [("start", "cpu  0 0 0 900 0 0 0 0"), ("monitor", "cpu  0 0 0 988 12 0 0 0")]
+    {
+        fs::write(&stat, times).expect("a file");
+        assert_eq!(
+            place.exit(
+                "HealthIOWait",
+                action,
+                &[("LOCKSTEP_PROC_STAT", stat.to_str().expect("text"))]
+            ),
+            Some(0)
+        );
+    }
+    assert_eq!(place.notes(), "attrd_updater -n #health-iowait -B yellow -d 5s\n");
 }
 
 #[test]

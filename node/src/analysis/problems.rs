@@ -8,6 +8,7 @@ mod causes;
 mod checks;
 pub(crate) mod disks;
 mod down;
+mod drbd;
 mod failures;
 mod loops;
 mod nodes;
@@ -220,6 +221,7 @@ impl Seen<'_> {
         settings::add_fencing(self, &mut overview);
         nodes::add(self, past, &mut overview);
         causes::add(self, &mut overview);
+        drbd::add(self, &mut overview);
         failures::add(self, past, &mut overview);
         settings::add(self, &mut overview);
         checks::add(self, &mut overview);

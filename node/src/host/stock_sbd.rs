@@ -12,6 +12,8 @@ const UNIT_LINKS: [&str; 2] = [
     "/etc/systemd/system/corosync.service.requires/sbd.service",
     "/etc/systemd/system/pacemaker.service.requires/sbd.service",
 ];
+/// The file of `lockstep-tools` that keeps the unit from starting the daemon.
+const DROP_IN: &str = "/usr/lib/systemd/system/sbd.service.d/lockstep.conf";
 
 /// The settings of `sbd` that Lockstep uses as defaults.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -49,7 +51,8 @@ pub(crate) fn daemon() -> Option<Trouble> {
     if program.is_some_and(|program| program.trim() == "sbd") {
         return Some(Trouble::DaemonRuns);
     }
-    UNIT_LINKS.iter().any(|link| Path::new(link).exists()).then_some(Trouble::DaemonEnabled)
+    let is_enabled = UNIT_LINKS.iter().any(|link| Path::new(link).exists());
+    (is_enabled && !Path::new(DROP_IN).exists()).then_some(Trouble::DaemonEnabled)
 }
 
 #[cfg(test)]

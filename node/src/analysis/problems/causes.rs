@@ -7,6 +7,7 @@ use lockstep_engine::config::Role;
 use lockstep_engine::explain::{OrderLoop, Remedy, ResourceFact, Why};
 
 use super::down::{self, Cause, CauseKind, Down, How, Reason};
+use super::drbd::Guard;
 use super::{Overview, Problem, Seen, listed};
 
 /// Number of reasons that are given why nodes cannot have a resource; `explain` gives all.
@@ -22,12 +23,14 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
     for (at, first) in first_causes(&behind(seen, &all)).into_iter().enumerate() {
         by_cause.entry(first).or_default().push(at);
     }
+    let guards = BTreeMap::from_iter(Guard::blocking(seen));
     for (first, affected) in by_cause {
         let affected: Vec<&Down> = affected.iter().filter_map(|at| all.get(*at)).collect();
         let Some(one) = all.get(first) else {
             continue;
         };
-        let mut problem = described(seen, one);
+        let guard = guards.get(one.name.as_str()).filter(|_| one.how == How::NotPromoted);
+        let mut problem = guard.map_or_else(|| described(seen, one), Guard::outage);
         // After a failure, the advice to fix its cause matters more than the command.
         problem.has_untried_remedy = one.how == How::Stopped && !is_failure(&one.cause);
         let stopped = affected.iter().filter(|down| down.how == How::Stopped);

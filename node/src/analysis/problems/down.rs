@@ -165,8 +165,15 @@ fn within(seen: &Seen<'_>, top: ResourceId) -> Vec<Down> {
     if !stopped.is_empty() || wanted.is_empty() {
         return stopped.into_iter().map(|id| stopped_one(seen, id)).collect();
     }
+    // Agents set their scores when they are probed or started.
+    let is_starting =
+        |id: &ResourceId| runs(id) && seen.cluster.state.resource_states[*id].active_on.is_empty();
     match &seen.cluster.state.resources[top].variant {
-        Variant::Clone(clone) if clone.promotable && !is_promoted(seen, &wanted) => {
+        Variant::Clone(clone)
+            if clone.promotable
+                && !is_promoted(seen, &wanted)
+                && !wanted.iter().any(is_starting) =>
+        {
             vec![not_promoted(seen, top)]
         }
         _ => Vec::new(),

@@ -373,3 +373,38 @@ fn a_sentence_names_only_the_nodes_of_its_own_operation() {
     let lines = Told { history: &probe, n2: ("", &n2), ..Told::default() }.lines(&[]).concat();
     assert!(lines.contains("web could not be") && !lines.contains("n1 and n2"), "{lines}");
 }
+
+#[test]
+fn the_constraint_of_drbd_is_explained_and_never_advised_away() {
+    let clone = format!(
+        r#"<clone id="mirror"><meta_attributes id="m">{}</meta_attributes>{WEB}</clone>"#,
+        pair("promotable", "true")
+    );
+    let gone = r#"in_ccm="0" crmd="0" join="down" expected="down""#;
+    let lines = |current: &str| {
+        let guard = format!(
+            r##"<rsc_location id="drbd-fence-by-handler-r0" rsc="mirror"><rule id="r" role="Promoted" score="-INFINITY">
+            <expression id="e" attribute="#uname" operation="ne" value="{current}"/></rule></rsc_location>"##
+        );
+        let started = failed("start", 0, "").replace("last_failure", "last");
+        Told {
+            resources: &clone,
+            constraints: &guard,
+            n2: ("", gone),
+            history: &started,
+            ..Told::default()
+        }
+        .lines(&[])
+        .join("\n")
+    };
+    let (stale, current) = (lines("n2"), lines("n1"));
+    assert!(
+        stale.starts_with("Error: mirror has nothing promoted: the current data is only on n2"),
+        "{stale}"
+    );
+    assert!(stale.contains("bring n2 back") && !stale.contains("not replicated"), "{stale}");
+    assert!(current.contains("Warning: mirror is not replicated"), "{current}");
+    assert!(!(stale + &current).contains("delete"));
+    let starting = Told { resources: &clone, ..Told::default() }.lines(&[]);
+    assert!(starting.is_empty(), "{starting:?}");
+}

@@ -38,6 +38,9 @@ const WATCH_AGAIN: Duration = Duration::from_secs(5);
 /// Time from a stop until systemd reloads its files. A reload would hold up a recovery for tenths of a second.
 const RELOAD_AFTER: Duration = Duration::from_secs(2);
 
+/// Time for systemd to confirm a reload. It reads no other request meanwhile, so a job cannot overtake a slow one.
+const RELOAD_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// The actions that every unit has.
 const ACTIONS: [&str; 5] = ["start", "stop", "status", "monitor", "meta-data"];
 
@@ -223,8 +226,12 @@ impl Systemd {
 
     /// A unit whose override is not read yet can be started and stopped all the same.
     async fn reload(&self, name: &str) {
-        if let Err(error) = self.manager.reload().await {
-            tracing::warn!(unit = name, %error, "systemd cannot read its override");
+        match tokio::time::timeout(RELOAD_TIMEOUT, self.manager.reload()).await {
+            Ok(Ok(())) => {}
+            Ok(Err(error)) => {
+                tracing::warn!(unit = name, %error, "systemd cannot read its override")
+            }
+            Err(_) => tracing::warn!(unit = name, "systemd has not confirmed its reload: going on"),
         }
     }
 

@@ -18,6 +18,8 @@ mod tests;
 
 /// Interval of the monitor for services whose agent recommends none.
 pub(super) const MONITOR_INTERVAL: &str = "10s";
+/// The same for fence devices. Each monitor logs in to a management board, which has few sessions.
+const DEVICE_INTERVAL: &str = "60s";
 /// Actions that get a timeout, besides `monitor`.
 const ACTIONS: [&str; 6] = ["start", "stop", "promote", "demote", "migrate_to", "migrate_from"];
 
@@ -269,6 +271,7 @@ fn add_operations(cib: &mut Document, primitive: ElementId, new: &New<'_>) {
     let has_both = ["Promoted", "Unpromoted"]
         .iter()
         .all(|wanted| monitors().any(|action| role_of(action) == Some(wanted)));
+    let default = if new.agent.class == "stonith" { DEVICE_INTERVAL } else { MONITOR_INTERVAL };
     let mut intervals: Vec<u32> = Vec::new();
     // Deeper checks need a check level, and are for the operator to add.
     let mut by_depth: Vec<&Action> = monitors().collect();
@@ -280,7 +283,7 @@ fn add_operations(cib: &mut Document, primitive: ElementId, new: &New<'_>) {
             Some(_) => is_promotable,
             None => !(is_promotable && has_both),
         };
-        let text = action.interval.as_deref().unwrap_or(MONITOR_INTERVAL);
+        let text = action.interval.as_deref().unwrap_or(default);
         let mut text = text.to_owned();
         if !is_wanted || interval(&text).ms == 0 {
             continue;
@@ -295,7 +298,7 @@ fn add_operations(cib: &mut Document, primitive: ElementId, new: &New<'_>) {
     }
     if intervals.is_empty() {
         let action = advised.iter().find(|action| action.name == "monitor");
-        add("monitor", MONITOR_INTERVAL, action, None);
+        add("monitor", default, action, None);
     }
 }
 

@@ -443,7 +443,7 @@ impl Core {
         }
         self.alerts.tell(&event, &self.controller);
         let event = Event { what: event.what.abridged(), ..event };
-        log(&event);
+        log(&event, self.began);
         self.events.add(event);
     }
 
@@ -455,7 +455,10 @@ impl Core {
         let Err(error) = self.proposals.try_send(entry) else {
             return;
         };
-        tracing::warn!("too many proposals are queued");
+        // The queue is closed while the controller ends.
+        if !self.proposals.is_closed() {
+            tracing::warn!("too many proposals are queued");
+        }
         let Entry { request, command, .. } = error.into_inner();
         if let Some(request) = request {
             let too_many = SubmitError::NotProposed("too many requests are queued".into());

@@ -35,8 +35,9 @@ pub(super) fn without_quorum(fate: &WithoutQuorum, watchdog: bool, is_leaving: b
     }
 }
 
-/// Logs an event in one line, with its details as fields.
-pub(super) fn log(event: &Event) {
+/// Logs an event in one line, with its details as fields. One from before `began`, the controller's start, says so.
+pub(super) fn log(event: &Event, began: i64) {
+    let age = if event.at < began { "earlier: " } else { "" };
     let EventText { index, kind, text, transition, order, node, controller, code, .. } =
         EventText::from(event);
     tracing::info!(
@@ -47,7 +48,7 @@ pub(super) fn log(event: &Event) {
         node = node.as_deref(),
         controller,
         code,
-        "{}",
+        "{age}{}",
         for_log(&text)
     );
 }

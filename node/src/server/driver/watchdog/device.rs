@@ -4,9 +4,9 @@ use std::fs::File;
 use std::io::{self, Write};
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use rustix::fs::{major, minor};
+use watchdog_device::Watchdog;
 
 /// Resets the timer. Any byte but the magic one does.
 const ALIVE: &[u8] = b"\0";
@@ -17,6 +17,33 @@ const HAS_MAGIC_CLOSE: u32 = 0x100;
 /// The number of `/dev/watchdog`, which is an alias of the first device.
 const FIRST: (u32, u32) = (10, 130);
 
+/// An armed device.
+enum Open {
+    /// One that takes the kernel's requests for watchdogs.
+    Driver(Watchdog),
+    File(File),
+}
+
+impl std::fmt::Debug for Open {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(if matches!(self, Self::Driver(_)) { "Driver" } else { "File" })
+    }
+}
+
+impl Open {
+    fn new(path: &Path) -> io::Result<Self> {
+        let path = path.canonicalize()?;
+        let is_device = path.metadata()?.file_type().is_char_device();
+        let number =
+            path.to_str().and_then(|path| path.strip_prefix("/dev/watchdog")).filter(|_| is_device);
+        match number.map(|number| (number, number.parse())) {
+            Some(("", _)) => Watchdog::new().map(Self::Driver),
+            Some((_, Ok(number))) => Watchdog::new_by_id(number).map(Self::Driver),
+            _ => File::options().write(true).open(path).map(Self::File),
+        }
+    }
+}
+
 /// A watchdog device, or a file that stands in for one.
 #[derive(Debug)]
 pub(super) struct Device {
@@ -24,7 +51,7 @@ pub(super) struct Device {
     /// The folder in which the kernel describes devices (`/sys`).
     sys: PathBuf,
     /// The open device, while it is armed.
-    open: Option<File>,
+    open: Option<Open>,
     /// Whether it was checked that no earlier process left it running.
     looked: bool,
 }
@@ -69,7 +96,10 @@ impl Device {
 
     pub(super) fn arm(&mut self) -> io::Result<()> {
         if self.open.is_none() {
-            self.open = Some(File::options().write(true).open(&self.path)?);
+            // `ipmi_watchdog` only starts when it is fed.
+            if let Open::Driver(driver) = self.open.insert(Open::new(&self.path)?) {
+                driver.keep_alive()?;
+            }
         }
         Ok(())
     }
@@ -77,17 +107,16 @@ impl Device {
     /// Arms the device and, if possible, sets its timeout. Returns the actual timeout, in
     /// milliseconds.
     pub(super) fn arm_for(&mut self, timeout_ms: u64) -> io::Result<u64> {
-        // An open device keeps its timeout.
-        if self.open.is_none() && self.timeout_ms()? != timeout_ms {
-            let seconds = (timeout_ms / 1_000).to_string();
-            let set =
-                Command::new("wdctl").args(["--settimeout", &seconds]).arg(&self.path).output();
-            // The actual timeout is read from the kernel.
-            if let Err(error) = set {
-                tracing::warn!(%error, "cannot set the watchdog's timeout: `wdctl` failed");
+        // An open device keeps its timeout: the cluster may count on it.
+        if self.open.is_none() {
+            self.arm()?;
+            let seconds = i32::try_from(timeout_ms / 1_000).unwrap_or(i32::MAX);
+            if let Some(Open::Driver(driver)) = &self.open
+                && let Err(error) = driver.set_timeout(seconds)
+            {
+                tracing::warn!(%error, seconds, "cannot set the watchdog's timeout");
             }
         }
-        self.arm()?;
         let actual_ms = self.timeout_ms()?;
         if actual_ms < timeout_ms {
             tracing::warn!(
@@ -101,7 +130,11 @@ impl Device {
 
     /// Resets the timer.
     pub(super) fn put_off(&mut self) -> io::Result<()> {
-        self.open.as_mut().map_or(Ok(()), |open| open.write_all(ALIVE))
+        match &mut self.open {
+            Some(Open::Driver(driver)) => Ok(driver.keep_alive()?),
+            Some(Open::File(file)) => file.write_all(ALIVE),
+            None => Ok(()),
+        }
     }
 
     /// Disarms the device. Some drivers do not support that (`nowayout`); such a device stays in
@@ -115,7 +148,8 @@ impl Device {
             return Ok(());
         }
         match self.open.take() {
-            Some(mut open) => open.write_all(MAGIC_CLOSE),
+            Some(Open::Driver(mut driver)) => driver.magic_close(),
+            Some(Open::File(mut file)) => file.write_all(MAGIC_CLOSE),
             None => Ok(()),
         }
     }
@@ -138,6 +172,10 @@ impl Device {
     }
 
     fn timeout_ms(&self) -> io::Result<u64> {
+        // Some drivers, such as `ipmi_watchdog`, have no folder below `/sys`.
+        if let Some(Open::Driver(driver)) = &self.open {
+            return Ok(u64::from(driver.get_timeout()?.unsigned_abs()) * 1_000);
+        }
         let text = self.says("timeout")?;
         let seconds = text.trim().parse::<u64>().map_err(io::Error::other)?;
         Ok(seconds.saturating_mul(1_000))
