@@ -32,6 +32,9 @@ pub(crate) struct Args {
     /// Type it on machines that are there already: the pids of their first processes, of n1 first
     #[arg(long, value_name = "PID", value_delimiter = ',', conflicts_with_all = ["founded", "program"])]
     machines: Vec<u32>,
+    /// Type it on virtual machines that are there already: the configuration with which `ssh` reaches n1, n2 and so on
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["founded", "program", "machines"])]
+    ssh: Option<PathBuf>,
 }
 
 /// The steps of one page.
@@ -48,6 +51,9 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let pages = read_pages(args)?;
     let steps: Vec<Step> = pages.iter().flat_map(|page| page.steps.clone()).collect();
     let say = |line: &str| say!("{line}");
+    if let Some(config) = &args.ssh {
+        return Ok(print_result(&pages, guide::type_over_ssh(&steps, config, &say).err().as_ref()));
+    }
     if !args.machines.is_empty() {
         let into = |machine: usize| {
             let pid = machine.checked_sub(1).and_then(|at| args.machines.get(at));

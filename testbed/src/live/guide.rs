@@ -14,7 +14,7 @@ mod surroundings;
 use std::fmt;
 use std::io;
 use std::path::Path;
-use std::process::Output;
+use std::process::{Command, Output};
 use std::time::Duration;
 
 use lockstep_node::clock::Clock;
@@ -27,6 +27,10 @@ use shared_disks::SharedDisks;
 
 /// Time for which a person would repeat a command, in milliseconds.
 const PATIENCE_MS: u64 = 30_000;
+/// The same where a machine may have to boot on an emulated processor.
+const BOOT_MS: u64 = 300_000;
+/// Upper bound on the repetitions within that time.
+const ATTEMPTS: u64 = 150;
 /// Exit codes that say: not yet. No controller is there, or none leads.
 const NOT_YET: [i32; 2] = [69, 75];
 /// Commands that a person repeats until a machine has booted.
@@ -134,10 +138,29 @@ pub fn type_all(
     into: &dyn Fn(usize) -> io::Result<Inside>,
     say: &dyn Fn(&str),
 ) -> Result<usize, Wrong> {
+    let run = |machine, script: &str| into(machine)?.output(&["bash", "-c", script]);
+    type_into(&Shell { run: &run, patience_ms: PATIENCE_MS }, steps, say)
+}
+
+/// The same on virtual machines, which `ssh` reaches as n1, n2 and so on with this configuration file.
+pub fn type_over_ssh(steps: &[Step], config: &Path, say: &dyn Fn(&str)) -> Result<usize, Wrong> {
+    let run = |machine, script: &str| {
+        Command::new("ssh").arg("-F").arg(config).args([&format!("n{machine}"), script]).output()
+    };
+    type_into(&Shell { run: &run, patience_ms: BOOT_MS }, steps, say)
+}
+
+struct Shell<'a> {
+    /// Runs a script on the machine with a number.
+    run: &'a dyn Fn(usize, &str) -> io::Result<Output>,
+    patience_ms: u64,
+}
+
+fn type_into(shell: &Shell<'_>, steps: &[Step], say: &dyn Fn(&str)) -> Result<usize, Wrong> {
     let mut tokens = Vec::new();
     for (index, step) in steps.iter().enumerate() {
         say(&format!("n{}# {}", step.machine, step.command));
-        match into(step.machine).and_then(|inside| type_it(inside, step, &mut tokens)) {
+        match type_it(shell, step, &mut tokens) {
             Ok(printed) => say(&printed),
             Err(error) => {
                 let what = error.to_string();
@@ -150,7 +173,7 @@ pub fn type_all(
 }
 
 /// Types a command; returns what it printed, if that is right.
-fn type_it(inside: Inside, step: &Step, tokens: &mut Vec<String>) -> io::Result<String> {
+fn type_it(shell: &Shell<'_>, step: &Step, tokens: &mut Vec<String>) -> io::Result<String> {
     let mut command = step.command.clone();
     if command.contains(TOKEN) {
         let none = || io::Error::other("no token was printed that is not used yet");
@@ -159,13 +182,13 @@ fn type_it(inside: Inside, step: &Step, tokens: &mut Vec<String>) -> io::Result<
     let script = format!("PATH=/testbed/bin:$PATH; cd /root; {command}");
     let clock = Clock::start();
     let output = loop {
-        let output = inside.output(&["bash", "-c", &script])?;
+        let output = (shell.run)(step.machine, &script)?;
         let fails = output.status.code().is_some_and(|code| NOT_YET.contains(&code));
         let not_yet = fails || LOOKS.contains(&&*command) && missed(step, &output).is_some();
-        if !not_yet || clock.until_ms(PATIENCE_MS).is_zero() {
+        if !not_yet || clock.until_ms(shell.patience_ms).is_zero() {
             break output;
         }
-        std::thread::park_timeout(Duration::from_millis(200));
+        std::thread::park_timeout(Duration::from_millis(shell.patience_ms / ATTEMPTS));
     };
     let printed = String::from_utf8_lossy(&output.stdout).into_owned();
     if !output.status.success() {

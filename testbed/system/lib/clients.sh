@@ -3,13 +3,20 @@
 
 clients=()
 
-# start_client http|sql HOST...: returns once it is served.
+# start_client http|sql|nfs HOST...: returns once it is served.
 start_client() {
     local output=$work/client${#clients[@]}
     rm -f "$output"
     testbed/system/lib/client "$@" >"$output" &
     clients+=($!)
     await test -s "$output"
+}
+
+# await_client: waits until the latest client has been served a few more times.
+await_client() {
+    local output=$work/client$((${#clients[@]} - 1))
+    has_lines() { (($(wc -l <"$output") >= $1)); }
+    await has_lines $(($(wc -l <"$output") + 5))
 }
 
 # stop_client: waits until the latest client is served, and prints its result. Fails if it has lost a write.

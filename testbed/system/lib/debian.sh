@@ -6,7 +6,7 @@ install_packages() {
     local missing as_root=() policy=/usr/sbin/policy-rc.d status=0 is_own_policy=
     # It fails if it knows nothing of a package, and answers for the others.
     mapfile -t missing < <(dpkg-query --show --showformat '${db:Status-Status} ${Package}\n' "$@" 2>&1 |
-        sed -n 's/^\(not-installed\|config-files\) //p; s/.*no packages found matching //p')
+        sed -n 's/^\(not-installed\|config-files\) //p; s/.*no packages found matching //p' || true)
     [ ${#missing[@]} != 0 ] || return 0
     [ "$(id -u)" = 0 ] || as_root=(sudo)
     "${as_root[@]}" apt-get update -qq

@@ -121,11 +121,12 @@ has_booted() {
     first[$1]=$(pgrep --parent "${container[$1]}" --newest) && on "$1" test -S /run/dbus/system_bus_socket
 }
 
-# await COMMAND...: repeats it until it succeeds, for at most two minutes.
+# await COMMAND...: repeats it until it succeeds, for at most $patience seconds.
+patience=120
 await() {
-    local limit=$((SECONDS + 120))
+    local limit=$((SECONDS + patience))
     until "$@"; do
-        ((SECONDS < limit)) || fail "not within two minutes: $*"
+        ((SECONDS < limit)) || fail "not within $patience s: $*"
         sleep 0.3
     done
 }

@@ -2,22 +2,28 @@
 # Furnishes the machines of a runbook with ssh keys, management boards and a web site, and has the checks that runbooks share.
 
 prepare() {
-    # The packages may be older than the program that is tried.
-    install "$LOCKSTEP_PROGRAMS/lockstep" "$2/usr/bin/lockstep"
-    install -m 644 -t "$2/lib/systemd/system" node/systemd/*.service
-    echo hacluster:secret | chpasswd --root "$2"
-    # Nothing of the cluster starts with a new machine, and no address changes by itself.
-    mkdir -p "$2/etc/systemd/system-preset"
-    printf 'disable %s\n' 'lockstep*' 'corosync*' 'booth*' 'postgresql*' \
-        {apache2,etcd,keepalived,nginx,pacemaker,patroni}.service >"$2/etc/systemd/system-preset/0.preset"
-    rm -f "$2"/etc/systemd/system/*.wants/{apache2,booth,corosync,etcd,keepalived,nginx,pacemaker,patroni,postgresql}*
-    ln -sf /dev/null "$2/etc/systemd/system/systemd-networkd.service"
-    mkdir -p "$2/root/.ssh"
-    cp "$work"/id_ed25519{,.pub} "$2/root/.ssh/"
-    cp "$work/id_ed25519.pub" "$2/root/.ssh/authorized_keys"
-    echo "$1" >"$2/var/www/html/index.html"
+    furnish_system "$2"
     furnish_power "$2"
-    furnish_csync2 "$2"
+    echo "$1" >"$2/var/www/html/index.html"
+}
+
+# furnish_system ROOT
+furnish_system() {
+    # The packages may be older than the program that is tried.
+    install "$LOCKSTEP_PROGRAMS/lockstep" "$1/usr/bin/lockstep"
+    install -m 644 -t "$1/lib/systemd/system" node/systemd/*.service
+    install -D -m 644 packaging/sbd.conf "$1/lib/systemd/system/sbd.service.d/lockstep.conf"
+    echo hacluster:secret | chpasswd --root "$1"
+    # Nothing of the cluster starts with a new machine, and no address changes by itself.
+    mkdir -p "$1/etc/systemd/system-preset"
+    printf 'disable %s\n' 'lockstep*' 'corosync*' 'booth*' 'postgresql*' 'mariadb*' 'redis*' \
+        {apache2,etcd,keepalived,nginx,pacemaker,patroni}.service >"$1/etc/systemd/system-preset/0.preset"
+    rm -f "$1"/etc/systemd/system/*.wants/{apache2,booth,corosync,etcd,keepalived,mariadb,nginx,pacemaker,patroni,postgresql,redis}*
+    ln -sf /dev/null "$1/etc/systemd/system/systemd-networkd.service"
+    mkdir -p "$1/root/.ssh"
+    cp "$work"/id_ed25519{,.pub} "$1/root/.ssh/"
+    cp "$work/id_ed25519.pub" "$1/root/.ssh/authorized_keys"
+    furnish_csync2 "$1"
 }
 
 # furnish_power ROOT: management boards that answer after 0.3 s. This script is behind them: see `serve_power`.
