@@ -7,6 +7,7 @@ use lockstep_engine::value::duration_ms;
 
 use super::redact::without_secret;
 use crate::model::edit::difference::{self, Difference};
+use crate::model::edit::place::Placed;
 use crate::model::edit::{self, constrain, is_true};
 
 /// Upper bound on the sentences about one change; a new configuration may have thousands.
@@ -250,14 +251,9 @@ impl<'d> Item<'d> {
 
     /// The meaning of a constraint that `move` or `ban` has made.
     fn placement(self) -> Option<String> {
-        let in_rule = |name| self.cib.descendants(self.e).find_map(|e| self.cib.attr(e, name));
-        let (resource, node) = (self.attr("rsc")?, self.attr("node").or_else(|| in_rule("value"))?);
-        let until = in_rule("end").map_or_else(String::new, |end| format!(" until {end}"));
-        match self.name().strip_prefix("cli-")?.split('-').next()? {
-            "ban" => Some(format!("banned {resource} from {node}{until}")),
-            "prefer" => Some(format!("moved {resource} to {node}{until}")),
-            _ => None,
-        }
+        let placed = Placed::read(self.cib, self.e)?;
+        let (verb, preposition) = if placed.is_ban { ("banned", "from") } else { ("moved", "to") };
+        Some(format!("{verb} {} {preposition} {}", placed.resource, placed.place()))
     }
 
     fn addition(self) -> String {

@@ -8,6 +8,7 @@
 //! Nothing here does I/O or reads a clock.
 
 mod durations;
+pub(crate) mod impact;
 mod play;
 mod preview;
 mod quorum;
@@ -64,6 +65,8 @@ pub struct Baseline {
     services: Services,
     /// What checks have found, by node and service.
     defects: BTreeMap<(String, String), checks::Verdict>,
+    /// The voters that have shut down while the cluster settled.
+    departed: BTreeSet<String>,
     conditions: DrillConditions,
     now: Timestamp,
 }
@@ -91,7 +94,14 @@ impl Baseline {
             // Settling takes no time.
             sandbox.set_clock(now.seconds);
             let observed = lockstep_engine::Cluster::read(sandbox.cluster().cib(), now)?;
-            Ok(Self { services: Services::of(&observed.state), sandbox, observed, ..given })
+            let departed = quorum::departed(&given.conditions.voters, [&given.sandbox, &sandbox]);
+            Ok(Self {
+                services: Services::of(&observed.state),
+                sandbox,
+                observed,
+                departed,
+                ..given
+            })
         })
     }
 
@@ -123,7 +133,8 @@ impl Baseline {
             let defects = checks::of_services(&cib);
             let mut sandbox = Sandbox::new(cib, nodes, conditions.voters.len(), Arc::new(Engine));
             sandbox.set_clock(now.seconds);
-            Ok(Self { services: Services::of(state), defects, sandbox, observed, conditions, now })
+            let (services, departed) = (Services::of(state), BTreeSet::new());
+            Ok(Self { services, defects, departed, sandbox, observed, conditions, now })
         })
     }
 

@@ -63,6 +63,7 @@ impl Goal<'_> {
             Self::NotOn(id, node, _) => format!("{id} is off {node}"),
             Self::Empty([node]) => format!("{node} is empty"),
             Self::Empty(nodes) => format!("{} are empty", listed(nodes)),
+            Self::Well([]) => "the cluster has settled".to_owned(),
             Self::Well(_) => "the failures are gone".to_owned(),
         }
     }

@@ -14,6 +14,7 @@ use super::live::Live;
 use super::revise::Consent;
 use super::{Failure, Outcome, Target, output};
 use crate::analysis::changes;
+use crate::analysis::drill::impact::Impact;
 use crate::analysis::drill::reserve::DrillPolicy;
 use crate::analysis::drill::{preview, with_configuration};
 use crate::api::types::{Consequence, DrillConditions, Preview, SavedPlanText};
@@ -204,17 +205,18 @@ impl Change<'_> {
         let Self { before, after, fenced } = self;
         let predict =
             || predict(live, [before, if fenced.is_some() { before } else { after }], fenced);
-        let reserve = reserve::losses(live, before, after, consent)?;
+        let impact = reserve::losses(live, before, after, consent)?;
+        let reserve = impact.as_ref().map(Impact::all);
+        let enforced = reserve::enforce(before, &impact.unwrap_or_default().unexpected, consent);
         if live.is_dry_run() {
             show(
                 live,
                 &changes::between(before, after).sentences,
-                &Preview { reserve: reserve.clone(), ..predict()? },
+                &Preview { reserve, ..predict()? },
             )?;
-            reserve::enforce(before, reserve.as_deref().unwrap_or_default(), consent)?;
-            return Err(Failure::new(Exit::Ok, ""));
+            return enforced.and(Err(Failure::new(Exit::Ok, "")));
         }
-        if let Some(warning) = reserve::enforce(before, &reserve.unwrap_or_default(), consent)? {
+        if let Some(warning) = enforced? {
             output::remark(&format!("warning: {warning}"));
         }
         // There is no preview if the controller is older, or if ACLs hide a part of the cluster.

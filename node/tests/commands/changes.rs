@@ -31,6 +31,11 @@ fn a_dry_run_tells_the_effect_and_changes_nothing() {
         ("node attribute set n1 standby on --lifetime reboot", "n1 → n"),
         ("node shutdown n1", "n1 → n"),
         ("node fence n1", "n1 → n"),
+        ("node shutdown n3", "if n1 or n2 dies, the quorum is lost"),
+        ("node fence n3", "if n1 or n2 dies, the quorum is lost"),
+        ("node maintenance n1", "if n1 dies, db and web will not come back"),
+        ("resource unmanage web", "if n1 dies, web will not come back"),
+        ("option set maintenance-mode=true", "the cluster does not manage it"),
         ("cluster remove n1", "n1 → n"),
         ("cluster restart --reboot", "3. n1"),
         ("cluster transfer n2", "let n2 lead"),
@@ -40,6 +45,7 @@ fn a_dry_run_tells_the_effect_and_changes_nothing() {
     ] {
         cluster.ends(&format!("lockstep {command} --dry-run"), 0, says);
     }
+    cluster.ends("lockstep cluster restart --run patch --dry-run", 64, "absolute path");
     assert_eq!(cluster.ok(state), before);
 }
 
@@ -111,5 +117,32 @@ fn the_policy_to_refuse_covers_shutdown_and_fencing() {
     cluster.ok("lockstep resource ban shop n3 && lockstep option set drill-policy=refuse --wait");
     for command in ["shutdown", "fence"] {
         cluster.ends(&format!("lockstep node {command} n2"), 107, "reduces the reserve");
+    }
+}
+
+#[test]
+fn the_policy_to_refuse_lets_one_machine_go_but_not_the_majority() {
+    let cluster = shop();
+    cluster.ok("lockstep option set drill-policy=refuse && lockstep node maintenance n1 && lockstep node ready n1");
+    cluster.ok("lockstep node shutdown n3 --wait");
+    for command in ["shutdown", "fence"] {
+        let command = format!("lockstep node {command} n2");
+        cluster.ends(&format!("{command} --dry-run"), 107, "db and web: stops on n1 (stays down)");
+        cluster.ends(&command, 107, "without n2, there is no quorum with 1 of 3 controllers");
+    }
+}
+
+#[test]
+fn a_move_or_ban_with_a_lifetime_is_told_with_its_node_and_its_end() {
+    let cluster = shop();
+    cluster.ok("lockstep resource move shop n2 --lifetime 1h && lockstep resource ban shop n3 --lifetime 1h --wait");
+    for (command, says) in [
+        ("status", "shop was moved, and prefers n2 until 20"),
+        ("status", "shop is banned from n3 until 20"),
+        ("constraint list", "shop on n2: INFINITY until 20"),
+        ("resource show shop", "shop on n3: -INFINITY until 20"),
+        ("config history", "banned shop from n3 until 20"),
+    ] {
+        cluster.prints(&format!("lockstep {command}"), says);
     }
 }

@@ -8,7 +8,7 @@
 networks=(switch boards storage)
 # shellcheck disable=SC2034
 patience=600
-export LOCKSTEP_CLIENT_PERIOD=0.5
+export LOCKSTEP_CLIENT_PERIOD=1.5
 
 boot_machines() {
     local machine number

@@ -97,6 +97,7 @@ impl<'b> Play<'b> {
             self.check_quorum();
         }
         self.settle()?;
+        self.count_departures();
         let mut stopped: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
         for DrillStep { key, node, .. } in self.steps {
             if let Some((resource, "stop", _)) = parts_of(&key)
@@ -246,6 +247,16 @@ impl<'b> Play<'b> {
                 &mut self.services,
                 self.timeline.now_ms(),
             );
+        }
+    }
+
+    /// Takes away the votes of the nodes that have shut down.
+    fn count_departures(&mut self) {
+        let voters = &self.baseline.conditions.voters;
+        let departed = quorum::departed(voters, [&self.baseline.sandbox, &self.sandbox]);
+        if !departed.is_subset(&self.gone) {
+            self.gone.extend(departed);
+            self.check_quorum();
         }
     }
 

@@ -6,8 +6,9 @@ use lockstep_engine::config::NoQuorumPolicy;
 
 use super::listed;
 use super::services::Services;
-use crate::model::cluster::Cluster;
+use crate::model::cluster::sandbox::Sandbox;
 use crate::model::cluster::view::Role;
+use crate::model::cluster::{Cluster, status};
 use crate::model::controller::forecast::can_switch_off;
 
 /// Why there is no quorum without these machines; `None` if there is one.
@@ -24,7 +25,12 @@ pub(super) fn why_lost(
     if left.is_empty() {
         return Some("no controller is left".to_owned());
     }
-    if left.len() < missing.len() {
+    // The others do not fence machines that have left in order. One of a pair gives its vote back instead.
+    let have_left = missing.iter().all(|node| status::has_left_in_order(cluster.cib(), node));
+    if have_left && voters.len() == 2 {
+        return None;
+    }
+    if have_left || left.len() < missing.len() {
         return Some(format!(
             "there is no quorum with {} of {} controllers",
             left.len(),
@@ -36,6 +42,11 @@ pub(super) fn why_lost(
     (!takes_over).then(|| {
         format!("there is no quorum, because no fence device switches {} off", listed(missing))
     })
+}
+
+/// The voters that were online in one sandbox, and are not in a later one.
+pub(super) fn departed(voters: &BTreeSet<String>, [was, is]: [&Sandbox; 2]) -> BTreeSet<String> {
+    voters.iter().filter(|node| was.is_online(node) && !is.is_online(node)).cloned().collect()
 }
 
 /// Applies `no-quorum-policy`, which each controller does for its own node.

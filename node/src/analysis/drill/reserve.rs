@@ -1,4 +1,4 @@
-//! The reserve of a cluster: whether it survives the loss of any one machine, and what a change does to that.
+//! The reserve of a cluster: whether it survives the loss of any one machine.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,7 +12,6 @@ use super::{Baseline, DrillError, listed};
 use crate::analysis::problems::Problem;
 use crate::api::types::{Drill, DrillConditions, DrillKind, LostService, MachineReserve, Reserve};
 use crate::model::cluster::status;
-use crate::model::cluster::view::Role;
 use crate::model::edit;
 
 /// Processor time for the drills before a change, if they can only lead to a warning.
@@ -48,7 +47,7 @@ impl Drill {
     }
 
     /// The lost services that an operator expects the cluster to recover.
-    fn unexpected_losses(&self) -> impl Iterator<Item = &LostService> {
+    pub(super) fn unexpected_losses(&self) -> impl Iterator<Item = &LostService> {
         self.lost.iter().filter(|lost| !lost.expendable && !lost.unmanaged)
     }
 
@@ -58,7 +57,10 @@ impl Drill {
     }
 
     /// `if n2 dies, db and web will not come back (db: …)`; `None` without services.
-    fn warning<'l>(&self, lost: impl Iterator<Item = &'l LostService>) -> Option<String> {
+    pub(super) fn warning<'l>(
+        &self,
+        lost: impl Iterator<Item = &'l LostService>,
+    ) -> Option<String> {
         let lost: Vec<_> = lost.collect();
         let LostService { service, why, .. } = lost.first()?;
         let is_common = lost.iter().all(|other| other.why == *why);
@@ -217,60 +219,6 @@ fn is_device_or_node(cib: &Document, e: ElementId) -> bool {
         "nvpair" => cib.attr(e, "name") == Some("remote-node"),
         name => name == "bundle",
     }
-}
-
-/// What a change does to the reserve.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Impact {
-    /// One warning for each failure that takes down services which were safe before; usually none.
-    Known(Vec<String>),
-    OutOfTime,
-}
-
-/// Compares the reserve before and after a change. Both CIBs have a status section.
-/// `has_time_for` is asked before each drill, with the number of drills that are certain to follow.
-pub(crate) fn impact(
-    [before, after]: [Document; 2],
-    now: Timestamp,
-    conditions: &DrillConditions,
-    mut has_time_for: impl FnMut(usize) -> bool,
-) -> Result<Impact, DrillError> {
-    let mut play_all = |baseline: &Baseline| -> Result<Option<Vec<Drill>>, DrillError> {
-        let scenarios = baseline.reserve_scenarios();
-        let left = (1..=scenarios.len()).rev().zip(&scenarios);
-        left.map(|(left, one)| has_time_for(left).then(|| baseline.play(one)).transpose()).collect()
-    };
-    let Some(mut new) = play_all(&Baseline::new(after, now, conditions.clone())?)? else {
-        return Ok(Impact::OutOfTime);
-    };
-    new.retain(|drill| drill.unexpected_losses().next().is_some());
-    if new.is_empty() {
-        return Ok(Impact::Known(Vec::new()));
-    }
-    let before = Baseline::new(before, now, conditions.clone())?;
-    let Some(old) = play_all(&before)? else {
-        return Ok(Impact::OutOfTime);
-    };
-    // To start a service without a reserve is better than to leave it stopped.
-    let stopped = before.services.iter().filter(|service| service.role() == Role::Stopped);
-    let stopped: BTreeSet<&str> = stopped.map(|service| service.name.as_str()).collect();
-    let warnings = new.iter().filter_map(|drill| {
-        if old.iter().any(|old| old.what == drill.what && old.quorum_lost) {
-            return None;
-        }
-        // A service that depends on one machine is no worse off if it depends on another one.
-        let alike = old.iter().filter(|old| {
-            old.what == drill.what
-                || ([old.kind, drill.kind] == [DrillKind::Machine; 2] && !old.quorum_lost)
-        });
-        let known: BTreeSet<&str> =
-            alike.flat_map(|old| &old.lost).map(|lost| lost.service.as_str()).collect();
-        let is_new = |lost: &&LostService| {
-            !known.contains(&*lost.service) && !stopped.contains(&*lost.service)
-        };
-        drill.warning(drill.unexpected_losses().filter(is_new))
-    });
-    Ok(Impact::Known(warnings.collect()))
 }
 
 #[cfg(test)]

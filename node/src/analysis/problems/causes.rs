@@ -29,6 +29,11 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
         let Some(one) = all.get(first) else {
             continue;
         };
+        if down::awaits_first_promotion(seen, one) {
+            let waiting = affected.iter().flat_map(|down| &down.primitives);
+            overview.starting.extend(waiting.cloned());
+            continue;
+        }
         let guard = guards.get(one.name.as_str()).filter(|_| one.how == How::NotPromoted);
         let mut problem = guard.map_or_else(|| described(seen, one), Guard::outage);
         // After a failure, the advice to fix its cause matters more than the command.

@@ -165,19 +165,38 @@ fn within(seen: &Seen<'_>, top: ResourceId) -> Vec<Down> {
     if !stopped.is_empty() || wanted.is_empty() {
         return stopped.into_iter().map(|id| stopped_one(seen, id)).collect();
     }
-    // Agents set their scores when they are probed or started.
-    let is_starting =
-        |id: &ResourceId| runs(id) && seen.cluster.state.resource_states[*id].active_on.is_empty();
     match &seen.cluster.state.resources[top].variant {
         Variant::Clone(clone)
-            if clone.promotable
-                && !is_promoted(seen, &wanted)
-                && !wanted.iter().any(is_starting) =>
+            if clone.promotable && !is_promoted(seen, &wanted) && !is_starting(seen, top) =>
         {
             vec![not_promoted(seen, top)]
         }
         _ => Vec::new(),
     }
+}
+
+/// Whether a part of a resource is about to start. Agents set their promotion scores then.
+fn is_starting(seen: &Seen<'_>, id: ResourceId) -> bool {
+    parts(seen, id).into_iter().any(|id| {
+        seen.cluster.state.resource_states[id].active_on.is_empty()
+            && role_then(seen, id) != Role::Stopped
+    })
+}
+
+/// Whether a resource only waits for the promotion of a clone that is still starting.
+pub(super) fn awaits_first_promotion(seen: &Seen<'_>, down: &Down) -> bool {
+    let Cause::Needs { resource, .. } = &down.cause else {
+        return false;
+    };
+    let resources = &seen.cluster.state.resources;
+    let mut around = std::iter::successors(seen.explainer.find_resource(resource).ok(), |id| {
+        resources[*id].parent
+    });
+    around.any(|id| {
+        matches!(&resources[id].variant, Variant::Clone(clone) if clone.promotable)
+            && is_starting(seen, id)
+            && !is_promoted(seen, &parts(seen, id))
+    })
 }
 
 fn stopped_one(seen: &Seen<'_>, id: ResourceId) -> Down {

@@ -8,7 +8,8 @@ use lockstep_engine::id::ResourceId;
 use lockstep_engine::places;
 
 use super::{Overview, Problem, Seen, down};
-use crate::model::edit;
+use crate::model::edit::place::Placed;
+use crate::model::edit::{self, constrain};
 
 pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
     for mut problem in problems(seen) {
@@ -150,21 +151,14 @@ fn cluster_wide(seen: &Seen<'_>) -> Vec<Problem> {
 
 /// Constraints that `move` and `ban` left.
 fn moves(seen: &Seen<'_>) -> Vec<Problem> {
-    let constraints = places::section(seen.cib, &["configuration", "constraints"]);
-    let locations =
-        constraints.into_iter().flat_map(|e| seen.cib.children_named(e, "rsc_location"));
-    let left = locations.filter_map(|location| {
-        let attr = |name| seen.cib.attr(location, name);
-        let (id, resource) = (seen.cib.id(location)?, attr("rsc")?);
-        let node = attr("node").map_or_else(String::new, |node| format!(" {node}"));
-        let text = if id.starts_with("cli-prefer-") {
-            format!("{resource} was moved, and prefers{node} until that is cleared")
-        } else if id.starts_with("cli-ban-") {
-            format!("{resource} is banned from{node}")
-        } else {
-            return None;
+    let left = constrain::all(seen.cib).filter_map(|e| Placed::read(seen.cib, e)).map(|placed| {
+        let (resource, place) = (placed.resource, placed.place());
+        let text = match placed {
+            Placed { is_ban: true, .. } => format!("{resource} is banned from {place}"),
+            Placed { until: Some(_), .. } => format!("{resource} was moved, and prefers {place}"),
+            _ => format!("{resource} was moved, and prefers {place} until that is cleared"),
         };
-        Some(notice(text, format!("lockstep resource clear {resource}")).of(resource))
+        notice(text, format!("lockstep resource clear {resource}")).of(resource)
     });
     left.collect()
 }

@@ -248,7 +248,12 @@ fn the_command_that_undoes_a_cause_is_named() {
 fn a_database_without_a_primary_is_an_error() {
     let resources = r#"<clone id="db-clone"><meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/>
         </meta_attributes><primitive id="db" class="ocf" provider="pacemaker" type="Stateful"/></clone>"#;
-    let told = Told { resources, ..Told::default() };
+    let started = failed("start", 0, "")
+        .replace("last_failure", "last")
+        .replace("web", "db")
+        .replace("Dummy", "Stateful");
+    let only_on_n1 = r#"<rsc_location id="not-n2" rsc="db-clone" node="n2" score="-INFINITY"/>"#;
+    let told = Told { resources, constraints: only_on_n1, history: &started, ..Told::default() };
     assert_eq!(
         told.lines(&[]),
         [
@@ -405,6 +410,21 @@ fn the_constraint_of_drbd_is_explained_and_never_advised_away() {
     assert!(stale.contains("bring n2 back") && !stale.contains("not replicated"), "{stale}");
     assert!(current.contains("Warning: mirror is not replicated"), "{current}");
     assert!(!(stale + &current).contains("delete"));
-    let starting = Told { resources: &clone, ..Told::default() }.lines(&[]);
-    assert!(starting.is_empty(), "{starting:?}");
+}
+
+#[test]
+fn nothing_is_down_while_the_clone_that_it_needs_is_starting() {
+    let resources = format!(
+        r#"<clone id="mirror"><meta_attributes id="m">{}</meta_attributes>{WEB}</clone>
+        <primitive id="disk" class="ocf" provider="pacemaker" type="Dummy"/>"#,
+        pair("promotable", "true")
+    );
+    for constraints in [
+        "",
+        r#"<rsc_colocation id="c" rsc="disk" with-rsc="mirror" with-rsc-role="Promoted" score="INFINITY"/>"#,
+        r#"<rsc_order id="o" first="mirror" first-action="promote" then="disk" then-action="start"/>"#,
+    ] {
+        let lines = Told { resources: &resources, constraints, ..Told::default() }.lines(&[]);
+        assert!(lines.is_empty(), "{constraints}: {lines:?}");
+    }
 }

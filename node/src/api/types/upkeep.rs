@@ -58,6 +58,16 @@ pub struct RestartRequest {
     pub cancel: bool,
 }
 
+impl RestartRequest {
+    /// Checks what can be checked without the machines.
+    pub(crate) fn check(&self) -> Result<(), &'static str> {
+        if self.hook.as_ref().is_some_and(|hook| !hook.starts_with('/')) {
+            return Err("the hook has to be the absolute path of a program, without arguments");
+        }
+        Ok(())
+    }
+}
+
 /// `GET /v1/restart`: the latest rolling restart.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RestartProgress {

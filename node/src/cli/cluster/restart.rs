@@ -42,6 +42,7 @@ pub(super) struct Args {
 
 pub(super) fn run(Args { reboot, hook, cancel, changing }: Args) -> Outcome {
     let (live, request) = (changing.cluster()?, RestartRequest { reboot, hook, cancel });
+    request.check().map_err(|why| Failure::new(Exit::Usage, why))?;
     let status = live.current_status()?;
     let RestartProgress { left, stopped, .. } = live.get(PATH)?;
     if cancel {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Then;
-use crate::api::types::{AttributeRequest, LifetimeText, MembersAnswer, Status};
+use crate::api::types::{AttributeRequest, LifetimeText, MemberText, MembersAnswer, Status};
 use crate::base::clock::Clock;
 use crate::base::exit::Exit;
 use crate::base::process::Process;
@@ -12,6 +12,7 @@ use crate::cli::live::{Live, node_name};
 use crate::cli::revise::Consent;
 use crate::cli::{Failure, Outcome, output, review};
 use crate::model::cluster::attributes::SHUTDOWN;
+use crate::model::cluster::status::has_left_in_order;
 
 /// Time for the controller to end after its node has left, in milliseconds.
 const ENDS_WITHIN_MS: u64 = 30_000;
@@ -28,7 +29,10 @@ pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
         let mut nodes = before.nodes.iter();
         nodes.any(|known| known.name == name && !known.online)
     };
-    if let Some(left) = too_few_without(&members, &node, has_left).filter(|_| !force) {
+    let in_order =
+        |name: &str| has_left(name) && live.cib().is_ok_and(|cib| has_left_in_order(&cib, name));
+    let too_few = too_few_without(&members, &node, has_left, in_order).filter(|_| !force);
+    if let Some(left) = &too_few {
         let danger = format!(
             "without {node}, {left}, which is not a majority: services will stop everywhere"
         );
@@ -41,7 +45,8 @@ pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
     if !known.online {
         return output::print(&format!("node {node} is already offline\n"));
     }
-    review::departure(&live, &node, false, Consent::to_all(force))?;
+    let consent = Consent { outages: force || too_few.is_some(), ..Consent::to_all(force) };
+    review::departure(&live, &node, false, consent)?;
     let request = AttributeRequest {
         node: node.clone(),
         name: SHUTDOWN.to_owned(),
@@ -86,12 +91,13 @@ fn is_reached(live: &Live, node: &str) -> bool {
     })
 }
 
-/// Describes how many controllers would be left without the node, if those could not continue. Half
-/// of them can: they continue without the others.
+/// Describes how many controllers would be left without the node, if those could not continue. Half of them can,
+/// unless all the others of four or more have left in order.
 fn too_few_without(
     members: &MembersAnswer,
     node: &str,
     has_left: impl Fn(&str) -> bool,
+    has_left_in_order: impl Fn(&str) -> bool,
 ) -> Option<String> {
     let all = members.members.iter();
     let voters: Vec<_> =
@@ -100,7 +106,12 @@ fn too_few_without(
     let here =
         voters.iter().filter(|member| member.connected != Some(false) && !has_left(&member.node));
     let left = here.filter(|member| member.node != node).count();
-    let is_too_few = votes && left > 0 && left * 2 < voters.len();
+    let is_stopped = |member: &&&MemberText| member.node == node || has_left_in_order(&member.node);
+    let is_half_stopped =
+        || voters.len() > 2 && voters.iter().filter(is_stopped).count() * 2 >= voters.len();
+    let is_too_few = votes
+        && left > 0
+        && (left * 2 < voters.len() || (left * 2 == voters.len() && is_half_stopped()));
     is_too_few.then(|| format!("only {left} of {} controllers would remain", voters.len()))
 }
 
@@ -135,12 +146,21 @@ mod tests {
     fn a_majority_is_not_shut_down_by_mistake() {
         let (me, here, gone) = (None, Some(true), Some(false));
         let left = |connected: &[Option<bool>], node: &str, has_left: &str| {
-            too_few_without(&members(connected), node, |name| name == has_left)
+            too_few_without(
+                &members(connected),
+                node,
+                |name| name == has_left,
+                |name| name == has_left,
+            )
         };
         assert_eq!(left(&[me, here, here], "n2", ""), None);
         let said = Some("only 1 of 3 controllers would remain".to_owned());
         assert_eq!(left(&[me, here, gone], "n2", ""), said);
         assert_eq!(left(&[me, here, here], "n2", "n3"), said);
+        // Half of four do not fence the others, who have left in order.
+        let said = Some("only 2 of 4 controllers would remain".to_owned());
+        assert_eq!(left(&[me, here, here, here], "n2", "n4"), said);
+        assert_eq!(left(&[me, here, here, gone], "n2", ""), None);
         // A node without a vote takes nothing away.
         assert_eq!(left(&[me, here, gone], "w1", ""), None);
         // One of two continues, and an operator who shuts the last one down wants that.

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use lockstep_engine::parse::Document;
 
-use crate::analysis::drill::reserve::{DrillPolicy, Impact, PATIENCE, impact};
+use crate::analysis::drill::impact::Impact;
+use crate::analysis::drill::reserve::{DrillPolicy, PATIENCE};
 use crate::base::clock::thread_time;
 use crate::base::exit::Exit;
 use crate::cli::Failure;
@@ -21,7 +22,7 @@ pub(super) fn losses(
     before: &Document,
     after: &Document,
     consent: Consent,
-) -> Result<Option<Vec<String>>, Failure> {
+) -> Result<Option<Impact>, Failure> {
     if DrillPolicy::of(before) == DrillPolicy::Off || live.is_file() {
         return Ok(None);
     }
@@ -35,22 +36,26 @@ pub(super) fn losses(
             let each = last.replace(now).map_or(Duration::ZERO, |last| now.saturating_sub(last));
             may_refuse || now + each.mul_f64(drills as f64) < until
         };
-        Ok(impact([before.clone(), after.clone()], Live::now(), &conditions, has_time_for)?)
+        Ok(Impact::of([before.clone(), after.clone()], Live::now(), &conditions, has_time_for)?)
     });
     match found {
-        Ok(Impact::Known(mut losses)) => {
-            if losses.len() > WARNINGS_SHOWN + 1 {
-                let others = losses.split_off(WARNINGS_SHOWN);
-                losses.push(format!("and {} more failures", others.len()));
-            }
-            Ok(Some(losses))
+        Ok(Some(Impact { unexpected, intended })) => {
+            Ok(Some(Impact { unexpected: abridged(unexpected), intended: abridged(intended) }))
         }
         Err(Failure { message, .. }) if may_refuse => {
             Err(refusal(&format!("cannot check what this change does to the reserve: {message}")))
         }
         // The controller is older, ACLs hide a part of the cluster, or it is very large. `status` will have the answer.
-        Ok(Impact::OutOfTime) | Err(_) => Ok(None),
+        Ok(None) | Err(_) => Ok(None),
     }
+}
+
+fn abridged(mut losses: Vec<String>) -> Vec<String> {
+    if losses.len() > WARNINGS_SHOWN + 1 {
+        let others = losses.split_off(WARNINGS_SHOWN);
+        losses.push(format!("and {} more failures", others.len()));
+    }
+    losses
 }
 
 /// Refuses a change with such losses, or returns a warning.

@@ -10,6 +10,7 @@ use lockstep_engine::places;
 use lockstep_engine::schema::id_before_upgrade;
 
 use super::id::as_id;
+use super::place::Placed;
 use super::section_or_new;
 
 #[cfg(test)]
@@ -124,6 +125,11 @@ pub fn remove(cib: &mut Document, id: &str) -> bool {
 /// Describes a constraint.
 pub fn describe(cib: &Document, constraint: ElementId) -> String {
     let is = |name| cib.attr(constraint, name);
+    if let Some(Placed { is_ban, resource, node, until: Some(end) }) = Placed::read(cib, constraint)
+    {
+        let sign = if is_ban { "-" } else { "" };
+        return format!("{resource} on {node}: {sign}INFINITY until {end}");
+    }
     let score = is("score").unwrap_or("by its rules");
     match (cib.name(constraint), is("rsc"), is("with-rsc"), is("node")) {
         ("rsc_location", Some(resource), _, Some(node)) => {

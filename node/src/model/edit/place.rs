@@ -30,6 +30,31 @@ pub struct Placement<'a> {
 #[doc(hidden)]
 pub use Placement as Wish;
 
+/// A constraint that `move` or `ban` has made, as it stands in a CIB.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Placed<'c> {
+    pub(crate) is_ban: bool,
+    pub(crate) resource: &'c str,
+    pub(crate) node: &'c str,
+    pub(crate) until: Option<&'c str>,
+}
+
+impl<'c> Placed<'c> {
+    /// `None` for any other element.
+    pub(crate) fn read(cib: &'c Document, location: ElementId) -> Option<Self> {
+        let id = cib.id(location).filter(|_| cib.name(location) == "rsc_location")?;
+        let is_ban = id.starts_with("cli-ban-");
+        let (resource, node) = (cib.attr(location, "rsc")?, node_of(cib, location)?);
+        let placed = Self { is_ban, resource, node, until: end_of(cib, location) };
+        (is_ban || id.starts_with("cli-prefer-")).then_some(placed)
+    }
+
+    /// The node, and the end if there is one: `n1 until 2026-03-01 12:00:00Z`.
+    pub(crate) fn place(self) -> String {
+        self.until.map_or_else(|| self.node.to_owned(), |end| format!("{} until {end}", self.node))
+    }
+}
+
 /// The ids of a constraint's elements.
 struct Ids {
     location: String,
@@ -174,12 +199,13 @@ pub fn clear_expired(
     })
 }
 
+fn end_of(cib: &Document, location: ElementId) -> Option<&str> {
+    let rule = cib.child(location, "rule")?;
+    cib.attr(cib.child(rule, "date_expression")?, "end")
+}
+
 fn is_over(cib: &Document, location: ElementId, now: Timestamp) -> bool {
-    let end = cib
-        .child(location, "rule")
-        .and_then(|rule| cib.child(rule, "date_expression"))
-        .and_then(|expression| cib.attr(expression, "end"));
-    let end = end.and_then(|text| Date::parse(text, now).ok());
+    let end = end_of(cib, location).and_then(|text| Date::parse(text, now).ok());
     end.is_some_and(|end| Date::new(now).compare(&end) == Ordering::Greater)
 }
 

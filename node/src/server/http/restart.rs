@@ -42,10 +42,9 @@ pub(super) async fn request_restart(
 }
 
 /// `None` if the same restart is under way.
-fn command(
-    RestartRequest { reboot, hook, cancel }: RestartRequest,
-    cluster: &Cluster,
-) -> Result<Option<Command>, String> {
+fn command(request: RestartRequest, cluster: &Cluster) -> Result<Option<Command>, String> {
+    request.check()?;
+    let RestartRequest { reboot, hook, cancel } = request;
     let (rollout, cib) = (cluster.rollout(), cluster.cib());
     let version = rollout.version;
     if cancel {
@@ -54,9 +53,6 @@ fn command(
     let job = RolloutJob { reboot, hook };
     let mut nodes = status::node_names(cib);
     nodes.retain(|node| !cluster.is_remote(node));
-    if job.hook.as_ref().is_some_and(|hook| !hook.starts_with('/')) {
-        return Err("the hook has to be the absolute path of a program, without arguments".into());
-    }
     if rollout.is_unfinished() && rollout.job != job {
         return Err("another rolling restart has not ended: `lockstep cluster restart --cancel` gives it up".into());
     }

@@ -16,7 +16,8 @@ use super::history;
 use super::query::Parameters;
 use super::server::{problem, stopping};
 use crate::analysis::drill;
-use crate::analysis::drill::reserve::{DrillPolicy, Impact, PATIENCE, impact};
+use crate::analysis::drill::impact::Impact;
+use crate::analysis::drill::reserve::{DrillPolicy, PATIENCE};
 use crate::analysis::problems::{Problem, problems};
 use crate::analysis::remedies::prove;
 use crate::api::types::{ConfigText, DrillConditions, Explained, PlannedGraph, Preview, Supposed};
@@ -137,14 +138,15 @@ pub(super) async fn what_if(
     }
     let conditions = core.drill_conditions().await;
     with_engine(move || {
-        let warnings =
-            conditions.and_then(|known| reserve_warnings(&cib, now, &supposition, &known));
+        let impact = conditions.and_then(|known| impact(&cib, now, &supposition, &known));
         let mut supposed = supposed(cib, now, supposition)?;
         let severe = supposed.amiss.partition_point(|problem| problem.severity != "notice");
         let problem = |why: String| {
             Problem::new(Severity::Warning, "This reduces the reserve").because(&why).into()
         };
-        supposed.amiss.splice(severe..severe, warnings.into_iter().flatten().map(problem));
+        supposed
+            .amiss
+            .splice(severe..severe, impact.unwrap_or_default().unexpected.into_iter().map(problem));
         Ok(Json(supposed).into_response())
     })
     .await
@@ -172,7 +174,7 @@ pub(super) async fn preview(
             Some(Operation::Restart) => drill::preview_restart([&cib, &after], now, &conditions),
             _ => drill::preview([&cib, &after], wanted.off.as_deref(), now, &conditions),
         };
-        let reserve = reserve_warnings(&cib, now, &wanted, &conditions);
+        let reserve = impact(&cib, now, &wanted, &conditions).map(|impact| impact.all());
         Ok(Json(Preview { reserve, ..preview.map_err(|error| error.to_string())? }).into_response())
     })
     .await
@@ -252,23 +254,19 @@ fn assume(
 }
 
 /// The failures that are no longer survived after the assumed change, as far as drills find them in time.
-fn reserve_warnings(
+fn impact(
     cib: &Document,
     now: Timestamp,
     wanted: &Supposition,
     conditions: &DrillConditions,
-) -> Option<Vec<String>> {
+) -> Option<Impact> {
     let mut after = cib.clone();
     let is_change = assume(&mut after, now, wanted).ok()?.is_some() || wanted.standby.is_some();
     if !is_change || DrillPolicy::of(cib) == DrillPolicy::Off {
         return None;
     }
     let until = thread_time() + PATIENCE;
-    let found = impact([cib.clone(), after], now, conditions, |_| thread_time() < until);
-    let Ok(Impact::Known(warnings)) = found else {
-        return None;
-    };
-    Some(warnings)
+    Impact::of([cib.clone(), after], now, conditions, |_| thread_time() < until).ok()?
 }
 
 fn supposed(mut cib: Document, now: Timestamp, wanted: Supposition) -> Result<Supposed, String> {

@@ -32,16 +32,19 @@ impl std::fmt::Debug for Open {
 
 impl Open {
     fn new(path: &Path) -> io::Result<Self> {
-        let path = path.canonicalize()?;
-        let is_device = path.metadata()?.file_type().is_char_device();
-        let number =
-            path.to_str().and_then(|path| path.strip_prefix("/dev/watchdog")).filter(|_| is_device);
-        match number.map(|number| (number, number.parse())) {
+        match driver_number(path).as_deref().map(|number| (number, number.parse())) {
             Some(("", _)) => Watchdog::new().map(Self::Driver),
             Some((_, Ok(number))) => Watchdog::new_by_id(number).map(Self::Driver),
             _ => File::options().write(true).open(path).map(Self::File),
         }
     }
+}
+
+/// What follows `/dev/watchdog` in the real name of a device; `None` for any other file.
+fn driver_number(path: &Path) -> Option<String> {
+    let path = path.canonicalize().ok()?;
+    let is_device = path.metadata().ok()?.file_type().is_char_device();
+    path.to_str()?.strip_prefix("/dev/watchdog").filter(|_| is_device).map(str::to_owned)
 }
 
 /// A watchdog device, or a file that stands in for one.
@@ -109,6 +112,10 @@ impl Device {
     pub(super) fn arm_for(&mut self, timeout_ms: u64) -> io::Result<u64> {
         // An open device keeps its timeout: the cluster may count on it.
         if self.open.is_none() {
+            // Only a driver has to be open to tell its timeout. A wrong path is not written to.
+            if driver_number(&self.path).is_none() {
+                self.timeout_ms()?;
+            }
             self.arm()?;
             let seconds = i32::try_from(timeout_ms / 1_000).unwrap_or(i32::MAX);
             if let Some(Open::Driver(driver)) = &self.open
