@@ -125,6 +125,10 @@ impl Baseline {
                     conditions.silent.extend((!online).then(|| node.name.clone()));
                 }
             }
+            // The controller of a node that has just left may still answer.
+            let have_left =
+                conditions.voters.iter().filter(|voter| status::has_left_in_order(&cib, voter));
+            conditions.silent.extend(have_left.cloned());
             conditions.learn_from_status(&cib);
             // The executor of a remote node runs before its connection is started.
             let nodes = nodes.iter().map(|(node, online)| {
