@@ -100,7 +100,7 @@ async fn until_all_say(story: &Story, is_wanted: impl Fn(&str) -> bool) -> Told 
     let until = tokio::time::Instant::now() + SETTLES_WITHIN;
     for number in story.numbers() {
         loop {
-            let status = story.lockstep(number, &["status"]).await?;
+            let status = story.lockstep(number, &["status", "--verbose"]).await?;
             if is_wanted(&status) {
                 break;
             }
