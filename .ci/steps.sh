@@ -30,7 +30,11 @@ step() {
         "$@" >"$log" 2>&1
     ) | cat || status=$?
     NAME=$name awk 'sub(/^.*SKIPPED:? */, "") { print ENVIRON["NAME"] ": " $0 }' "$log" >>"$records/skipped"
-    [ $status = 0 ] || echo "$name: exit code $status" >>"$records/failed"
+    if [ $status != 0 ]; then
+        echo "$name: exit code $status"
+        # CI services cut the middle out of a long log.
+        { grep -E -A 4 '^(FAILED|error)|panicked' "$log" || tail "$log"; } | sed -n '1,20s/^/    /p'
+    fi >>"$records/failed"
     printf '%6d s  %s\n' $((SECONDS - began)) "$name" | tee -a "$records/times"
 }
 
