@@ -4,6 +4,8 @@
 
 machines=(n1 n2)
 boot_machines
+# Debian's crmsh looks for the template in SUSE's place.
+on n1 install -D /etc/default/sbd /usr/share/fillup-templates/sysconfig.sbd
 on n1 crm cluster init -y -i eth0 -n shop -s /dev/disk/by-id/shared-1
 on n1 crm corosync set totem.transport udpu
 on n2 crm cluster join -y -i eth0 -c n1
