@@ -100,7 +100,7 @@ try_galera() {
     on n3 mysql -e 'create database shop; create table shop.orders (id int primary key); insert into shop.orders values (1)'
     cut_power n3
     await on n1 mysql -e 'insert into shop.orders values (2)'
-    await says n1 '^n3 +(offline|fenced)' lockstep node list
+    await says n1 '^n3 +OFFLINE  ' lockstep node list
     bring_back n3
     await says n3 '^3$' mysql -e 'select sum(id) from shop.orders'
 }

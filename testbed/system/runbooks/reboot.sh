@@ -21,7 +21,9 @@ says n1 'has stopped: .*no space left' lockstep cluster restart --reboot --run $
 
 say "the same command continues it"
 write_hook 'echo patched >>/root/patched'
-on n1 lockstep cluster restart --reboot --run $hook || say "the command has ended with its machine" &
+# As a unit, it ends early in the shutdown. Later, systemd pauses all processes, and nsenter would stay paused with it.
+on n1 systemd-run --quiet --pipe --wait lockstep cluster restart --reboot --run $hook ||
+    say "the command has ended with its machine" &
 
 # find_rebooting: a container ends when it reboots.
 find_rebooting() {
