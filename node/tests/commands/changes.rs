@@ -66,6 +66,20 @@ fn a_terminal_asks_before_other_services_stay_down() {
 }
 
 #[test]
+fn several_nodes_change_their_state_in_one_version() {
+    let cluster = shop();
+    let nodes = || cluster.ok("lockstep config show nodes && lockstep node list");
+    for (command, state) in [("standby", "standby"), ("maintenance", "maintenance")] {
+        cluster.ok(&format!("lockstep node {command} n2 n3 --wait"));
+        assert_eq!(nodes().matches(&format!("online, {state}")).count(), 2);
+        cluster.prints(&format!("lockstep node {command} n2 n3"), "already");
+        cluster.prints("lockstep config history", &format!("put n2 into {state}"));
+        cluster.ok("lockstep config revert --force --wait");
+        assert!(!nodes().contains(state), "{}", nodes());
+    }
+}
+
+#[test]
 fn waiting_ends_with_the_result() {
     let cluster = shop();
     let told = cluster.ok("lockstep node standby n1 n3 --wait 2>&1");

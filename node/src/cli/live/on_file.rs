@@ -6,7 +6,9 @@ use lockstep_engine::parse::Document;
 
 use super::{Changed, Live};
 use crate::api::client::Client;
-use crate::api::types::{AppliedAnswer, AttributeRequest, CleanupRequest, TicketRequest};
+use crate::api::types::{
+    AppliedAnswer, AttributeRequest, CleanupRequest, LifetimeText, TicketRequest,
+};
 use crate::base::exit::Exit;
 use crate::cli::cib_file::{CibFile, Instead, needs_cluster};
 use crate::cli::revise::Consent;
@@ -51,17 +53,35 @@ impl Live {
         carry_out(file, setting(request))
     }
 
-    /// Reviews changes of attributes together, and makes them. Returns the index of the last one that had an effect.
+    /// Reviews changes of attributes together, and makes them. Returns the index of the first one that had an effect.
     pub(in crate::cli) fn revise_attributes(
         &self,
         requests: &[AttributeRequest],
         consent: Consent,
     ) -> Result<Option<u64>, Failure> {
         review::commands(self, requests.iter().map(setting), consent)?;
-        requests.iter().try_fold(None, |index, request| {
+        let (lasting, transient): (Vec<_>, Vec<_>) =
+            requests.iter().partition(|request| request.lifetime == LifetimeText::Forever);
+        let (first, others) = if lasting.len() > 1 {
+            (self.set_together(&lasting)?, transient)
+        } else {
+            (None, requests.iter().collect())
+        };
+        others.into_iter().try_fold(first, |first, request| {
             let answer = self.set_attribute(request)?;
-            Ok(if answer.events.is_empty() { index } else { Some(answer.index) })
+            Ok(first.or((!answer.events.is_empty()).then_some(answer.index)))
         })
+    }
+
+    /// Sets lasting attributes in one change, so that no plan moves a service to a node that is emptied next.
+    fn set_together(&self, requests: &[&AttributeRequest]) -> Result<Option<u64>, Failure> {
+        let changed = self.change(|cib| {
+            for request in requests {
+                sandbox::carry_out(cib, setting(request), Self::now().seconds, Arc::new(Engine))?;
+            }
+            Ok(())
+        });
+        Ok(changed?.index)
     }
 
     pub(in crate::cli) fn clean_up(
