@@ -2,7 +2,7 @@
 
 use lockstep_engine::action::Task;
 
-use super::action::is_on;
+use super::action::{is_on, is_probe};
 use super::feature::Feature;
 use super::self_fencing::is_switching_off;
 use super::transition::Progress;
@@ -48,9 +48,13 @@ impl Cluster {
             |wanted| progress.clone().filter(move |(_, at)| **at == wanted).map(|(at, _)| at);
         // The shutdown is also ready after a stop that failed, or a probe that found a service running.
         let has_failed = with(Progress::Failed).any(|at| is_on(transition.action(at), node));
+        // It is also ready beside probes, and the executor does not leave before they have ended.
+        let is_probing = with(Progress::Waiting)
+            .map(|at| transition.action(at))
+            .any(|action| is_probe(action) && is_on(action, node));
         attributes::shutdown_asked(&self.cib, node).is_some()
             && (with(Progress::Done).any(is_shutdown)
-                || !has_failed && transition.ready().any(is_shutdown))
+                || !has_failed && !is_probing && transition.ready().any(is_shutdown))
     }
 
     /// Turns a successful fencing into a failure if it may rest on a pill, and no plan waits for it any more. The

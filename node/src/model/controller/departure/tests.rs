@@ -112,6 +112,32 @@ fn a_node_without_quorum_stops_its_services_however_much_of_the_log_it_has_misse
 }
 
 #[test]
+fn unmanaged_services_are_left_running_only_by_a_controller_that_has_missed_no_plan() {
+    for has_missed_end_of_maintenance in [false, true] {
+        let mut machines = Machines::running(3, "ignore");
+        machines.set(0, "maintenance", "true");
+        machines.pass(2_000);
+        let entries = machines.log_length();
+        if has_missed_end_of_maintenance {
+            machines.set(0, "maintenance", "false");
+            // So that a later plan has an order for the first machine.
+            machines.set(1, "master-db", "99");
+            machines.pass(4_000);
+        }
+        machines.cut_power(&[1, 2]);
+        machines.restart_behind(0, entries);
+        machines.stop(0);
+        machines.pass(8_000);
+        let end = machines.end_of(0);
+        if has_missed_end_of_maintenance {
+            assert!(matches!(end, Some((Departure::GivesUp(_), false))), "{end:?}");
+        } else {
+            assert_eq!(end, Some((Departure::Done, true)));
+        }
+    }
+}
+
+#[test]
 fn the_death_of_the_executor_is_not_a_departure_however_much_of_the_log_is_missing() {
     for entries in 0..Machines::running(3, "ignore").log_length() {
         let mut machines = Machines::running(3, "ignore");

@@ -85,7 +85,13 @@ impl Situation<'_> {
                 || may_have_arrived.contains_key(resource)
         });
         steps.may_have_arrived = may_have_arrived.into_keys().collect();
-        steps.is_blocked = goal == Goal::Leave && !has(Task::Shutdown) && !is_idle;
+        // A service that is unmanaged here may be managed for the others. They would count on this node's watchdog.
+        let leaves_unknown_service = inventory.is_some_and(|inventory| {
+            inventory.newest_transition > cluster.planned()
+                && inventory.running.keys().any(|resource| !steps.has_stop_of(resource))
+        });
+        steps.is_blocked =
+            goal == Goal::Leave && (!has(Task::Shutdown) && !is_idle || leaves_unknown_service);
         Ok(steps)
     }
 }

@@ -166,6 +166,10 @@ impl Steps {
         self.attempt.key("leave")
     }
 
+    pub(super) fn has_stop_of(&self, resource: &str) -> bool {
+        self.find(resource, Task::Stop).is_some()
+    }
+
     pub(super) fn has(&self, key: OrderKey) -> bool {
         self.all.iter().any(|step| step.key == key)
     }

@@ -234,7 +234,7 @@ impl Machines {
         self.log.push(Entry { at: self.now().at, request: None, command }.encode());
     }
 
-    fn set(&mut self, at: usize, attribute: &str, value: &str) {
+    pub(super) fn set(&mut self, at: usize, attribute: &str, value: &str) {
         let (node, value, lifetime) = (name(at), Some(value.to_owned()), Lifetime::Transient);
         self.commit(Command::SetAttribute { node, name: attribute.to_owned(), value, lifetime });
     }
