@@ -18,8 +18,15 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// The changes that root may ask for. All others would end the controller, or let its state grow.
-const HARMLESS: [&str; 6] =
-    ["/v1/cleanup", "/v1/confirm-fenced", "/v1/disable", "/v1/fail", "/v1/fence", "/v1/login"];
+const HARMLESS: [&str; 7] = [
+    "/v1/cleanup",
+    "/v1/confirm-fenced",
+    "/v1/disable",
+    "/v1/fail",
+    "/v1/fence",
+    "/v1/forget-fencings",
+    "/v1/login",
+];
 
 static API: LazyLock<Value> = LazyLock::new(|| {
     serde_json::from_str(&CONTROLLER.get("/v1/openapi.json")).expect("the description")

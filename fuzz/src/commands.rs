@@ -141,6 +141,9 @@ pub enum AnyCommand {
         node: Name,
         back: u8,
     },
+    ForgetFencings {
+        node: Option<Name>,
+    },
 }
 
 /// A new replicated command does not compile until it is listed here. Give [`AnyCommand`] a variant for it first.
@@ -170,6 +173,7 @@ const _: fn(&Command) = |command| match command {
     | Command::Fence { .. }
     | Command::RemoveNode { .. }
     | Command::Preset
+    | Command::ForgetFencings { .. }
     | Command::Rollout { .. }
     | Command::AdmitNode { .. } => {}
 };
@@ -405,6 +409,9 @@ impl AnyCommand {
                 ];
                 let version = state.index().saturating_sub(u64::from(*back));
                 Command::Rollout { version, step: crate::pick(&steps, *step).clone() }
+            }
+            AnyCommand::ForgetFencings { node } => {
+                Command::ForgetFencings { node: node.as_ref().map(Name::text) }
             }
             AnyCommand::Preset => Command::Preset,
             AnyCommand::Remove { node } => Command::RemoveNode { node: node.text() },

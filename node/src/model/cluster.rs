@@ -449,6 +449,10 @@ impl Cluster {
             Command::ReleaseAttribute { name } => self.release_attribute(&name, news),
             Command::Fail { node, resource } => self.fail(&node, &resource, news),
             Command::Fence { node, action } => self.request_fencing(node, action, news),
+            Command::ForgetFencings { node } => {
+                self.forget_fencings(node, news);
+                Ok(())
+            }
             Command::RemoveNode { node } => self.remove_node(node, news),
             Command::AdmitNode { node, key } => {
                 self.admit_node(node, key);
@@ -499,6 +503,7 @@ impl Cluster {
         self.planned = number;
         let reason = self.wanted.take().unwrap_or_else(|| "periodic recheck".into());
         self.suspect_removed_arrivals();
+        self.postpone_shutdowns_of_lost_nodes();
         if self.cib.stale_bytes() > PACK_FROM {
             self.cib.compact();
         }

@@ -15,6 +15,18 @@ fn a_device_is_called_for_a_node_that_left_in_order() {
 }
 
 #[test]
+fn the_history_is_cleaned_up_for_one_node_or_for_all() {
+    let cluster = TestCluster::new(&["n1"], &["n2", "n3"], &power(""));
+    cluster.ok("stonith_admin --fence n2");
+    cluster.ok("stonith_admin --fence n3");
+    cluster.ok("stonith_admin --history N2 --cleanup");
+    cluster.ends("stonith_admin --history n2 --verbose", 0, "0 events found");
+    cluster.ends("stonith_admin --history '*' --verbose", 0, "1 event found");
+    cluster.ok("stonith_admin --history '*' --cleanup");
+    cluster.ends("stonith_admin --history '*' --verbose", 0, "0 events found");
+}
+
+#[test]
 fn fencing_fails_without_a_device() {
     let cluster = TestCluster::new(&["n1"], &["n2"], "");
     for line in ["stonith_admin --reboot n2", "lockstep node fence n2 --wait"] {

@@ -37,6 +37,7 @@ fn a_misspelt_field_does_not_widen_a_request() {
         ("/v1/config?expect=0.1", SHOP, "400"),
         ("/v1/cleanup?resource=web", "{}", "400"),
         ("/v1/fence", r#"{"node":"n2","acton":"off"}"#, "400"),
+        ("/v1/forget-fencings", r#"{"nod":"n2"}"#, "400"),
         ("/v1/members/remove?who=n2&stoped=true", "", "400"),
         ("/v1/members/transfer?too=n2", "", "400"),
     ] {

@@ -158,6 +158,10 @@ impl From<&Event> for EventText {
                 text.node = Some(node.clone());
                 "node_lost"
             }
+            What::FencingsForgotten { node } => {
+                text.node.clone_from(node);
+                "fencings_forgotten"
+            }
             What::NodeRemoved { node } => {
                 text.node = Some(node.clone());
                 "node_removed"

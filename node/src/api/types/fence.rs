@@ -17,6 +17,15 @@ pub struct FenceRequest {
     pub action: Option<FenceAction>,
 }
 
+/// `POST /v1/forget-fencings`: deletes fencings from the history.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ForgetFencingsRequest {
+    /// Only those of this node. By default, all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Name>)]
+    pub node: Option<String>,
+}
+
 /// What a fence device does to a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]

@@ -17,7 +17,7 @@ use super::call::Common;
 use super::monitor::fenced;
 use super::place::Place;
 use super::{corosync, given, no_such};
-use crate::api::types::FenceAction;
+use crate::api::types::{FenceAction, ForgetFencingsRequest};
 use crate::base::clock::{self, Clock};
 use crate::base::exit::Exit;
 use crate::model::edit::{self, nvpairs::Pairs};
@@ -64,7 +64,7 @@ pub(super) struct Args {
     /// Fencings of a node, or of all (`*`)
     #[arg(short = 'H', long, value_name = "NODE")]
     history: Option<String>,
-    /// With --history: forget it (ignored: the latest 100 are kept)
+    /// With --history: forget it
     #[arg(short, long)]
     cleanup: bool,
     /// With --history: tell it to all nodes (ignored: all have the same)
@@ -286,9 +286,9 @@ fn named_nodes(cib: &Document, device: ElementId) -> Option<Vec<&str>> {
 fn history(arguments: &Args, node: &str, answer: &mut Answer) -> Outcome {
     let live = arguments.place.cluster()?;
     if arguments.cleanup {
-        let what = format!("cleaning up fencing-history for node {node}\n");
-        output::remark("the latest 100 fencings are kept: there is nothing to clean up");
-        return answer.say(&what);
+        let request = ForgetFencingsRequest { node: (node != "*").then(|| node.to_owned()) };
+        live.apply("/v1/forget-fencings", &request)?;
+        return answer.say(&format!("cleaning up fencing-history for node {node}\n"));
     }
     if arguments.broadcast {
         // All controllers have the same.

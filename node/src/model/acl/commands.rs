@@ -42,6 +42,7 @@ impl Rights {
             | Command::Fail { .. }
             | Command::Fence { .. }
             | Command::FencedItself { .. }
+            | Command::ForgetFencings { .. }
             | Command::GiveUp { .. }
             | Command::Lead { .. }
             | Command::NodeLost { .. }

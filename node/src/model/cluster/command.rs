@@ -218,6 +218,8 @@ pub enum Command {
     Preset,
     /// Take a step of a rolling restart, if that is still at this version.
     Rollout { version: u64, step: RolloutStep },
+    /// Delete the fencings of a node, or of all nodes, from the history.
+    ForgetFencings { node: Option<String> },
 }
 
 /// What a rolling restart does on each machine.
@@ -282,6 +284,7 @@ impl Command {
             Self::PatchConfig { .. } | Self::Disable { .. } => Feature::ReplicatesChanges.since(),
             Self::RemoveNode { .. } | Self::AdmitNode { .. } => Feature::RevokesAccess.since(),
             Self::Rollout { .. } => Feature::RollsOut.since(),
+            Self::ForgetFencings { .. } => Feature::ForgetsFencings.since(),
             Self::Preset => Feature::HasPresets.since(),
             Self::Fence { .. } => Feature::FencesInAnyState.since(),
         }

@@ -42,6 +42,8 @@ pub enum What {
     },
     /// A node was removed for good.
     NodeRemoved { node: String },
+    /// An operator deleted the fencings of a node, or of all nodes, from the history.
+    FencingsForgotten { node: Option<String> },
     /// An attribute changed.
     Attribute {
         node: String,
@@ -158,6 +160,13 @@ impl std::fmt::Display for What {
             Self::NodeUp { node } => write!(f, "node {node} is up"),
             Self::NodeLost { node, clean: true } => write!(f, "node {node} left"),
             Self::NodeLost { node, clean: false } => write!(f, "node {node} is lost"),
+            Self::FencingsForgotten { node } => {
+                write!(
+                    f,
+                    "the fencing history of {} is cleared",
+                    node.as_deref().unwrap_or("all nodes")
+                )
+            }
             Self::NodeRemoved { node } => write!(f, "node {node} is removed from the cluster"),
             Self::Attribute { node, name, value: Some(value) } => {
                 write!(f, "attribute {name} of {node} is now {value}")

@@ -84,6 +84,10 @@ pub enum Feature {
     RecordsChanges,
     /// The state has the progress of a rolling restart.
     RollsOut,
+    /// An operator can clear the history of fencings.
+    ForgetsFencings,
+    /// A lost node is fenced, even if it is asked to shut down afterwards.
+    FencesDespiteShutdown,
 }
 
 impl Feature {
@@ -127,6 +131,8 @@ impl Feature {
             | Self::HasPresets
             | Self::RecordsChanges
             | Self::RollsOut
+            | Self::ForgetsFencings
+            | Self::FencesDespiteShutdown
             | Self::EndsFencingLoops
             | Self::FencesInAnyState => 5,
         }

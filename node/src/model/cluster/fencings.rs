@@ -66,6 +66,17 @@ impl Fencings {
 }
 
 impl Cluster {
+    /// Deletes the records of a node, or all. A node that is held out or still has to be fenced stays so.
+    pub(super) fn forget_fencings(&mut self, node: Option<String>, news: &mut Vec<What>) {
+        let records = &mut self.fencings.0;
+        let before = records.len();
+        records
+            .retain(|one| node.as_ref().is_some_and(|node| !one.target.eq_ignore_ascii_case(node)));
+        if records.len() < before {
+            news.push(What::FencingsForgotten { node });
+        }
+    }
+
     /// A node was switched off while there was no quorum: it is lost, and already fenced.
     pub(super) fn switched_off(
         &mut self,

@@ -3,7 +3,7 @@
 use lockstep_engine::action::Task;
 use lockstep_engine::places;
 
-use super::attributes::Ids;
+use super::attributes::{Ids, SHUTDOWN};
 use super::command::{Command, Lifetime};
 use super::event::What;
 use super::feature::Feature;
@@ -140,6 +140,24 @@ impl Cluster {
         }
         self.interrupt(&format!("node {node} {}", if clean { "left" } else { "was lost" }), news);
         Ok(())
+    }
+
+    /// The engine takes an absent node with the attribute `shutdown` for safely down, and would not fence it. Such a request
+    /// waits with the attributes from before the loss, until the node returns.
+    pub(super) fn postpone_shutdowns_of_lost_nodes(&mut self) {
+        if !Feature::FencesDespiteShutdown.is_in(self.versions.level()) {
+            return;
+        }
+        let cib = &self.cib;
+        let absent = status::states(cib).filter(|(_, state)| !status::is_member(cib, *state));
+        let asked = absent.map(|(node, _)| node).filter(|node| {
+            attributes::transient(cib, node, SHUTDOWN).is_some()
+                && (status::is_expected(cib, node) || !self.nodes.contains_key(*node))
+                && !self.is_remote(node)
+        });
+        for node in asked.map(str::to_owned).collect::<Vec<_>>() {
+            attributes::move_aside(&mut self.cib, &node, SHUTDOWN);
+        }
     }
 
     /// Whether the present plan shut this node down, so that it expects the node to leave.

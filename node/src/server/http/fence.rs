@@ -12,7 +12,7 @@ use super::guard::Guarded;
 use super::query::Parameters;
 use super::server::stopping;
 use super::unknown::Unknown;
-use crate::api::types::{AppliedAnswer, FenceAnswer, FenceRequest};
+use crate::api::types::{AppliedAnswer, FenceAnswer, FenceRequest, ForgetFencingsRequest};
 use crate::model::cluster::command::Command;
 use crate::server::driver::CoreHandle;
 
@@ -55,4 +55,24 @@ pub(super) async fn fencing_result(
         ended: view.cluster().request_result(&node).cloned().map(Into::into),
     });
     answer.await.map_or_else(stopping, |answer| Json(answer).into_response())
+}
+
+/// Deletes fencings from the history
+///
+/// A node that is held out, or still has to be fenced, stays so.
+#[utoipa::path(post, path = "/v1/forget-fencings", request_body = ForgetFencingsRequest,
+    responses((status = 200, body = AppliedAnswer)))]
+pub(super) async fn forget_fencings(
+    guarded: Guarded,
+    Extension(unknown): Extension<Unknown>,
+    body: Bytes,
+) -> Response {
+    let ForgetFencingsRequest { node } = match read(&body) {
+        Ok(request) => request,
+        Err(refused) => return *refused,
+    };
+    if let Err(refused) = check(node.as_deref().as_slice(), None).and_then(|()| unknown.refuse()) {
+        return *refused;
+    }
+    apply(&guarded, Command::ForgetFencings { node }).await
 }

@@ -179,6 +179,7 @@ pub(super) fn shared() -> OpenApiRouter<CoreHandle> {
         .routes(routes!(change::fail))
         .routes(routes!(change::confirm_fenced))
         .routes(routes!(super::fence::request_fencing, super::fence::fencing_result))
+        .routes(routes!(super::fence::forget_fencings))
         .merge(super::links::routes())
         .merge(super::quorum::routes())
 }

@@ -116,6 +116,17 @@ pub(in crate::model::cluster) fn put_aside(cib: &mut Document, node: &str) {
     }
 }
 
+/// Moves one transient attribute of a lost node to those from before its loss.
+pub(in crate::model::cluster) fn move_aside(cib: &mut Document, node: &str, name: &str) {
+    let value = transient(cib, node, name).map(str::to_owned);
+    if let (Some(state), Some(value)) = (find_state(cib, node), value) {
+        set_transient(cib, node, name, None);
+        let aside = child_or_new(cib, state, BEFORE_LOSS);
+        let pair = nvpairs::find_or_new(cib, aside, name);
+        cib.set_attr(pair, "value", &value);
+    }
+}
+
 fn aside(cib: &Document, node: &str, name: &str) -> Option<ElementId> {
     nvpairs::find(cib, cib.child(find_state(cib, node)?, BEFORE_LOSS)?, name)
 }

@@ -177,3 +177,15 @@ fn a_permanent_attribute_gets_a_valid_id_once_all_controllers_make_the_same() {
         assert!(needs(&rig, ".site"), "its id is taken");
     }
 }
+
+#[test]
+fn a_request_to_shut_down_waits_while_its_node_is_lost() {
+    let mut rig = upgraded(vec![graph(&[])]);
+    rig.apply(Command::NodeLost { node: "n2".into(), incarnation: 20, clean: false }).unwrap();
+    let (node, name, value) = ("n2".into(), attributes::SHUTDOWN.into(), Some("7".into()));
+    rig.apply(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient }).unwrap();
+    rig.plan();
+    assert_eq!(attributes::shutdown_asked(rig.cluster().cib(), "n2"), None, "it has to be fenced");
+    rig.apply(node_up("n2", 20, 20)).unwrap();
+    assert_eq!(attributes::shutdown_asked(rig.cluster().cib(), "n2"), Some(7));
+}

@@ -5,7 +5,7 @@ import { described, listed, parsed } from "./words.js";
 /** Kinds of events that matter to everybody, with their severity. */
 const TOLD = {
   node_up: "good", node_lost: "bad", switched_off: "bad", diverged: "bad", not_planned: "bad",
-  fencing_requested: "change", held: "change", admitted: "change",
+  fencing_requested: "change", fencings_forgotten: "change", held: "change", admitted: "change",
   confirmed_fenced: "change", ticket: "change", cleaned: "change", configured: "change", attribute: "change",
 };
 
