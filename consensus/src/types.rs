@@ -147,6 +147,20 @@ impl Members {
         after
     }
 
+    /// The step that changes nothing but the address of a member; `None` if that is not needed, or has to wait.
+    pub fn relocation(&self, id: NodeId, address: &str) -> Option<MemberStep> {
+        if self.is_joint() || self.addresses.get(&id)? == address {
+            return None;
+        }
+        // With a name, the step would be about another machine that wants this id.
+        let (address, name) = (address.to_owned(), String::new());
+        Some(if self.voters.contains(&id) {
+            MemberStep::AddVoter { id, address, name }
+        } else {
+            MemberStep::AddLearner { id, address, name }
+        })
+    }
+
     /// Everyone, each once, in ascending order.
     pub fn ids(&self) -> BTreeSet<NodeId> {
         [&self.voters, &self.learners, &self.outgoing, &self.learners_next]
@@ -275,4 +289,22 @@ pub struct RoleChange {
     pub leader: Option<NodeId>,
     /// The current term.
     pub term: u64,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_address_changes_no_vote_and_adds_no_member() {
+        let mut members = Members::of_voters([(1, "a:1".to_owned())]);
+        members.learners.insert(2);
+        members.addresses.insert(2, "b:1".into());
+        assert!(matches!(members.relocation(1, "c:1"), Some(MemberStep::AddVoter { .. })));
+        assert!(matches!(members.relocation(2, "c:1"), Some(MemberStep::AddLearner { .. })));
+        assert_eq!(members.relocation(2, "b:1"), None);
+        assert_eq!(members.relocation(3, "c:1"), None);
+        members.outgoing.insert(1);
+        assert_eq!(members.relocation(2, "c:1"), None, "roles are changing");
+    }
 }

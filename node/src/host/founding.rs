@@ -12,7 +12,7 @@ pub(crate) mod cib_file;
 pub mod conf;
 pub(crate) mod described;
 pub mod members;
-pub(crate) mod offers;
+pub mod offers;
 pub mod origin;
 pub mod secret;
 

@@ -16,7 +16,7 @@ use super::check::STATUS_RULE;
 use super::mode::{Faults, Mode, Setup};
 use super::scenario::{Profile, Scenario};
 use super::world::{MachineId, Phase, ServiceRole, World, note};
-use damage::Damage;
+use damage::{Damage, SHORT_NOTICE_US};
 use operator::Operator;
 
 /// Runs of the mixed mode that have an aftermath, per thousand.
@@ -79,6 +79,10 @@ impl World {
         let Some(aftermath) = &self.aftermath else { return };
         match &aftermath.stage {
             Stage::Damaged { until_us, .. } if self.now < *until_us => {}
+            &Stage::Damaged { was_promised, .. } if self.has_unchecked_machine() => {
+                self.check_machines();
+                self.enter(Stage::Damaged { until_us: self.now + SHORT_NOTICE_US, was_promised });
+            }
             Stage::Damaged { was_promised, .. } => self.lose_machine(*was_promised),
             Stage::Lost { at_us, .. } if self.now < at_us + RECOVERY_US.0 => {}
             Stage::Lost { changes, .. } if *changes != self.summary.acknowledged => {

@@ -94,6 +94,8 @@ pub enum Bug {
     StaleReserve,
     /// The status recommends a command that only shows something.
     WrongRemedy,
+    /// A controller takes a restored `cib.xml` for its own copy.
+    IgnoreBackup,
 }
 
 /// All bugs, with the names by which they are called and what they stand for.
@@ -220,6 +222,7 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
     (Bug::FailedMeansDown, "failed-means-down", "a service that has failed once is shown as down"),
     (Bug::StaleReserve, "stale-reserve", "the status shows drills from before something broke"),
     (Bug::WrongRemedy, "wrong-remedy", "the status recommends a command that does not help"),
+    (Bug::IgnoreBackup, "ignore-backup", "a restored cib.xml is overwritten"),
 ];
 
 impl Bug {
@@ -250,7 +253,7 @@ impl Bug {
             Self::FirstLinkOnly | Self::ShortTimers | Self::SilentMeansOff => {
                 setup.faults = Faults::Harmless
             }
-            Self::SpareStoppedNode => {
+            Self::SpareStoppedNode | Self::IgnoreBackup => {
                 setup =
                     Setup { size: setup.size, operator: Operator::Runbooks, ..Setup::default() };
             }

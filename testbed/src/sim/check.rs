@@ -23,6 +23,7 @@ mod settled;
 mod status;
 
 pub(super) use commands::CommandChecks;
+pub(super) use commands::RULE as COMMANDS_RULE;
 pub(super) use log::LogChecks;
 pub(super) use orders::OrderChecks;
 pub(super) use status::{RULE as STATUS_RULE, StatusChecks};

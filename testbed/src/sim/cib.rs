@@ -201,6 +201,15 @@ impl Configuration {
         self.preferences.remove(id);
     }
 
+    /// Whether a resource would rather avoid a promotable. If that runs everywhere, only its last instance is not avoided.
+    pub(super) fn depends_on_order_of_instances(&self) -> bool {
+        let promotables =
+            self.resources.iter().filter(|one| matches!(one.shape, Shape::Promotable(_)));
+        let mut avoidances =
+            promotables.map(|one| format!(r#"with-rsc="{}" score="-100""#, one.id));
+        avoidances.any(|text| self.constraints.iter().any(|(xml, _)| xml.contains(&text)))
+    }
+
     pub(super) fn add_constraint(&mut self, random: &mut Random) {
         self.next_id += 1;
         let id = format!("c{}", self.next_id);

@@ -20,13 +20,15 @@ use super::disk::Disk;
 use super::members::Membership;
 use super::network::LinkId;
 use super::policy::SharedClock;
-use super::runbooks::Unit;
+use super::runbooks::{StartUp, Unit};
 use super::world::{Event, MachineId, Part, Process, TICK_US, World, note};
 use writes::open_log;
 
 pub(super) const CLUSTER: &str = "sim";
 /// Time without a leader after which a controller asks for an election, in milliseconds.
 pub(super) const ELECTION_MS: u64 = 1_000;
+/// Time that machines get to start, in milliseconds.
+pub(super) const JOIN_WAIT_MS: u64 = 4_000;
 
 /// The one who waits for the result of a proposal to the group.
 enum Open {
@@ -57,7 +59,7 @@ pub(super) struct ControllerProcess {
     pub(super) core: Controller,
     clock: SharedClock,
     /// Inputs that the core has not taken yet.
-    inbox: VecDeque<Input>,
+    pub(super) inbox: VecDeque<Input>,
     busy_until: u64,
     pub(super) role: RoleChange,
     /// Since when it knows the present leader, or knows that there is none.
@@ -74,6 +76,7 @@ pub(super) struct ControllerProcess {
     pub(super) asked: BTreeMap<u64, u64>,
     /// The latest of these questions that it has answered.
     pub(super) knows_decided_at_ms: Option<u64>,
+    pub(super) start_up: Option<StartUp>,
 }
 
 impl ControllerProcess {
@@ -133,7 +136,7 @@ impl World {
             incarnation,
             voters: self.scenario.voters,
             node_lost_ms: self.scenario.node_lost_ms,
-            join_wait_ms: 4_000,
+            join_wait_ms: JOIN_WAIT_MS,
             patience_ms: 6_000,
         };
         let clock = SharedClock::default();
@@ -164,6 +167,7 @@ impl World {
             guard,
             asked: BTreeMap::new(),
             knows_decided_at_ms: None,
+            start_up: self.machines[machine].has_restored_file.then(StartUp::default),
         });
         self.checks.log.controller_starts(machine);
         note!(self, "controller {id} starts, life {}", process.life);
@@ -187,7 +191,7 @@ impl World {
         }
     }
 
-    fn controller(&mut self, machine: MachineId) -> Option<&mut ControllerProcess> {
+    pub(super) fn controller(&mut self, machine: MachineId) -> Option<&mut ControllerProcess> {
         self.machines[machine].controller.as_mut()
     }
 }

@@ -48,8 +48,10 @@ pub(super) const FAULTS: &[Fault] = &[
     // Its node is taken for empty until it is probed again: nothing is to end because of that.
     fault("an idle executor is started again", 1, true, |w| {
         let victim = w.some_machine();
+        // Its node loses its promotion scores, and with them its place among the instances.
+        let may_move = w.is_quiet_profile() && w.configuration.depends_on_order_of_instances();
         // One that waits for a result cannot know what became of it.
-        if !w.is_busy(victim) && w.is_settled_enough() {
+        if !w.is_busy(victim) && w.is_settled_enough() && !may_move {
             w.restart_executor(victim);
         }
     }),

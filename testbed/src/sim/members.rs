@@ -140,7 +140,7 @@ impl World {
         }
     }
 
-    fn change_members(&mut self, leader: MachineId, step: MemberStep) {
+    pub(super) fn change_members(&mut self, leader: MachineId, step: MemberStep) {
         let id = self.number();
         let change = MembersChange { steps: vec![step] };
         let process = self.process(leader, Part::Controller);

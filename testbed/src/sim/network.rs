@@ -222,6 +222,7 @@ impl World {
         let callee = self.process(to, Part::Controller);
         let between = caller.part == Part::Controller;
         let reachable = self.lives(callee)
+            && (caller.machine == to || self.has_known_address(to))
             && self.network.is_open(caller.machine, to, between)
             && self.network.is_open(to, caller.machine, between)
             && !self.stands_still(to, Part::Controller)

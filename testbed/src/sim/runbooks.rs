@@ -1,5 +1,7 @@
 //! The operator's runbooks: what is done to machines on purpose. Each seed has its own choice of them.
 
+mod addresses;
+mod backups;
 mod stopping;
 
 use lockstep_consensus::random::Random;
@@ -10,6 +12,8 @@ use super::members::{FEWEST, Membership};
 use super::operations::OPERATIONS;
 use super::scenario::Scenario;
 use super::world::{Event, MachineId, Part, Process, World, note};
+use backups::Backup;
+pub(super) use backups::StartUp;
 pub(super) use stopping::Unit;
 
 /// Time until the first runbook, in microseconds: services have to run first.
@@ -25,9 +29,9 @@ const CONFIRMATION_US: u64 = 30_000_000;
 type Runbook = (&'static str, fn(&mut World));
 
 const RUNBOOKS: &[Runbook] = &[
-    ("stop all nodes at once", |w| w.stop_cluster(300_000)),
-    ("stop one node after the other", |w| w.stop_cluster(6_000_000)),
-    ("stop a node", World::stop_some_node),
+    ("stop all nodes at once", |w| _ = w.stop_cluster(300_000)),
+    ("stop one node after the other", |w| _ = w.stop_cluster(6_000_000)),
+    ("stop a node", |w| _ = w.stop_some_node()),
     ("fence a node", |w| {
         let machine = w.any_machine();
         w.fence_by_hand(machine);
@@ -38,10 +42,18 @@ const RUNBOOKS: &[Runbook] = &[
     ("let held nodes in", World::let_held_nodes_in),
 ];
 
+/// Runbooks that change the files of stopped machines. A seed has all of them or none.
+const WHILE_STOPPED: &[Runbook] = &[
+    ("give all machines new addresses", World::move_cluster),
+    ("give a machine a new address", World::move_some_node),
+    ("restore a backup", World::stop_and_restore),
+];
+
 /// The state of the operator. Seeds without runbooks run as if they did not exist.
 pub(super) struct Runbooks {
     random: Random,
     chosen: Vec<&'static Runbook>,
+    backup: Backup,
 }
 
 /// A step of a runbook.
@@ -61,24 +73,31 @@ pub(super) enum RunbookEvent {
     },
     /// Restart this controller if a confirmation has brought it no quorum, because the confirmed machine returns soon.
     Revoke(Process),
+    NewAddress(MachineId),
+    Restore,
 }
 
 impl Runbooks {
     /// Chooses the runbooks of a seed, and makes room for them in its scenario.
-    pub(super) fn new(seed: u64, scenario: &mut Scenario) -> Self {
+    pub(super) fn new(seed: u64, scenario: &mut Scenario, is_upgrade: bool) -> Self {
         let mut random = Random::new(seed ^ 0x0b00_c5ed);
-        let chosen = RUNBOOKS.iter().filter(|_| random.per_mille(500)).collect();
+        let mut chosen: Vec<_> = RUNBOOKS.iter().filter(|_| random.per_mille(500)).collect();
+        // The older program knows neither new addresses nor backups.
+        if !is_upgrade && Random::new(seed ^ 0x0bad_1b5e).per_mille(350) {
+            chosen.extend(WHILE_STOPPED);
+        }
         scenario.trouble_us += LONGER_US;
         scenario.fault_us *= 3;
         // A node that leaves while nothing is managed leaves its services running.
         scenario.operations.retain(|at| OPERATIONS[*at].name != "maintenance mode");
-        Self { random, chosen }
+        Self { random, chosen, backup: Backup::default() }
     }
 }
 
 impl World {
     pub(super) fn plan_first_runbook(&mut self) {
         if self.runbooks.is_some() {
+            self.make_backup();
             self.after_step(FIRST_US, RunbookEvent::Begin);
         }
     }
@@ -91,6 +110,8 @@ impl World {
             RunbookEvent::Begin => self.begin_runbook(),
             RunbookEvent::Stop(machine) => self.stop_unit(machine),
             RunbookEvent::Fence(machine) => self.fence_by_hand(machine),
+            RunbookEvent::NewAddress(machine) => self.give_new_address(machine),
+            RunbookEvent::Restore => self.restore_backup(),
             RunbookEvent::Confirm { target, asked } => self.confirm_without_quorum(target, asked),
         }
     }
@@ -98,7 +119,7 @@ impl World {
     fn begin_runbook(&mut self) {
         let wait = self.operator_draws(2 * EVERY_US);
         self.after_step(wait, RunbookEvent::Begin);
-        let Some(Runbooks { random, chosen }) = &mut self.runbooks else {
+        let Some(Runbooks { random, chosen, .. }) = &mut self.runbooks else {
             return;
         };
         if let Some(&&(name, begin)) = random.pick(chosen) {
@@ -187,6 +208,13 @@ impl World {
                 what: Cleanup { node: Some(node), ..Cleanup::default() },
             });
         }
+    }
+
+    /// Whether the controller of a machine answers a question of another one.
+    fn answers(&self, asker: MachineId, machine: MachineId) -> bool {
+        self.machines[machine].controller.is_some()
+            && !self.stands_still(machine, Part::Controller)
+            && self.network.connects(asker, machine)
     }
 
     fn any_machine(&mut self) -> MachineId {

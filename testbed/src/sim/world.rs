@@ -127,6 +127,10 @@ pub(super) struct Machine {
     pub(super) unit: Unit,
     /// The ids of the executor's processes since the machine was switched on.
     pub(super) executors_since_boot: Vec<u64>,
+    /// Its address, if that is not the one with which it joined.
+    pub(super) new_address: Option<String>,
+    /// Whether an operator has replaced its `cib.xml`, and its controller has not dealt with that yet.
+    pub(super) has_restored_file: bool,
 }
 
 impl Machine {
@@ -156,6 +160,8 @@ impl Machine {
             left: false,
             unit: Unit::Running,
             executors_since_boot: Vec::new(),
+            new_address: None,
+            has_restored_file: false,
         }
     }
 }
@@ -327,8 +333,12 @@ impl World {
             .then(|| SharedDisks::new(simulation.seed, &mut scenario));
         let harmless = (setup.faults == Faults::Harmless)
             .then(|| Harmless::new(simulation, setup.fencing, &mut scenario));
+        // A watchdog resets a machine whose controller is too old to start.
+        let may_upgrade = setup.faults != Faults::Harmless || setup.fencing == Fencing::Devices;
+        let upgrade = Upgrade::of(simulation.seed).filter(|_| may_upgrade);
         let has_runbooks = setup.operator == Operator::Runbooks;
-        let runbooks = has_runbooks.then(|| Runbooks::new(simulation.seed, &mut scenario));
+        let runbooks =
+            has_runbooks.then(|| Runbooks::new(simulation.seed, &mut scenario, upgrade.is_some()));
         let is_aimed = setup.faults == Faults::Aimed;
         let mut clocks = random.fork();
         let count = scenario.controllers + scenario.workers;
@@ -359,9 +369,6 @@ impl World {
         configuration.shared_disks = shared_disks.as_ref().map(SharedDisks::paths);
         let ambushes = is_aimed.then(|| Ambushes::new(simulation.seed, &mut configuration));
         let checks = Checks::new(scenario.compare_every);
-        // A watchdog resets a machine whose controller is too old to start.
-        let may_upgrade = setup.faults != Faults::Harmless || setup.fencing == Fencing::Devices;
-        let upgrade = Upgrade::of(simulation.seed).filter(|_| may_upgrade);
         if upgrade.is_some() {
             for machine in &mut machines {
                 machine.program = Program::Older;

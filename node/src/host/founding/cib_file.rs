@@ -12,7 +12,6 @@ use serde::{Deserialize, Serialize};
 
 use super::offers::{CibVersion, Offer, OfferedFile, Source, Unused};
 use crate::host::settings::{Remark, Weight};
-use crate::model::cluster::status;
 use crate::model::policy::{self, Admitted};
 
 const RECORD: &str = "cib-file.json";
@@ -97,7 +96,7 @@ impl CibFile {
             Err(error) if error.kind() == ErrorKind::NotFound => return Found::Nothing,
             Err(error) => (Vec::new(), Err(error.to_string())),
         };
-        let version = Document::parse(&bytes, &Limits::default()).map(|cib| version(&cib));
+        let version = Document::parse(&bytes, &Limits::default()).map(|cib| CibVersion::of(&cib));
         let refusal = admitted.as_ref().err().cloned();
         let offered =
             OfferedFile { source: record.others, version: version.unwrap_or_default(), refusal };
@@ -138,11 +137,6 @@ impl CibFile {
         };
         kept.into_iter().filter_map(remark).collect()
     }
-}
-
-pub(crate) fn version(cib: &Document) -> CibVersion {
-    let number = |counter| status::number(cib, counter);
-    CibVersion(number("admin_epoch"), number("epoch"), number("num_updates"))
 }
 
 fn digest(content: &[u8]) -> String {

@@ -1,7 +1,7 @@
 //! Decides whether a starting cluster takes its configuration from a `cib.xml`, and from which one. No I/O.
 //!
 //! A controller that finds a `cib.xml` which it did not write offers that file. Each controller with an offer asks the
-//! others for theirs, and calls [`next_step`]. The controller with the highest version proposes its file.
+//! others for theirs, and calls [`Round::next_step`]. The controller with the highest version proposes its file.
 //!
 //! | the file is | it is used if |
 //! |---|---|
@@ -12,13 +12,26 @@
 #[cfg(test)]
 mod tests;
 
+use lockstep_consensus::types::Members;
+use lockstep_engine::parse::Document;
 use serde::{Deserialize, Serialize};
+
+use crate::model::cluster::{Cluster, status};
+use crate::model::edit;
+
+/// A configured cluster continues after this multiple of `join_wait_ms`, even if the controllers have not agreed on a file.
+const MAX_JOIN_WAITS: u64 = 3;
 
 /// `admin_epoch`, `epoch` and `num_updates`, compared in this order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct CibVersion(pub(crate) u64, pub(crate) u64, pub(crate) u64);
+pub struct CibVersion(pub(crate) u64, pub(crate) u64, pub(crate) u64);
 
 impl CibVersion {
+    pub(crate) fn of(cib: &Document) -> Self {
+        let number = |counter| status::number(cib, counter);
+        Self(number("admin_epoch"), number("epoch"), number("num_updates"))
+    }
+
     /// The part that counts changes of the configuration.
     fn epoch(self) -> (u64, u64) {
         (self.0, self.1)
@@ -33,7 +46,7 @@ impl std::fmt::Display for CibVersion {
 
 /// What a controller has found in place of its `cib.xml`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Offer {
+pub enum Offer {
     /// It accepts the cluster's configuration. `used` is the version of the file that this came from at this start.
     Settled {
         used: Option<CibVersion>,
@@ -50,17 +63,17 @@ impl Default for Offer {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct OfferedFile {
-    pub(crate) source: Source,
+pub struct OfferedFile {
+    pub source: Source,
     /// The lowest one if the file is not XML.
-    pub(crate) version: CibVersion,
+    pub version: CibVersion,
     /// Why the file cannot be a configuration.
-    pub(crate) refusal: Option<String>,
+    pub refusal: Option<String>,
 }
 
 /// How a file came to its machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Source {
+pub enum Source {
     /// It was there when the machine founded the cluster.
     Founder,
     /// It was there when the machine joined.
@@ -71,24 +84,72 @@ pub(crate) enum Source {
 
 /// The configuration that the cluster has now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Present {
+pub enum Present {
     Unconfigured,
     WithoutResources(CibVersion),
     InUse,
 }
 
-/// What a controller knows after it has asked the others.
-pub(crate) struct Poll<'p> {
-    /// The offers by node, this controller's first. They come from a majority.
-    pub(crate) offers: &'p [(String, Offer)],
+impl Present {
+    pub fn of(cluster: &Cluster) -> Self {
+        let cib = cluster.cib();
+        let resources = edit::section(cib, "resources");
+        if !cluster.is_configured() {
+            Self::Unconfigured
+        } else if resources.is_some_and(|section| cib.children(section).next().is_some()) {
+            Self::InUse
+        } else {
+            Self::WithoutResources(CibVersion::of(cib))
+        }
+    }
+}
+
+/// What a controller with a quorum knows after it has asked the others.
+#[derive(Debug)]
+pub struct Round<'r> {
+    /// The offers by node, this controller's first.
+    pub offers: &'r [(String, Offer)],
+    pub members: &'r Members,
+    pub present: Present,
+    /// Time since it first had a quorum.
+    pub waited_ms: u64,
+    /// Time that the others get to start.
+    pub join_wait_ms: u64,
+}
+
+impl Round<'_> {
+    /// Whether a configured cluster has waited too long for an agreement.
+    pub fn is_overdue(&self) -> bool {
+        self.waited_ms / MAX_JOIN_WAITS >= self.join_wait_ms
+            && self.present != Present::Unconfigured
+    }
+
+    /// Decides what the controller with the first offer does.
+    pub fn next_step(&self) -> Step {
+        let &Self { offers, members, present, waited_ms, join_wait_ms } = self;
+        if self.is_overdue() {
+            Step::Accept { used: None }
+        } else if 2 * offers.len() > members.voters.len() {
+            let is_complete = offers.len() >= members.ids().len() || waited_ms >= join_wait_ms;
+            next_step(&Poll { offers, is_complete, present })
+        } else {
+            Step::Wait
+        }
+    }
+}
+
+/// A round in which a majority has answered in time.
+struct Poll<'p> {
+    /// The offers by node, this controller's first.
+    offers: &'p [(String, Offer)],
     /// Whether all controllers have answered, or the time for them to start is over.
-    pub(crate) is_complete: bool,
-    pub(crate) present: Present,
+    is_complete: bool,
+    present: Present,
 }
 
 /// What a controller with an offer does next.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
+pub enum Step {
     /// Ask again.
     Wait,
     /// Ask again. The newest file is refused, so an operator has to act.
@@ -124,8 +185,7 @@ impl Poll<'_> {
     }
 }
 
-/// Decides what the controller with the first offer does.
-pub(crate) fn next_step(poll: &Poll<'_>) -> Step {
+fn next_step(poll: &Poll<'_>) -> Step {
     let files = poll.offers.iter().filter_map(|(node, offer)| match offer {
         Offer::File(file) if poll.may_use(file) => Some((node, file)),
         _ => None,

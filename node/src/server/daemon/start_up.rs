@@ -10,14 +10,13 @@ use tokio::sync::watch;
 use super::{CoreHandle, Membership};
 use crate::base::clock::Clock;
 use crate::host::config::Config;
-use crate::host::founding::cib_file::{self, CibFile, Foreign, Found};
-use crate::host::founding::offers::{CibVersion, Offer, Poll, Present, Step, Unused, next_step};
+use crate::host::founding::cib_file::{CibFile, Foreign, Found};
+use crate::host::founding::offers::{CibVersion, Offer, Present, Round, Step, Unused};
 use crate::host::founding::origin::CIB;
 use crate::host::schemas::{cib_schema, empty_cib};
 use crate::host::settings::sysconfig::Sysconfig;
 use crate::host::settings::{Remark, Weight};
 use crate::model::cluster::command::{Command, Epoch, Lifetime};
-use crate::model::edit;
 use crate::server::driver::Asker;
 use crate::server::driver::handle::Message;
 
@@ -25,8 +24,6 @@ use crate::server::driver::handle::Message;
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// Time for which the executor waits for the start state. Without a quorum it must run all the same, to fence.
 const START_STATE_TIME: Duration = Duration::from_secs(5);
-/// A configured cluster continues after this multiple of `join_wait_ms`, even if the controllers have not agreed on a file.
-const MAX_JOIN_WAITS: u64 = 3;
 
 /// The work of a controller that starts.
 pub(super) struct StartUp {
@@ -136,15 +133,10 @@ impl StartUp {
             let now_ms = clock.monotonic_ms();
             let waited_ms = now_ms - *quorum_since_ms.get_or_insert(now_ms);
             let members = membership.status().members;
-            let is_complete = offers.len() >= members.ids().len() || waited_ms >= join_wait_ms;
-            let is_overdue = waited_ms / MAX_JOIN_WAITS >= join_wait_ms;
-            let step = if is_overdue && state.present != Present::Unconfigured {
-                Step::Accept { used: None }
-            } else if 2 * offers.len() > members.voters.len() {
-                next_step(&Poll { offers: &offers, is_complete, present: state.present })
-            } else {
-                Step::Wait
-            };
+            let present = state.present;
+            let round =
+                Round { offers: &offers, members: &members, present, waited_ms, join_wait_ms };
+            let step = round.next_step();
             post_blocked(&step, core);
             match (step, &self.found) {
                 (Step::Propose, Found::Foreign(foreign)) => {
@@ -197,15 +189,7 @@ impl State {
     async fn ask(core: &CoreHandle) -> Option<Self> {
         let read = core.ask(|view| {
             let cluster = view.cluster();
-            let cib = cluster.cib().clone();
-            let resources = edit::section(&cib, "resources");
-            let present = if !cluster.is_configured() {
-                Present::Unconfigured
-            } else if resources.is_some_and(|section| cib.children(section).next().is_some()) {
-                Present::InUse
-            } else {
-                Present::WithoutResources(cib_file::version(&cib))
-            };
+            let (cib, present) = (cluster.cib().clone(), Present::of(cluster));
             Self { cib, epoch: cluster.epoch(), level: cluster.versions().level(), present }
         });
         read.await

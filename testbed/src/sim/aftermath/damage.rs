@@ -3,6 +3,7 @@
 use lockstep_node::agent::{FENCE, Operation};
 use lockstep_node::checks::{Finding, REPORT, Report, Subject, Verdict};
 use lockstep_node::cluster::command::Command;
+use lockstep_node::cluster::held;
 use lockstep_node::orders::TARGET;
 
 use super::super::world::{MachineId, World, note};
@@ -11,7 +12,7 @@ use super::super::world::{MachineId, World, note};
 const NOTICE_US: u64 = 25_000_000;
 
 /// Time within which a machine is back, or a report is in the log, in microseconds.
-const SHORT_NOTICE_US: u64 = 3_000_000;
+pub(super) const SHORT_NOTICE_US: u64 = 3_000_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Damage {
@@ -106,6 +107,15 @@ impl World {
             let (node, name) = (self.machines[machine].name.clone(), REPORT.to_owned());
             self.submit_soon(Command::HoldAttribute { node, name, value, delay_ms: None });
         }
+    }
+
+    /// Whether only a check finds the damage, and a node has joined since the last one.
+    pub(super) fn has_unchecked_machine(&self) -> bool {
+        let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
+        let Some(cluster) = leader.map(|leader| leader.core.cluster()) else { return false };
+        let mut online = cluster.nodes().iter().filter(|(_, record)| record.online);
+        matches!(self.damage(), Some(Damage::Plug(_) | Damage::Programs(_)))
+            && online.any(|(node, _)| held::latest(cluster.cib(), node, REPORT).is_none())
     }
 
     fn defects_of(&self, machine: MachineId) -> Vec<Subject> {

@@ -11,7 +11,7 @@ use lockstep_node::controller::Effect;
 use super::super::runbooks::Unit;
 use super::super::world::{MachineId, Part, World};
 
-const RULE: &str = "10 (what is acknowledged has happened)";
+pub(crate) const RULE: &str = "10 (what is acknowledged has happened)";
 
 /// Commands whose effect is checked later than their entry.
 #[derive(Debug, Default)]

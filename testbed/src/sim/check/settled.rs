@@ -88,6 +88,12 @@ impl World {
             let Some(controller) = &self.machines[machine].controller else {
                 return Some(format!("controller {} does not run", machine + 1));
             };
+            if controller.start_up.is_some() {
+                return Some(format!("controller {} still offers a backup", machine + 1));
+            }
+            if !self.has_known_address(machine) {
+                return Some(format!("the log lacks the new address of n{}", machine + 1));
+            }
             let index = controller.core.cluster().index();
             if index != last {
                 let number = machine + 1;

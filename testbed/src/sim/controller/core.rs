@@ -34,6 +34,8 @@ impl World {
         }
         self.promote_learners(machine);
         self.take_vote_if_due(machine);
+        self.record_new_address(machine);
+        self.continue_start_up(machine);
         self.pump_core(machine);
         self.ask_for_power(machine);
         self.release_executors(machine);
@@ -197,6 +199,7 @@ impl World {
             Effect::Answered { request, outcome, .. } => {
                 if request.controller == machine as u64 + 1 {
                     self.client_answered(request, &outcome);
+                    self.start_up_hears(machine, request, &outcome);
                 }
             }
         }

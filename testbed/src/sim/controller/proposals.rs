@@ -17,6 +17,10 @@ const ANSWER_US: u64 = 10_000_000;
 impl World {
     /// Has an entry replicated; through the leader if another controller is.
     pub(in super::super) fn propose(&mut self, machine: MachineId, entry: Entry) {
+        if let (Some(start_up), Command::Plan { .. }) = (self.start_up(machine), &entry.command) {
+            start_up.held_plan = Some(Box::new(entry.command));
+            return;
+        }
         let number = self.number();
         let until_us = self.now + ANSWER_US;
         let Some(controller) = self.controller(machine) else {

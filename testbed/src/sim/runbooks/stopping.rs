@@ -29,7 +29,8 @@ pub(in crate::sim) enum Unit {
 
 impl World {
     /// Stops all machines with a controller, with pauses of up to `gap_us`, and starts them again. Often one is missing.
-    pub(super) fn stop_cluster(&mut self, gap_us: u64) {
+    /// Returns the time until the last moment before the first start.
+    pub(super) fn stop_cluster(&mut self, gap_us: u64) -> u64 {
         let count = self.scenario.controllers;
         let first = self.operator_draws(count as u64) as MachineId;
         let mut wait = 0;
@@ -42,13 +43,16 @@ impl World {
             let late = if machine == missing { MISSING_US } else { self.operator_draws(2_000_000) };
             self.after_step(wait + DOWNTIME_US + late, RunbookEvent::Start(machine));
         }
+        wait + DOWNTIME_US - 1
     }
 
-    pub(super) fn stop_some_node(&mut self) {
+    /// Stops a machine, and starts it again. Returns it, and the time until the last moment before its start.
+    pub(super) fn stop_some_node(&mut self) -> (MachineId, u64) {
         let machine = self.operator_draws(self.scenario.controllers as u64) as MachineId;
         self.stop_unit(machine);
         let wait = self.operator_draws(2 * DOWNTIME_US);
         self.after_step(wait, RunbookEvent::Start(machine));
+        (machine, wait.saturating_sub(1))
     }
 
     pub(super) fn stop_and_fence(&mut self) {

@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use lockstep_consensus::runtime::Handle;
-use lockstep_consensus::types::{MemberStep, Members, MembersChange, NodeId, Role};
+use lockstep_consensus::types::{MembersChange, NodeId, Role};
 use tokio::sync::watch;
 
 use crate::server::driver::proposer::Forwarder;
@@ -34,7 +34,7 @@ pub(crate) async fn keep_current(
             // The status is read again after each wait: the step has to keep the member's present role.
             let step = || {
                 let status = group.status();
-                relocation(&status.members, id, &address).filter(|_| status.role == Role::Leader)
+                status.members.relocation(id, &address).filter(|_| status.role == Role::Leader)
             };
             if step().is_none() || (id != me && !others.answers_at(id, &address).await) {
                 continue;
@@ -45,37 +45,5 @@ pub(crate) async fn keep_current(
                 Err(error) => tracing::debug!(controller = id, %error, "cannot change its address"),
             }
         }
-    }
-}
-
-/// The step that changes nothing but the address of a member; `None` if that is not needed, or has to wait.
-fn relocation(members: &Members, id: NodeId, address: &str) -> Option<MemberStep> {
-    if members.is_joint() || members.addresses.get(&id)? == address {
-        return None;
-    }
-    // With a name, the step would be about another machine that wants this id.
-    let (address, name) = (address.to_owned(), String::new());
-    Some(if members.voters.contains(&id) {
-        MemberStep::AddVoter { id, address, name }
-    } else {
-        MemberStep::AddLearner { id, address, name }
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_new_address_changes_no_vote_and_adds_no_member() {
-        let mut members = Members::of_voters([(1, "a:1".to_owned())]);
-        members.learners.insert(2);
-        members.addresses.insert(2, "b:1".into());
-        assert!(matches!(relocation(&members, 1, "c:1"), Some(MemberStep::AddVoter { .. })));
-        assert!(matches!(relocation(&members, 2, "c:1"), Some(MemberStep::AddLearner { .. })));
-        assert_eq!(relocation(&members, 2, "b:1"), None);
-        assert_eq!(relocation(&members, 3, "c:1"), None);
-        members.outgoing.insert(1);
-        assert_eq!(relocation(&members, 2, "c:1"), None, "roles are changing");
     }
 }
