@@ -19,6 +19,8 @@ pub(crate) struct CommandChecks {
     fencings: Vec<FenceRequest>,
     /// For each removed machine, the last life of its executor that may still get orders.
     removed: BTreeMap<MachineId, u64>,
+    /// For each machine that has left, the last index that its controller knew then.
+    left_at: BTreeMap<MachineId, u64>,
 }
 
 /// An operator who waits for a fencing.
@@ -100,9 +102,12 @@ impl World {
     /// An operator is told that a node was fenced: the boot in which the node joined must be over.
     fn check_fenced_by_hand(
         &mut self,
-        &FenceRequest { target, incarnation, is_lost, .. }: &FenceRequest,
+        &FenceRequest { target, index, incarnation, is_lost }: &FenceRequest,
     ) {
-        let is_excused = is_lost && self.may_have_disarmed(target, incarnation);
+        let has_left_unaware =
+            self.checks.commands.left_at.get(&target).is_some_and(|at| *at < index);
+        let is_excused =
+            (is_lost || has_left_unaware) && self.may_have_disarmed(target, incarnation);
         if !is_excused && self.machines[target].executors_since_boot.contains(&incarnation) {
             let what = format!("n{} was fenced on request, and has not been off", target + 1);
             self.violate(RULE, what);
@@ -111,6 +116,9 @@ impl World {
 
     /// A controller reports that its node has left in order.
     pub(crate) fn check_departed(&mut self, machine: MachineId) {
+        if let Some(controller) = &self.machines[machine].controller {
+            self.checks.commands.left_at.insert(machine, controller.core.cluster().index());
+        }
         // No node can refuse a migration that a leader which is cut off from it has ordered.
         let state = &self.machines[machine];
         let left = state.services.keys().find(|service| !state.pushed_in.contains(*service));

@@ -31,6 +31,10 @@ impl Arrivals {
         self.0.contains_key(node)
     }
 
+    pub(super) fn is_barred(&self, node: &str) -> bool {
+        self.0.get(node) == Some(&Stage::Barred)
+    }
+
     /// Forgets an executor whose connection began or ended.
     pub(super) fn forget(&mut self, node: &str) {
         self.0.remove(node);

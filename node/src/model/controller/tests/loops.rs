@@ -241,6 +241,19 @@ fn a_node_that_comes_up_while_it_is_being_fenced_is_fenced_once() {
 }
 
 #[test]
+fn a_node_that_restarts_during_its_fencing_does_not_stay_online_while_it_waits() {
+    let mut sim = settled();
+    sim.propose(Command::Fence { node: "n3".into(), action: None });
+    sim.power_off("n3");
+    sim.boot("n3", 2);
+    sim.pass_time(500);
+    assert!(sim.fencing_of("n3").is_some(), "the device is still at work");
+    assert!(!is_online(&sim, "n3"));
+    sim.play();
+    assert_eq!((is_online(&sim, "n3"), fencings(&sim)), (true, 1));
+}
+
+#[test]
 fn a_node_that_is_back_before_the_result_of_its_fencing_joins_after_it() {
     let mut sim = settled();
     sim.power_off("n3");
