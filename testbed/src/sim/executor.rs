@@ -125,6 +125,7 @@ impl World {
             return;
         };
         executor.links.insert(to, link);
+        executor.core.opened(ConnectionId(link));
         let identity = executor.core.identity();
         let joined = Joined {
             node: identity.node.clone(),

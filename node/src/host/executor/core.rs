@@ -161,6 +161,8 @@ pub struct Executor {
     identity: Identity,
     term: u64,
     leader: Option<ConnectionId>,
+    /// The open connections to controllers.
+    connections: BTreeSet<ConnectionId>,
     newest_transition: u64,
     ledger: BTreeMap<OrderKey, KnownOrder>,
     /// Orders without a quorum since a leader was last followed.
@@ -198,6 +200,11 @@ impl Executor {
         self.acknowledged
     }
 
+    /// Records a new connection to a controller. It ends with [`Input::Closed`].
+    pub fn opened(&mut self, connection: ConnectionId) {
+        self.connections.insert(connection);
+    }
+
     /// When the next recurring operation or delayed order is due.
     pub fn next_wake_ms(&self) -> Option<u64> {
         let repeats = self.repeats.values().filter(|r| !r.busy).map(|r| r.next_at_ms);
@@ -212,6 +219,7 @@ impl Executor {
         match input {
             Input::Message { from, message } => self.hear(now_ms, from, message, &mut effects),
             Input::Closed(connection) => {
+                self.connections.remove(&connection);
                 if self.leader == Some(connection) {
                     self.leader = None;
                 }

@@ -306,6 +306,7 @@ impl Shell {
             Event::Input(input) => self.take(input).await?,
             Event::Opened(connection, send) => {
                 self.connections.insert(connection, send);
+                self.core.opened(connection);
             }
             Event::Controllers(by, addresses) => self.dialers.hear(by, addresses),
             Event::Renew => self.ask_for_certificate(),

@@ -1,11 +1,7 @@
 //! The replicated state's part in fencing through shared disks.
 
-use lockstep_engine::action::Task;
-
-use super::action::{is_on, is_probe};
 use super::feature::Feature;
 use super::self_fencing::is_switching_off;
-use super::transition::Progress;
 use super::{Cluster, attributes};
 use crate::model::edit;
 use crate::model::orders::{FENCE, Outcome, Report, ResultCode};
@@ -32,29 +28,6 @@ impl Cluster {
     pub fn disk_announcement(&self, node: &str) -> Option<Announcement> {
         let text = attributes::of_last_life(&self.cib, node, Announcement::ATTRIBUTE)?;
         serde_json::from_str(text).ok()
-    }
-
-    /// Whether the present plan has stopped everything on a node that is shutting down.
-    pub(crate) fn is_ready_to_leave(&self, node: &str) -> bool {
-        let Some(transition) = &self.transition else {
-            return false;
-        };
-        let is_shutdown = |synapse: u32| {
-            let action = transition.action(synapse);
-            action.to_task() == Task::Shutdown && is_on(action, node)
-        };
-        let progress = (0u32..).zip(transition.all_progress());
-        let with =
-            |wanted| progress.clone().filter(move |(_, at)| **at == wanted).map(|(at, _)| at);
-        // The shutdown is also ready after a stop that failed, or a probe that found a service running.
-        let has_failed = with(Progress::Failed).any(|at| is_on(transition.action(at), node));
-        // It is also ready beside probes, and the executor does not leave before they have ended.
-        let is_probing = with(Progress::Waiting)
-            .map(|at| transition.action(at))
-            .any(|action| is_probe(action) && is_on(action, node));
-        attributes::shutdown_asked(&self.cib, node).is_some()
-            && (with(Progress::Done).any(is_shutdown)
-                || !has_failed && !is_probing && transition.ready().any(is_shutdown))
     }
 
     /// Turns a successful fencing into a failure if it may rest on a pill, and no plan waits for it any more. The

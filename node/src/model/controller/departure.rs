@@ -218,15 +218,14 @@ impl Controller {
         if pending != leaving.pending.0 {
             leaving.pending = (pending, now.monotonic_ms);
         }
-        // The executor takes its leave of the leader only, and the leader may end before the log says so here.
+        // An executor that has left earlier, or without a connection to this controller, is only known from the log.
         let node = &leaving.node;
         let Some(absent_since_ms) = self.absent_since_ms(node) else { return };
         // A state that does not know the executor's process may be older than what that process has started.
         let known = self.cluster.nodes().get(node).map(|record| record.incarnation);
         let has_ended = self.own_incarnation.is_none_or(|own| known == Some(own))
             || now.monotonic_ms.saturating_sub(absent_since_ms) >= CONNECTS_MS;
-        leaving.has_stopped |=
-            has_ended && (self.cluster.is_ready_to_leave(node) || !self.may_run_services(node));
+        leaving.has_stopped |= has_ended && !self.may_run_services(node);
     }
 
     /// Whether the cluster may have started services on this controller's node. A controller that has not got the log

@@ -24,6 +24,7 @@ impl Executor {
             identity,
             term: 0,
             leader: None,
+            connections: BTreeSet::new(),
             newest_transition: 0,
             ledger: BTreeMap::new(),
             alone: BTreeSet::new(),

@@ -89,7 +89,10 @@ impl Executor {
             (Turn::Finish(outcome), JobKind::Order(order)) => self.finish(order, outcome, out),
             (Turn::Leave, JobKind::Order(order)) => {
                 self.finish(order, done(), out);
-                out.messages.extend(self.leader.map(|leader| (leader, FromExecutor::Leaving)));
+                // The node's own controller has to tell this from a crash, also if the leader ends before the log does.
+                let others = self.connections.iter().copied().filter(|to| Some(*to) != self.leader);
+                let all = self.leader.into_iter().chain(others);
+                out.messages.extend(all.map(|to| (to, FromExecutor::Leaving)));
                 out.leave = true;
             }
             (Turn::Later, _) => {

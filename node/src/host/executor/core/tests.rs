@@ -369,12 +369,15 @@ fn results_are_forgotten_some_transitions_later_and_then_refused() {
 }
 
 #[test]
-fn leaving_is_reported_before_the_process_ends() {
+fn leaving_is_reported_to_every_controller_before_the_process_ends() {
     let mut rig = Rig::led_by(LEADER, 1);
+    let closed = ConnectionId(99);
+    [LEADER, NEXT_LEADER, closed].into_iter().for_each(|to| rig.executor.opened(to));
+    rig.input(Input::Closed(closed));
     let effects = rig.order(1, order(1, 1, Work::Leave));
     assert!(effects.leave);
     assert_eq!(reports(&effects).len(), 1);
-    assert_eq!(effects.messages.last(), Some(&(LEADER, FromExecutor::Leaving)));
+    assert_eq!(effects.messages[1..], [LEADER, NEXT_LEADER].map(|to| (to, FromExecutor::Leaving)));
 }
 
 #[test]

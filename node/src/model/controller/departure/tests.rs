@@ -153,6 +153,23 @@ fn the_death_of_the_executor_is_not_a_departure_however_much_of_the_log_is_missi
 }
 
 #[test]
+fn the_death_of_the_executor_is_not_a_departure_at_any_moment_of_leaving() {
+    for ms in (0..2_000).step_by(200) {
+        // n1 has the services, and n3 leads.
+        for at in [0, 2] {
+            let mut machines = Machines::running(3, "stop");
+            machines.stop(at);
+            machines.pass(ms);
+            let has_left = machines.is_quiet(at);
+            machines.end_executor(at);
+            machines.pass(12_000);
+            let is_done = machines.end_of(at) == Some((Departure::Done, true));
+            assert_eq!(is_done, has_left, "n{} after {ms} ms", at + 1);
+        }
+    }
+}
+
+#[test]
 fn a_former_leader_does_not_keep_another_node_from_stopping() {
     // n5 leads.
     let mut machines = Machines::running(5, "freeze");

@@ -240,7 +240,8 @@ impl Machines {
     }
 
     fn connect(&mut self, controller: usize, at: usize) {
-        if let Some(executor) = &self.all[at].executor {
+        if let Some(executor) = &mut self.all[at].executor {
+            executor.opened(link(controller, at));
             let Identity { node, journal, incarnation } = executor.identity().clone();
             let executor =
                 Joined { node, journal, incarnation, acknowledged: executor.acknowledged() };
