@@ -503,7 +503,7 @@ impl Cluster {
         self.planned = number;
         let reason = self.wanted.take().unwrap_or_else(|| "periodic recheck".into());
         self.suspect_removed_arrivals();
-        self.postpone_shutdowns_of_lost_nodes();
+        self.hide_excuses_of_lost_nodes();
         if self.cib.stale_bytes() > PACK_FROM {
             self.cib.compact();
         }

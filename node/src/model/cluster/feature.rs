@@ -86,8 +86,8 @@ pub enum Feature {
     RollsOut,
     /// An operator can clear the history of fencings.
     ForgetsFencings,
-    /// A lost node is fenced, even if it is asked to shut down afterwards.
-    FencesDespiteShutdown,
+    /// A lost node is fenced, even if it has the attribute `shutdown` or `terminate`.
+    FencesDespiteAttributes,
 }
 
 impl Feature {
@@ -132,7 +132,7 @@ impl Feature {
             | Self::RecordsChanges
             | Self::RollsOut
             | Self::ForgetsFencings
-            | Self::FencesDespiteShutdown
+            | Self::FencesDespiteAttributes
             | Self::EndsFencingLoops
             | Self::FencesInAnyState => 5,
         }

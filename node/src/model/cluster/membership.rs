@@ -3,7 +3,7 @@
 use lockstep_engine::action::Task;
 use lockstep_engine::places;
 
-use super::attributes::{Ids, SHUTDOWN};
+use super::attributes::Ids;
 use super::command::{Command, Lifetime};
 use super::event::What;
 use super::feature::Feature;
@@ -73,6 +73,9 @@ impl Cluster {
             false => status::node_joined(&mut self.cib, &id, &node, self.clock, fresh),
         }
         attributes::take_back(&mut self.cib, &node, !fresh);
+        if Feature::FencesDespiteAttributes.is_in(self.versions.level()) {
+            attributes::show_excuses(&mut self.cib, &node);
+        }
         held::forget(&mut self.cib, &node);
         self.show_request_to_engine(&node);
         let record = NodeRecord { id, journal, incarnation, applied, online: true };
@@ -142,21 +145,19 @@ impl Cluster {
         Ok(())
     }
 
-    /// The engine takes an absent node with the attribute `shutdown` for safely down, and would not fence it. Such a request
-    /// waits with the attributes from before the loss, until the node returns.
-    pub(super) fn postpone_shutdowns_of_lost_nodes(&mut self) {
-        if !Feature::FencesDespiteShutdown.is_in(self.versions.level()) {
+    /// Makes sure that no attribute keeps a lost node from being fenced. Such attributes apply again if the node returns.
+    pub(super) fn hide_excuses_of_lost_nodes(&mut self) {
+        if !Feature::FencesDespiteAttributes.is_in(self.versions.level()) {
             return;
         }
         let cib = &self.cib;
         let absent = status::states(cib).filter(|(_, state)| !status::is_member(cib, *state));
-        let asked = absent.map(|(node, _)| node).filter(|node| {
-            attributes::transient(cib, node, SHUTDOWN).is_some()
+        let lost = absent.map(|(node, _)| node).filter(|node| {
+            !self.is_remote(node)
                 && (status::is_expected(cib, node) || !self.nodes.contains_key(*node))
-                && !self.is_remote(node)
         });
-        for node in asked.map(str::to_owned).collect::<Vec<_>>() {
-            attributes::move_aside(&mut self.cib, &node, SHUTDOWN);
+        for node in lost.map(str::to_owned).collect::<Vec<_>>() {
+            attributes::hide_excuses(&mut self.cib, &node);
         }
     }
 

@@ -18,6 +18,12 @@ pub const SHUTDOWN: &str = "shutdown";
 /// The attribute by which an operator asks for the fencing of a node.
 pub const TERMINATE: &str = "terminate";
 
+/// The attributes for which the engine takes an absent node for safely down, and does not fence it.
+const EXCUSES: [&str; 2] = [SHUTDOWN, TERMINATE];
+
+/// The value with which neither of the [`EXCUSES`] is a request.
+const NO_REQUEST: &str = "0";
+
 /// The element with the transient attributes that a node had when it was lost. They affect no decision.
 const BEFORE_LOSS: &str = "attributes_before_loss";
 
@@ -101,29 +107,42 @@ pub fn permanent_pairs<'c>(cib: &'c Document, node: &str) -> Vec<(&'c str, &'c s
 
 /// Sets the transient attributes of a lost node aside: it may return without a restart.
 pub(in crate::model::cluster) fn put_aside(cib: &mut Document, node: &str) {
-    let Some(state) = find_state(cib, node) else {
-        return;
-    };
     let pairs = transient_pairs(cib, node).into_iter();
     let pairs: Vec<_> = pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-    if pairs.is_empty() {
-        return;
-    }
-    let aside = child_or_new(cib, state, BEFORE_LOSS);
     for (name, value) in pairs {
-        let pair = nvpairs::find_or_new(cib, aside, &name);
-        cib.set_attr(pair, "value", &value);
+        set_aside(cib, node, &name, &value);
     }
 }
 
-/// Moves one transient attribute of a lost node to those from before its loss.
-pub(in crate::model::cluster) fn move_aside(cib: &mut Document, node: &str, name: &str) {
-    let value = transient(cib, node, name).map(str::to_owned);
-    if let (Some(state), Some(value)) = (find_state(cib, node), value) {
-        set_transient(cib, node, name, None);
+fn set_aside(cib: &mut Document, node: &str, name: &str, value: &str) {
+    if let Some(state) = find_state(cib, node) {
         let aside = child_or_new(cib, state, BEFORE_LOSS);
         let pair = nvpairs::find_or_new(cib, aside, name);
-        cib.set_attr(pair, "value", &value);
+        cib.set_attr(pair, "value", value);
+    }
+}
+
+/// Hides the [`EXCUSES`] of a lost node from the engine. A transient value is set aside, and a permanent one is overridden.
+pub(in crate::model::cluster) fn hide_excuses(cib: &mut Document, node: &str) {
+    for name in EXCUSES {
+        let shown = permanent(cib, node, name).map(|_| NO_REQUEST);
+        if transient(cib, node, name) == shown {
+            continue;
+        }
+        let hidden = of_last_life(cib, node, name).map(str::to_owned);
+        set_transient(cib, node, name, shown);
+        if let Some(value) = hidden {
+            set_aside(cib, node, name, &value);
+        }
+    }
+}
+
+/// Lets the permanent [`EXCUSES`] of a node apply again.
+pub(in crate::model::cluster) fn show_excuses(cib: &mut Document, node: &str) {
+    for name in EXCUSES {
+        if permanent(cib, node, name).is_some() && transient(cib, node, name) == Some(NO_REQUEST) {
+            set_transient(cib, node, name, None);
+        }
     }
 }
 

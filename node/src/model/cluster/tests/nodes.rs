@@ -179,6 +179,18 @@ fn a_permanent_attribute_gets_a_valid_id_once_all_controllers_make_the_same() {
 }
 
 #[test]
+fn a_permanent_request_for_fencing_applies_again_when_its_lost_node_returns() {
+    let mut rig = upgraded(vec![graph(&[])]);
+    rig.apply(Command::NodeLost { node: "n2".into(), incarnation: 20, clean: false }).unwrap();
+    let (node, name, value) = ("n2".into(), attributes::TERMINATE.into(), Some("true".into()));
+    rig.apply(Command::SetAttribute { node, name, value, lifetime: Lifetime::Permanent }).unwrap();
+    rig.plan();
+    assert!(!attributes::is_fencing_asked(rig.cluster().cib(), "n2"), "it is fenced as lost");
+    rig.apply(node_up("n2", 20, 20)).unwrap();
+    assert!(attributes::is_fencing_asked(rig.cluster().cib(), "n2"));
+}
+
+#[test]
 fn a_request_to_shut_down_waits_while_its_node_is_lost() {
     let mut rig = upgraded(vec![graph(&[])]);
     rig.apply(Command::NodeLost { node: "n2".into(), incarnation: 20, clean: false }).unwrap();

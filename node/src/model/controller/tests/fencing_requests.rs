@@ -113,6 +113,32 @@ fn the_attribute_terminate_fences_a_node_that_has_left() {
 }
 
 #[test]
+fn no_attribute_saves_a_lost_node_from_its_fencing() {
+    let names = [SHUTDOWN, TERMINATE, "standby", "maintenance", "resource-discovery-enabled"];
+    let pairs = names.iter().flat_map(|name| ["true", "false", "1000"].map(|value| (*name, value)));
+    let mut unfenced = Vec::new();
+    for (name, value) in pairs {
+        for lifetime in [Lifetime::Transient, Lifetime::Permanent] {
+            // No service is known to run on n2. One that is would get the node fenced by itself.
+            let mut sim = settled();
+            sim.power_off("n2");
+            sim.pass_time(1_100);
+            let (node, value) = ("n2".into(), Some(value.into()));
+            let set = Command::SetAttribute { node, name: name.into(), value, lifetime };
+            sim.propose(set.clone());
+            let (by, order) = sim.fencing_of("n2").unwrap();
+            sim.end(&by, &order, 1);
+            sim.pass_time(5_000);
+            sim.play();
+            if status::is_expected(sim.leading().cluster().cib(), "n2") {
+                unfenced.push(set);
+            }
+        }
+    }
+    assert_eq!(unfenced, []);
+}
+
+#[test]
 fn a_request_outlasts_the_return_of_its_target() {
     let mut sim = left();
     sim.propose(Command::Fence { node: "n3".into(), action: None });
