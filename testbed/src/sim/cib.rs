@@ -60,6 +60,22 @@ pub(super) struct Limit {
     pub(super) promoted: usize,
 }
 
+#[derive(Clone, Debug)]
+struct Constraint {
+    /// The finished element.
+    xml: String,
+    /// The resources that it names.
+    about: Vec<String>,
+    /// The resource that another one would rather not run beside.
+    avoided: Option<String>,
+}
+
+impl Constraint {
+    fn new(xml: String, about: Vec<String>) -> Self {
+        Self { xml, about, avoided: None }
+    }
+}
+
 /// A configuration, as operators think of it.
 #[derive(Clone, Debug)]
 pub(super) struct Configuration {
@@ -67,8 +83,7 @@ pub(super) struct Configuration {
     /// The nodes that were removed for good.
     pub(super) removed: BTreeSet<String>,
     pub(super) resources: Vec<Resource>,
-    /// Constraints as finished XML elements, each with the resources that it names.
-    constraints: Vec<(String, Vec<String>)>,
+    constraints: Vec<Constraint>,
     /// A preference that operators move: resource, node, score.
     pub(super) preferences: BTreeMap<String, (String, i64)>,
     pub(super) stickiness: u64,
@@ -178,7 +193,7 @@ impl Configuration {
                 let xml = format!(
                     r#"<rsc_location id="{id}-l{place}" rsc="{id}" node="{node}" score="1" resource-discovery="exclusive"/>"#
                 );
-                self.constraints.push((xml, vec![id.clone()]));
+                self.constraints.push(Constraint::new(xml, vec![id.clone()]));
             }
             self.limits.insert(id.clone(), Limit { active: 1, promoted: 0 });
             self.resources.push(Resource {
@@ -197,17 +212,17 @@ impl Configuration {
 
     pub(super) fn remove_resource(&mut self, id: &str) {
         self.resources.retain(|resource| resource.id != id);
-        self.constraints.retain(|(_, about)| !about.iter().any(|other| other == id));
+        self.constraints.retain(|one| !one.about.iter().any(|other| other == id));
         self.preferences.remove(id);
     }
 
     /// Whether a resource would rather avoid a promotable. If that runs everywhere, only its last instance is not avoided.
     pub(super) fn depends_on_order_of_instances(&self) -> bool {
-        let promotables =
-            self.resources.iter().filter(|one| matches!(one.shape, Shape::Promotable(_)));
-        let mut avoidances =
-            promotables.map(|one| format!(r#"with-rsc="{}" score="-100""#, one.id));
-        avoidances.any(|text| self.constraints.iter().any(|(xml, _)| xml.contains(&text)))
+        let is_avoided =
+            |id| self.constraints.iter().any(|constraint| constraint.avoided.as_ref() == Some(id));
+        self.resources
+            .iter()
+            .any(|one| matches!(one.shape, Shape::Promotable(_)) && is_avoided(&one.id))
     }
 
     pub(super) fn add_constraint(&mut self, random: &mut Random) {
@@ -229,12 +244,13 @@ impl Configuration {
                 let xml = format!(
                     r#"<rsc_colocation id="{id}" rsc="{b}" with-rsc="{a}" score="{score}"/>"#
                 );
-                self.constraints.push((xml, vec![a, b]));
+                let avoided = (score == "-100").then(|| a.clone());
+                self.constraints.push(Constraint { xml, about: vec![a, b], avoided });
             }
             2 if a != b => {
                 let kind = ["Mandatory", "Optional"][random.below(2) as usize];
                 let xml = format!(r#"<rsc_order id="{id}" first="{a}" then="{b}" kind="{kind}"/>"#);
-                self.constraints.push((xml, vec![a, b]));
+                self.constraints.push(Constraint::new(xml, vec![a, b]));
             }
             3 if self.dated => {
                 // Holds from some second of the run on, or up to it.
@@ -245,7 +261,7 @@ impl Configuration {
                     100 + random.below(900),
                     "#uname",
                 );
-                self.constraints.push((xml, vec![a]));
+                self.constraints.push(Constraint::new(xml, vec![a]));
             }
             _ => {
                 let score = 10 + random.below(500) as i64;
@@ -288,8 +304,8 @@ impl Configuration {
             resource.write(&mut xml, &self.nodes);
         }
         xml.push_str("</resources><constraints>");
-        for (constraint, _) in &self.constraints {
-            xml.push_str(constraint);
+        for constraint in &self.constraints {
+            xml.push_str(&constraint.xml);
         }
         for (resource, (node, score)) in &self.preferences {
             let _ = write!(

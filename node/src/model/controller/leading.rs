@@ -486,23 +486,21 @@ impl Controller {
         let appears_until_ms =
             (self.started_ms.unwrap_or_default()).saturating_add(appears_within_ms);
         let patience_ms = self.settings.node_lost_ms;
-        // An executor that may not join is not the process with which its node is online.
-        let is_absent =
-            |node: &str| !self.peers.contains_key(node) || leading.arrivals.is_barred(node);
-        let absent =
-            self.cluster.nodes().iter().filter(|(node, record)| record.online && is_absent(node));
-        let with_deadlines = absent.map(|(node, _)| {
-            // While another controller was leader, its absence here did no harm, and there was no need to reconnect.
-            let reconnects_until_ms = leading.since_ms.saturating_add(patience_ms / 2);
-            let lost_at_ms = match self.absences.get(node) {
+        // While another controller was leader, an absence here did no harm, and there was no need to reconnect.
+        let reconnects_until_ms = leading.since_ms.saturating_add(patience_ms / 2);
+        let lost_at_ms = |node: &str| {
+            if self.peers.contains_key(node) {
+                // An executor that may not join is not the process with which its node is online.
+                return leading.arrivals.is_barred(node).then_some(0);
+            }
+            Some(match self.absences.get(node) {
                 Some(absence) if absence.is_off() => absence.since_ms,
                 Some(absence) => absence.lost_at_ms(patience_ms).max(reconnects_until_ms),
-                None if leading.arrivals.is_barred(node) => 0,
                 None => appears_until_ms.max(reconnects_until_ms),
-            };
-            (node.clone(), lost_at_ms)
-        });
-        with_deadlines.collect()
+            })
+        };
+        let online = self.cluster.nodes().iter().filter(|(_, record)| record.online);
+        online.filter_map(|(node, _)| lost_at_ms(node).map(|at_ms| (node.clone(), at_ms))).collect()
     }
 
     /// The nodes without which this leader makes no plan, each with the seconds until it counts as lost.

@@ -19,8 +19,8 @@ pub(crate) struct CommandChecks {
     fencings: Vec<FenceRequest>,
     /// For each removed machine, the last life of its executor that may still get orders.
     removed: BTreeMap<MachineId, u64>,
-    /// For each machine that has left, the last index that its controller knew then.
-    left_at: BTreeMap<MachineId, u64>,
+    /// For each executor's process whose machine has left, the last index that the controller knew then.
+    left_at: BTreeMap<(MachineId, u64), u64>,
 }
 
 /// An operator who waits for a fencing.
@@ -105,7 +105,7 @@ impl World {
         &FenceRequest { target, index, incarnation, is_lost }: &FenceRequest,
     ) {
         let has_left_unaware =
-            self.checks.commands.left_at.get(&target).is_some_and(|at| *at < index);
+            self.checks.commands.left_at.get(&(target, incarnation)).is_some_and(|at| *at < index);
         let is_excused =
             (is_lost || has_left_unaware) && self.may_have_disarmed(target, incarnation);
         if !is_excused && self.machines[target].executors_since_boot.contains(&incarnation) {
@@ -116,11 +116,14 @@ impl World {
 
     /// A controller reports that its node has left in order.
     pub(crate) fn check_departed(&mut self, machine: MachineId) {
-        if let Some(controller) = &self.machines[machine].controller {
-            self.checks.commands.left_at.insert(machine, controller.core.cluster().index());
+        let state = &self.machines[machine];
+        if let Some(controller) = &state.controller {
+            let index = controller.core.cluster().index();
+            for incarnation in &state.executors_since_boot {
+                self.checks.commands.left_at.entry((machine, *incarnation)).or_insert(index);
+            }
         }
         // No node can refuse a migration that a leader which is cut off from it has ordered.
-        let state = &self.machines[machine];
         let left = state.services.keys().find(|service| !state.pushed_in.contains(*service));
         // The older program forgets services whose agent was changed.
         if let Some(service) = left.filter(|_| self.upgrade.is_none()) {
