@@ -46,6 +46,11 @@ impl Progress {
         }
     }
 
+    /// Counts the time from an earlier step of the command.
+    pub(super) fn since(self, clock: Clock) -> Self {
+        Self { clock, ..self }
+    }
+
     /// Whether it needs the plan's actions.
     pub(super) fn counts_steps(&self) -> bool {
         self.bar.as_ref().is_some_and(|bar| !bar.is_hidden())

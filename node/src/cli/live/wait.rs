@@ -76,7 +76,21 @@ impl Live {
         quiet: bool,
         goal: Option<Goal<'_>>,
     ) -> Outcome {
-        let mut progress = Progress::new(patience, quiet);
+        self.reach_with(since, patience, Progress::new(patience, quiet), goal)
+    }
+
+    /// The same without a goal, for a command that has been waiting since the start of `clock`.
+    pub(in crate::cli) fn finish(&self, since: u64, patience: &Patience, clock: Clock) -> Outcome {
+        self.reach_with(since, patience, Progress::new(patience, false).since(clock), None)
+    }
+
+    fn reach_with(
+        &self,
+        since: u64,
+        patience: &Patience,
+        mut progress: Progress,
+        goal: Option<Goal<'_>>,
+    ) -> Outcome {
         let status = self.settle_with(since, patience, &mut progress)?;
         goal.map_or(Ok(()), |goal| goal.check(self))?;
         progress.end(goal, &status);

@@ -33,8 +33,9 @@ pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
     output::print(&format!("node {node} {verb} fenced\n"))?;
     if then.waiting.wait {
         fencing.wait(request, patience.timeout)?;
+        live.finish(index.unwrap_or(0), patience, fencing.clock)?;
     }
-    then.waiting.follow(&live, index, None)
+    Ok(())
 }
 
 /// The fencing of one node.
