@@ -4,11 +4,16 @@ use std::collections::BTreeMap;
 
 use lockstep_engine::time::Date;
 
-use crate::api::types::{ActionStatus, PlanStatus};
+use crate::api::types::{ActionStatus, PlanStatus, Status};
 use crate::base::clock;
 
 /// Maximum number of pending actions to name.
 const WAITS_SHOWN: usize = 4;
+
+/// The latest plan, unless there is no quorum. Then no leader carries it out, and its progress may be from before a boot.
+pub(super) fn current(status: &Status) -> Option<&PlanStatus> {
+    status.plan.as_ref().filter(|_| status.no_quorum.is_none())
+}
 
 /// A title and details. `None` if the plan is over, unless `verbose`.
 pub(super) fn progress(plan: &PlanStatus, verbose: bool) -> Option<(String, Vec<String>)> {

@@ -1,7 +1,7 @@
 //! The states of nodes and resources, and past fencings, in a few words.
 
 use super::look::Look;
-use super::plan::under_way;
+use super::plan::{self, under_way};
 use crate::api::types::{
     ActionStatus, FencingText, NodeStatus, ResourceStatus, Status, UNKNOWN, task_of,
 };
@@ -70,7 +70,7 @@ pub(in crate::cli) fn node_state(node: &NodeStatus) -> String {
 pub(in crate::cli) fn whereabouts(resource: &ResourceStatus, status: &Status) -> String {
     // An action under way says more than the last known state.
     let mut changing: Vec<(&str, &str)> = Vec::new();
-    for action in status.plan.iter().flat_map(under_way) {
+    for action in plan::current(status).into_iter().flat_map(under_way) {
         if let (Some(word), Some(node)) = (change(action, &resource.id), &action.node) {
             changing.push((node, word));
         }

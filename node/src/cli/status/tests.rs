@@ -87,6 +87,15 @@ fn places_are_told_by_role_and_with_what_is_being_done() {
 }
 
 #[test]
+fn without_a_quorum_no_action_of_the_last_plan_is_shown_as_under_way() {
+    let mut status = Status { no_quorum: Some("only 1 answers".into()), ..status() };
+    status.resources[0].active.clear();
+    assert_eq!(whereabouts(&status.resources[0], &status), "not running here");
+    let text = text(&status, &PLAIN);
+    assert!(!text.contains("Plan 17") && !text.contains("web_stop_0"), "{text}");
+}
+
+#[test]
 #[expect(
     clippy::disallowed_methods,
     reason = "the developer who runs the test wants the files written"

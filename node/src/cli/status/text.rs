@@ -1,7 +1,7 @@
 //! The status as text for people, beginning with problems.
 
 use super::look::Look;
-use super::plan::progress;
+use super::plan::{self, progress};
 use super::problems::{problems, problems_text};
 use super::states::{fencings, node_state};
 use super::tree::tree;
@@ -161,7 +161,7 @@ fn resources(status: &Status, devices: bool, focus: &Focus, look: Look) -> Strin
 
 fn plan(status: &Status, verbose: bool, look: Look) -> String {
     let mut text = String::new();
-    if let Some((title, details)) = status.plan.as_ref().and_then(|plan| progress(plan, verbose)) {
+    if let Some((title, details)) = plan::current(status).and_then(|plan| progress(plan, verbose)) {
         let details: String = details.iter().map(|line| look.indented().paragraph(line)).collect();
         text += &look.paragraph(&title);
         text.extend(details.lines().map(|line| format!("  {line}\n")));
