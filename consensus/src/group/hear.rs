@@ -72,6 +72,14 @@ impl Group {
             self.count_by_log(self.node.raft.raft_log.applied);
         }
         let raft = &self.node.raft;
+        // A refusal says what the voter knows to be committed, and raft would ignore it in an earlier term. That may be
+        // all that this member ever hears of the change that ended the sender's vote: a learner asks for no election,
+        // and pre-votes do not raise its term.
+        if let Body::Plain(Plain::Vote { pre: true, granted: false, commit, .. }) = message.body
+            && commit > raft.raft_log.committed
+        {
+            message.term = message.term.max(raft.term);
+        }
         if let Body::Plain(Plain::ReadIndex { context }) = &mut message.body {
             // A follower's raft would forward the request in the sender's name. The sender will learn who leads, and
             // ask again.

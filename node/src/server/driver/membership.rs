@@ -149,6 +149,9 @@ impl Membership {
         let given = self.ask(request, |status| !votes(status));
         match tokio::time::timeout(GOES, given).await {
             Ok(Ok(())) => {
+                // If this controller led, the other one needs its vote until it has heard of the change.
+                let other_leads = |status: &GroupStatus| status.leader.is_some_and(|id| id != me);
+                let _ = tokio::time::timeout(NEWS, self.group.wait_for(other_leads)).await;
                 tracing::info!("the other controller decides alone until this one returns")
             }
             Ok(Err(why)) => {

@@ -98,7 +98,10 @@ impl World {
             return;
         };
         let voters = &controller.group.members().voters;
-        let is_one_of_two = voters.len() == 2 && voters.contains(&(machine as u64 + 1));
+        let own = machine as u64 + 1;
+        let is_one_of_two = voters.len() == 2 && voters.contains(&own);
+        let awaits_successor =
+            voters.len() == 1 && !voters.contains(&own) && controller.role.leader.is_none();
         match (state.unit, controller.core.departure().cloned()) {
             (Unit::Stopping, Some(Departure::Done)) => {
                 note!(self, "n{} has left", machine + 1);
@@ -114,6 +117,7 @@ impl World {
             (Unit::Ending { until_us }, _) if is_one_of_two && self.now < until_us => {
                 self.give_vote_back(machine)
             }
+            (Unit::Ending { until_us }, _) if awaits_successor && self.now < until_us => {}
             (Unit::Ending { .. }, _) => self.end_process(machine, Part::Controller, true),
             _ => {}
         }
