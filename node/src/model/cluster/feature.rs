@@ -76,7 +76,7 @@ pub enum Feature {
     ForgetsUnlistedNodes,
     /// The target of a migration without a result is probed once its source is known to be off.
     DoubtsOpenMigrations,
-    /// A recurring monitor that ends after a cleanup does not replace the probe.
+    /// A recurring monitor or a notification that ends after a cleanup does not replace the probe.
     ProbesAfterCleanup,
     /// A new cluster begins with a stickiness.
     HasPresets,

@@ -136,6 +136,10 @@ impl Cluster {
                     && wanted != ResultCode::NOT_RUNNING.0
                     && Feature::ProbesAfterCleanup.is_in(self.versions.level())
                     && !status::is_role_known(&self.cib, node, resource) => {}
+            // And for a notification. Its entry would hide the mark that the resource may be running.
+            (GraphActionKind::Resource, Task::Notify, Some(resource))
+                if Feature::ProbesAfterCleanup.is_in(self.versions.level())
+                    && !status::is_role_known(&self.cib, node, resource) => {}
             // The node came up again before the result arrived. If it is lost now, it has to be fenced.
             (GraphActionKind::Cluster, Task::Shutdown, _)
                 if Feature::IgnoresLateShutdowns.is_in(self.versions.level())

@@ -217,6 +217,36 @@ fn says_nothing_after_a_cleanup(action: &'static str) {
     assert_eq!(history, None, "so it is probed");
 }
 
+/// A removed resource is not probed, so no late result may hide that it is running.
+#[test]
+fn what_is_removed_after_a_cleanup_is_stopped_whatever_result_came_between() {
+    let actions = [
+        "db_start_0",
+        "db_promote_0",
+        "db_demote_0",
+        "db_reload_0",
+        "db_reload-agent_0",
+        "db_monitor_10000",
+        "db_cancel_10000",
+        "db_notify_0",
+    ];
+    for (action, code) in actions.into_iter().flat_map(|action| [(action, 0), (action, 1)]) {
+        let mut rig =
+            upgraded(vec![graph(&[step("db_start_0", "n1", &[]), step(action, "n1", &[0])])]);
+        rig.plan();
+        rig.report("n1", (1, 1), 0).unwrap();
+        let what =
+            Cleanup { resource: Some("db".to_owned()), everything: true, ..Cleanup::default() };
+        rig.apply(Command::Cleanup { what }).unwrap();
+        rig.report("n1", (1, 2), code).unwrap();
+        let configured = r#"<primitive id="db" class="ocf" provider="lockstep" type="Dummy"/>"#;
+        let cib = CIB.replace(configured, "").into();
+        rig.apply(Command::ReplaceConfig { expected: None, cib }).unwrap();
+        let cib = rig.cluster().cib();
+        assert!(status::is_role_known(cib, "n1", "db"), "{action} ended with {code}");
+    }
+}
+
 #[test]
 fn a_result_of_a_forgotten_graph_makes_the_resource_probed() {
     let steps = [step("db_start_0", "n1", &[])];
