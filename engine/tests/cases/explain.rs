@@ -3,7 +3,7 @@
 
 use lockstep_engine::config::Variant;
 use lockstep_engine::explain::{
-    ActionExplanation, Explainer, Fate, NodeVerdict, ResourceExplanation, Verdict,
+    ActionExplanation, Ban, Explainer, Fate, NodeVerdict, ResourceExplanation, Verdict, Why,
 };
 use lockstep_engine::id::ResourceId;
 use lockstep_engine::{Cluster, Decided};
@@ -100,6 +100,9 @@ fn check_scores(
 fn check_node(verdict: &NodeVerdict) -> Result<(), String> {
     if verdict.because.is_empty() {
         return Err(format!("no reason for {verdict:?}"));
+    }
+    if verdict.because.iter().any(|why| matches!(why, Why::Ban(Ban::CollectiveForbidden { .. }))) {
+        return Err(format!("a ban without its cause: {verdict:?}"));
     }
     if verdict.verdict == Verdict::Chosen && verdict.score.is_none() {
         return Err(format!("chosen without a score: {verdict:?}"));

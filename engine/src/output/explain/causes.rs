@@ -343,10 +343,14 @@ impl Explainer<'_> {
                 if found.is_empty() {
                     found.extend(self.banned_by_status(collective, node));
                 }
-                if found.is_empty() {
-                    found.push(Why::Ban(Ban::CollectiveForbidden { of }));
+                match trail.score() {
+                    _ if !found.is_empty() => found,
+                    Some(score) if score.is_negative() => {
+                        let sum = Why::Said(format!("{of} has a negative score there ({score})"));
+                        [vec![sum], self.preferences(collective, node, &trail)].concat()
+                    }
+                    _ => vec![Why::Ban(Ban::CollectiveForbidden { of })],
                 }
-                found
             }
             Limit::Surplus => vec![Why::Ban(Ban::Surplus)],
         }

@@ -126,8 +126,8 @@ impl Explainer<'_> {
         found
     }
 
-    /// What made up a primitive's score on a node.
-    fn preferences(&self, id: ResourceId, node: NodeId, trail: &Trail<'_>) -> Vec<Why> {
+    /// What made up a resource's score on a node.
+    pub(super) fn preferences(&self, id: ResourceId, node: NodeId, trail: &Trail<'_>) -> Vec<Why> {
         let mut found = Vec::new();
         if !self.state().resource_states[id].managed
             && self.state().resource_states[id].active_on.contains(&node)
