@@ -279,3 +279,14 @@ fn a_node_without_quorum_shows_only_what_runs_in_its_partition() {
         assert_eq!(machines.partition(0), [shown], "{policy} {boots}");
     }
 }
+
+#[test]
+fn no_node_is_shown_as_lost_while_an_election_may_still_end() {
+    let mut machines = Machines::running(3, "freeze");
+    machines.cut_power(&[1, 2]);
+    machines.pass(1_000);
+    let own = "n1: web Started db Promoted";
+    assert_eq!(machines.partition(0), [own, "n2: db Started", "n3: db Started"]);
+    machines.pass(3_000);
+    assert_eq!(machines.partition(0), [own]);
+}

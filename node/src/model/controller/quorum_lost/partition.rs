@@ -14,14 +14,17 @@ use crate::model::controller::Controller;
 impl Controller {
     /// Configuration and status of this node's partition; `None` while there is a leader.
     ///
-    /// Nodes whose executors are not connected count as lost, and this node has what its executor runs.
+    /// Nodes whose executors are not connected count as lost, and this node has what its executor runs. An election
+    /// changes neither: the next leader decides which nodes are lost, and may wait for them.
     pub(crate) fn partition(&self, now: Moment) -> Option<Document> {
         if self.has_quorum() {
             return None;
         }
-        // An election changes nothing on this node.
-        let own =
-            self.own_node.as_deref().filter(|own| self.is_alone(now) && self.is_connected(own));
+        let is_alone = self.is_alone(now);
+        if self.has_had_quorum && !is_alone {
+            return Some(self.cluster.cib().clone());
+        }
+        let own = self.own_node.as_deref().filter(|own| is_alone && self.is_connected(own));
         let mut cib = own.map_or_else(|| self.cluster.cib().clone(), |own| self.with_own(own, now));
         for (node, record) in self.cluster.nodes() {
             if record.online && !self.is_connected(node) && !self.cluster.is_remote(node) {
