@@ -42,11 +42,11 @@ impl World {
                     } else {
                         self.begin_trouble();
                     }
-                } else if self.now > self.scenario.settle_us {
+                } else if self.is_overdue() {
                     self.not_settled();
                 }
             }
-            Phase::Healed { until } => {
+            Phase::Healed { .. } => {
                 self.let_held_nodes_in();
                 if self.unsettled().is_none() {
                     self.phase = Phase::Done;
@@ -55,10 +55,19 @@ impl World {
                     if !self.has_no_rest() {
                         self.begin_aftermath();
                     }
-                } else if self.now > until {
+                } else if self.is_overdue() {
                     self.not_settled();
                 }
             }
+        }
+    }
+
+    /// Whether the time in which the cluster has to settle is over.
+    fn is_overdue(&self) -> bool {
+        match self.phase {
+            Phase::Settling => self.now > self.scenario.settle_us,
+            Phase::Healed { until } => self.now > until,
+            Phase::Trouble | Phase::Aftermath | Phase::Done => false,
         }
     }
 
@@ -131,7 +140,8 @@ impl World {
             return Some(format!("a plan is wanted: {wanted}"));
         }
         let over = |transition: &Transition| transition.is_over() && transition.aborted.is_none();
-        if !cluster.transition().is_some_and(over) {
+        // Without rest, an agent's promotion score can interrupt every plan.
+        if !(cluster.transition().is_some_and(over) || self.is_overdue() && self.has_no_rest()) {
             return Some("the plan is under way".into());
         }
         if let Some((key, node)) = core.under_way().next() {
