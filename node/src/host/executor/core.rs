@@ -276,9 +276,12 @@ impl Executor {
             }
             ToExecutor::Alone { order } => {
                 let may = may_alone(&order.work);
-                // Orders of a leader may have undone the earlier result meanwhile.
+                // Orders of a leader may have undone the earlier result meanwhile. They cannot undo a fencing, and its
+                // controller would ask in vain until its time limit.
                 let key = order.key;
-                let undone = self.ledger.contains_key(&key) && !self.alone.contains(&key);
+                let undone = order.work.task() != FENCE
+                    && self.ledger.contains_key(&key)
+                    && !self.alone.contains(&key);
                 if may && !undone && self.leader.is_none_or(|leader| leader == from) {
                     self.alone.insert(key);
                     self.take(now_ms, from, order, out);

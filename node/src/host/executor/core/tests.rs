@@ -429,6 +429,36 @@ fn what_was_done_without_a_leader_does_not_count_once_somebody_led() {
     assert_eq!(rig.tell(own, alone(2)).runs.len(), 1, "a new order");
 }
 
+/// The controller repeats the order of a take-over until it has a result.
+#[test]
+fn a_fencing_without_a_leader_is_answered_whatever_came_between_and_runs_once() {
+    let own = ConnectionId(9);
+    let fence = || ToExecutor::Alone { order: run(3, 1 << 31, "power", FENCE) };
+    for (has_ended, restarts) in [(false, false), (false, true), (true, false), (true, true)] {
+        let case = format!("has ended: {has_ended}, restarts: {restarts}");
+        let mut rig = Rig::new();
+        let run = rig.tell(own, fence()).runs[0].run;
+        if has_ended {
+            rig.end(run, ok());
+        }
+        if restarts {
+            rig.restart();
+        } else {
+            rig.tell(LEADER, ToExecutor::Lead { term: 5 });
+            assert_eq!(refusals(&rig.tell(own, fence())), [OrderRefusal::NotAlone], "{case}");
+            rig.input(Input::Closed(LEADER));
+        }
+        if !has_ended && !restarts {
+            assert_eq!(rig.tell(own, fence()), Effects::default(), "{case}");
+            rig.end(run, ok());
+        }
+        let effects = rig.tell(own, fence());
+        assert!(effects.runs.is_empty(), "{case}");
+        let [(.., code, _)] = reports(&effects)[..] else { panic!("{case}: {effects:?}") };
+        assert_eq!(code == ResultCode::OK, has_ended || !restarts, "{case}");
+    }
+}
+
 #[test]
 fn a_controller_that_missed_the_latest_plans_does_not_settle_its_node_without_a_leader() {
     let own = ConnectionId(9);
