@@ -10,7 +10,9 @@
 
 use std::collections::VecDeque;
 
+use lockstep_engine::parse::Document;
 use lockstep_node::agent::{FENCE, Fencing, Operation, Outcome, ResultCode, Status};
+use lockstep_node::edit::{self, nvpairs::Pairs};
 use lockstep_node::executor::{Input, RunId, StartRun};
 use lockstep_node::orders::TARGET;
 use lockstep_node::process::Process as OsProcess;
@@ -27,7 +29,21 @@ use super::world::{Event, MachineId, Part, ServiceRole, World, note};
 fn service(operation: &Operation) -> String {
     let version = operation.parameter("version").unwrap_or_default();
     let Operation { resource, agent, .. } = operation;
-    format!("{resource}:{}{version}", agent.kind)
+    service_name(resource, &agent.kind, version)
+}
+
+fn service_name(resource: &str, agent: &str, version: &str) -> String {
+    format!("{resource}:{agent}{version}")
+}
+
+/// Whether this configuration has the resource of a service, with its agent and its parameters.
+pub(super) fn is_described_by(cib: &Document, service: &str) -> bool {
+    let id = service.split(':').next().unwrap_or_default();
+    edit::resource(cib, id).is_some_and(|resource| {
+        let agent = cib.attr(resource, "type").unwrap_or_default();
+        let version = Pairs::parameters(resource).get(cib, "version").unwrap_or_default();
+        service_name(id, agent, version) == service
+    })
 }
 
 /// Time for which an agent waits until its attribute is set, in microseconds. Then its executor buffers the attribute.
@@ -107,6 +123,7 @@ impl World {
             self.agent_is_half_done(machine, &operation);
         }
         self.summary.runs += 1;
+        self.machines[machine].unannounced.remove(&service(&operation));
         let sends_pill = self.shared_disks.is_some() && operation.task == FENCE;
         let (effects, ends, ended) = match fencing {
             _ if sends_pill => (Vec::new(), 0, Ending::Honest),
@@ -371,6 +388,7 @@ impl World {
             self.deactivate(machine, &service(operation), "migrated away");
             self.activate(target, &service(operation), role);
             let state = &mut self.machines[target];
+            state.unannounced.insert(service(operation));
             let is_alone = state.controller.as_ref().is_some_and(|one| one.role.leader.is_none());
             if is_alone && state.unit != Unit::Running {
                 state.pushed_in.insert(service(operation));

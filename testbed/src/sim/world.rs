@@ -107,6 +107,8 @@ pub(super) struct Machine {
     pub(super) died_with: BTreeMap<String, ServiceRole>,
     /// Services that another machine has migrated here since this one began to stop without a leader.
     pub(super) pushed_in: BTreeSet<String>,
+    /// Services that another machine has migrated here, and for which no agent has been called here since.
+    pub(super) unannounced: BTreeSet<String>,
     /// Whether the machine was started since an executor last was.
     pub(super) booted: bool,
     /// Fence devices that are known here.
@@ -150,6 +152,7 @@ impl Machine {
             services: BTreeMap::new(),
             died_with: BTreeMap::new(),
             pushed_in: BTreeSet::new(),
+            unannounced: BTreeSet::new(),
             booted: false,
             devices: BTreeSet::new(),
             membership: Membership::Spare,

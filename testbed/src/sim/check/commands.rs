@@ -8,6 +8,7 @@ use lockstep_node::cluster::event::What;
 use lockstep_node::cluster::{Cluster, attributes, status};
 use lockstep_node::controller::Effect;
 
+use super::super::agents::is_described_by;
 use super::super::runbooks::Unit;
 use super::super::world::{MachineId, Part, World};
 
@@ -123,8 +124,15 @@ impl World {
                 self.checks.commands.left_at.entry((machine, *incarnation)).or_insert(index);
             }
         }
-        // No node can refuse a migration that a leader which is cut off from it has ordered.
-        let left = state.services.keys().find(|service| !state.pushed_in.contains(*service));
+        // No node can refuse a migration that a leader which is cut off from it has ordered. Nor can it ask for the
+        // service without its parameters.
+        let cib = state.controller.as_ref().map(|controller| controller.core.cluster().cib());
+        let is_beyond_reach = |service: &String| {
+            state.pushed_in.contains(service)
+                || state.unannounced.contains(service)
+                    && cib.is_some_and(|cib| !is_described_by(cib, service))
+        };
+        let left = state.services.keys().find(|service| !is_beyond_reach(service));
         // The older program forgets services whose agent was changed.
         if let Some(service) = left.filter(|_| self.upgrade.is_none()) {
             let what = format!("{} has left in order, and {service} still runs there", state.name);
