@@ -239,6 +239,23 @@ fn three_machines_become_a_cluster_and_one_is_replaced_and_one_leaves() {
 }
 
 #[test]
+fn a_new_cluster_without_a_configuration_has_nothing_to_wait_for() {
+    let home = tempfile::tempdir().expect("a folder");
+    let mut one = Machine::new(home.path(), "n1");
+    assert!(one.cluster(&["init", "--name", "c"], "").status.success());
+    one.start();
+    one.until_online(&["n1"]);
+    for waits in [
+        &["resource", "wait"][..],
+        &["resource", "cleanup", "--wait"],
+        &["node", "standby", "n1", "--wait"],
+    ] {
+        let output = one.ask(&[waits, &["--timeout", "180"]].concat());
+        assert!(output.status.success(), "{waits:?}: {}", text(&output));
+    }
+}
+
+#[test]
 fn a_controller_that_was_removed_hears_of_it_and_stops() {
     let home = tempfile::tempdir().expect("a folder");
     let [mut one, mut two] = ["n1", "n2"].map(|name| Machine::new(home.path(), name));

@@ -487,6 +487,13 @@ impl Core {
         Ok(())
     }
 
+    /// Whether the cluster has a configuration, or is about to get one without an operator. Otherwise no plan follows.
+    pub(super) fn will_plan(&self) -> bool {
+        self.controller.cluster().is_configured()
+            || matches!(self.plans, Plans::Held(_))
+            || self.about.config.first_cib.is_some()
+    }
+
     /// Gives a new cluster the CIB that its operator provided in a file.
     fn give_first_cib(&mut self) {
         if std::mem::replace(&mut self.offered_first_cib, true) {

@@ -185,7 +185,7 @@ impl<'c> View<'c> {
             remote_nodes: Vec::new(),
             resources: Vec::new(),
             plan: cluster.transition().map(|transition| self.plan(transition)),
-            wanted: cluster.wanted().map(str::to_owned),
+            wanted: cluster.wanted().filter(|_| self.core.will_plan()).map(str::to_owned),
             diverged: diverged.collect(),
             fencing: cluster.fencings().iter().map(Into::into).collect(),
             behind: None,
