@@ -568,6 +568,7 @@ impl Cluster {
         if transition.aborted.is_none() && transition.is_over() {
             news.push(What::Completed { transition: transition.number });
             self.forgive_losses();
+            self.resume_migrations();
         }
         for guest in went_down {
             self.remote_is_down(&guest);

@@ -74,7 +74,8 @@ pub enum Feature {
     MarksDuplicates,
     /// The state of a node ends when the configuration drops the node, so that its id can be given again.
     ForgetsUnlistedNodes,
-    /// The target of a migration without a result is probed once its source is known to be off.
+    /// The target of a migration without a result is probed once its source is known to be off. A plan follows the
+    /// probe of any unfinished migration's target.
     DoubtsOpenMigrations,
     /// A recurring monitor or a notification that ends after a cleanup does not replace the probe.
     ProbesAfterCleanup,

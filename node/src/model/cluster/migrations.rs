@@ -4,6 +4,7 @@
 //!
 //! - If the source is lost, its orders are recorded there as pending.
 //! - Before its history is deleted, the resource is marked for a probe on the target.
+//! - Such a probe is followed by a new plan, whatever its result.
 //! - Once a migration is complete, its trace is deleted. Otherwise a later probe of the target would make it
 //!   look like a migration that never ended.
 
@@ -85,6 +86,31 @@ impl Cluster {
         let any = !forgotten.is_empty();
         news.extend(forgotten);
         any
+    }
+
+    /// Asks for another plan if the completed one has probed the target of an unfinished migration. The engine recovers
+    /// the resource only once it knows that result, and "not running" interrupts no plan.
+    pub(super) fn resume_migrations(&mut self) {
+        let Some(transition) = &self.transition else {
+            return;
+        };
+        let actions = transition.graph.synapses.iter().map(|synapse| &synapse.action);
+        let probed: BTreeSet<(&str, &str)> = actions
+            .filter(|action| action::is_probe(action))
+            .filter_map(|probe| Some((&*probe.primitive.as_ref()?.id, &*probe.node.as_ref()?.name)))
+            .collect();
+        if probed.is_empty() || !Feature::DoubtsOpenMigrations.is_in(self.versions.level()) {
+            return;
+        }
+        let cib = &self.cib;
+        let mut histories =
+            status::states(cib).flat_map(|(_, state)| status::histories(cib, state));
+        let reason = histories.find_map(|(resource, history)| {
+            let (_, target, _) = sent_from(cib, history)?;
+            let is_probed = probed.contains(&(resource, target.as_str()));
+            is_probed.then(|| format!("the migration of {resource} to {target} is unfinished"))
+        });
+        self.wanted = self.wanted.take().or(reason);
     }
 
     /// Has the target of a migration without a result probed. The lost source may have gone on with the migration

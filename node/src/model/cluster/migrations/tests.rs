@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use lockstep_engine::graph::Graph;
+
 use super::*;
 use crate::model::cluster::Refusal;
 use crate::model::cluster::command::{Command, Entry, VERSION};
@@ -22,6 +24,11 @@ struct Rig {
 
 impl Rig {
     fn new() -> Self {
+        Self::followed_by(graph(&[]))
+    }
+
+    /// The same, with this graph for the plan after the migration.
+    fn followed_by(next: Graph) -> Self {
         let probes = graph(&[step("vm_monitor_0", "n1", &[]), probe("vm_monitor_0", "n2", &[])]);
         let mut migration = graph(&[
             step("vm_migrate_to_0", "n1", &[]),
@@ -41,7 +48,7 @@ impl Rig {
             }
             synapse.action.attributes.sort();
         }
-        let policy: Arc<Scripted> = Scripted::new(vec![probes, migration]);
+        let policy: Arc<Scripted> = Scripted::new(vec![probes, migration, next]);
         let mut rig = Self {
             cluster: Cluster::new("test", 1, policy).founded_at(VERSION),
             index: 0,
@@ -154,6 +161,25 @@ fn a_target_is_looked_at_again_once_nobody_knows_its_source_any_more() {
             rig.up("n1", 3);
         }
         assert!(!rig.is_known("n2"), "{confirmed}");
+    }
+}
+
+#[test]
+fn one_plan_follows_the_probe_of_an_unfinished_migrations_target() {
+    for is_finished in [false, true] {
+        let mut rig = Rig::followed_by(graph(&[probe("vm_monitor_0", "n2", &[])]));
+        rig.ends("n1", 1, 0);
+        if is_finished {
+            rig.ends("n2", 2, 0);
+            rig.ends("n1", 3, 0);
+        }
+        rig.up("n2", 3);
+        rig.plan();
+        rig.ends("n2", 1, 7);
+        let reason = (!is_finished).then_some("the migration of vm to n2 is unfinished");
+        assert_eq!(rig.cluster.wanted(), reason);
+        rig.plan();
+        assert_eq!(rig.cluster.wanted(), None);
     }
 }
 
