@@ -1,5 +1,6 @@
 # shellcheck shell=bash
 # Fences a machine through a shared disk while its watchdog can be armed, but never fires. The machine has to reset itself.
+# shellcheck disable=SC2034 # boot_machines reads it
 machines=(n1 n2)
 boot_machines
 on n2 sh -ec 'rmmod i6300esb; modprobe softdog soft_noboot=1'
