@@ -50,6 +50,10 @@ impl Promise {
         DiskSet { paths: self.paths.clone(), name: self.watch.name.clone() }
     }
 
+    fn announcement(&self) -> Announcement {
+        Announcement::Watching(self.watch.clone())
+    }
+
     /// The promised slots, with the paths of their disks.
     fn slots(&self) -> impl Iterator<Item = (&str, &Slot)> {
         let all = self.paths.iter().zip(&self.watch.slots);
@@ -90,7 +94,7 @@ pub struct DiskGuard {
     watched: Option<DiskSet>,
     polls: Polls,
     promise: Option<Promise>,
-    /// The announcement that has to be committed next, while the promise is being withdrawn.
+    /// The announcement that has to be committed next, while the promise is being withdrawn or restored.
     withdrawal: Option<Announcement>,
     /// The watchdog's timeout, once this process has armed it.
     watchdog_ms: Option<u64>,
@@ -207,17 +211,14 @@ impl DiskGuard {
             return Vec::new();
         }
         let announced = cluster.disk_announcement(&self.node);
-        let mut acts = Vec::new();
-        if is_trusted {
-            acts.extend(self.withdraw_if_outdated(announced.as_ref()));
-        }
+        let mut acts = Vec::from_iter(self.withdraw_if_outdated(announced.as_ref(), is_trusted));
         if !self.owns_watchdog() && self.watched != self.configured {
             self.watched.clone_from(&self.configured);
             self.polls.forget();
         }
         let announcement = match (&self.withdrawal, &self.promise) {
             (Some(step), _) => step.clone(),
-            (None, Some(promise)) => Announcement::Watching(promise.watch.clone()),
+            (None, Some(promise)) => promise.announcement(),
             (None, None) if self.watched.is_none() && announced.is_none() => return acts,
             (None, None) => Announcement::Idle,
         };
@@ -282,16 +283,27 @@ impl DiskGuard {
 
     /// Ends a promise that no longer fits the configuration or the disks. That takes two announcements: a controller
     /// that has stored the second one knows that the first is committed, even if it loses its quorum then.
-    fn withdraw_if_outdated(&mut self, announced: Option<&Announcement>) -> Option<DiskAct> {
+    ///
+    /// A node that is not trusted has to keep its promise, because a pill may be on its way. It announces the promise
+    /// again: otherwise it could never be fenced, and so never be trusted.
+    fn withdraw_if_outdated(
+        &mut self,
+        announced: Option<&Announcement>,
+        is_trusted: bool,
+    ) -> Option<DiskAct> {
         let has_changed = |(path, slot)| self.polls.slot(path).is_some_and(|found| found != slot);
         let is_outdated = self.watched != self.configured
             || self.promise.iter().flat_map(Promise::slots).any(has_changed);
         self.withdrawal = match &self.withdrawal {
-            None if is_outdated && self.owns_watchdog() => Some(Announcement::Withdrawing),
+            None if is_trusted && is_outdated && self.owns_watchdog() => {
+                Some(Announcement::Withdrawing)
+            }
             None => None,
             Some(step) if announced != Some(step) => return None,
+            Some(Announcement::Watching(_)) => None,
+            Some(_) if !is_trusted => self.promise.as_ref().map(Promise::announcement),
             Some(Announcement::Withdrawing) => Some(Announcement::Idle),
-            Some(_) => return self.release(),
+            Some(Announcement::Idle) => return self.release(),
         };
         None
     }

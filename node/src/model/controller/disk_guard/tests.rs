@@ -167,6 +167,29 @@ fn the_watchdog_is_released_after_two_announcements() {
 }
 
 #[test]
+fn a_node_that_is_to_be_fenced_while_it_withdraws_announces_its_promise_again() {
+    for announcements in 0..=2 {
+        let mut machine = Machine::watching(3);
+        let promised = machine.watch();
+        machine.disks[0] = Some(Memory::formatted(9, 512));
+        machine.is_in_touch = false;
+        assert!(machine.feeds_after(6));
+        machine.is_in_touch = true;
+        assert!((0..announcements).all(|_| !machine.second().contains(&DiskAct::Release)));
+        assert_eq!(machine.watch().is_some(), announcements == 0);
+
+        machine.plan();
+        assert!((0..5).all(|_| !machine.second().contains(&DiskAct::Release)));
+        assert_eq!(machine.watch(), promised, "after {announcements} announcements");
+
+        // The next plan spares the node, so it takes up the new disk.
+        machine.plan();
+        assert!(machine.feeds_after(15));
+        assert!(machine.watch().is_some_and(|watch| Some(watch) != promised));
+    }
+}
+
+#[test]
 fn a_node_that_has_stopped_releases_its_watchdog_without_a_majority() {
     let mut machine = Machine::watching(1);
     machine.is_in_touch = false;
