@@ -81,6 +81,9 @@ impl World {
         if self.waits_for_last() {
             return Some("the last change is not acknowledged".into());
         }
+        if self.has_disk_fault() {
+            return Some("a fault of a shared disk or a watchdog has not ended".into());
+        }
         if let Some(machine) = self.machines.iter().find(|machine| machine.unit != Unit::Running) {
             return Some(format!("{} is {:?}", machine.name, machine.unit));
         }

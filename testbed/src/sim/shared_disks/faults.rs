@@ -67,6 +67,14 @@ impl World {
         }
     }
 
+    /// Whether a fault of a disk or a watchdog lasts. These outlast the time of trouble.
+    pub(in crate::sim) fn has_disk_fault(&self) -> bool {
+        self.shared_disks.as_ref().is_some_and(|disks| {
+            disks.storage.has_fault(self.now)
+                || disks.watchers.iter().any(|watcher| self.now < watcher.no_watchdog_until)
+        })
+    }
+
     fn break_paths(
         &mut self,
         machines: &[MachineId],

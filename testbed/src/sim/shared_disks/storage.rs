@@ -59,6 +59,10 @@ impl Storage {
         self.faults.get(&path).filter(|(_, until)| now < *until).map(|(fault, _)| *fault)
     }
 
+    pub(super) fn has_fault(&self, now: u64) -> bool {
+        self.faults.values().any(|(_, until)| now < *until)
+    }
+
     /// The time that a request needs to reach its disk.
     pub(super) fn delay(&self, path: (MachineId, usize), now: u64) -> u64 {
         match self.faults.get(&path) {
