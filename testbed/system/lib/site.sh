@@ -37,7 +37,8 @@ board=${given[ip]##*.}
 case ${given[action]:-$1} in
 metadata | -o)
     echo '<resource-agent name="fence_ipmilan"><parameters><parameter name="action"/><parameter name="ip" required="1"/>
-        <parameter name="username"/><parameter name="password"/></parameters><actions><action name="off"/><action name="on"/>
+        <parameter name="username"/><parameter name="password"/><parameter name="disable_timeout"/></parameters>
+        <actions><action name="off"/><action name="on"/>
         <action name="reboot"/><action name="monitor"/><action name="status"/><action name="metadata"/></actions></resource-agent>'
     ;;
 status)
@@ -80,7 +81,8 @@ found_shop() {
     for machine in "${machines[@]}"; do await on n1 ssh -q "$machine" true; done
     quietly on n1 lockstep cluster create --name shop "$@" "${machines[@]}"
     for machine in "${machines[@]}"; do
-        quietly on n1 lockstep fence create "board${machine#n}" fence_ipmilan "$machine" "ip=10.77.1.${machine#n}"
+        quietly on n1 lockstep fence create "board${machine#n}" fence_ipmilan "$machine" "ip=10.77.1.${machine#n}" \
+            disable_timeout=false
     done
 }
 
