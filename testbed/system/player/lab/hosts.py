@@ -81,7 +81,7 @@ class Lab:
                     "--ipc",
                     "--net",
                     "sh",
-                    f"{HERE}/lab/host",
+                    f"{HERE}/../lib/harness/host",
                     folder,
                     self.lower,
                     host,
