@@ -4,7 +4,7 @@ import json
 import time
 from typing import ClassVar
 
-from lab.pacemaker import until
+from harness.waiting import until
 
 
 class Lockstep:
@@ -18,42 +18,33 @@ class Lockstep:
         """Starts a host's controller; the first time it founds or joins the cluster."""
         lab = self.lab
         member = host in self.members
-        if lab.run(host, "test", "-e", "/etc/lockstep/lockstep.toml")[0]:
+        if lab.run(host, "test", "-e", "/etc/lockstep/lockstep.toml").code:
             address = ["--address", f"10.77.0.{host[1:]}:4748"]
             if host == self.members[0]:
-                self.do(host, "lockstep", "cluster", "init", "--name", "story", *address)
+                lab.check(host, "lockstep", "cluster", "init", "--name", "story", *address)
             else:
-                token = self.do(self.members[0], "lockstep", "cluster", "token", *([] if member else ["--worker"]))
-                self.do(host, "lockstep", "cluster", "join", token.split()[-1], *address)
-        daemon = lab.spawn(host, "lockstep", "node" if member else "executor")
+                token = lab.check(self.members[0], "lockstep", "cluster", "token", *([] if member else ["--worker"]))
+                lab.check(host, "lockstep", "cluster", "join", token.split()[-1], *address)
+        lab.spawn(host, "lockstep", "node" if member else "executor")
         if host == self.members[0]:
-            until(lambda: lab.run(host, "lockstep", "status", "--json")[0] == 0, 30, "the first controller")
-        return daemon
-
-    def do(self, host, *command):
-        code, said = self.lab.run(host, *command)
-        if code:
-            raise RuntimeError(f"{' '.join(command)} on {host} ended with {code}: {said.strip()}")
-        return said
+            until(lambda: lab.run(host, "lockstep", "status", "--json").code == 0, 30, "the first controller")
 
     def down(self, host):
         """Has a host leave in order."""
-        _code, _said = self.lab.run(
-            host, "lockstep", "node", "shutdown", host, "--wait", "--timeout", "120", timeout=130
-        )
-        until(lambda: self.lab.run(host, "pidof", "lockstep")[0], 60, f"the end of lockstep on {host}")
+        self.lab.run(host, "lockstep", "node", "shutdown", host, "--wait", "--timeout", "120", timeout=130)
+        until(lambda: self.lab.run(host, "pidof", "lockstep").code, 60, f"the end of lockstep on {host}")
 
     def end_unit(self, host):
         """What a service manager does when its machine goes down: it waits for the unit's main process only."""
-        main = min(self.lab.run(host, "pidof", "lockstep")[1].split(), key=int)
+        main = min(self.lab.run(host, "pidof", "lockstep").text.split(), key=int)
         self.lab.run(host, "kill", main)
-        until(lambda: self.lab.run(host, "kill", "-0", main)[0], 120, f"the end of lockstep's unit on {host}")
+        until(lambda: self.lab.run(host, "kill", "-0", main).code, 120, f"the end of lockstep's unit on {host}")
 
     def idle(self):
         """Whether no plan is running or wanted."""
         for host in self.lab.awake():
-            code, said = self.lab.run(host, "lockstep", "status", "--json", timeout=10)
-            status = json.loads(said) if code == 0 else {}
+            result = self.lab.run(host, "lockstep", "status", "--json", timeout=10)
+            status = json.loads(result.out) if result.code == 0 else {}
             if (status.get("controller") or {}).get("leader"):
                 self.led = time.monotonic()
                 return (
@@ -65,10 +56,10 @@ class Lockstep:
 
     def status(self, host):
         """What the cluster looks like from a host, in crm_mon's XML."""
-        return self.lab.run(host, "lockstep", "status", "--output-as=xml", timeout=20)[1]
+        return self.lab.run(host, "lockstep", "status", "--output-as=xml", timeout=20).text
 
     def configuration(self, host):
-        return self.lab.run(host, "lockstep", "config", "show")[1]
+        return self.lab.run(host, "lockstep", "config", "show").text
 
     def configure(self, host, before, after):
         """Puts a changed configuration into force, all at once."""

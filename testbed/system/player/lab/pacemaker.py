@@ -2,8 +2,9 @@
 
 import os
 import shutil
-import time
 from typing import ClassVar
+
+from harness.waiting import until
 
 COROSYNC = """totem {{
   version: 2
@@ -48,14 +49,15 @@ class Pacemaker:
         lab = self.lab
         lab.put(host, "/etc/pacemaker/authkey", "what remote nodes and members have to know")
         if host not in self.members:
-            return lab.spawn(host, "pacemaker-remoted")
+            lab.spawn(host, "pacemaker-remoted")
+            return
         nodes = "".join(NODE.format(member[1:]) for member in self.members)
         lab.put(
             host,
             "/etc/corosync/corosync.conf",
             COROSYNC.format(nodes=nodes, quorum="".join(f"  {line}\n" for line in self.quorum)),
         )
-        if lab.run(host, "test", "-e", "/var/lib/pacemaker/cib/cib.xml")[0]:
+        if lab.run(host, "test", "-e", "/var/lib/pacemaker/cib/cib.xml").code:
             lab.put(host, "/var/lib/pacemaker/cib/cib.xml", FIRST)
             lab.run(host, "chown", "-R", "hacluster:haclient", "/var/lib/pacemaker/cib")
         lab.run(
@@ -63,17 +65,19 @@ class Pacemaker:
         )
         lab.run(host, "mkdir", "-p", "/var/lib/corosync")
         lab.spawn(host, "corosync", "-f")
-        until(lambda: lab.run(host, "corosync-cfgtool", "-s")[0] == 0, 30, f"corosync on {host}")
-        return lab.spawn(host, "pacemakerd", "-f")
+        until(lambda: lab.run(host, "corosync-cfgtool", "-s").code == 0, 30, f"corosync on {host}")
+        lab.spawn(host, "pacemakerd", "-f")
 
     def down(self, host):
         """Has a host leave in order."""
         for daemon in ("pacemakerd", "corosync", "pacemaker-remoted"):
-            code, pids = self.lab.run(host, "pidof", daemon)
-            if code == 0:
-                self.lab.run(host, "kill", *pids.split())
+            pids = self.lab.run(host, "pidof", daemon)
+            if pids.code == 0:
+                self.lab.run(host, "kill", *pids.out.split())
                 until(
-                    lambda daemon=daemon: self.lab.run(host, "pidof", daemon)[0], 120, f"the end of {daemon} on {host}"
+                    lambda daemon=daemon: self.lab.run(host, "pidof", daemon).code,
+                    120,
+                    f"the end of {daemon} on {host}",
                 )
 
     def end_unit(self, host):
@@ -83,7 +87,7 @@ class Pacemaker:
     def idle(self):
         """Whether no controller has anything left to do."""
         states = [
-            self.lab.run(host, "crmadmin", "-S", host, timeout=10)[1]
+            self.lab.run(host, "crmadmin", "-S", host, timeout=10).text
             for host in self.lab.awake()
             if host in self.members
         ]
@@ -93,10 +97,10 @@ class Pacemaker:
 
     def status(self, host):
         """What the cluster looks like from a host, in crm_mon's XML."""
-        return self.lab.run(host, "crm_mon", "-1", "--output-as=xml", timeout=20)[1]
+        return self.lab.run(host, "crm_mon", "-1", "--output-as=xml", timeout=20).text
 
     def configuration(self, host):
-        return self.lab.run(host, "cibadmin", "--query")[1]
+        return self.lab.run(host, "cibadmin", "--query").text
 
     def configure(self, host, before, after):
         """Puts a changed configuration into force, all at once."""
@@ -132,15 +136,6 @@ class Pacemaker:
     }
 
 
-def until(condition, seconds, what):
-    """Waits for something that has to come."""
-    end = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > end:
-            raise TimeoutError(f"waited in vain for {what}")
-        time.sleep(0.2)
-
-
 def graphs(lab, hosts):
     """The graph of every transition that the cluster went through, also on hosts that are off."""
     for host in hosts:
@@ -152,6 +147,6 @@ def graphs(lab, hosts):
         crm_simulate --simulate --xml-file "$input" --save-graph /run/graph.xml >/dev/null 2>&1
         cat /run/graph.xml; echo; echo =====
     done"""
-    for text in lab.run(min(lab.first), "sh", "-c", script, timeout=120)[1].split("=====\n"):
+    for text in lab.run(min(lab.first), "sh", "-c", script, timeout=120).text.split("=====\n"):
         if "<transition_graph" in text:
             yield text

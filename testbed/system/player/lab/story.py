@@ -6,7 +6,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from xml.etree import ElementTree
 
-from lab.pacemaker import until
+from harness.waiting import until
 
 QUIET = 2.0  # seconds without news after which a cluster that says that it is idle is believed
 PATIENCE = 100  # seconds after which a cluster that does not come to rest has had its chance
@@ -169,9 +169,9 @@ class Player:
     def command(self, verb, *words):
         """A step that is one command, on either cluster."""
         command = self.cluster.COMMANDS[verb].format(*words)
-        code, said = self.lab.run(self.host(but=words[0] if verb == "fence" else None), *command.split(), timeout=130)
-        if code:
-            self.problem("failed", f"`{command}` ended with {code}: {said.strip()}")
+        result = self.lab.run(self.host(but=words[0] if verb == "fence" else None), *command.split(), timeout=130)
+        if result.code:
+            self.problem("failed", f"`{command}` ended with {result.code}: {result.text.strip()}")
 
     def step_wait(self, _, seconds="0"):
         time.sleep(float(seconds))
@@ -320,9 +320,9 @@ class Player:
         before = self.cluster.configuration(host)
         cib = ElementTree.fromstring(before)
         edit(cib)
-        code, said = self.cluster.configure(host, before, ElementTree.tostring(cib, encoding="unicode"))
-        if code:
-            self.problem("the configuration was refused", said.strip())
+        result = self.cluster.configure(host, before, ElementTree.tostring(cib, encoding="unicode"))
+        if result.code:
+            self.problem("the configuration was refused", result.text.strip())
 
 
 class Call:

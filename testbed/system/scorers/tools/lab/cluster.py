@@ -1,15 +1,14 @@
 """Three hosts out of namespaces, with Lockstep or a real Pacemaker on them. All of it ends with this process."""
 
 import os
-import subprocess
-import time
 from xml.etree import ElementTree
 
+from harness.hosts import Hosts, Result
+from harness.waiting import until
 from lab import cases
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 HOSTS = ["n1", "n2", "n3"]
-ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LC_ALL": "C.UTF-8", "TERM": "dumb"}
 TOOLS = {
     "fence_eco": "/usr/sbin/fence_eco",
     "systemctl": "/usr/bin/systemctl",
@@ -23,111 +22,28 @@ class Cluster:
     """Commands are typed on n1."""
 
     def __init__(self, work, root, program, starts, schema):
-        self.work, self.program, self.starts, self.schema = work, program, starts, schema
-        self.first, self.at, self.known = {}, None, None
-        subprocess.run(
-            """ip link set lo up; ip link add name switch type bridge forward_delay 0 stp_state 0
-                          ip link set switch up""",
-            shell=True,
-            check=True,
-        )
-        for number, host in enumerate(HOSTS, 1):
-            self.boot(host, number, root)
+        self.program, self.starts, self.schema = program, starts, schema
+        self.at, self.known = None, None
+        self.hosts = Hosts(work, root, program)
+        self.hosts.environment["TERM"] = "dumb"
+        for host in HOSTS:
+            self.hosts.boot(host)
+            for file, path in TOOLS.items():
+                with open(f"{HERE}/{file}") as text:
+                    self.hosts.put(host, path, text.read(), 0o755)
         self.up()
 
-    def boot(self, host, number, root):
-        with open(f"{self.work}/{host}.log", "w") as log:
-            boot = subprocess.Popen(
-                [
-                    "unshare",
-                    "--pid",
-                    "--fork",
-                    "--kill-child",
-                    "--mount",
-                    "--uts",
-                    "--ipc",
-                    "--net",
-                    "sh",
-                    f"{HERE}/host",
-                    f"{self.work}/{host}",
-                    root,
-                    host,
-                    self.program or "",
-                ],
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-                env=ENVIRONMENT,
-            )
-        first = None
-        while not (first and os.path.exists(f"/proc/{first}/root/run/up")):
-            if boot.poll() is not None:
-                raise RuntimeError(f"{host} does not boot: " + open(log.name).read())
-            time.sleep(0.01)
-            with open(f"/proc/{boot.pid}/task/{boot.pid}/children") as children:
-                first = (children.read().split() or [None])[0]
-        self.first[host] = first
-        subprocess.run(
-            f"""ip link add name {host} type veth peer name eth0 netns {first}
-                           ip link set {host} master switch up
-                           nsenter -t {first} -n sh -ec 'ip link set lo up; ip link set eth0 up
-                               ip addr add 10.77.0.{number}/24 brd + dev eth0'""",
-            shell=True,
-            check=True,
-        )
-        for file, path in TOOLS.items():
-            with open(f"{HERE}/{file}") as text:
-                self.put(host, path, text.read(), 0o755)
+    def run(self, host: str, script: str, input: str = "") -> Result:
+        """Runs a Bash script on a host."""
+        return self.hosts.run(host, "bash", "-c", script, input=input, timeout=2 * LONGEST)
 
-    def put(self, host, path, text, mode=0o644):
-        path = f"/proc/{self.first[host]}/root{path}"
-        os.makedirs(os.path.dirname(path), exist_ok=True)
-        if os.path.lexists(path):
-            os.unlink(path)
-        with open(path, "w") as file:
-            file.write(text)
-        os.chmod(path, mode)
+    def do(self, host: str, script: str, input: str = "") -> str:
+        """Runs a Bash script that must succeed, and returns its output."""
+        return self.hosts.check(host, "bash", "-c", script, input=input, timeout=2 * LONGEST)
 
-    def inside(self, host, script):
-        return ["nsenter", "-t", self.first[host], "-m", "-u", "-i", "-n", "-p", "--", "bash", "-c", script]
-
-    def run(self, host, script, input=""):
-        """Runs a script on a host: its exit status, what it said, and what it complained about."""
-        try:
-            done = subprocess.run(
-                self.inside(host, script),
-                input=input,
-                capture_output=True,
-                text=True,
-                errors="replace",
-                env=ENVIRONMENT,
-                timeout=2 * LONGEST,
-                check=False,
-            )
-        except subprocess.TimeoutExpired:
-            return 124, "", "no answer"
-        return done.returncode, done.stdout, done.stderr
-
-    def do(self, host, script, input=""):
-        code, out, err = self.run(host, script, input)
-        if code:
-            raise RuntimeError(f"{script} on {host} ended with {code}: {(err or out).strip()}")
-        return out
-
-    def spawn(self, host, command):
-        """Starts a daemon on a host."""
-        log = open(f"{self.work}/{host}.log", "a")
-        subprocess.Popen(
-            self.inside(host, f"exec {command}"), stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=ENVIRONMENT
-        )
-
-    def until(self, host, script, seconds=60):
-        """Waits until a script ends well."""
-        end = time.monotonic() + seconds
-        while self.run(host, script)[0]:
-            if time.monotonic() > end:
-                raise RuntimeError(f"not within {seconds} s on {host}: {script}")
-            time.sleep(0.2)
+    def until(self, host: str, script: str, seconds: float = 60) -> None:
+        """Repeats a Bash script until it succeeds."""
+        until(lambda: self.run(host, script).code == 0, seconds, f"`{script}` to succeed on {host}")
 
     def beginning(self, name):
         """A configuration that cases start from, with the schema that the hosts know."""
@@ -149,7 +65,7 @@ class Cluster:
         self.do("n1", f"rm -rf {folder}; mkdir -m 777 {folder}; mkdir -p /run/score; : >/run/score/calls")
         if program == "file":
             text = self.beginning("file")  # differs from the cluster's, so that answers tell which was read
-            self.put("n1", f"{folder}/cib.xml", text, 0o666)
+            self.hosts.put("n1", f"{folder}/cib.xml", text, 0o666)
             before = cases.lines_of(text)
         if program == "exporter":
             command = f"/usr/lib/score-metrics {command}"
@@ -191,7 +107,7 @@ class Lockstep(Cluster):
             else:
                 token = self.do("n1", "lockstep cluster token").split()[-1]
                 self.do(host, f"lockstep cluster join {token} {address}")
-            self.spawn(host, "lockstep node")
+            self.hosts.spawn(host, "lockstep", "node")
             self.until(host, "lockstep status")
         self.install_tools()
         self.do(
@@ -217,7 +133,7 @@ class Lockstep(Cluster):
             folder = os.path.dirname(folder)
         for unit in os.listdir(f"{folder}/node/systemd") if folder != "/" else []:
             with open(f"{folder}/node/systemd/{unit}") as file:
-                self.put("n1", f"/usr/lib/systemd/system/{unit}", file.read())
+                self.hosts.put("n1", f"/usr/lib/systemd/system/{unit}", file.read())
 
     def configure(self, xml):
         self.do("n1", "lockstep config replace -", xml)
@@ -258,17 +174,17 @@ class Pacemaker(Cluster):
     def up(self):
         nodes = "".join(NODE.format(host[1:]) for host in HOSTS)
         for host in HOSTS:
-            self.put(host, "/etc/corosync/corosync.conf", COROSYNC.format(nodes=nodes))
+            self.hosts.put(host, "/etc/corosync/corosync.conf", COROSYNC.format(nodes=nodes))
             self.do(
                 host,
                 """install -d -m 770 -o hacluster -g haclient /run/crm /var/log/pacemaker
                              mkdir -p /var/lib/corosync /var/log/corosync /run/dbus""",
             )
-            self.spawn(host, "dbus-daemon --system --nofork")  # without it, listing classes of agents fails
-            self.spawn(host, "corosync -f")
+            self.hosts.spawn(host, "dbus-daemon", "--system", "--nofork")  # without it, listing classes of agents fails
+            self.hosts.spawn(host, "corosync", "-f")
         for host in HOSTS:
             self.until(host, "corosync-cfgtool -s")
-            self.spawn(host, "pacemakerd -f")
+            self.hosts.spawn(host, "pacemakerd", "-f")
         self.until("n1", "crm_mon -1 | grep -F 'Online: [ n1 n2 n3 ]'", 120)
 
     def configure(self, xml):
