@@ -4,6 +4,7 @@ import json
 import time
 from typing import ClassVar
 
+from harness.lockstep import init_cluster, join_cluster
 from harness.waiting import until
 
 
@@ -19,12 +20,10 @@ class Lockstep:
         lab = self.lab
         member = host in self.members
         if lab.run(host, "test", "-e", "/etc/lockstep/lockstep.toml").code:
-            address = ["--address", f"10.77.0.{host[1:]}:4748"]
             if host == self.members[0]:
-                lab.check(host, "lockstep", "cluster", "init", "--name", "story", *address)
+                init_cluster(lab, host, "story")
             else:
-                token = lab.check(self.members[0], "lockstep", "cluster", "token", *([] if member else ["--worker"]))
-                lab.check(host, "lockstep", "cluster", "join", token.split()[-1], *address)
+                join_cluster(lab, host, self.members[0], worker=not member)
         lab.spawn(host, "lockstep", "node" if member else "executor")
         if host == self.members[0]:
             until(lambda: lab.run(host, "lockstep", "status", "--json").code == 0, 30, "the first controller")

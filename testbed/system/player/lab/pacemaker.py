@@ -4,32 +4,9 @@ import os
 import shutil
 from typing import ClassVar
 
+from harness.pacemaker import corosync_conf, start_pacemaker
 from harness.waiting import until
 
-COROSYNC = """totem {{
-  version: 2
-  cluster_name: story
-  transport: knet
-  crypto_cipher: none
-  crypto_hash: none
-  token: 2000
-}}
-nodelist {{
-{nodes}}}
-quorum {{
-  provider: corosync_votequorum
-{quorum}}}
-system {{
-  move_to_root_cgroup: no
-  sched_rr: no
-}}
-logging {{
-  to_logfile: yes
-  logfile: /var/log/corosync.log
-  to_syslog: no
-}}
-"""
-NODE = "  node {{\n    ring0_addr: 10.77.0.{0}\n    name: n{0}\n    nodeid: {0}\n  }}\n"
 # What a cluster begins with, so that it does not wait for 20 s for others at its start.
 FIRST = """<cib validate-with="pacemaker-4.0" admin_epoch="0" epoch="1" num_updates="0"><configuration>
 <crm_config><cluster_property_set id="cib-bootstrap-options">
@@ -51,22 +28,10 @@ class Pacemaker:
         if host not in self.members:
             lab.spawn(host, "pacemaker-remoted")
             return
-        nodes = "".join(NODE.format(member[1:]) for member in self.members)
-        lab.put(
-            host,
-            "/etc/corosync/corosync.conf",
-            COROSYNC.format(nodes=nodes, quorum="".join(f"  {line}\n" for line in self.quorum)),
-        )
         if lab.run(host, "test", "-e", "/var/lib/pacemaker/cib/cib.xml").code:
             lab.put(host, "/var/lib/pacemaker/cib/cib.xml", FIRST)
             lab.run(host, "chown", "-R", "hacluster:haclient", "/var/lib/pacemaker/cib")
-        lab.run(
-            host, "install", "-d", "-m", "770", "-o", "hacluster", "-g", "haclient", "/run/crm", "/var/log/pacemaker"
-        )
-        lab.run(host, "mkdir", "-p", "/var/lib/corosync")
-        lab.spawn(host, "corosync", "-f")
-        until(lambda: lab.run(host, "corosync-cfgtool", "-s").code == 0, 30, f"corosync on {host}")
-        lab.spawn(host, "pacemakerd", "-f")
+        start_pacemaker(lab, host, corosync_conf("story", self.members, totem=["token: 2000"], quorum=self.quorum))
 
     def down(self, host):
         """Has a host leave in order."""

@@ -4,6 +4,8 @@ import os
 from xml.etree import ElementTree
 
 from harness.hosts import Hosts, Result
+from harness.lockstep import init_cluster, join_cluster
+from harness.pacemaker import corosync_conf, start_pacemaker
 from harness.waiting import until
 from lab import cases
 
@@ -92,7 +94,7 @@ class Cluster:
 class Lockstep(Cluster):
     def up(self):
         """Founds a cluster as its guide says, on hosts that have no Pacemaker and no Corosync."""
-        for number, host in enumerate(HOSTS, 1):
+        for host in HOSTS:
             self.do(
                 host,
                 """
@@ -101,12 +103,10 @@ class Lockstep(Cluster):
                 grep -E 'pacemaker|corosync' /run/files | sort -r | xargs rmdir --ignore-fail-on-non-empty 2>/dev/null
                 true""",
             )
-            address = f"--address 10.77.0.{number}:4748"
             if host == "n1":
-                self.do(host, f"lockstep cluster init --name eco {address}")
+                init_cluster(self.hosts, host, "eco")
             else:
-                token = self.do("n1", "lockstep cluster token").split()[-1]
-                self.do(host, f"lockstep cluster join {token} {address}")
+                join_cluster(self.hosts, host, "n1")
             self.hosts.spawn(host, "lockstep", "node")
             self.until(host, "lockstep status")
         self.install_tools()
@@ -143,48 +143,15 @@ class Lockstep(Cluster):
         return self.do("n1", "lockstep config show")
 
 
-COROSYNC = """totem {{
-    version: 2
-    cluster_name: eco
-    transport: knet
-    crypto_cipher: none
-    crypto_hash: none
-}}
-quorum {{
-    provider: corosync_votequorum
-}}
-system {{
-    move_to_root_cgroup: no
-    sched_rr: no
-}}
-logging {{
-    to_logfile: yes
-    logfile: /var/log/corosync/corosync.log
-    to_syslog: no
-}}
-nodelist {{
-{nodes}}}
-"""
-NODE = "    node {{\n        ring0_addr: 10.77.0.{0}\n        name: n{0}\n        nodeid: {0}\n    }}\n"
-
-
 class Pacemaker(Cluster):
     """The real one, to record cases."""
 
     def up(self):
-        nodes = "".join(NODE.format(host[1:]) for host in HOSTS)
         for host in HOSTS:
-            self.hosts.put(host, "/etc/corosync/corosync.conf", COROSYNC.format(nodes=nodes))
-            self.do(
-                host,
-                """install -d -m 770 -o hacluster -g haclient /run/crm /var/log/pacemaker
-                             mkdir -p /var/lib/corosync /var/log/corosync /run/dbus""",
-            )
-            self.hosts.spawn(host, "dbus-daemon", "--system", "--nofork")  # without it, listing classes of agents fails
-            self.hosts.spawn(host, "corosync", "-f")
-        for host in HOSTS:
-            self.until(host, "corosync-cfgtool -s")
-            self.hosts.spawn(host, "pacemakerd", "-f")
+            self.do(host, "mkdir -p /run/dbus")
+            # Without D-Bus, listing the classes of agents fails.
+            self.hosts.spawn(host, "dbus-daemon", "--system", "--nofork")
+            start_pacemaker(self.hosts, host, corosync_conf("eco", HOSTS))
         self.until("n1", "crm_mon -1 | grep -F 'Online: [ n1 n2 n3 ]'", 120)
 
     def configure(self, xml):
