@@ -1,6 +1,6 @@
 """Hosts out of namespaces, and the switch between them. Hosts are named n1 to n5.
 
-The caller must run in namespaces of its own: the switch and all processes end with those namespaces.
+The caller must run in namespaces of its own (see isolation.py): the switch and all processes end with them.
 """
 
 import os
