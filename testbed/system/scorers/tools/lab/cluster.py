@@ -1,6 +1,7 @@
 """Three hosts out of namespaces, with Lockstep or a real Pacemaker on them. All of it ends with this process."""
 
 import os
+from pathlib import Path
 from xml.etree import ElementTree
 
 from harness.hosts import Hosts, Result
@@ -10,6 +11,7 @@ from harness.waiting import until
 from lab import cases
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+UNITS = Path(HERE).parents[4] / "node/systemd"
 HOSTS = ["n1", "n2", "n3"]
 TOOLS = {
     "fence_eco": "/usr/sbin/fence_eco",
@@ -24,7 +26,7 @@ class Cluster:
     """Commands are typed on n1."""
 
     def __init__(self, work, root, program, starts, schema):
-        self.program, self.starts, self.schema = program, starts, schema
+        self.starts, self.schema = starts, schema
         self.at, self.known = None, None
         self.hosts = Hosts(work, root, program)
         self.hosts.environment["TERM"] = "dumb"
@@ -110,6 +112,7 @@ class Lockstep(Cluster):
             self.hosts.spawn(host, "lockstep", "node")
             self.until(host, "lockstep status")
         self.install_tools()
+        self.check_files_from_controller()
         self.do(
             "n1",
             """
@@ -123,17 +126,24 @@ class Lockstep(Cluster):
         )
 
     def install_tools(self):
-        """Puts what Lockstep has for Pacemaker's tools where programs look for them. Today that is a folder of links to the
-        one binary, which its executor makes for agents, and the units in the repository. Once Lockstep has its own way (a
-        command that installs its tools, a package), only this has to change: have n1 do that instead."""
-        self.until("n1", "ls /var/lib/lockstep/*/tools/crm_mon")
-        self.do("n1", "cp -P /var/lib/lockstep/*/tools/* /usr/sbin/")
-        folder = os.path.dirname(self.program)
-        while folder != "/" and not os.path.isdir(f"{folder}/node/systemd"):
-            folder = os.path.dirname(folder)
-        for unit in os.listdir(f"{folder}/node/systemd") if folder != "/" else []:
-            with open(f"{folder}/node/systemd/{unit}") as file:
-                self.hosts.put("n1", f"/usr/lib/systemd/system/{unit}", file.read())
+        """Installs Pacemaker's tools on n1, and the systemd units, which `tools install` leaves to the packages."""
+        self.do("n1", "lockstep tools install")
+        self.await_files("n1")
+        for unit in UNITS.iterdir():
+            self.hosts.put("n1", f"/usr/lib/systemd/system/{unit.name}", unit.read_text())
+
+    def check_files_from_controller(self) -> None:
+        """Gives n2 only the links, as the package does. Its controller must add what `tools install` made on n1."""
+        self.do("n2", "lockstep tools install /usr/sbin")
+        self.await_files("n2")
+        files = "ls -d /usr/lib*/pacemaker/pacemaker-* /var/lib/pacemaker/pengine && cat /etc/corosync/corosync.conf"
+        installed, added = self.do("n1", files), self.do("n2", files)
+        if added != installed:
+            raise RuntimeError(f"the controller on n2 made\n{added}\nbut `tools install` on n1 made\n{installed}")
+
+    def await_files(self, host: str) -> None:
+        """Waits for the files that the controller maintains. corosync.conf names the last host only once it votes."""
+        self.until(host, f"test -e /var/lib/pacemaker/cib/cib.xml && grep -w {HOSTS[-1]} /etc/corosync/corosync.conf")
 
     def configure(self, xml):
         self.do("n1", "lockstep config replace -", xml)
