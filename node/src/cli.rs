@@ -50,15 +50,15 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use clap::{Parser, Subcommand};
+use lockstep_base::exit::Exit;
+use lockstep_base::text::is_in_xml;
+use lockstep_daemon::api::client::{Client, ClientError};
+use lockstep_daemon::host::address;
+use lockstep_daemon::server::enrolment::EnrolError;
+use lockstep_model::cluster::policy::Policy;
+use lockstep_model::policy::Replanner;
 
-use crate::api::client::{Client, ClientError};
-use crate::base::exit::Exit;
-use crate::base::text::is_in_xml;
 use crate::cli::local_cluster::LocalClusterError;
-use crate::host::address;
-use crate::model::cluster::policy::Policy;
-use crate::model::policy::Replanner;
-use crate::server::enrolment::EnrolError;
 use remoted::Called;
 
 /// Keeps services running when machines fail. Compatible with Pacemaker's configuration and agents.
@@ -169,7 +169,7 @@ impl From<ClientError> for Failure {
 
 /// Whether this machine has a configuration, as far as this user can tell.
 fn is_set_up() -> bool {
-    [ConfigFile::DEFAULT, crate::host::founding::COROSYNC_CONF]
+    [ConfigFile::DEFAULT, lockstep_daemon::host::founding::COROSYNC_CONF]
         .iter()
         .any(|file| std::fs::exists(file).unwrap_or(true))
 }
@@ -206,7 +206,7 @@ struct Target {
 impl Target {
     /// This machine's controller, at the default address.
     fn local() -> Self {
-        Self { api: crate::host::config::default_api() }
+        Self { api: lockstep_daemon::host::config::default_api() }
     }
 
     fn client(&self) -> Client {
@@ -263,10 +263,10 @@ impl Default for ConfigFile {
 
 impl ConfigFile {
     /// The path of the configuration file, unless `--config` is given.
-    const DEFAULT: &str = crate::server::enrolment::DEFAULT_CONFIG;
+    const DEFAULT: &str = lockstep_daemon::server::enrolment::DEFAULT_CONFIG;
 
-    fn read(&self) -> Result<crate::host::config::Config, Failure> {
-        crate::host::config::Config::read(&self.config)
+    fn read(&self) -> Result<lockstep_daemon::host::config::Config, Failure> {
+        lockstep_daemon::host::config::Config::read(&self.config)
             .map_err(|error| Failure::new(error.exit(), error))
     }
 }

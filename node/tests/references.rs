@@ -19,7 +19,7 @@ fn sources(folder: &Path) -> String {
 }
 
 fn all_sources() -> String {
-    sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"))
+    sources(Path::new(env!("CARGO_MANIFEST_DIR")))
 }
 
 #[test]

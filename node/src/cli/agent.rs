@@ -5,16 +5,18 @@ mod installed;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use lockstep_base::exit::Exit;
+use lockstep_base::machine::host_name;
+use lockstep_daemon::host::agent::bundled::{self, Context};
+use lockstep_daemon::host::agent::process::{self, Ended};
+use lockstep_daemon::host::agent::{
+    Agents, Callbacks, Metadata, MetadataError, Run, Services, Site, power,
+};
+use lockstep_daemon::host::config::AgentSettings;
 use lockstep_engine::spelling::nearest;
+use lockstep_model::orders::{AgentName, Operation, ResultCode, Status};
 
 use super::{ConfigFile, Failure, Outcome, output, runtime};
-use crate::base::exit::Exit;
-use crate::base::machine::host_name;
-use crate::host::agent::bundled::{self, Context};
-use crate::host::agent::process::{self, Ended};
-use crate::host::agent::{Agents, Callbacks, Metadata, MetadataError, Run, Services, Site, power};
-use crate::host::config::AgentSettings;
-use crate::model::orders::{AgentName, Operation, ResultCode, Status};
 
 /// Maximum number of bytes to keep of each output of an agent.
 const MAX_OUTPUT: usize = 16 << 20;
@@ -255,7 +257,7 @@ fn prepare(operation: &mut Operation, timeout: Duration, site: &Site) {
         let own = [
             ("CRM_meta_timeout", operation.timeout_ms.to_string()),
             ("CRM_meta_on_node", site.node.clone()),
-            ("crm_feature_set", crate::host::agent::FEATURE_SET.to_owned()),
+            ("crm_feature_set", lockstep_daemon::host::agent::FEATURE_SET.to_owned()),
         ];
         let own = own.map(|(name, value)| (name.to_owned(), value));
         operation.parameters.extend(own);

@@ -3,15 +3,18 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_base::text::{counted, listed};
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::{
+    AttributeBody, AttributeRequest, HoldRequest, LifetimeText, Status,
+};
+use lockstep_model::checks::{self, Finding, Report, Subject, Verdict};
+
 use super::live::{Live, POLL};
 use super::status::{Look, problems_text};
 use super::{Failure, Outcome, Target, output};
-use crate::api::client::Client;
-use crate::api::types::{AttributeBody, AttributeRequest, HoldRequest, LifetimeText, Status};
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
-use crate::base::text::{counted, listed};
-use crate::model::checks::{self, Finding, Report, Subject, Verdict};
 
 /// Time for the drills that follow the reports, in milliseconds.
 const DRILLS_MS: u64 = 30_000;
@@ -76,7 +79,7 @@ fn wait_for_reports(
     let clock = Clock::start();
     loop {
         let cib = live.cib()?;
-        let request = |node| crate::model::cluster::held::latest(&cib, node, checks::REQUEST);
+        let request = |node| lockstep_model::cluster::held::latest(&cib, node, checks::REQUEST);
         let reports: BTreeMap<String, Report> = checks::reports(&cib)
             .into_iter()
             .filter(|(node, report)| {

@@ -4,16 +4,15 @@ mod instead;
 mod plain;
 mod stored;
 
-use std::fmt;
-use std::fs;
 use std::io::{self, IsTerminal as _, Read as _};
 use std::os::fd::AsFd as _;
 use std::path::{Path, PathBuf};
+use std::{fmt, fs};
 
+use lockstep_base::exit::Exit;
 use lockstep_engine::parse::{Document, Limits, ParseError};
 
 use super::Failure;
-use crate::base::exit::Exit;
 
 pub(super) use instead::{Instead, needs_cluster};
 use plain::{plain, read_stream};
@@ -126,6 +125,6 @@ pub(super) fn asks_cluster_by_default() -> bool {
 
 /// Writes a CIB, or what was made from one, to a file.
 pub(super) fn write(path: &Path, text: &str) -> Result<(), Failure> {
-    crate::base::private::write(path, text)
+    lockstep_base::private::write(path, text)
         .map_err(|error| Failure::new(Exit::Io, format!("{}: {error}", path.display())))
 }

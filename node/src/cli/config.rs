@@ -12,17 +12,18 @@ use lockstep_engine::Severity;
 use lockstep_engine::parse::{Document, Limits};
 
 pub(super) use self::versions::{name_undo, summary};
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::NoteText;
+use lockstep_model::controller::halves;
+use lockstep_model::edit::keep::{dropped, keep};
+use lockstep_model::edit::section;
+use lockstep_model::policy::{self, NotAdmitted};
+
 use super::live::{Live, Waiting, without_status};
 use super::review::{self, Changing};
 use super::revise::{self, Consent};
 use super::{Failure, Outcome, Target, cib_file, output};
-use crate::api::client::Client;
-use crate::api::types::NoteText;
-use crate::base::exit::Exit;
-use crate::model::controller::halves;
-use crate::model::edit::keep::{dropped, keep};
-use crate::model::edit::section;
-use crate::model::policy::{self, NotAdmitted};
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

@@ -2,10 +2,11 @@
 
 use std::io::{BufRead, IsTerminal, Write};
 
+use lockstep_base::exit::Exit;
+
 use super::live::Live;
 use super::review::Review;
 use super::{Failure, Outcome, output};
-use crate::base::exit::Exit;
 
 /// What happens if there is no terminal to ask on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use lockstep_base::exit::Exit;
 use lockstep_engine::parse::Document;
+use lockstep_model::edit::constrain::{self, outermost};
 
 use super::live::{Changed, Live, epoch};
 use super::resource::{self, Then, finish};
 use super::revise::{Force, revise};
 use super::{Failure, Outcome, Target, output};
-use crate::base::exit::Exit;
-use crate::model::edit::constrain::{self, outermost};
 
 /// Manage rules about where resources run, with which others, and in which order
 #[derive(Debug, clap::Args)]

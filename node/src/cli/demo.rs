@@ -10,9 +10,10 @@ mod printer;
 
 use std::path::{Path, PathBuf};
 
+use lockstep_base::exit::Exit;
+use lockstep_base::machine::free_space;
+
 use super::{Failure, Outcome, runtime};
-use crate::base::exit::Exit;
-use crate::base::machine::free_space;
 use crate::cli::local_cluster::{LocalCluster, cluster};
 
 /// With more nodes, the files are kept in memory: each node writes to its journal before it does anything, which would

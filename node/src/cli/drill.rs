@@ -5,6 +5,10 @@ pub(super) mod text;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use lockstep_base::clock;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::analysis::drill::{Baseline, DrillError, Scenario};
+use lockstep_daemon::api::types::{Drill, DrillConditions, DrillKind, Drills};
 use lockstep_engine::parse::Document;
 use lockstep_engine::schema;
 use lockstep_engine::simulate::execution_date;
@@ -12,10 +16,6 @@ use lockstep_engine::simulate::execution_date;
 use super::cib_file::{self, Source, Unreadable};
 use super::live::Live;
 use super::{Failure, Outcome, Target, output};
-use crate::analysis::drill::{Baseline, DrillError, Scenario};
-use crate::api::types::{Drill, DrillConditions, DrillKind, Drills};
-use crate::base::clock;
-use crate::base::exit::Exit;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

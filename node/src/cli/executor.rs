@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
+use lockstep_base::exit::Exit;
+use lockstep_base::lock::LockError;
+use lockstep_daemon::host::agent::{Services, Site, is_unit_restarting};
+use lockstep_daemon::host::executor::journal::JournalError;
+use lockstep_daemon::host::executor::shell::{self, ExecutorSettings, StartError};
+use lockstep_daemon::host::security::files::Files;
 use tokio::sync::{oneshot, watch};
 
 use super::node::{daemon_runtime, exit_with_stdin, signals};
 use super::{ConfigFile, Failure, Logging, Outcome};
-use crate::base::exit::Exit;
-use crate::base::lock::LockError;
-use crate::host::agent::{Services, Site, is_unit_restarting};
-use crate::host::executor::journal::JournalError;
-use crate::host::executor::shell::{self, ExecutorSettings, StartError};
-use crate::host::security::files::Files;
 
 /// Run this machine's executor (systemd does that on workers).
 ///

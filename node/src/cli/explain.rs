@@ -5,6 +5,12 @@ mod wire;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use lockstep_base::clock::thread_time;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::analysis::problems::{Problem, Seen};
+use lockstep_daemon::analysis::remedies::prove;
+use lockstep_daemon::api::types::TroubleText;
+use lockstep_daemon::server::http::happening;
 use lockstep_engine::Cluster;
 use lockstep_engine::explain::{Explainer, Unknown, quoted};
 use lockstep_engine::parse::Document;
@@ -14,12 +20,6 @@ use super::live::Live;
 use super::output::print;
 use super::status::{Look, problems_text, waits};
 use super::{Failure, Outcome, Target, cib_file, simulate};
-use crate::analysis::problems::{Problem, Seen};
-use crate::analysis::remedies::prove;
-use crate::api::types::TroubleText;
-use crate::base::clock::thread_time;
-use crate::base::exit::Exit;
-use crate::server::http::happening;
 
 /// Processor time for trying remedies.
 const TIME_FOR_PROOFS: Duration = Duration::from_secs(10);

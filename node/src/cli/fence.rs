@@ -1,6 +1,12 @@
 //! `lockstep fence`: manages fence devices.
 
+use lockstep_base::text::some_of;
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::Status;
 use lockstep_engine::parse::Document;
+use lockstep_model::edit;
+use lockstep_model::edit::nvpairs::Pairs;
+use lockstep_model::orders::{Device, Reach};
 use serde::Serialize;
 
 use super::goal::problems_of;
@@ -9,11 +15,6 @@ use super::resource::show::{ListArgs, Row, rows};
 use super::resource::{FenceArgs, make_fence_device};
 use super::status::{Look, fencings, problems_text, whereabouts};
 use super::{Outcome, output};
-use crate::api::client::Client;
-use crate::api::types::Status;
-use crate::base::text::some_of;
-use crate::model::edit::{self, nvpairs::Pairs};
-use crate::model::orders::{Device, Reach};
 
 /// Manage fence devices
 #[derive(Debug, clap::Args)]

@@ -11,19 +11,20 @@ use lockstep_engine::parse::Document;
 
 use super::cib_file::{self, Source};
 pub use super::tools::refusal_of_tool;
+use lockstep_base::codec;
+use lockstep_daemon::analysis::incident::{Incident, PastPlan};
+use lockstep_daemon::analysis::redact::Secrets;
+use lockstep_daemon::api::types::{DrillConditions, SavedPlanText};
+use lockstep_daemon::host::config::Config;
+use lockstep_daemon::host::config::network::NetworkSettings;
+use lockstep_daemon::host::fabric::address_book::AddressBook;
+use lockstep_daemon::host::settings::sysconfig::Sysconfig;
+use lockstep_daemon::host::stock_sbd;
+use lockstep_daemon::server::report::Part;
+use lockstep_daemon::server::{daemon, qdevice};
+use lockstep_model::policy::Engine;
+
 use super::{Cli, Command, mistyped, simulate};
-use crate::analysis::incident::{Incident, PastPlan};
-use crate::analysis::redact::Secrets;
-use crate::api::types::{DrillConditions, SavedPlanText};
-use crate::base::codec;
-use crate::host::config::Config;
-use crate::host::config::network::NetworkSettings;
-use crate::host::fabric::address_book::AddressBook;
-use crate::host::settings::sysconfig::Sysconfig;
-use crate::host::stock_sbd;
-use crate::model::policy::Engine;
-use crate::server::report::Part;
-use crate::server::{daemon, qdevice};
 
 /// Runs a command or a tool, whose name comes first.
 pub fn run(arguments: Vec<OsString>) -> ExitCode {

@@ -5,16 +5,16 @@
 
 use std::collections::BTreeSet;
 
+use lockstep_base::exit::Exit;
+use lockstep_base::text::listed;
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::{ResourceStatus, Status, TroubleText};
 use lockstep_engine::parse::Document;
+use lockstep_model::edit;
 
 use super::live::Live;
 use super::status::{sentence, whereabouts};
 use super::{Failure, Outcome};
-use crate::api::client::Client;
-use crate::api::types::{ResourceStatus, Status, TroubleText};
-use crate::base::exit::Exit;
-use crate::base::text::listed;
-use crate::model::edit;
 
 /// The state that a command expects once the cluster has nothing left to do.
 #[derive(Clone, Copy, Debug)]
@@ -180,10 +180,10 @@ pub(super) fn problems_of(
 
 #[cfg(test)]
 mod tests {
+    use lockstep_daemon::api::types::ActiveOn;
     use lockstep_engine::parse::Limits;
 
     use super::*;
-    use crate::api::types::ActiveOn;
 
     fn status(active: &[(&str, &str, &str)]) -> Status {
         let text = r#"{"cluster": "c", "controller": {"id": 1, "node": "n1", "pid": 1, "role": "leader", "leader": 1,

@@ -3,6 +3,11 @@
 //! Inputs come from a controller; the engine that runs on them is the one in this program. `replay`
 //! shows whether both agree.
 
+use lockstep_base::clock;
+use lockstep_base::exit::Exit;
+use lockstep_base::hex::hex;
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::{ConfigVersion, ProgressText, SavedPlanText};
 use lockstep_engine::encode::{self, graph_xml};
 use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::parse::Document;
@@ -13,11 +18,6 @@ use serde::Serialize;
 
 use super::live::Live;
 use super::{Failure, Outcome, Target, explain, output};
-use crate::api::client::Client;
-use crate::api::types::{ConfigVersion, ProgressText, SavedPlanText};
-use crate::base::clock;
-use crate::base::exit::Exit;
-use crate::base::hex::hex;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

@@ -3,24 +3,25 @@
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
+use lockstep_base::exit::Exit;
+use lockstep_base::{clock, private};
+use lockstep_daemon::analysis::drill::{TimedFault, saved};
+use lockstep_daemon::analysis::incident::{
+    Incident, IncidentError, MAX_PLANS, PastPlan, Timeout, Variation,
+};
+use lockstep_daemon::analysis::redact::Secrets;
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::{PlannedGraph, SavedPlanText};
+use lockstep_daemon::host::agent::secrets::stored_values;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Date;
+use lockstep_model::edit;
 use serde_json::json;
 
 use super::drill::{self, text};
 use super::live::Live;
 use super::{Failure, Outcome, Target, output};
-use crate::analysis::drill::{TimedFault, saved};
-use crate::analysis::incident::{Incident, IncidentError, MAX_PLANS, PastPlan, Timeout, Variation};
-use crate::analysis::redact::Secrets;
-use crate::api::client::Client;
-use crate::api::types::{PlannedGraph, SavedPlanText};
-use crate::base::clock;
-use crate::base::exit::Exit;
-use crate::base::private;
 use crate::cli::review::DryRun;
-use crate::host::agent::secrets::stored_values;
-use crate::model::edit;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

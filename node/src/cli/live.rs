@@ -25,17 +25,18 @@ use tokio::sync::watch;
 
 pub(super) use self::progress::{participle, spinner};
 pub(super) use self::wait::{Patience, Waiting, is_settled};
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::client::{Client, ClientError};
+use lockstep_daemon::api::types::{
+    AppliedAnswer, ConfigAnswer, DisableRequest, MembersAnswer, NoteText, Problem, Status,
+};
+use lockstep_daemon::server::http::MAX_CIB;
+use lockstep_model::cluster::status;
+
 use super::cib_file::CibFile;
 use super::review::Review;
 use super::{Failure, Outcome, Target, runtime};
-use crate::api::client::{Client, ClientError};
-use crate::api::types::{
-    AppliedAnswer, ConfigAnswer, DisableRequest, MembersAnswer, NoteText, Problem, Status,
-};
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
-use crate::model::cluster::status;
-use crate::server::http::MAX_CIB;
 
 /// Number of attempts to change a configuration that others are changing, too.
 const ATTEMPTS: usize = 20;

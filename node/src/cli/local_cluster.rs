@@ -22,16 +22,16 @@ use std::time::Duration;
 
 use cluster::LocalClusterConfig;
 use files::NodeFiles;
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_base::lock::{self, FolderLock};
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::host::agent::power::POWERED_OFF;
+use lockstep_daemon::host::config::ControllerAddress;
 pub use process::Ending;
+
 use process::{Launcher, Process};
 use workers::Worker;
-
-use crate::api::client::Client;
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
-use crate::base::lock::{self, FolderLock};
-use crate::host::agent::power::POWERED_OFF;
-use crate::host::config::ControllerAddress;
 
 /// The commands of `lockstep` that these processes run. A program other than `lockstep` that starts
 /// a cluster passes them to [`crate::cli::main`], so that it tests its own build.

@@ -2,11 +2,12 @@
 
 use std::net::SocketAddr;
 
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::LoginAnswer;
+
 use super::live::{Live, POLL};
 use super::{ConfigFile, Failure, Outcome, Target, cib_file, output};
-use crate::api::types::LoginAnswer;
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
 
 /// The port that `--enable` chooses.
 const PORT: u16 = 4749;

@@ -1,14 +1,13 @@
 //! `lockstep manual`: writes man pages and shell completions, generated from the commands.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use clap::CommandFactory;
 use clap_complete::Shell;
+use lockstep_base::exit::Exit;
 
 use super::{Cli, Failure, Outcome, output};
-use crate::base::exit::Exit;
 
 #[cfg(test)]
 mod reference;

@@ -12,10 +12,10 @@ use std::ffi::OsString;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, Parser};
+use lockstep_base::exit::Exit;
 use lockstep_engine::spelling::nearest;
 
 use super::{Cli, output};
-use crate::base::exit::Exit;
 use table::TABLE;
 
 /// What happens with the right command.

@@ -13,13 +13,14 @@ use std::sync::Arc;
 
 pub(super) use run::{daemon_runtime, exit_with_stdin, signals};
 
+use lockstep_daemon::api::types::{AttributeRequest, LifetimeText};
+use lockstep_model::cluster::policy::Policy;
+
 use super::goal::Goal;
 use super::live::Waiting;
 use super::review::Changing;
 use super::revise::{Consent, Force};
 use super::{Outcome, Target, output};
-use crate::api::types::{AttributeRequest, LifetimeText};
-use crate::model::cluster::policy::Policy;
 
 #[derive(Debug, clap::Args)]
 #[command(

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use lockstep_base::exit::Exit;
 use lockstep_engine::config::{OPTIONS, OptionSpec, option_names, option_spec};
 use lockstep_engine::spelling::nearest;
+use lockstep_model::edit::option;
+use lockstep_model::support::{self, Kind};
 
 use super::live::Live;
 use super::resource::{Then, finish, pairs};
 use super::revise::{Force, revise};
 use super::{Failure, Outcome, Target, output};
-use crate::base::exit::Exit;
-use crate::model::edit::option;
-use crate::model::support::{self, Kind};
 
 /// Show or change cluster options
 #[derive(Debug, clap::Args)]

@@ -4,11 +4,11 @@ use std::io::{self, IsTerminal, Write};
 use std::path::Path;
 
 use comfy_table::{ColumnConstraint, ContentArrangement, Table, presets};
+use lockstep_base::exit::Exit;
+use lockstep_base::text::for_terminal;
 use serde::Serialize;
 
 use super::{Failure, Outcome};
-use crate::base::exit::Exit;
-use crate::base::text::for_terminal;
 
 /// Prints a value as JSON.
 pub(crate) fn json(value: &impl Serialize) -> Result<(), Failure> {

@@ -3,13 +3,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use lockstep_engine::Cluster;
-use lockstep_engine::schema;
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_engine::{Cluster, schema};
 
 use super::cib_file::{self, Source};
 use super::{Failure, Outcome, output};
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
 
 /// Plans `repeat` times for every `.xml` file of a folder, and prints how long that took. Skips
 /// invalid CIBs, as Pacemaker does.

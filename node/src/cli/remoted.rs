@@ -9,11 +9,10 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::security::guest;
 use rustix::process::{Pid, Signal, WaitOptions, WaitStatus, kill_process, wait};
 use tokio::signal::unix::{SignalKind, signal};
-
-use crate::base::exit::Exit;
-use crate::host::security::guest;
 
 /// The names by which images call the program.
 const NAMES: [&str; 2] = ["pacemaker-remoted", "pacemaker_remoted"];

@@ -7,20 +7,20 @@ use std::fmt::Write as _;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use lockstep_base::clock::{self, Clock};
+use lockstep_base::exit::Exit;
 use lockstep_consensus::tls::Credentials;
+use lockstep_daemon::analysis::redact::SECRET_NOTE;
+use lockstep_daemon::api::client::{Client, ClientError};
+use lockstep_daemon::api::types::MembersAnswer;
+use lockstep_daemon::host::config::Config;
+use lockstep_daemon::host::security::files::Files;
+use lockstep_daemon::server::report::wire::{Missing, fetch};
+use lockstep_daemon::server::report::{Left, NOTES, Part, SHARED, Scope, gather};
 use serde_json::Value;
 use tokio::runtime::Runtime;
 
 use super::{ConfigFile, Failure, Outcome, output, runtime};
-use crate::analysis::redact::SECRET_NOTE;
-use crate::api::client::{Client, ClientError};
-use crate::api::types::MembersAnswer;
-use crate::base::clock::{self, Clock};
-use crate::base::exit::Exit;
-use crate::host::config::Config;
-use crate::host::security::files::Files;
-use crate::server::report::wire::{Missing, fetch};
-use crate::server::report::{Left, NOTES, Part, SHARED, Scope, gather};
 use archive::Archive;
 
 /// Collect logs and configuration into one archive for support

@@ -18,18 +18,18 @@ pub(super) use create::{FenceArgs, fence as make_fence_device, pairs};
 
 use std::collections::BTreeSet;
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::{MembersAnswer, Status};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::spelling::nearest;
+use lockstep_model::cluster::status;
+use lockstep_model::cluster::view::{self, Role};
+use lockstep_model::edit::{self, meta};
 
 use super::goal::Goal;
 use super::live::{Changed, Live, Waiting};
 use super::review::Changing;
 use super::{Failure, Outcome, Target, explain, output, revise};
-use crate::api::types::{MembersAnswer, Status};
-use crate::base::exit::Exit;
-use crate::model::cluster::status;
-use crate::model::cluster::view::{self, Role};
-use crate::model::edit::{self, meta};
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

@@ -6,24 +6,24 @@ mod reserve;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use lockstep_base::exit::Exit;
+use lockstep_base::text::some_of;
+use lockstep_daemon::analysis::changes;
+use lockstep_daemon::analysis::drill::impact::Impact;
+use lockstep_daemon::analysis::drill::reserve::DrillPolicy;
+use lockstep_daemon::analysis::drill::{preview, with_configuration};
+use lockstep_daemon::api::types::{Consequence, DrillConditions, Preview, SavedPlanText};
 use lockstep_engine::parse::Document;
+use lockstep_model::cluster::attributes::{self, SHUTDOWN};
+use lockstep_model::cluster::command::Command;
+use lockstep_model::cluster::sandbox;
+use lockstep_model::policy::{self, Engine};
 
 use super::confirm::{Unattended, has_terminal};
 use super::drill::conditions;
 use super::live::Live;
 use super::revise::Consent;
 use super::{Failure, Outcome, Target, output};
-use crate::analysis::changes;
-use crate::analysis::drill::impact::Impact;
-use crate::analysis::drill::reserve::DrillPolicy;
-use crate::analysis::drill::{preview, with_configuration};
-use crate::api::types::{Consequence, DrillConditions, Preview, SavedPlanText};
-use crate::base::exit::Exit;
-use crate::base::text::some_of;
-use crate::model::cluster::attributes::{self, SHUTDOWN};
-use crate::model::cluster::command::Command;
-use crate::model::cluster::sandbox;
-use crate::model::policy::{self, Engine};
 
 /// Scripts do not wait for a preview of a CIB with more bytes than this.
 const MAX_UNATTENDED: usize = 200_000;

@@ -4,18 +4,17 @@
 
 use std::collections::BTreeMap;
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::NoteText;
+use lockstep_daemon::host::agent::Metadata;
 use lockstep_engine::Severity;
 use lockstep_engine::parse::Document;
+use lockstep_model::edit::create::ParameterCheck;
+use lockstep_model::edit::update::{AddedParameters, added_parameters};
+use lockstep_model::policy::{self, Note};
 
 use super::live::{Changed, Live, without_status};
-use super::review;
-use super::{Failure, agent, output};
-use crate::api::types::NoteText;
-use crate::base::exit::Exit;
-use crate::host::agent::Metadata;
-use crate::model::edit::create::ParameterCheck;
-use crate::model::edit::update::{AddedParameters, added_parameters};
-use crate::model::policy::{self, Note};
+use super::{Failure, agent, output, review};
 
 // Whether to apply a change that causes errors.
 #[derive(Clone, Copy, Debug, clap::Args)]

@@ -6,12 +6,12 @@ mod release;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::analysis::decisions::Difference;
 use lockstep_engine::value::interval;
 use serde::Serialize;
 
 use super::{Failure, Outcome, Target, node, output, runtime};
-use crate::analysis::decisions::Difference;
-use crate::base::exit::Exit;
 use pacemaker::Pacemaker;
 use release::Release;
 

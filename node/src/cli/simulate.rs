@@ -5,6 +5,8 @@ mod plain;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use lockstep_base::clock::{self, Clock};
+use lockstep_base::exit::Exit;
 use lockstep_engine::listing::answer_to_program;
 use lockstep_engine::parse::Document;
 use lockstep_engine::schema;
@@ -15,8 +17,6 @@ use super::cib_file::{self, Source, Unreadable};
 use super::live::Live;
 use super::status::OutputAs;
 use super::{Failure, Outcome, Target, output, profile};
-use crate::base::clock::{self, Clock};
-use crate::base::exit::Exit;
 
 pub(super) use plain::plain;
 

@@ -12,15 +12,15 @@ mod tests;
 mod text;
 mod tree;
 
+use lockstep_base::clock::{self, Clock};
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::{FencingText, ResourceStatus, Status};
 use lockstep_engine::listing::{Asked, Fenced, Sections, status_text, status_xml};
 use lockstep_engine::parse::Document;
 
 use super::confirm::has_terminal;
 use super::{Failure, Outcome, Target, output, runtime};
-use crate::api::client::Client;
-use crate::api::types::{FencingText, ResourceStatus, Status};
-use crate::base::clock::{self, Clock};
-use crate::base::exit::Exit;
 
 pub(super) use look::Look;
 pub(super) use plan::waits;

@@ -1,7 +1,10 @@
 //! `lockstep ticket`: manages tickets, which decide what a site may run.
 
+use lockstep_daemon::api::types::{TicketChangeText, TicketRequest};
 use lockstep_engine::parse::Document;
 use lockstep_engine::places;
+use lockstep_model::cluster::command;
+use lockstep_model::edit;
 use serde::Serialize;
 
 use super::confirm::Unattended;
@@ -9,9 +12,6 @@ use super::live::{Live, Waiting};
 use super::review::{self, Changing};
 use super::revise::Consent;
 use super::{Outcome, Target, output};
-use crate::api::types::{TicketChangeText, TicketRequest};
-use crate::model::cluster::command;
-use crate::model::edit;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

@@ -70,8 +70,9 @@ use std::io::Write;
 use std::path::Path;
 use std::process::ExitCode;
 
+use lockstep_base::exit::Exit;
+
 use super::{Failure, Outcome, only_text, remoted};
-use crate::base::exit::Exit;
 use answer::Answer;
 use call::parse;
 use options::Daemon;
@@ -79,7 +80,7 @@ use options::Daemon;
 /// The function that runs a tool. It gets all arguments, the tool's name first, and adds to the answer.
 type Tool = fn(Vec<OsString>, &mut Answer) -> Outcome;
 
-/// All tools. The executor makes a link for each ([`crate::host::agent::TOOLS`]).
+/// All tools. The executor makes a link for each ([`lockstep_daemon::host::agent::TOOLS`]).
 const TABLE: &[(&str, Tool)] = &[
     ("attrd_updater", |a, answer| updater::run(parse(a, answer)?, answer)),
     ("cibadmin", |a, answer| cibadmin::run(parse(a, answer)?, answer)),

@@ -3,6 +3,8 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
 use lockstep_engine::Severity;
 use lockstep_engine::listing::answer_to_program;
 use lockstep_engine::parse::Document;
@@ -11,8 +13,6 @@ use lockstep_engine::verify::{self, Finding, Importance, Verification};
 use super::cib_file::{self, Source};
 use super::status::OutputAs;
 use super::{Failure, Outcome, Target, output, simulate};
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
 
 /// Check a configuration for errors, like crm_verify
 #[derive(Clone, Debug, clap::Args)]

@@ -14,18 +14,21 @@ use std::path::{Path, PathBuf};
 use tables::CRATES;
 use uses::Use;
 
-/// The folders of `node/src` that do no I/O and read no clock.
-const WITHOUT_IO: [&str; 2] = ["model", "analysis"];
+/// The code that does no I/O and reads no clock: the sources of a crate, and a folder in them.
+const WITHOUT_IO: [(&str, &str); 2] = [("node/model/src", ""), ("node/daemon/src", "analysis")];
 /// The crates through which a module could do I/O.
-const IO_CRATES: [&str; 5] = ["std", "tokio", "rustix", "hyper", "lockstep_consensus"];
+const IO_CRATES: [&str; 6] =
+    ["std", "tokio", "rustix", "hyper", "lockstep_base", "lockstep_consensus"];
 /// The beginnings of paths that lead to I/O, or to a clock.
-const IO: [&str; 24] = [
+const IO: [&str; 26] = [
     "api::client",
     "api::connections",
-    "base::clock",
-    "base::lock",
-    "base::machine",
     "hyper",
+    "lockstep_base::bounded",
+    "lockstep_base::clock",
+    "lockstep_base::lock",
+    "lockstep_base::machine",
+    "lockstep_base::private",
     "lockstep_consensus::durable",
     "lockstep_consensus::runtime",
     "lockstep_consensus::sockets",
@@ -63,13 +66,17 @@ fn each_module_uses_only_what_stands_before_it() {
 
 #[test]
 fn the_model_and_the_analysis_do_no_io() {
-    let sources = root().join("node/src");
     let mut faults = Vec::new();
-    for file in WITHOUT_IO.iter().flat_map(|folder| files(&sources.join(folder), "rs")) {
-        let module = module_of(file.strip_prefix(&sources).expect("a source"));
-        if !module.iter().any(|name| is_of_tests(name)) {
-            let text = fs::read_to_string(&file).expect("a source can be read");
-            faults.extend(io_in(&text, &module).map(|fault| format!("{}:{fault}", file.display())));
+    for (sources, folder) in WITHOUT_IO {
+        let sources = root().join(sources);
+        for file in files(&sources.join(folder), "rs") {
+            let module = module_of(file.strip_prefix(&sources).expect("a source"));
+            if !module.iter().any(|name| is_of_tests(name)) {
+                let text = fs::read_to_string(&file).expect("a source can be read");
+                faults.extend(
+                    io_in(&text, &module).map(|fault| format!("{}:{fault}", file.display())),
+                );
+            }
         }
     }
     assert!(faults.is_empty(), "have the caller pass in the result:\n{}\n", faults.join("\n"));
@@ -77,10 +84,10 @@ fn the_model_and_the_analysis_do_no_io() {
 
 #[test]
 fn io_is_found_however_it_is_imported() {
-    let count = |text| io_in(text, &["model".into(), "acl".into()]).count();
+    let count = |text| io_in(text, &["analysis".into(), "drill".into()]).count();
     assert_eq!(count("use std::{fmt, fs::File};"), 1);
     assert_eq!(count("fn f() { tokio::spawn(g()); std::time::Instant::now(); }"), 2);
-    assert_eq!(count("use super::super::base::clock;"), 1);
+    assert_eq!(count("use super::super::api::client; use lockstep_base::clock;"), 2);
     assert_eq!(count("use std::time::Duration; use std::net::SocketAddr; // std::fs"), 0);
 }
 

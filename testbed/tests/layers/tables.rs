@@ -2,9 +2,12 @@
 
 use super::Crate;
 
-pub(super) const CRATES: [Crate; 4] = [
+pub(super) const CRATES: [Crate; 7] = [
     Crate { sources: "engine/src", layers: ENGINE },
     Crate { sources: "consensus/src", layers: CONSENSUS },
+    Crate { sources: "node/base/src", layers: BASE },
+    Crate { sources: "node/model/src", layers: MODEL },
+    Crate { sources: "node/daemon/src", layers: DAEMON },
     Crate { sources: "node/src", layers: NODE },
     Crate { sources: "testbed/src", layers: TESTBED },
 ];
@@ -69,32 +72,40 @@ const CONSENSUS: Layers = &[
     ("sim", "groups in virtual time"),
 ];
 
-const NODE: Layers = &[
-    ("base/exit", "what an exit code means"),
-    ("base/hex", "bytes as text"),
-    ("base/codec", "structures as bytes"),
-    ("base/process", "which process it is, and whose"),
-    ("base/machine", "the name and the addresses of this machine"),
-    ("base/text", "pieces of sentences"),
-    ("base/moment", "the time as an input"),
-    ("base/clock", "the clock of the shells"),
-    ("base/bounded", "reading files up to a limit"),
-    ("base/private", "files that may contain passwords"),
-    ("base/lock", "one process a folder"),
-    ("base/timers", "how soon failures are noticed"),
-    ("model/metadata", "the meta-data of agents"),
-    ("model/orders", "what controllers and executors say to each other"),
-    ("model/sbd", "shared disks for fencing"),
-    ("model/edit", "changes of configurations"),
-    ("model/cluster/feature", "what each level of a group brings"),
-    ("model/cluster/command", "what can change the replicated state"),
-    ("model/cluster/status", "the CIB's status section"),
-    ("model/cluster", "the replicated state"),
-    ("model/checks", "what machines are asked about their readiness, and what they found"),
-    ("model/acl", "who may see and change what of it"),
-    ("model/support", "what of a configuration is not carried out"),
-    ("model/policy", "how that state runs the engine"),
-    ("model/controller", "what a controller does, and when"),
+const BASE: Layers = &[
+    ("exit", "what an exit code means"),
+    ("hex", "bytes as text"),
+    ("codec", "structures as bytes"),
+    ("process", "which process it is, and whose"),
+    ("machine", "the name and the addresses of this machine"),
+    ("text", "pieces of sentences"),
+    ("moment", "the time as an input"),
+    ("clock", "the clock of the shells"),
+    ("bounded", "reading files up to a limit"),
+    ("private", "files that may contain passwords"),
+    ("lock", "one process a folder"),
+    ("timers", "how soon failures are noticed"),
+    ("account", "users and their groups"),
+];
+
+const MODEL: Layers = &[
+    ("metadata", "the meta-data of agents"),
+    ("orders", "what controllers and executors say to each other"),
+    ("executor", "which order an executor runs, and when"),
+    ("sbd", "shared disks for fencing"),
+    ("edit", "changes of configurations"),
+    ("cluster/feature", "what each level of a group brings"),
+    ("cluster/command", "what can change the replicated state"),
+    ("cluster/status", "the CIB's status section"),
+    ("cluster", "the replicated state"),
+    ("checks", "what machines are asked about their readiness, and what they found"),
+    ("acl", "who may see and change what of it"),
+    ("support", "what of a configuration is not carried out"),
+    ("policy", "how that state runs the engine"),
+    ("controller", "what a controller does, and when"),
+];
+
+const DAEMON: Layers = &[
     ("api/types", "what the API says"),
     ("api/connections", "serving HTTP within limits"),
     ("api/client", "asking it"),
@@ -108,7 +119,6 @@ const NODE: Layers = &[
     ("analysis/rollout", "the next step of a rolling restart"),
     ("analysis/decisions", "comparison of two plans"),
     ("analysis/incident", "the plans around an event, as a file"),
-    ("host/account", "users and their groups"),
     ("host/priority", "real-time priority and locked memory"),
     ("host/block_device", "direct access to shared disks"),
     ("host/fabric", "messages between machines"),
@@ -128,9 +138,10 @@ const NODE: Layers = &[
     ("server/daemon", "a controller with its sockets, timers and processes"),
     ("server/enrolment", "founding and joining a cluster"),
     ("server/qdevice", "a witness on a quorum device"),
-    ("cli/local_cluster", "a whole cluster on one host"),
-    ("cli", "the command line"),
 ];
+
+const NODE: Layers =
+    &[("cli/local_cluster", "a whole cluster on one host"), ("cli", "the command line")];
 
 const TESTBED: Layers = &[
     ("base/random", "numbers that follow from a seed"),

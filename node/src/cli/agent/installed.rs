@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use crate::host::agent::fence::glue;
-use crate::host::agent::process::is_program;
-use crate::host::agent::{Site, power};
-use crate::model::orders::AgentName;
+use lockstep_daemon::host::agent::fence::glue;
+use lockstep_daemon::host::agent::process::is_program;
+use lockstep_daemon::host::agent::{Site, power};
+use lockstep_model::orders::AgentName;
 
 /// The folders in which fence agents are installed.
 const FENCE_FOLDERS: [&str; 2] = ["/usr/sbin", "/usr/bin"];

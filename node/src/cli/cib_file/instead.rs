@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use clap::Parser as _;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::server::daemon::copies::CIBS;
 
-use crate::base::exit::Exit;
 use crate::cli::Failure;
-use crate::server::daemon::copies::CIBS;
 
 /// A file to use instead of the cluster.
 #[derive(Clone, Debug, clap::Parser)]

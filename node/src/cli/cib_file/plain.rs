@@ -7,8 +7,7 @@ use std::borrow::Cow;
 use std::io::{self, ErrorKind, Read};
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
-
-use crate::model::metadata::blank_doctype;
+use lockstep_model::metadata::blank_doctype;
 
 /// Number of bytes that are searched for a document type.
 const PROLOG: usize = 4096;

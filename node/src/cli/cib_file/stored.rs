@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use lockstep_base::exit::Exit;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::schema::{self, Version};
+use lockstep_model::acl::{Denied, Person, Rights};
+use lockstep_model::cluster::status;
 
-use crate::base::exit::Exit;
 use crate::cli::{Failure, Outcome};
-use crate::model::acl::{Denied, Person, Rights};
-use crate::model::cluster::status;
 
 /// A CIB in a file.
 pub(in crate::cli) struct CibFile {

@@ -2,14 +2,15 @@
 
 use std::net::SocketAddr;
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::address;
+use lockstep_daemon::host::config::Config;
+use lockstep_daemon::host::config::addresses::{self, AddressError, Addresses};
+use lockstep_daemon::host::config::network::NetworkSettings;
+use lockstep_daemon::host::founding::origin::{Origin, is_own};
+
 use super::super::{ConfigFile, Failure, Outcome, output};
-use crate::base::exit::Exit;
 use crate::cli::review::DryRun;
-use crate::host::address;
-use crate::host::config::Config;
-use crate::host::config::addresses::{self, AddressError, Addresses};
-use crate::host::config::network::NetworkSettings;
-use crate::host::founding::origin::{Origin, is_own};
 
 /// Tell this machine the new addresses of controllers
 ///

@@ -7,19 +7,20 @@ use std::net::{IpAddr, SocketAddr};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_base::machine::{host_name, is_own, source_towards};
+use lockstep_base::text::listed;
+use lockstep_daemon::api::types::MembersAnswer;
+use lockstep_daemon::host::config::Config;
+use lockstep_daemon::host::security::token::Admits;
+use lockstep_daemon::server::enrolment::{Machine, new_token};
+
 use super::super::{ConfigFile, Failure, Outcome, Target, address, output, runtime};
 use super::members;
 use super::platform::Platform;
 use super::ssh::{Found, Remote};
-use crate::api::types::MembersAnswer;
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
-use crate::base::machine::{host_name, is_own, source_towards};
-use crate::base::text::listed;
 use crate::cli::review::DryRun;
-use crate::host::config::Config;
-use crate::host::security::token::Admits;
-use crate::server::enrolment::{Machine, new_token};
 
 /// Time for a controller to answer after its start, or to become a voter, in milliseconds.
 const PATIENCE_MS: u64 = 60_000;
@@ -203,7 +204,7 @@ fn start_here() -> Outcome {
 
 /// Asks for the controllers until they are as wanted; `None` if that takes too long.
 fn until(target: &Target, wanted: impl Fn(&MembersAnswer) -> bool) -> Option<MembersAnswer> {
-    let client = crate::api::client::Client::new(target.api);
+    let client = lockstep_daemon::api::client::Client::new(target.api);
     let clock = Clock::start();
     runtime(1).ok()?.block_on(async {
         loop {

@@ -3,16 +3,17 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::{ControllerLinks, LinkText};
+use lockstep_daemon::host::config::network::{NetworkSettings, check_links};
+use lockstep_daemon::host::founding::described::LinkNumbers;
+use lockstep_daemon::host::founding::origin::Origin;
+use lockstep_daemon::server::enrolment::check_new_links;
+
 use super::super::live::Live;
 use super::super::{ConfigFile, Failure, Outcome, Target, address, output};
-use crate::api::client::Client;
-use crate::api::types::{ControllerLinks, LinkText};
-use crate::base::exit::Exit;
 use crate::cli::review::DryRun;
-use crate::host::config::network::{NetworkSettings, check_links};
-use crate::host::founding::described::LinkNumbers;
-use crate::host::founding::origin::Origin;
-use crate::server::enrolment::check_new_links;
 
 /// List the links between controllers, or change those of this machine
 ///

@@ -3,19 +3,19 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::config::{Config, Timers};
+use lockstep_daemon::host::founding::origin::host_name;
+use lockstep_daemon::host::security::files::Files;
+use lockstep_daemon::host::security::token::Admits;
+use lockstep_daemon::host::security::{SecurityError, renew as renewal};
+use lockstep_daemon::server::enrolment::{DEFAULT_DATA, Enrolled, Machine, new_token};
 use lockstep_engine::explain::quoted;
 
 use super::super::{ConfigFile, Failure, Outcome, Target, address, output, runtime};
 use super::platform::Platform;
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
 use crate::cli::review::DryRun;
-use crate::host::config::{Config, Timers};
-use crate::host::founding::origin::host_name;
-use crate::host::security::files::Files;
-use crate::host::security::token::Admits;
-use crate::host::security::{SecurityError, renew as renewal};
-use crate::server::enrolment::{DEFAULT_DATA, Enrolled, Machine, new_token};
 
 /// The folder that exists while systemd is in charge of the machine.
 const SYSTEMD: &str = "/run/systemd/system";

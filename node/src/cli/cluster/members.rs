@@ -4,18 +4,19 @@ use std::fmt::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use lockstep_base::exit::Exit;
+use lockstep_base::text::listed;
+use lockstep_daemon::api::client::{Client, ClientError};
+use lockstep_daemon::api::types::behalf::encoded;
+use lockstep_daemon::api::types::{MemberAnswer, MemberText, MembersAnswer};
+use lockstep_daemon::host::config::Config;
+
 use super::super::live::Live;
 use super::super::review::{self, Review};
 use super::super::revise::Consent;
 use super::super::{ConfigFile, Failure, Outcome, Target, output, runtime};
 use super::machine::is_node;
-use crate::api::client::{Client, ClientError};
-use crate::api::types::behalf::encoded;
-use crate::api::types::{MemberAnswer, MemberText, MembersAnswer};
-use crate::base::exit::Exit;
-use crate::base::text::listed;
 use crate::cli::review::DryRun;
-use crate::host::config::Config;
 
 /// Pause between two checks whether the controller has ended.
 const POLL: Duration = Duration::from_millis(300);

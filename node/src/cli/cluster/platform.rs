@@ -7,7 +7,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use crate::host::config::Timers;
+use lockstep_daemon::host::config::Timers;
 
 /// What the firmware tells about the machine.
 const FIRMWARE: &str = "/sys/class/dmi/id";

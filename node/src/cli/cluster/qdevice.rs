@@ -2,9 +2,10 @@
 
 use std::path::PathBuf;
 
+use lockstep_daemon::host::founding::conf::QNETD_PORT;
+use lockstep_daemon::server::qdevice::{client, server};
+
 use super::super::{ConfigFile, Failure, Logging, Outcome, runtime};
-use crate::host::founding::conf::QNETD_PORT;
-use crate::server::qdevice::{client, server};
 
 /// Keep a witness on the quorum device of corosync.conf; run by the unit corosync-qdevice
 #[derive(Debug, clap::Args)]

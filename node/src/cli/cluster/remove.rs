@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::behalf::encoded;
+use lockstep_daemon::api::types::{MembersAnswer, RemovalAnswer, StaysText};
+
 use super::super::confirm::Unattended;
 use super::super::live::Live;
 use super::super::review::{self, Changing};
 use super::super::revise::Consent;
 use super::super::{Failure, Outcome, output};
-use crate::api::types::behalf::encoded;
-use crate::api::types::{MembersAnswer, RemovalAnswer, StaysText};
-use crate::base::exit::Exit;
 
 /// Pause between two attempts to remove a machine that is about to stop.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);

@@ -2,16 +2,17 @@
 
 use std::time::Duration;
 
-use crate::analysis::rollout::in_order;
-use crate::api::types::{RestartProgress, RestartRequest};
-use crate::base::clock;
-use crate::base::exit::Exit;
-use crate::base::text::{for_terminal, listed};
+use lockstep_base::clock;
+use lockstep_base::exit::Exit;
+use lockstep_base::text::{for_terminal, listed};
+use lockstep_daemon::analysis::rollout::in_order;
+use lockstep_daemon::api::types::{RestartProgress, RestartRequest};
+use lockstep_model::cluster::attributes;
+
 use crate::cli::confirm::Unattended;
 use crate::cli::live::{Live, spinner};
 use crate::cli::review::{self, Changing};
 use crate::cli::{Failure, Outcome, output};
-use crate::model::cluster::attributes;
 
 const PATH: &str = "/v1/restart";
 const PAUSE: Duration = Duration::from_millis(500);

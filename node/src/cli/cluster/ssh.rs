@@ -5,10 +5,10 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use lockstep_base::exit::Exit;
 use lockstep_engine::explain::quoted;
 
 use super::super::{Failure, output};
-use crate::base::exit::Exit;
 
 /// Options for OpenSSH: give up on a machine that does not answer.
 const OPTIONS: [&str; 4] = ["-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=15"];

@@ -3,9 +3,12 @@
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::analysis::changes;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::patch::{self, COUNTERS};
 use lockstep_engine::places;
+use lockstep_model::cluster::status;
 
 use super::super::cib_file::only_cib;
 use super::super::live::{Live, parse_cib};
@@ -13,9 +16,6 @@ use super::super::revise::{self, revise};
 use super::super::{Failure, Outcome, Target, output};
 use super::versions::reverted;
 use super::{Then, is_epoch, read};
-use crate::analysis::changes;
-use crate::base::exit::Exit;
-use crate::model::cluster::status;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {

@@ -4,20 +4,18 @@ use std::io::{BufRead, IsTerminal};
 use std::path::Path;
 use std::process::Command;
 
-use lockstep_engine::Severity;
+use lockstep_base::exit::Exit;
+use lockstep_base::private;
+use lockstep_daemon::api::client::ClientError;
+use lockstep_daemon::api::types::NoteText;
 use lockstep_engine::parse::{Document, Limits};
-use lockstep_engine::places;
+use lockstep_engine::{Severity, places};
+use lockstep_model::policy;
 
 use super::super::live::{Live, epoch};
-use super::super::review;
 use super::super::revise::{self, Consent};
-use super::super::{Failure, Outcome, output};
+use super::super::{Failure, Outcome, output, review};
 use super::{Then, not_admitted};
-use crate::api::client::ClientError;
-use crate::api::types::NoteText;
-use crate::base::exit::Exit;
-use crate::base::private;
-use crate::model::policy;
 
 pub(super) fn run(then: &Then) -> Outcome {
     let live = then.cluster()?;

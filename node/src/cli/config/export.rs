@@ -2,15 +2,15 @@
 
 use std::path::PathBuf;
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::client::Client;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::schema::{self, Version, Violation};
+use lockstep_model::edit::older::{self, to_older};
 
 use super::super::live::Live;
 use super::super::{Failure, Outcome, Target, output};
 use super::read;
-use crate::api::client::Client;
-use crate::base::exit::Exit;
-use crate::model::edit::older::{self, to_older};
 
 /// Print the configuration for another cluster, optionally in an older schema.
 ///

@@ -1,11 +1,12 @@
 //! `lockstep config history` and `config revert`.
 
+use lockstep_base::clock;
+use lockstep_daemon::analysis::changes;
+use lockstep_daemon::analysis::drill::with_configuration;
+use lockstep_daemon::api::types::behalf::encoded;
+use lockstep_daemon::api::types::{ConfigText, ConfigVersion};
+
 use super::Then;
-use crate::analysis::changes;
-use crate::analysis::drill::with_configuration;
-use crate::api::types::behalf::encoded;
-use crate::api::types::{ConfigText, ConfigVersion};
-use crate::base::clock;
 use crate::cli::confirm::{Unattended, has_terminal};
 use crate::cli::live::{Live, parse_cib};
 use crate::cli::revise::Consent;

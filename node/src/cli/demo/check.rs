@@ -6,19 +6,19 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::{EventText, PlanStatus, Status};
+use lockstep_daemon::host::agent::bundled::Phase;
+use lockstep_daemon::host::agent::gate::Gate;
 use lockstep_engine::parse::{Document, Limits};
+use lockstep_model::cluster::{attributes, status};
 
 use super::live::{Follower, is_played, say};
 use super::printer::Printer;
-use crate::api::types::{EventText, PlanStatus, Status};
-use crate::base::exit::Exit;
 use crate::cli::local_cluster::LocalCluster;
 use crate::cli::local_cluster::evidence::Evidence;
 use crate::cli::output::print;
 use crate::cli::{Failure, node};
-use crate::host::agent::bundled::Phase;
-use crate::host::agent::gate::Gate;
-use crate::model::cluster::{attributes, status};
 
 /// Time limit of every wait. It only runs out if something is wrong.
 const BOUND: Duration = Duration::from_secs(60);

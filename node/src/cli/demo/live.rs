@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::time::Duration;
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::{EventText, Events, ResourceStatus, Status};
 use lockstep_engine::explain::quoted;
 
 use super::printer::Printer;
-use crate::api::types::{EventText, Events, ResourceStatus, Status};
-use crate::base::exit::Exit;
 use crate::cli::local_cluster::{Controller, LocalCluster};
 use crate::cli::output::print;
 use crate::cli::{Failure, node, status};

@@ -4,10 +4,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::api::types::{EventText, parts_of};
+use lockstep_daemon::api::types::{EventText, parts_of};
+use lockstep_model::orders::ResultCode;
+
 use crate::cli::live::participle;
 use crate::cli::local_cluster::LocalCluster;
-use crate::model::orders::ResultCode;
 
 /// A line with more items says only how many there are.
 const NAMED: usize = 6;

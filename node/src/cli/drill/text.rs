@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::analysis::drill::{duration_text, listed, reserve};
-use crate::api::types::{Drill, DrillKind, Outage};
+use lockstep_daemon::analysis::drill::{duration_text, listed, reserve};
+use lockstep_daemon::api::types::{Drill, DrillKind, Outage};
+
 use crate::cli::output;
 
 /// Number of drills of one kind that each part of the overview shows.

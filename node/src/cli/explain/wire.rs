@@ -1,13 +1,12 @@
 //! The JSON form of an explanation: names, numbers, and the clauses of the text.
 
+use lockstep_daemon::analysis::remedies::Proof;
 use lockstep_engine::explain::{
     ActionExplanation, ActionName, Ban, Colocated, Fate, Influence, Link, Measure, NodeExplanation,
     NodeVerdict, Placed, ResourceExplanation, Step, Verdict, Why,
 };
 use lockstep_engine::value::Score;
 use serde_json::{Value, json};
-
-use crate::analysis::remedies::Proof;
 
 pub(super) fn resource(explanation: &ResourceExplanation) -> Value {
     let changes = explanation.changes.iter().map(|change| {

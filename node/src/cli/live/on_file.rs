@@ -2,21 +2,21 @@
 
 use std::sync::Arc;
 
-use lockstep_engine::parse::Document;
-
-use super::{Changed, Live};
-use crate::api::client::Client;
-use crate::api::types::{
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::{
     AppliedAnswer, AttributeRequest, CleanupRequest, LifetimeText, TicketRequest,
 };
-use crate::base::exit::Exit;
+use lockstep_engine::parse::Document;
+use lockstep_model::cluster::command::Command;
+use lockstep_model::cluster::event::Event;
+use lockstep_model::cluster::{Refusal, sandbox};
+use lockstep_model::policy::Engine;
+
+use super::{Changed, Live};
 use crate::cli::cib_file::{CibFile, Instead, needs_cluster};
 use crate::cli::revise::Consent;
 use crate::cli::{Failure, Target, review};
-use crate::model::cluster::command::Command;
-use crate::model::cluster::event::Event;
-use crate::model::cluster::{Refusal, sandbox};
-use crate::model::policy::Engine;
 
 /// A file has no log.
 const NO_INDEX: u64 = 0;

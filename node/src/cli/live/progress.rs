@@ -5,13 +5,13 @@ use std::io::Write;
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
+use lockstep_base::clock::{self, Clock};
+use lockstep_base::text::{counted, for_terminal, some_of};
+use lockstep_daemon::api::types::{ActionStatus, EventText, ResourceStatus, Status, parts_of};
+use lockstep_model::orders::ResultCode;
 
 use super::Patience;
-use crate::api::types::{ActionStatus, EventText, ResourceStatus, Status, parts_of};
-use crate::base::clock::{self, Clock};
-use crate::base::text::{counted, for_terminal, some_of};
 use crate::cli::goal::Goal;
-use crate::model::orders::ResultCode;
 
 /// The result names this many places.
 const PLACES_SHOWN: usize = 5;

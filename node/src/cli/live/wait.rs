@@ -1,10 +1,11 @@
 //! Waits until the cluster has finished what follows from a change.
 
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::Status;
+
 use super::Live;
 use super::progress::Progress;
-use crate::api::types::Status;
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
 use crate::cli::goal::Goal;
 use crate::cli::status::waits;
 use crate::cli::{Failure, Outcome};

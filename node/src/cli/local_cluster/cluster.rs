@@ -3,17 +3,17 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use lockstep_base::bounded;
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::config::Timers;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
+use lockstep_model::cluster::policy::{Policy, Reached};
+use lockstep_model::cluster::status;
+use lockstep_model::policy::{self, Engine};
 
 use super::LocalClusterError;
-use crate::base::bounded;
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
-use crate::host::config::Timers;
-use crate::model::cluster::policy::{Policy, Reached};
-use crate::model::cluster::status;
-use crate::model::policy::{self, Engine};
 
 /// Placeholder for the folder in a CIB.
 pub(super) const FOLDER: &str = "@FOLDER@";

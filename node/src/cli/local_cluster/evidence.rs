@@ -5,14 +5,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::PlanStatus;
+use lockstep_daemon::host::agent::bundled::{FENCED, Phase, Testimony};
+use lockstep_daemon::host::executor::journal::Journal;
+use lockstep_daemon::host::executor::{Record, shell};
+use lockstep_model::orders::{ResultCode, Work};
+
 use super::exclusive::{self, Event, EventKind, Exclusive, Violation};
 use super::{LocalCluster, LocalClusterError};
-use crate::api::types::PlanStatus;
-use crate::base::exit::Exit;
-use crate::host::agent::bundled::{FENCED, Phase, Testimony};
-use crate::host::executor::journal::Journal;
-use crate::host::executor::{Record, shell};
-use crate::model::orders::{ResultCode, Work};
 
 #[cfg(test)]
 mod tests;

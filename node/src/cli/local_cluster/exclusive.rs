@@ -10,7 +10,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::model::orders::ResultCode;
+use lockstep_model::orders::ResultCode;
 
 /// Something that really happened on a node.
 #[derive(Clone, Copy, Debug)]

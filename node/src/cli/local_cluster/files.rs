@@ -3,14 +3,14 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use lockstep_consensus::tls::Authority;
+use lockstep_daemon::host::config::{AgentSettings, Config, ControllerAddress};
+use lockstep_daemon::host::security;
+use lockstep_daemon::host::security::files::Files;
 use lockstep_engine::parse::escape_attribute;
 
 use super::Process;
 use super::cluster::{FOLDER, LocalClusterConfig};
-use crate::host::config::{AgentSettings, Config, ControllerAddress};
-use crate::host::security;
-use crate::host::security::files::Files;
-use lockstep_consensus::tls::Authority;
 
 /// What the files of all nodes have in common.
 pub(super) struct NodeFiles<'c> {
@@ -34,7 +34,7 @@ impl<'c> NodeFiles<'c> {
         let first_cib = folder.join("cluster.xml");
         let mut place = String::new();
         escape_attribute(&folder.to_string_lossy(), &mut place);
-        crate::base::private::write(&first_cib, cluster.cib.replace(FOLDER, &place))?;
+        lockstep_base::private::write(&first_cib, cluster.cib.replace(FOLDER, &place))?;
         let authority =
             security::files::found(&cluster.name, now).map_err(std::io::Error::other)?;
         Ok(Self { folder, cluster, controllers, first_cib, authority, now })

@@ -6,8 +6,9 @@ use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Stdio};
 
+use lockstep_base::exit::Exit;
+
 use super::LocalClusterError;
-use crate::base::exit::Exit;
 
 /// A process of the cluster, which may be running.
 #[derive(Debug)]

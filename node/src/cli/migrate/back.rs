@@ -4,8 +4,12 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::config::Config;
 use lockstep_engine::parse::Document;
 use lockstep_engine::schema::Version;
+use lockstep_model::cluster::status;
+use lockstep_model::edit::older::to_older;
 
 use super::super::cluster::members;
 use super::super::{ConfigFile, output};
@@ -13,11 +17,7 @@ use super::pacemaker::Pacemaker;
 use super::system::{System, hand_over, lockstep};
 use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, PACEMAKER};
 use super::{Failure, Outcome, step};
-use crate::base::exit::Exit;
 use crate::cli::review::DryRun;
-use crate::host::config::Config;
-use crate::model::cluster::status;
-use crate::model::edit::older::to_older;
 
 pub(super) fn back(force: bool, dry_run: DryRun) -> Outcome {
     let file = ConfigFile::default();

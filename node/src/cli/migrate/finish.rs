@@ -1,10 +1,11 @@
 //! Ends a migration: resources are managed again.
 
+use lockstep_base::exit::Exit;
+
 use super::super::output;
 use super::pacemaker::Pacemaker;
 use super::system::{System, lockstep};
 use super::{Failure, Outcome, is_ours, review, step};
-use crate::base::exit::Exit;
 use crate::cli::review::DryRun;
 
 pub(super) fn finish(force: bool, dry_run: DryRun) -> Outcome {

@@ -1,5 +1,10 @@
 //! Changes a machine from Pacemaker to Lockstep.
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::config::Timers;
+use lockstep_daemon::server::enrolment::Machine;
+use lockstep_model::edit::option;
+
 use super::super::cluster::machine::{read_token, warn_of_pauses};
 use super::super::cluster::platform::Platform;
 use super::super::live::Live;
@@ -8,11 +13,7 @@ use super::pacemaker::{Here, Pacemaker};
 use super::system::{MAINTENANCE, System, hand_over, lockstep};
 use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, PACEMAKER};
 use super::{Failure, Outcome, is_ours, review, step};
-use crate::base::exit::Exit;
 use crate::cli::review::DryRun;
-use crate::host::config::Timers;
-use crate::model::edit::option;
-use crate::server::enrolment::Machine;
 
 pub(super) fn check() -> Outcome {
     review::look_at(&Pacemaker::running()?.cib()?, false)?;

@@ -7,15 +7,15 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::fabric::address_book::MAX_LINKS;
+use lockstep_daemon::server::daemon::copies::{CIBS, TOOLS_FOLDER, is_link_to_lockstep};
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::schema;
 
 use super::super::address;
 use super::system::{MAINTENANCE, System};
 use super::{Failure, Outcome, units};
-use crate::base::exit::Exit;
-use crate::host::fabric::address_book::MAX_LINKS;
-use crate::server::daemon::copies::{CIBS, TOOLS_FOLDER, is_link_to_lockstep};
 
 /// What a tool is told besides its arguments: it would work on something else than the cluster.
 const ASIDE: [&str; 3] = ["CIB_file", "CIB_shadow", "CIB_user"];

@@ -4,23 +4,23 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
+use lockstep_base::account;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::agent::TOOLS;
+use lockstep_daemon::server::daemon::copies::TOOLS_FOLDER;
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::parse::Document;
 use lockstep_engine::{Cluster, Input, plan};
+use lockstep_model::acl;
+use lockstep_model::cluster::policy::{Policy, Reached};
+use lockstep_model::cluster::view::{self, Role};
+use lockstep_model::edit::option;
+use lockstep_model::policy::{self, Engine};
 
 use super::super::live::Live;
 use super::super::{config, output};
 use super::{Failure, Outcome};
-use crate::base::exit::Exit;
-use crate::host::account;
-use crate::host::agent::TOOLS;
-use crate::model::acl;
-use crate::model::cluster::policy::{Policy, Reached};
-use crate::model::cluster::view::{self, Role};
-use crate::model::edit::option;
-use crate::model::policy::{self, Engine};
-use crate::server::daemon::copies::TOOLS_FOLDER;
 
 /// The class of fence devices. They run on no node, and each system starts to use them by itself.
 const DEVICES: &str = "stonith";

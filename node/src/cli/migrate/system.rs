@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::{AppliedAnswer, AttributeRequest, LifetimeText};
 use lockstep_engine::parse::Document;
+use lockstep_model::cluster::status::attributes;
+use lockstep_model::edit::option;
 
 use super::super::live::{Live, Patience};
 use super::super::{Target, output};
 use super::{Failure, Outcome, review};
-use crate::api::client::Client;
-use crate::api::types::{AppliedAnswer, AttributeRequest, LifetimeText};
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
-use crate::model::cluster::status::attributes;
-use crate::model::edit::option;
 
 /// The option by which both leave all services as they are.
 pub(super) const MAINTENANCE: &str = "maintenance-mode";

@@ -4,8 +4,9 @@ use std::path::Path;
 use std::process::Command;
 use std::{fs, io};
 
+use lockstep_base::exit::Exit;
+
 use super::{Failure, Outcome};
-use crate::base::exit::Exit;
 
 /// The folder of settings that do not survive a boot.
 const SETTINGS: &str = "/run/systemd/system";

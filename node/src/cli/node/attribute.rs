@@ -1,5 +1,8 @@
 //! `lockstep node attribute`: manages node attributes, which rules and agents read.
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::AttributeRequest;
+use lockstep_model::cluster::{attributes, status};
 use serde::Serialize;
 
 use super::super::live::Live;
@@ -7,9 +10,6 @@ use super::super::review::Changing;
 use super::super::revise::Force;
 use super::super::{Failure, Outcome, Target, output};
 use super::Lifetime;
-use crate::api::types::AttributeRequest;
-use crate::base::exit::Exit;
-use crate::model::cluster::{attributes, status};
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

@@ -1,16 +1,17 @@
 //! `lockstep node confirm-down`: passes on an operator's confirmation that a node is down.
 
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::{AppliedAnswer, ConfirmFencedRequest};
+use lockstep_model::cluster::status;
+
 use super::Then;
-use crate::api::client::Client;
-use crate::api::types::{AppliedAnswer, ConfirmFencedRequest};
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
 use crate::cli::confirm::Unattended;
 use crate::cli::live::{Live, POLL, is_current};
 use crate::cli::resource::find_node;
 use crate::cli::revise::Consent;
 use crate::cli::{Failure, Outcome, output, review};
-use crate::model::cluster::status;
 
 /// Time that the cluster may need beyond its timers to notice a loss, in milliseconds.
 const MARGIN_MS: u64 = 2_000;

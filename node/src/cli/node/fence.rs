@@ -3,19 +3,20 @@
 //! Only a fencing that ends after the command has begun counts as success. That also holds for a node that left in
 //! order: its machine is still on.
 
-use super::Then;
-use crate::api::types::behalf::encoded;
-use crate::api::types::{
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::behalf::encoded;
+use lockstep_daemon::api::types::{
     AttributeRequest, FenceAction, FenceAnswer, FenceRequest, FencingText, LifetimeText, Status,
 };
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
+use lockstep_model::cluster::attributes::TERMINATE;
+use lockstep_model::edit::{is_true, option};
+
+use super::Then;
 use crate::cli::confirm::Unattended;
 use crate::cli::live::{Live, POLL, Patience, is_current, is_settled, node_name, not_current};
 use crate::cli::revise::Consent;
 use crate::cli::{Failure, Outcome, output, review};
-use crate::model::cluster::attributes::TERMINATE;
-use crate::model::edit::{is_true, option};
 
 /// Default time limit for a fencing, in seconds. No request waits longer for a quorum unless it says so.
 pub(in crate::cli) const TIMEOUT_S: u64 = 120;

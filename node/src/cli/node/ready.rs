@@ -1,14 +1,15 @@
 //! `lockstep node ready`: ends a node's maintenance.
 
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::LifetimeText;
+use lockstep_model::cluster::status;
+
 use super::shutdown::{is_online, running_on};
 use super::{Switch, Then};
-use crate::api::types::LifetimeText;
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
 use crate::cli::live::{Live, POLL, node_name};
 use crate::cli::revise::Consent;
 use crate::cli::{Failure, Outcome};
-use crate::model::cluster::status;
 
 /// Time for a node to return after Lockstep was restarted there, in milliseconds.
 const BACK_MS: u64 = 60_000;

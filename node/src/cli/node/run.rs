@@ -3,19 +3,19 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::config::Config;
+use lockstep_daemon::host::founding::COROSYNC_CONF;
+use lockstep_daemon::host::founding::admission::Elsewhere;
+use lockstep_daemon::host::priority::{self, Duty};
+use lockstep_daemon::server::daemon::{self, DaemonError, ExecutorProgram};
+use lockstep_daemon::server::enrolment::corosync;
+use lockstep_model::cluster::policy::Policy;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
 use super::super::{ConfigFile, Failure, Logging, Outcome};
-use crate::base::exit::Exit;
 use crate::cli::confirm::has_terminal;
-use crate::host::config::Config;
-use crate::host::founding::COROSYNC_CONF;
-use crate::host::founding::admission::Elsewhere;
-use crate::host::priority::{self, Duty};
-use crate::model::cluster::policy::Policy;
-use crate::server::daemon::{self, DaemonError, ExecutorProgram};
-use crate::server::enrolment::corosync;
 
 // A doc comment would replace the description of the command.
 #[derive(Debug, clap::Args)]

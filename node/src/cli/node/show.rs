@@ -1,16 +1,16 @@
 //! `lockstep node list` and `node show`.
 
+use lockstep_base::clock;
+use lockstep_daemon::analysis::redact::without_secret;
+use lockstep_daemon::api::client::Client;
+use lockstep_model::cluster::{attributes, status};
 use serde::Serialize;
 
-use crate::analysis::redact::without_secret;
-use crate::api::client::Client;
-use crate::base::clock;
 use crate::cli::live::{Live, node_name};
 use crate::cli::output::{self, section, table};
 use crate::cli::resource::no_such;
 use crate::cli::status::{Look, fencings, node_state, problems_text};
 use crate::cli::{Outcome, Target};
-use crate::model::cluster::{attributes, status};
 
 /// A node, as printed by `node list --json`.
 #[derive(Debug, Serialize)]

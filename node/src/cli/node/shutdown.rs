@@ -2,17 +2,20 @@
 
 use std::time::Duration;
 
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_base::process::Process;
+use lockstep_daemon::api::types::{
+    AttributeRequest, LifetimeText, MemberText, MembersAnswer, Status,
+};
+use lockstep_model::cluster::attributes::SHUTDOWN;
+use lockstep_model::cluster::status::has_left_in_order;
+
 use super::Then;
-use crate::api::types::{AttributeRequest, LifetimeText, MemberText, MembersAnswer, Status};
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
-use crate::base::process::Process;
 use crate::cli::confirm::Unattended;
 use crate::cli::live::{Live, node_name};
 use crate::cli::revise::Consent;
 use crate::cli::{Failure, Outcome, output, review};
-use crate::model::cluster::attributes::SHUTDOWN;
-use crate::model::cluster::status::has_left_in_order;
 
 /// Time for the controller to end after its node has left, in milliseconds.
 const ENDS_WITHIN_MS: u64 = 30_000;

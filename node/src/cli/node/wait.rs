@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use crate::analysis::rollout::Situation;
-use crate::api::client::Client;
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::analysis::rollout::Situation;
+use lockstep_daemon::api::client::Client;
+
 use crate::cli::live::{Live, spinner};
 use crate::cli::resource::find_node;
 use crate::cli::{Failure, Outcome, Target, output};

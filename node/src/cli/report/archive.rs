@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
 use tempfile::NamedTempFile;
 use tokio::runtime::Handle;
 
 use super::super::Failure;
 use super::super::node::signals;
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
 
 /// An unfinished archive. It has a temporary name, and is deleted if it is never finished.
 pub(super) struct Archive {

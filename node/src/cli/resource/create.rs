@@ -2,8 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::agent::Metadata;
 use lockstep_engine::parse::Document;
 use lockstep_engine::spelling::nearest;
+use lockstep_model::cluster::status;
+use lockstep_model::edit::constrain;
+use lockstep_model::edit::create::{CannotCreate, New, Place, create};
+use lockstep_model::edit::operation::{self, OperationSetting};
+use lockstep_model::orders::{AgentName, Device};
+use lockstep_model::support::{self, Kind};
+use lockstep_model::{policy, sbd};
 
 use super::super::goal::Goal;
 use super::super::live::Live;
@@ -11,16 +20,6 @@ use super::super::revise::{Force, revise};
 use super::super::{Failure, Outcome, agent};
 use super::disks::{DiskArgs, wait_for_watchers};
 use super::{Then, find, finish};
-use crate::base::exit::Exit;
-use crate::host::agent::Metadata;
-use crate::model::cluster::status;
-use crate::model::edit::constrain;
-use crate::model::edit::create::{CannotCreate, New, Place, create};
-use crate::model::edit::operation::{self, OperationSetting};
-use crate::model::orders::{AgentName, Device};
-use crate::model::policy;
-use crate::model::sbd;
-use crate::model::support::{self, Kind};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct CreateArgs {
@@ -260,7 +259,7 @@ fn device_options(metadata: Option<&Metadata>, cuts_power: bool) -> BTreeMap<Str
     let unfences = metadata.is_some_and(Metadata::unfences);
     let all = [
         (unfences, "provides", "unfencing"),
-        (cuts_power, crate::model::orders::CUTS_POWER, "true"),
+        (cuts_power, lockstep_model::orders::CUTS_POWER, "true"),
     ];
     let wanted = all.into_iter().filter(|(is_wanted, ..)| *is_wanted);
     wanted.map(|(_, name, value)| (name.to_owned(), value.to_owned())).collect()

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use lockstep_model::edit::defaults;
+
 use super::create::{check_options, pairs};
 use super::{Then, finish};
 use crate::cli::live::Live;
 use crate::cli::revise::{Force, revise};
 use crate::cli::{Outcome, output};
-use crate::model::edit::defaults;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {

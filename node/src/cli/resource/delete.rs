@@ -3,7 +3,9 @@
 //! A resource that is deleted while it runs would be stopped without its options, timeouts and constraints. Agents may
 //! refuse that, and nothing would stop in the configured order.
 
+use lockstep_base::exit::Exit;
 use lockstep_engine::parse::{Document, ElementId};
+use lockstep_model::edit::{self, meta};
 
 use super::super::confirm::Unattended;
 use super::super::goal::Goal;
@@ -11,8 +13,6 @@ use super::super::live::{Live, epoch};
 use super::super::revise::{Force, revise};
 use super::super::{Failure, Outcome, config};
 use super::{Then, find, finish, is_managed, whereabouts};
-use crate::base::exit::Exit;
-use crate::model::edit::{self, meta};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {

@@ -1,11 +1,12 @@
 //! A resource's configuration for people, without its secrets.
 
+use lockstep_daemon::analysis::redact::without_secret;
 use lockstep_engine::parse::{Document, ElementId};
+use lockstep_model::edit::nvpairs::Pairs;
+use lockstep_model::edit::{self, constrain};
 
-use crate::analysis::redact::without_secret;
 use crate::cli::output::section;
 use crate::cli::status::Look;
-use crate::model::edit::{self, constrain, nvpairs::Pairs};
 
 /// The parameters, options and operations of a resource and of its members.
 pub(super) fn settings(cib: &Document, resource: ElementId, look: Look) -> String {

@@ -3,19 +3,18 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
-use lockstep_engine::parse::Document;
-use ring::rand::{SystemRandom, generate};
-
+use lockstep_base::exit::Exit;
+use lockstep_daemon::analysis::problems::disks::{DiskState, of_nodes};
+use lockstep_daemon::host::block_device::BlockDevice;
 use lockstep_engine::explain::quoted;
+use lockstep_engine::parse::Document;
+use lockstep_model::cluster::status;
+use lockstep_model::sbd::{self, Disk, DiskError, Header, Trouble};
+use ring::rand::{SystemRandom, generate};
 
 use super::super::live::Live;
 use super::super::{Failure, Outcome, output};
 use super::Then;
-use crate::analysis::problems::disks::{DiskState, of_nodes};
-use crate::base::exit::Exit;
-use crate::host::block_device::BlockDevice;
-use crate::model::cluster::status;
-use crate::model::sbd::{self, Disk, DiskError, Header, Trouble};
 
 /// The default timeout of watchdogs in seconds, as in `sbd`.
 const WATCHDOG_S: u32 = 5;

@@ -1,10 +1,11 @@
 //! `resource group`.
 
+use lockstep_base::exit::Exit;
+use lockstep_model::edit::group::{self, CannotGroup, Position};
+
 use super::super::revise::{Force, revise};
 use super::super::{Failure, Outcome};
 use super::{Then, finish};
-use crate::base::exit::Exit;
-use crate::model::edit::group::{self, CannotGroup, Position};
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

@@ -1,11 +1,12 @@
 //! `resource log`: shows failures, with the output of their agents.
 
+use lockstep_base::clock;
+use lockstep_daemon::api::types::{FailureText, Failures};
+use lockstep_model::edit;
+
 use super::super::live::Live;
 use super::super::{Outcome, Target, output};
 use super::find;
-use crate::api::types::{FailureText, Failures};
-use crate::base::clock;
-use crate::model::edit;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {

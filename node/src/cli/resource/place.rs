@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use lockstep_base::exit::Exit;
 use lockstep_engine::parse::Document;
+use lockstep_model::edit::constrain::outermost;
+use lockstep_model::edit::{self, place};
 
 use super::super::goal::{Goal, Promoted};
 use super::super::live::{Live, until};
 use super::super::revise::{self, Consent, revise};
 use super::super::{Failure, Outcome, output};
 use super::{Then, find, find_node, finish, whereabouts};
-use crate::base::exit::Exit;
-use crate::model::edit::constrain::outermost;
-use crate::model::edit::{self, place};
 
 // Arguments that `move` and `ban` share.
 #[derive(Clone, Debug, clap::Args)]

@@ -7,8 +7,12 @@
 
 use std::time::Duration;
 
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::analysis::drill::preview_restart;
 use lockstep_engine::config::Role;
 use lockstep_engine::parse::{Document, ElementId};
+use lockstep_model::edit::{self, meta, place};
 
 use super::super::drill::conditions;
 use super::super::goal::{Goal, Promoted};
@@ -16,10 +20,6 @@ use super::super::live::{Changed, Live, Patience};
 use super::super::review::{self, Changing};
 use super::super::{Failure, Outcome, output};
 use super::{find, find_node, is_managed, whereabouts};
-use crate::analysis::drill::preview_restart;
-use crate::base::clock::Clock;
-use crate::base::exit::Exit;
-use crate::model::edit::{self, meta, place};
 
 /// How long to try to restore the earlier setting, in milliseconds. A controller may be restarting.
 const PUT_BACK_MS: u64 = 60_000;

@@ -1,13 +1,12 @@
 //! `resource enable`, `disable`, `manage` and `unmanage`.
 
 use lockstep_engine::parse::{Document, ElementId};
+use lockstep_model::edit::{self, meta};
 
-use super::super::Outcome;
 use super::super::goal::Goal;
-use super::super::review;
 use super::super::revise::{Consent, revise};
+use super::super::{Outcome, review};
 use super::{Then, find, finish};
-use crate::model::edit::{self, meta};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {

@@ -2,7 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::{ActiveOn, ResourceStatus, Status};
 use lockstep_engine::parse::{Document, ElementId};
+use lockstep_model::cluster::{attributes, failures, status};
+use lockstep_model::edit::{self, meta};
 use serde::Serialize;
 
 use super::super::goal::problems_of;
@@ -10,10 +14,6 @@ use super::super::live::Live;
 use super::super::status::{Look, problems_text, tree, whereabouts};
 use super::super::{Outcome, Target, output};
 use super::{describe, find};
-use crate::api::client::Client;
-use crate::api::types::{ActiveOn, ResourceStatus, Status};
-use crate::model::cluster::{attributes, failures, status};
-use crate::model::edit::{self, meta};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct ListArgs {

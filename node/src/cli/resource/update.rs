@@ -1,14 +1,15 @@
 //! `resource update`.
 
+use lockstep_base::exit::Exit;
+use lockstep_model::edit::operation::OperationSetting;
+use lockstep_model::edit::update::{CannotUpdate, Update, agent_of, update};
+
 use super::super::goal::Goal;
 use super::super::revise::{Force, revise};
 use super::super::{Failure, Outcome};
 use super::create::{check_options, pairs};
 use super::{Then, find, finish};
-use crate::base::exit::Exit;
 use crate::cli::agent;
-use crate::model::edit::operation::OperationSetting;
-use crate::model::edit::update::{CannotUpdate, Update, agent_of, update};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {

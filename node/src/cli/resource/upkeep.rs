@@ -1,6 +1,9 @@
 //! `resource cleanup`, `refresh` and `wait`.
 
+use lockstep_daemon::api::types::CleanupRequest;
 use lockstep_engine::parse::Document;
+use lockstep_model::cluster::{failures, status};
+use lockstep_model::edit;
 
 use super::super::goal::{Goal, check_all};
 use super::super::live::{Live, Patience};
@@ -8,9 +11,6 @@ use super::super::revise::Consent;
 use super::super::status::whereabouts;
 use super::super::{Outcome, Target, output, review};
 use super::{Then, find};
-use crate::api::types::CleanupRequest;
-use crate::model::cluster::{failures, status};
-use crate::model::edit;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct CleanupArgs {

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use lockstep_base::clock::thread_time;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::analysis::drill::impact::Impact;
+use lockstep_daemon::analysis::drill::reserve::{DrillPolicy, PATIENCE};
 use lockstep_engine::parse::Document;
 
-use crate::analysis::drill::impact::Impact;
-use crate::analysis::drill::reserve::{DrillPolicy, PATIENCE};
-use crate::base::clock::thread_time;
-use crate::base::exit::Exit;
 use crate::cli::Failure;
 use crate::cli::drill::conditions;
 use crate::cli::live::Live;

@@ -7,14 +7,14 @@ use std::process::Stdio;
 use std::time::Duration;
 use std::{fmt, fs};
 
+use lockstep_base::clock::{self, Clock};
+use lockstep_base::exit::Exit;
+use lockstep_daemon::analysis::decisions::{Difference, decide, read_graph};
+use lockstep_daemon::api::types::PlannedAction;
 use lockstep_engine::simulate::execution_date;
 use tokio::process::Command;
 
 use super::{Compared, Incumbent};
-use crate::analysis::decisions::{Difference, decide, read_graph};
-use crate::api::types::PlannedAction;
-use crate::base::clock::{self, Clock};
-use crate::base::exit::Exit;
 use crate::cli::Failure;
 use crate::cli::cib_file::{self, Source};
 use crate::cli::drill::read_cib;
@@ -79,7 +79,7 @@ impl Pacemaker {
 
     /// Has `crm_simulate` plan for a file. With a file, it does not connect to the cluster.
     async fn simulate(&self, input: &Path) -> Result<Vec<PlannedAction>, String> {
-        let folder = crate::base::private::folder()
+        let folder = lockstep_base::private::folder()
             .map_err(|error| format!("cannot create a temporary folder: {error}"))?;
         let graph = folder.path().join("graph.xml");
         let running = Command::new(&self.crm_simulate)

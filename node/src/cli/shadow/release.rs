@@ -2,13 +2,13 @@
 
 use std::fmt;
 
+use lockstep_daemon::analysis::decisions::{Difference, decide};
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::{PlannedGraph, SavedPlanText};
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 
 use super::{Compared, Incumbent};
-use crate::analysis::decisions::{Difference, decide};
-use crate::api::client::Client;
-use crate::api::types::{PlannedGraph, SavedPlanText};
 use crate::cli::Failure;
 
 pub(super) struct Release {

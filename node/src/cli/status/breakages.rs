@@ -2,16 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use lockstep_daemon::analysis::assessment::{
+    Drilled, Knowledge, OwnFacts, Placement, Voters, of_controller,
+};
+use lockstep_daemon::analysis::problems::Past;
+use lockstep_daemon::api::types::{Reserve, ResourceStatus, Status};
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
+use lockstep_model::cluster::fencings::FencingRecord;
+use lockstep_model::cluster::view;
 use serde_json::json;
 
 use super::{Focus, Look, text};
-use crate::analysis::assessment::{Drilled, Knowledge, OwnFacts, Placement, Voters, of_controller};
-use crate::analysis::problems::Past;
-use crate::api::types::{Reserve, ResourceStatus, Status};
-use crate::model::cluster::fencings::FencingRecord;
-use crate::model::cluster::view;
 
 /// 2026-05-04 12:00:00 UTC.
 const NOW: i64 = 1_777_896_000;

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use lockstep_base::clock;
+use lockstep_daemon::api::types::{ActionStatus, PlanStatus, Status};
 use lockstep_engine::time::Date;
-
-use crate::api::types::{ActionStatus, PlanStatus, Status};
-use crate::base::clock;
 
 /// Maximum number of pending actions to name.
 const WAITS_SHOWN: usize = 4;

@@ -2,10 +2,11 @@
 
 use std::fmt::Write;
 
+use lockstep_base::clock;
+use lockstep_daemon::analysis::assessment::of_controller;
+use lockstep_daemon::api::types::{Status, TroubleText};
+
 use super::look::{Look, wrapped};
-use crate::analysis::assessment::of_controller;
-use crate::api::types::{Status, TroubleText};
-use crate::base::clock;
 
 /// Width of the column for the severity of a problem.
 const INDENT: usize = 9;

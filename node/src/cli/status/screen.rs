@@ -1,9 +1,9 @@
 //! The terminal of `status --watch`.
 
 use console::{Key, Term, truncate_str};
+use lockstep_base::text::for_terminal;
 use tokio::sync::oneshot;
 
-use crate::base::text::for_terminal;
 use crate::cli::{Outcome, output};
 
 /// Replaces what the terminal shows.

@@ -1,11 +1,12 @@
 //! The states of nodes and resources, and past fencings, in a few words.
 
-use super::look::Look;
-use super::plan::{self, under_way};
-use crate::api::types::{
+use lockstep_base::clock;
+use lockstep_daemon::api::types::{
     ActionStatus, FencingText, NodeStatus, ResourceStatus, Status, UNKNOWN, task_of,
 };
-use crate::base::clock;
+
+use super::look::Look;
+use super::plan::{self, under_way};
 use crate::cli::output::section;
 
 /// Number of recent fencings to show.

@@ -1,9 +1,9 @@
 //! Tests the layout of the status.
 
+use lockstep_daemon::api::types::Status;
 use serde_json::json;
 
 use super::{Focus, Look, whereabouts};
-use crate::api::types::Status;
 
 const PLAIN: Look = Look { columns: Some(80), colour: false };
 

@@ -1,11 +1,12 @@
 //! The status as text for people, beginning with problems.
 
+use lockstep_daemon::api::types::{FencingText, Headline, NodeStatus, ResourceStatus, Status};
+
 use super::look::Look;
 use super::plan::{self, progress};
 use super::problems::{problems, problems_text};
 use super::states::{fencings, node_state};
 use super::tree::tree;
-use crate::api::types::{FencingText, Headline, NodeStatus, ResourceStatus, Status};
 use crate::cli::output::section;
 
 /// On a terminal, what is healthy is folded in longer lists than these.

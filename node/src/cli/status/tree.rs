@@ -1,8 +1,9 @@
 //! Resources as a tree: each group, clone and bundle above its members.
 
+use lockstep_daemon::api::types::{ParentText, ResourceStatus, Status};
+
 use super::look::Look;
 use super::states::whereabouts;
-use crate::api::types::{ParentText, ResourceStatus, Status};
 
 /// A table of resources. Their agents are left out if the terminal is too narrow.
 pub(in crate::cli) fn tree<'s>(

@@ -1,6 +1,9 @@
 //! `crmadmin`: prints the leader and the state of controllers.
 
 use clap::Parser;
+use lockstep_base::clock;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::{NodeStatus, Status};
 use lockstep_engine::Cluster;
 use lockstep_engine::config::NodeKind;
 use lockstep_engine::parse::{Document, ElementId};
@@ -10,9 +13,6 @@ use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
-use crate::api::types::{NodeStatus, Status};
-use crate::base::clock;
-use crate::base::exit::Exit;
 
 /// Query and manage the Pacemaker controller
 #[derive(Debug, Parser)]

@@ -8,6 +8,7 @@ use std::ffi::OsString;
 use std::io::Write;
 use std::path::PathBuf;
 
+use lockstep_base::exit::Exit;
 use lockstep_engine::listing::Envelope;
 use lockstep_engine::parse::XmlWriter;
 
@@ -15,7 +16,6 @@ use super::super::agent::Acted;
 use super::super::{Failure, Outcome, output};
 use super::call::PACEMAKER;
 use super::installed;
-use crate::base::exit::Exit;
 
 /// Attributes of an element.
 type Attributes<'a> = &'a [(&'a str, &'a str)];

@@ -1,22 +1,23 @@
 //! `crm_attribute`: attributes of nodes, promotion scores, and options of the cluster.
 
 use clap::Parser;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::LifetimeText;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
+use lockstep_model::cluster::status;
+use lockstep_model::edit;
+use lockstep_model::edit::nvpairs::Search;
+use lockstep_model::edit::sum::expand;
 use regex::Regex;
 
 use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::{Common, PACEMAKER};
-use super::no_such;
 use super::options::{self, List};
-use super::pairs;
 use super::place::Place;
 use super::store::Store;
-use crate::api::types::LifetimeText;
-use crate::base::exit::Exit;
-use crate::model::cluster::status;
-use crate::model::edit::{self, nvpairs::Search, sum::expand};
+use super::{no_such, pairs};
 
 /// Query and update cluster options and node attributes
 #[derive(Debug, Parser)]

@@ -4,10 +4,10 @@ use std::ffi::OsString;
 
 use clap::error::ErrorKind;
 use clap::{ArgAction, Parser};
+use lockstep_base::exit::Exit;
 
 use super::super::Failure;
 use super::answer::Answer;
-use crate::base::exit::Exit;
 
 /// The Pacemaker whose tools these are like.
 pub(super) const PACEMAKER: &str = "3.0.3";

@@ -5,10 +5,15 @@ mod access;
 use std::path::PathBuf;
 
 use clap::Parser;
+use lockstep_base::exit::Exit;
+use lockstep_base::hex::hex;
+use lockstep_daemon::host::schemas::empty_cib;
 use lockstep_engine::parse::{Document, ElementId};
-use lockstep_engine::patch;
-use lockstep_engine::places;
 use lockstep_engine::schema::{self, Version};
+use lockstep_engine::{patch, places};
+use lockstep_model::acl;
+use lockstep_model::cluster::status;
+use lockstep_model::edit::object::{self, NotDone};
 use md5::{Digest as _, Md5};
 
 use super::super::cib_file::{self, Source};
@@ -17,12 +22,6 @@ use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
 use super::store::Store;
-use crate::base::exit::Exit;
-use crate::base::hex::hex;
-use crate::host::schemas::empty_cib;
-use crate::model::acl;
-use crate::model::cluster::status;
-use crate::model::edit::object::{self, NotDone};
 
 /// Query and edit the Pacemaker configuration
 #[derive(Debug, Parser)]

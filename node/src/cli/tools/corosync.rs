@@ -10,18 +10,18 @@ mod reload;
 use std::path::Path;
 
 use clap::Parser;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::{LinksAnswer, MemberText, QuorumAnswer};
+use lockstep_daemon::host::founding::QDEVICE;
+use lockstep_daemon::host::founding::origin::Origin;
+use lockstep_daemon::server::daemon::copies::{self, Voter};
+use lockstep_model::cluster::status;
 
 use super::super::live::Live;
 use super::super::{ConfigFile, Failure, Outcome, output};
 use super::call::About;
 use super::place::Place;
-use crate::api::client::Client;
-use crate::api::types::{LinksAnswer, MemberText, QuorumAnswer};
-use crate::base::exit::Exit;
-use crate::host::founding::QDEVICE;
-use crate::host::founding::origin::Origin;
-use crate::model::cluster::status;
-use crate::server::daemon::copies::{self, Voter};
 
 /// The version of Corosync that programs are told.
 const VERSION: &str = "3.1.10";

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Parser;
+use lockstep_base::exit::Exit;
 use lockstep_engine::parse::Document;
 use lockstep_engine::patch::{self, COUNTERS};
 
@@ -11,7 +12,6 @@ use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
 use super::cibadmin::digest;
-use crate::base::exit::Exit;
 
 /// Compare two Pacemaker configurations (in XML format) to produce a custom diff-like output, or
 /// apply such an output as a patch

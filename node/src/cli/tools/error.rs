@@ -1,12 +1,12 @@
 //! `crm_error`: explains exit codes and error codes of Pacemaker's tools.
 
 use clap::Parser;
+use lockstep_base::exit::Exit;
 use lockstep_engine::value::exit_text;
 
 use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
-use crate::base::exit::Exit;
 
 /// Display name or description of a Pacemaker error code
 #[derive(Debug, Parser)]

@@ -3,9 +3,15 @@
 use std::time::Duration;
 
 use clap::{ArgAction, Parser};
+use lockstep_base::clock::{self, Clock};
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::{FenceAction, ForgetFencingsRequest};
 use lockstep_engine::listing::{Asked, Fenced};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::value::interval_ms;
+use lockstep_model::edit;
+use lockstep_model::edit::nvpairs::Pairs;
+use lockstep_model::orders::{AgentName, Operation};
 
 use super::super::agent::{self, Acted};
 use super::super::live::{Live, node_name};
@@ -17,11 +23,6 @@ use super::call::Common;
 use super::monitor::fenced;
 use super::place::Place;
 use super::{corosync, given, no_such};
-use crate::api::types::{FenceAction, ForgetFencingsRequest};
-use crate::base::clock::{self, Clock};
-use crate::base::exit::Exit;
-use crate::model::edit::{self, nvpairs::Pairs};
-use crate::model::orders::{AgentName, Operation};
 
 /// Access the Pacemaker fencing API
 #[derive(Debug, Parser)]

@@ -6,14 +6,15 @@ use std::io::ErrorKind;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::agent::TOOLS;
+use lockstep_daemon::server::daemon::copies::{
+    self, COROSYNC, DAEMONS, FOLDERS, TOOLS_FOLDER, is_daemon, is_link_to_lockstep,
+};
+
 use super::super::live::Live;
 use super::super::{Failure, Outcome, Target, output};
 use super::corosync::Membership;
-use crate::base::exit::Exit;
-use crate::host::agent::TOOLS;
-use crate::server::daemon::copies::{
-    self, COROSYNC, DAEMONS, FOLDERS, TOOLS_FOLDER, is_daemon, is_link_to_lockstep,
-};
 
 #[cfg(test)]
 mod tests;

@@ -1,11 +1,10 @@
 //! The schemas of Pacemaker that are installed here. crmsh reads the CIB's, and pcs refuses answers that do not follow
 //! the one for answers.
 
+use lockstep_daemon::host::schemas::{answer_schema, cib_schema};
 use lockstep_engine::parse::Document;
 use lockstep_engine::places;
 use lockstep_engine::schema::{self, Version};
-
-use crate::host::schemas::{answer_schema, cib_schema};
 
 /// The second number of the newest schema for answers. The first one is 2.
 const NEWEST: u32 = 42;

@@ -1,13 +1,13 @@
 //! `iso8601`: explains dates and durations.
 
 use clap::Parser;
+use lockstep_base::exit::Exit;
 use lockstep_engine::time::{Date, Span, Timestamp};
 
 use super::super::live::Live;
 use super::super::{Failure, Outcome, date};
 use super::answer::Answer;
 use super::call::Common;
-use crate::base::exit::Exit;
 
 /// Seconds from the beginning of the year 1 to the epoch.
 const YEAR_1: i64 = 62_135_596_800;

@@ -5,21 +5,20 @@ use std::io::IsTerminal;
 use std::path::PathBuf;
 
 use clap::Parser;
+use lockstep_base::clock::{self, Clock};
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::Status;
 use lockstep_engine::listing::{Asked, Fenced, Look, Page, Section, page_text, page_xml};
 use lockstep_engine::parse::Document;
+use lockstep_model::cluster::attributes;
 
 use super::super::live::Live;
 use super::super::{Failure, Outcome, output, status};
 use super::answer::{Answer, Format};
 use super::call::{Common, PACEMAKER};
-use super::html;
-use super::installed;
 use super::place::Place;
 use super::store::Store;
-use crate::api::types::Status;
-use crate::base::clock::{self, Clock};
-use crate::base::exit::Exit;
-use crate::model::cluster::attributes;
+use super::{html, installed};
 
 /// Time without news after which the display is made again, in milliseconds.
 const WAIT_MS: u64 = 5_000;
@@ -144,7 +143,7 @@ fn watch(arguments: &Args, store: &Store, live: &Live) -> Outcome {
     let mut after = 0;
     loop {
         let page = show(arguments, store)?;
-        output::print_raw(&format!("{CLEAR}{}", crate::base::text::for_terminal(&page)))?;
+        output::print_raw(&format!("{CLEAR}{}", lockstep_base::text::for_terminal(&page)))?;
         after = live.brief_status()?.controller.applied.max(after);
         live.ask(|client| client.events(after, WAIT_MS))?;
     }
@@ -182,7 +181,7 @@ fn show(arguments: &Args, store: &Store) -> Result<String, Failure> {
         Store::Cluster(_) => ("lockstep", env!("CARGO_PKG_VERSION")),
         Store::File(_) => {
             let noted =
-                |name| crate::model::cluster::status::option(&cib, name).unwrap_or("unknown");
+                |name| lockstep_model::cluster::status::option(&cib, name).unwrap_or("unknown");
             (noted("cluster-infrastructure"), noted("dc-version"))
         }
     };
@@ -233,11 +232,11 @@ fn as_before(answer: &mut Document) {
 /// What nodes that are up support, as Pacemaker's controllers note it: Lockstep's are never older
 /// than this.
 fn add_features(cib: &mut Document) {
-    for name in crate::model::cluster::status::node_names(cib) {
-        let state = crate::model::cluster::status::find_state(cib, &name);
+    for name in lockstep_model::cluster::status::node_names(cib) {
+        let state = lockstep_model::cluster::status::find_state(cib, &name);
         let is_member = state.and_then(|state| cib.attr(state, "in_ccm"));
         if is_member.is_some_and(|since| since != "0" && since != "false") {
-            let features = Some(crate::host::agent::FEATURE_SET);
+            let features = Some(lockstep_daemon::host::agent::FEATURE_SET);
             attributes::set_transient(cib, &name, "#feature-set", features);
         }
     }
@@ -251,7 +250,7 @@ pub(super) fn fenced(status: &Status) -> Vec<Fenced> {
 /// The node that led when a file was written.
 fn dc(cib: &Document) -> Option<String> {
     let id = cib.attr(cib.root(), "dc-uuid")?;
-    let nodes = crate::model::edit::section(cib, "nodes")?;
+    let nodes = lockstep_model::edit::section(cib, "nodes")?;
     let mut nodes = cib.children_named(nodes, "node");
     let dc = nodes.find(|node| cib.id(*node) == Some(id))?;
     cib.attr(dc, "uname").map(str::to_owned)

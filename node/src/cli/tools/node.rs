@@ -2,8 +2,11 @@
 //! out whether they may ask that.
 
 use clap::{Arg, Parser};
+use lockstep_base::exit::Exit;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
+use lockstep_model::cluster::status;
+use lockstep_model::edit::{is_true, section};
 
 use super::super::cluster::remove::remove_stopped;
 use super::super::{Failure, Outcome, output};
@@ -12,9 +15,6 @@ use super::call::{Common, PACEMAKER};
 use super::place::Place;
 use super::store::Store;
 use super::{corosync, no_such, options};
-use crate::base::exit::Exit;
-use crate::model::cluster::status;
-use crate::model::edit::{is_true, section};
 
 /// Low-level information about the cluster's nodes
 #[derive(Debug, Parser)]
@@ -79,7 +79,7 @@ pub(super) struct Manager {
 
 pub(super) fn manager(arguments: &Manager, answer: &mut Answer) -> Outcome {
     if arguments.features {
-        let (own, level) = (env!("CARGO_PKG_VERSION"), crate::host::agent::FEATURE_SET);
+        let (own, level) = (env!("CARGO_PKG_VERSION"), lockstep_daemon::host::agent::FEATURE_SET);
         let text = format!(
             "Pacemaker {PACEMAKER} (Build: Lockstep {own})\n Supporting v{level}: systemd\n"
         );

@@ -3,6 +3,7 @@
 
 use std::fmt::Write;
 
+use lockstep_base::exit::Exit;
 use lockstep_engine::config::{
     DESCRIPTIVE_OPTIONS, FENCE_PARAMETERS, OPTIONS, OptionOwner, OptionSpec, OptionStanding,
     OptionValues, RESOURCE_OPTIONS,
@@ -12,7 +13,6 @@ use lockstep_engine::parse::escape_attribute;
 use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::PACEMAKER;
-use crate::base::exit::Exit;
 
 /// An entry of a list: an option, or its older name.
 #[derive(Clone, Copy, Debug)]

@@ -3,6 +3,11 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use lockstep_base::exit::Exit;
+use lockstep_base::machine::host_name;
+use lockstep_daemon::api::client::Client;
+use lockstep_model::acl;
+use lockstep_model::cluster::status;
 use rustix::fs::access;
 use rustix::io::Errno;
 
@@ -10,11 +15,6 @@ use super::super::cib_file::{CibFile, Instead, needs_cluster};
 use super::super::live::Live;
 use super::super::{Failure, Outcome, Target, address};
 use super::store::Store;
-use crate::api::client::Client;
-use crate::base::exit::Exit;
-use crate::base::machine::host_name;
-use crate::model::acl;
-use crate::model::cluster::status;
 
 /// The address of the cluster, and what the executor tells an agent about its place.
 #[derive(Clone, Debug, clap::Args)]

@@ -17,10 +17,12 @@ mod place;
 mod upkeep;
 
 use clap::Parser;
+use lockstep_base::exit::Exit;
 use lockstep_engine::Cluster;
 use lockstep_engine::config::Resource;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::time::Timestamp;
+use lockstep_model::edit;
 
 use super::super::{Failure, Outcome};
 use super::answer::Answer;
@@ -28,8 +30,6 @@ use super::call::Common;
 use super::no_such;
 use super::options::{self, List};
 use super::place::Place;
-use crate::base::exit::Exit;
-use crate::model::edit;
 
 pub(super) use parameters::{parameter, set_parameter};
 

@@ -1,6 +1,7 @@
 //! `crm_rule`: checks whether a rule with dates is in effect.
 
 use clap::Parser;
+use lockstep_base::exit::Exit;
 use lockstep_engine::parse::{Document, ElementId, IdIndex};
 use lockstep_engine::rule::{Facts, Rule};
 use lockstep_engine::time::{Date, Earliest, Timestamp};
@@ -11,7 +12,6 @@ use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
-use crate::base::exit::Exit;
 
 /// Evaluate rules from the Pacemaker configuration
 #[derive(Debug, Parser)]

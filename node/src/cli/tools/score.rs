@@ -1,7 +1,11 @@
 //! `crm_master`, `crm_standby` and `crm_failcount`: shorter ways to certain attributes.
 
 use clap::Parser;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::{CleanupRequest, LifetimeText};
 use lockstep_engine::value::interval_ms;
+use lockstep_model::cluster::{attributes, failures, status};
+use lockstep_model::edit::sum::{score, score_text};
 
 use super::super::{Failure, Outcome};
 use super::answer::Answer;
@@ -9,10 +13,6 @@ use super::call::Common;
 use super::place::Place;
 use super::store::Store;
 use super::{attribute, no_such};
-use crate::api::types::{CleanupRequest, LifetimeText};
-use crate::base::exit::Exit;
-use crate::model::cluster::{attributes, failures, status};
-use crate::model::edit::sum::{score, score_text};
 
 /// Query, update, or delete a resource's promotion score
 #[derive(Debug, Parser)]

@@ -5,6 +5,9 @@ mod others;
 use std::path::PathBuf;
 
 use clap::Parser;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::agent::secrets::{FOLDER, Secret};
+use lockstep_model::orders::SECRET;
 
 use super::super::{Failure, Outcome, output};
 use super::answer::Answer;
@@ -12,9 +15,6 @@ use super::call::Common;
 use super::place::Place;
 use super::resource;
 use super::store::Store;
-use crate::base::exit::Exit;
-use crate::host::agent::secrets::{FOLDER, Secret};
-use crate::model::orders::SECRET;
 use others::Others;
 
 /// Manage sensitive information in Pacemaker CIB

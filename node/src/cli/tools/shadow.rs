@@ -5,8 +5,11 @@ mod changes;
 use std::path::PathBuf;
 
 use clap::Parser;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::schemas::empty_cib;
 use lockstep_engine::parse::Document;
 use lockstep_engine::patch;
+use lockstep_model::edit::object;
 
 use super::super::cib_file::{self, Source};
 use super::super::{Failure, Outcome};
@@ -14,9 +17,6 @@ use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
 use super::store::Store;
-use crate::base::exit::Exit;
-use crate::host::schemas::empty_cib;
-use crate::model::edit::object;
 
 /// Perform Pacemaker configuration changes in a sandbox
 #[derive(Debug, Parser)]

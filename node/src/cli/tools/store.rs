@@ -1,16 +1,16 @@
 //! The CIB that a tool reads and changes: the cluster's, or the file that `CIB_file` or `CIB_shadow` names.
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::{
+    AttributeBody, AttributeRequest, CleanupRequest, HoldRequest, LifetimeText,
+};
 use lockstep_engine::parse::Document;
+use lockstep_model::cluster::attributes;
 
 use super::super::cib_file::CibFile;
 use super::super::live::{Changed, Live};
 use super::super::{Failure, Outcome};
 use super::installed;
-use crate::api::types::{
-    AttributeBody, AttributeRequest, CleanupRequest, HoldRequest, LifetimeText,
-};
-use crate::base::exit::Exit;
-use crate::model::cluster::attributes;
 
 /// The CIB that a tool works on.
 pub(super) enum Store {

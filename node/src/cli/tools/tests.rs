@@ -9,7 +9,7 @@ fn every_tool_that_agents_find_is_one() {
     let mut names: Vec<_> = TABLE.iter().map(|(name, _)| *name).collect();
     assert!(names.is_sorted());
     names.dedup();
-    assert_eq!(names, crate::host::agent::TOOLS);
+    assert_eq!(names, lockstep_daemon::host::agent::TOOLS);
     assert!(refuse(OsStr::new("crm_dance"), Some(OsStr::new("lockstep"))).is_some());
     assert!(refuse(OsStr::new("lockstep-0.2"), Some(OsStr::new("lockstep"))).is_none());
     assert!(refuse(OsStr::new("renamed"), Some(OsStr::new("renamed"))).is_none());

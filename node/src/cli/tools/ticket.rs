@@ -3,19 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Parser;
+use lockstep_base::clock;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::{TicketChangeText, TicketRequest};
 use lockstep_engine::parse::{Document, ElementId};
+use lockstep_model::cluster::command::TicketChange;
+use lockstep_model::cluster::status::ticket;
+use lockstep_model::edit::{self, is_true};
 
 use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
 use super::store::Store;
-use crate::api::types::{TicketChangeText, TicketRequest};
-use crate::base::clock;
-use crate::base::exit::Exit;
-use crate::model::cluster::command::TicketChange;
-use crate::model::cluster::status::ticket;
-use crate::model::edit::{self, is_true};
 
 /// Perform tasks related to cluster tickets
 #[derive(Debug, Parser)]

@@ -1,17 +1,17 @@
 //! `attrd_updater`: transient node attributes.
 
 use clap::Parser;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::{HoldRequest, LifetimeText};
 use lockstep_engine::value::duration_ms;
+use lockstep_model::cluster::{attributes, held, status};
+use lockstep_model::edit::sum::expand;
 use regex::Regex;
 
 use super::super::{Failure, Outcome, output};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
-use crate::api::types::{HoldRequest, LifetimeText};
-use crate::base::exit::Exit;
-use crate::model::cluster::{attributes, held, status};
-use crate::model::edit::sum::expand;
 
 /// Query and update node attributes
 ///

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use lockstep_daemon::host::agent::bundled::{Phase, Testimony};
+
 use super::Evidence;
-use crate::host::agent::bundled::{Phase, Testimony};
 
 /// Lines `node task begin|end|failed order`, about one resource, in the order of time.
 fn history(lines: &[&str]) -> Evidence {

@@ -2,11 +2,11 @@
 
 use std::io::IsTerminal;
 
+use lockstep_base::exit::Exit;
 use lockstep_engine::parse::{Document, escape_attribute};
+use lockstep_model::acl::{Access, Person, Rights};
 
 use super::super::super::Failure;
-use crate::base::exit::Exit;
-use crate::model::acl::{Access, Person, Rights};
 
 /// How access is marked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,11 +4,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Parser;
+use lockstep_base::exit::Exit;
 use lockstep_consensus::durable::{self, Access};
+use lockstep_daemon::host::security;
 
 use super::super::super::{Failure, Outcome, output};
-use crate::base::exit::Exit;
-use crate::host::security;
 
 /// The largest key that Corosync accepts, in bytes.
 const MAX: usize = 4096;
@@ -53,8 +53,9 @@ pub(in crate::cli::tools) fn run(arguments: &Args) -> Outcome {
 
 #[cfg(test)]
 mod tests {
+    use lockstep_daemon::host::founding::secret::SharedSecret;
+
     use super::*;
-    use crate::host::founding::secret::SharedSecret;
 
     #[test]
     fn the_key_is_a_secret_that_a_cluster_can_be_founded_with() {

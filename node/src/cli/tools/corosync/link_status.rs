@@ -1,9 +1,10 @@
 //! The links between members, in the formats of `corosync-cfgtool`.
 
+use lockstep_daemon::api::types::LinkText;
+use lockstep_daemon::host::founding::described::LinkNumbers;
+
 use super::{Member, Membership};
-use crate::api::types::LinkText;
 use crate::cli::{ConfigFile, address};
-use crate::host::founding::described::LinkNumbers;
 
 /// A member's address on one link.
 pub(super) struct Link {

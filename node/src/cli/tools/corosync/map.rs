@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 
 use clap::Parser;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::MemberAnswer;
+use lockstep_daemon::host::settings::syntax::{self, Entry};
+use lockstep_daemon::server::daemon::copies::{self, Voter};
 
 use super::super::call::About;
 use super::super::place::Place;
 use super::{Membership, link_status, refuse};
-use crate::api::types::MemberAnswer;
-use crate::base::exit::Exit;
 use crate::cli::live::Live;
 use crate::cli::{Failure, Outcome, output};
-use crate::host::settings::syntax::{self, Entry};
-use crate::server::daemon::copies::{self, Voter};
 
 /// Where Corosync 3 and 2 keep their members. crmsh 4 reads the latter.
 const MEMBERS_KEYS: [&str; 2] = ["runtime.members", "runtime.totem.pg.mrp.srp.members"];

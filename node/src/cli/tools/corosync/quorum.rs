@@ -3,16 +3,16 @@
 use std::fmt::Write;
 
 use clap::Parser;
+use lockstep_base::clock::{self, Clock};
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::founding::QDEVICE;
+use lockstep_daemon::server::daemon::copies::Voter;
 
 use super::super::call::About;
 use super::super::place::Place;
 use super::{Member, Membership, VERSION, is_quorate, refuse};
-use crate::base::clock::{self, Clock};
-use crate::base::exit::Exit;
 use crate::cli::live::Live;
 use crate::cli::{Failure, Outcome, output};
-use crate::host::founding::QDEVICE;
-use crate::server::daemon::copies::Voter;
 
 /// Display the current state of quorum and set vote quorum options
 #[derive(Debug, Parser)]

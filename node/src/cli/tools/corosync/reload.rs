@@ -6,17 +6,18 @@
 use std::path::Path;
 use std::time::Duration;
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::{MemberAnswer, MemberText};
+use lockstep_daemon::host::address::{self, IpVersion};
+use lockstep_daemon::host::founding::QDEVICE;
+use lockstep_daemon::host::founding::admission::check_growth;
+use lockstep_daemon::host::founding::conf::Parsed;
+use lockstep_daemon::host::founding::described::Described;
+use lockstep_daemon::host::founding::members::FirstMembers;
+use lockstep_daemon::host::settings::sysconfig;
+
 use super::super::super::live::Live;
 use super::super::super::{Failure, Outcome, output};
-use crate::api::types::{MemberAnswer, MemberText};
-use crate::base::exit::Exit;
-use crate::host::address::{self, IpVersion};
-use crate::host::founding::QDEVICE;
-use crate::host::founding::admission::check_growth;
-use crate::host::founding::conf::Parsed;
-use crate::host::founding::described::Described;
-use crate::host::founding::members::FirstMembers;
-use crate::host::settings::sysconfig;
 
 /// Pause between two looks whether controllers have stopped or connected.
 const AGAIN: Duration = Duration::from_millis(500);
@@ -112,8 +113,9 @@ pub(super) fn apply(live: &Live, conf: &Path) -> Outcome {
 
 #[cfg(test)]
 mod tests {
+    use lockstep_daemon::host::founding::members::FirstMember;
+
     use super::*;
-    use crate::host::founding::members::FirstMember;
 
     fn listed(nodes: &[&str]) -> FirstMembers {
         let member = |(at, node): (usize, &&str)| FirstMember {

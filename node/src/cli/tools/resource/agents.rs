@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use lockstep_base::exit::Exit;
 use lockstep_engine::config::{Attributes, Evaluation, Variant};
 use lockstep_engine::value::exit_text;
+use lockstep_model::orders::{AgentName, Operation};
 
 use super::super::answer::Answer;
 use super::super::given;
 use super::{Failure, Outcome, read, resolved};
-use crate::base::exit::Exit;
 use crate::cli::agent::{self, Acted};
 use crate::cli::live::Live;
-use crate::model::orders::{AgentName, Operation};
 
 /// Agents called by hand get no longer.
 const PATIENCE: Duration = Duration::from_secs(60);

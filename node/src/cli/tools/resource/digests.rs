@@ -1,16 +1,16 @@
 //! Prints digests of the parameters that an operation ran with. Programs that change a parameter
 //! without a restart write these into the history.
 
+use lockstep_base::exit::Exit;
 use lockstep_engine::config::{Evaluation, Variant};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::state::digest::Digest;
+use lockstep_model::cluster::status;
 
 use super::super::answer::Answer;
 use super::super::given;
 use super::{Failure, Outcome, lists, no_such, read, resolved};
-use crate::base::exit::Exit;
 use crate::cli::live::Live;
-use crate::model::cluster::status;
 
 /// A digest, and the parameters that it is of.
 struct Told {

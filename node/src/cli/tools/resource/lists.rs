@@ -2,22 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::Cluster;
+use lockstep_base::clock::{self, Clock};
+use lockstep_base::exit::Exit;
 use lockstep_engine::config::{self, ResolveError, Variant};
 use lockstep_engine::id::ResourceId;
 use lockstep_engine::listing::{self, Asked, Look, Page, Section, page_text, page_xml};
 use lockstep_engine::parse::{Document, ElementId};
-use lockstep_engine::schema;
+use lockstep_engine::{Cluster, schema};
+use lockstep_model::cluster::view::{self, Activities, Role};
+use lockstep_model::edit;
 
 use super::super::answer::Answer;
 use super::super::installed;
 use super::{Failure, Outcome, find, no_such};
-use crate::base::clock::{self, Clock};
-use crate::base::exit::Exit;
 use crate::cli::explain;
 use crate::cli::live::Live;
-use crate::model::cluster::view::{self, Activities, Role};
-use crate::model::edit;
 
 #[derive(Debug, clap::Args)]
 #[group(skip)]

@@ -2,16 +2,16 @@
 
 mod change;
 
+use lockstep_base::exit::Exit;
 use lockstep_engine::config::{Attributes, Evaluation};
 use lockstep_engine::parse::Document;
+use lockstep_model::edit::nvpairs::Search;
 
 use super::super::answer::Answer;
 use super::super::pairs::name_and_value;
 use super::super::store::Store;
 use super::{Failure, Outcome, find, lists, read, resolved};
-use crate::base::exit::Exit;
 use crate::cli::live::Live;
-use crate::model::edit::nvpairs::Search;
 use change::{Change, Verb};
 
 #[derive(Debug, clap::Args)]
@@ -180,7 +180,7 @@ fn in_force(cib: &Document, id: &str, name: &str, meta: bool) -> Result<Option<S
 }
 
 /// An instance attribute as it counts now.
-pub(in super::super) fn parameter(
+pub(in crate::cli::tools) fn parameter(
     cib: &Document,
     id: &str,
     name: &str,
@@ -190,7 +190,7 @@ pub(in super::super) fn parameter(
 }
 
 /// Sets an instance attribute, or removes it.
-pub(in super::super) fn set_parameter(
+pub(in crate::cli::tools) fn set_parameter(
     store: &Store,
     id: &str,
     name: &str,

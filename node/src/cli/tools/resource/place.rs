@@ -1,13 +1,13 @@
 //! Changes where a resource may run.
 
+use lockstep_base::exit::Exit;
 use lockstep_engine::parse::Document;
+use lockstep_model::edit::{self, place};
 
 use super::super::answer::Answer;
 use super::{Failure, NOTHING, Outcome, find};
-use crate::base::exit::Exit;
 use crate::cli::live::{self, Live};
 use crate::cli::resource::{find_node, place as decide};
-use crate::model::edit::{self, place};
 
 #[derive(Debug, clap::Args)]
 #[group(skip)]

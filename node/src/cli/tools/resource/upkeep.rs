@@ -1,15 +1,15 @@
 //! Cleans up and restarts resources, and waits for the cluster.
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::{AppliedAnswer, CleanupRequest, FailRequest};
 use lockstep_engine::value::{interval_ms, timeout_ms};
+use lockstep_model::cluster::status;
+use lockstep_model::edit;
 
 use super::super::answer::Answer;
 use super::{Failure, Outcome, find};
-use crate::api::types::{AppliedAnswer, CleanupRequest, FailRequest};
-use crate::base::exit::Exit;
 use crate::cli::live::Patience;
 use crate::cli::resource::restart;
-use crate::model::cluster::status;
-use crate::model::edit;
 
 #[derive(Debug, clap::Args)]
 #[group(skip)]

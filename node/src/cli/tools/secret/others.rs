@@ -6,12 +6,13 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::NodeStatus;
+use lockstep_daemon::host::agent::secrets::{FOLDER, Secret};
+use lockstep_model::cluster::status::node_names;
+
 use super::super::super::{Failure, Outcome, output};
 use super::super::store::Store;
-use crate::api::types::NodeStatus;
-use crate::base::exit::Exit;
-use crate::host::agent::secrets::{FOLDER, Secret};
-use crate::model::cluster::status::node_names;
 
 /// The other machines of the cluster.
 pub(super) struct Others {

@@ -3,14 +3,15 @@
 //! Options may be set on a clone or group and on what it contains, where they count more. So Pacemaker changes them where
 //! they are already set, and on the clone if they are new. With `--force` only the named resource is changed.
 
+use lockstep_base::exit::Exit;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::value::Score;
+use lockstep_model::edit;
+use lockstep_model::edit::nvpairs::Search;
 
 use super::super::super::answer::Answer;
 use super::super::super::pairs::several;
 use super::super::{Args, Failure};
-use crate::base::exit::Exit;
-use crate::model::edit::{self, nvpairs::Search};
 
 /// What is done, in the words of messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,0 +1,17 @@
+//! Small types and functions that know nothing about clusters.
+//!
+//! This crate is a part of the program `lockstep`. Its interface may change in any release.
+
+pub mod account;
+pub mod bounded;
+pub mod clock;
+pub mod codec;
+pub mod exit;
+pub mod hex;
+pub mod lock;
+pub mod machine;
+pub mod moment;
+pub mod private;
+pub mod process;
+pub mod text;
+pub mod timers;

@@ -1,0 +1,119 @@
+//! Identifies processes. Ids are reused, so the start time is part of the identity.
+
+use std::fmt;
+use std::str::FromStr;
+use std::time::Duration;
+
+use bincode::{Decode, Encode};
+use rustix::param::clock_ticks_per_second;
+use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use rustix::time::{ClockId, clock_gettime};
+
+/// A process, or the group that it leads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Process {
+    /// The process id.
+    pub id: u32,
+    /// Start time by the kernel's count; 0 if unknown.
+    pub started: u64,
+}
+
+/// The processes that are killed together with an agent.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum KillScope {
+    /// The agent and all processes that it started, as far as they stayed in its group.
+    #[default]
+    Group,
+    /// The agent itself. What it started runs on.
+    Agent,
+}
+
+impl Process {
+    /// The process that now has this id.
+    pub fn of(id: u32) -> Self {
+        Self { id, started: start_time(id).unwrap_or(0) }
+    }
+
+    /// The current process.
+    pub fn own() -> Self {
+        Self::of(std::process::id())
+    }
+
+    /// The start time that a process would get now.
+    pub fn start_time_now() -> u64 {
+        let uptime = Duration::try_from(clock_gettime(ClockId::Boottime)).unwrap_or_default();
+        (uptime.as_secs_f64() * clock_ticks_per_second() as f64) as u64
+    }
+
+    /// The id of its parent, if it has one in this namespace.
+    pub fn parent(self) -> Option<u32> {
+        field(self.id, 1)?.parse().ok().filter(|id| *id != 0)
+    }
+
+    /// Whether it still exists, possibly as a zombie.
+    pub fn is_alive(self) -> bool {
+        self.started != 0 && start_time(self.id) == Some(self.started)
+    }
+
+    /// Whether it is still running, and not a zombie.
+    pub fn is_running(self) -> bool {
+        self.is_alive() && field(self.id, 0).is_some_and(|state| state != "Z")
+    }
+
+    /// Sends SIGKILL if it still exists. Returns whether it did.
+    pub fn kill(self) -> bool {
+        self.pid().is_some_and(|pid| self.is_alive() && kill_process(pid, Signal::KILL).is_ok())
+    }
+
+    /// Sends SIGKILL to its whole group if the leader still exists. Returns whether it did.
+    pub fn kill_group(self) -> bool {
+        self.pid()
+            .is_some_and(|pid| self.is_alive() && kill_process_group(pid, Signal::KILL).is_ok())
+    }
+
+    /// `kill -9` for the leader of a group, with as much of the group as `scope` says; returns whether the
+    /// leader was still there.
+    pub fn kill_agent(self, scope: KillScope) -> bool {
+        match scope {
+            KillScope::Group => self.kill_group(),
+            KillScope::Agent => self.kill(),
+        }
+    }
+
+    fn pid(self) -> Option<Pid> {
+        i32::try_from(self.id).ok().and_then(Pid::from_raw)
+    }
+}
+
+impl fmt::Display for Process {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.id, self.started)
+    }
+}
+
+impl FromStr for Process {
+    type Err = std::num::ParseIntError;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let (id, started) = text.split_once(' ').unwrap_or((text, ""));
+        Ok(Self { id: id.parse()?, started: started.parse()? })
+    }
+}
+
+/// Whether a local user has at least the rights of this process.
+pub fn is_trusted(uid: u32) -> bool {
+    uid == 0 || uid == rustix::process::geteuid().as_raw()
+}
+
+/// The start time of a process, by the kernel's count.
+fn start_time(id: u32) -> Option<u64> {
+    field(id, 19)?.parse().ok()
+}
+
+/// A field of `/proc/ID/stat`, counted from the state.
+fn field(id: u32, number: usize) -> Option<String> {
+    let stat = std::fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
+    // The name may contain spaces and parentheses, so fields are counted after it.
+    let (_, fields) = stat.rsplit_once(')')?;
+    fields.split_whitespace().nth(number).map(str::to_owned)
+}

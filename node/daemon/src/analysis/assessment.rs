@@ -1,0 +1,186 @@
+//! What a controller knows about its cluster now: the state of each node and service, and all problems.
+//!
+//! `status`, its check, the page and the metrics only render an [`Assessment`]. Pacemaker's tools read the CIB from
+//! which its [`Placement`] is made. The simulator compares it with what really runs.
+
+mod controllers;
+mod facts;
+mod headline;
+mod links;
+mod placement;
+mod proofs;
+mod remarks;
+#[cfg(test)]
+mod tests;
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use lockstep_engine::Severity;
+use lockstep_engine::parse::Document;
+use lockstep_engine::time::Timestamp;
+
+pub use crate::analysis::drill::reserve::Drilled;
+pub use controllers::of_controller;
+pub use facts::{LinkNumbers, Remark, Weight};
+pub use facts::{OwnFacts, Voters};
+pub(crate) use placement::Whereabouts;
+pub use placement::{Observation, Placement};
+
+use lockstep_base::moment::Moment;
+use lockstep_model::cluster::event::Event;
+use lockstep_model::controller::{Controller, Outlook};
+
+use crate::analysis::problems::{self, Overview, Past, Problem};
+use crate::api::types::{Headline, Reserve, Status, TroubleText};
+
+/// Everything that an assessment is made from, besides the placement.
+pub struct Knowledge {
+    pub cib: Document,
+    pub now: Timestamp,
+    pub past: Past,
+    /// The problems of the controller that answers.
+    pub own: Vec<Problem>,
+    /// Counts only without a quorum.
+    pub outlook: Outlook,
+    /// The missing controllers, and what is done about it; `None` while there is a leader.
+    pub no_quorum: Option<String>,
+    /// Why the replicated state may be out of date.
+    pub behind: Option<String>,
+    pub voters: Voters,
+    /// What each controller that answers knows about itself.
+    pub facts: Vec<OwnFacts>,
+    /// The result of the latest drills.
+    pub drilled: Option<Drilled>,
+}
+
+/// The state of a cluster, as one controller knows it.
+#[derive(Clone, Debug)]
+pub struct Assessment {
+    pub headline: Headline,
+    /// One for each cause, the worst first.
+    pub problems: Vec<Problem>,
+    /// Nodes whose state is not certain are marked as unknown, and services that stay down as down.
+    pub placement: Placement,
+    pub reserve: Option<Reserve>,
+}
+
+impl Knowledge {
+    /// A copy of what a controller's core knows, with the latest events.
+    pub fn of<'e>(
+        controller: &Controller,
+        events: impl Iterator<Item = &'e Event>,
+        now: Moment,
+    ) -> Self {
+        let cluster = controller.cluster();
+        let time = Timestamp { seconds: now.at, offset: now.utc_offset };
+        let past = Past::of(cluster, events, now.at);
+        let outlook = if cluster.voter_count().is_multiple_of(2) {
+            controller.outlook()
+        } else {
+            Outlook::NeedsOthers
+        };
+        Self { outlook, ..Self::of_cib(cluster.cib().clone(), time, past) }
+    }
+
+    pub fn of_cib(cib: Document, now: Timestamp, past: Past) -> Self {
+        Self {
+            cib,
+            now,
+            past,
+            own: Vec::new(),
+            outlook: Outlook::default(),
+            no_quorum: None,
+            behind: None,
+            voters: Voters::default(),
+            facts: Vec::new(),
+            drilled: None,
+        }
+    }
+
+    /// Keeps only what a user may know who sees this part of the CIB.
+    pub(crate) fn restrict(&mut self, view: Document) {
+        self.cib = view;
+        self.past.forget_reasons();
+        self.drilled = None;
+        self.facts.iter_mut().for_each(|facts| facts.repeated.clear());
+    }
+
+    /// Finds all problems, and what they mean for nodes and services.
+    pub fn assess(&self, mut placement: Placement) -> Assessment {
+        let Overview { problems, mut down, starting, unprobed } = self.overview();
+        down.retain(|name, _| !unprobed.contains(name));
+        let mut all = self.own.clone();
+        controllers::add(self, &mut all);
+        for (node, left_s) in self.facts.iter().flat_map(|facts| &facts.awaited) {
+            placement.mark_unknown(node);
+            all.push(controllers::awaited(node, *left_s, &starting, &placement));
+        }
+        for problem in problems {
+            // A worker's check and a controller can report the same disk.
+            let is_known = |known: &Problem| known.headline() == problem.headline();
+            if problem.resource.is_some() || !all.iter().any(is_known) {
+                all.push(problem);
+            }
+        }
+        if self.no_quorum.is_none() {
+            controllers::add_silent(&mut all, &self.voters);
+            all.extend(links::unconnected(&self.facts));
+        }
+        let reserve = self.reserve(&mut all);
+        all.extend(links::problems(&self.facts));
+        all.extend(remarks::problems(&self.facts));
+        placement.mark_down(&down);
+        sort(&mut all, &placement);
+        let headline = headline::of(&all, &starting, &placement);
+        Assessment { headline, problems: all, placement, reserve }
+    }
+
+    /// The engine's view. Without a quorum, only the notices about settings still hold: the state has moved on.
+    fn overview(&self) -> Overview {
+        let mut overview = problems::overview(&self.cib, self.now, &self.past);
+        if self.no_quorum.is_none() {
+            return overview;
+        }
+        overview.problems.retain(|one| one.severity == Severity::Notice && one.nodes.is_empty());
+        Overview { problems: overview.problems, ..Overview::default() }
+    }
+
+    /// The reserve, if it still holds. Adds its problems.
+    fn reserve(&self, problems: &mut Vec<Problem>) -> Option<Reserve> {
+        let drilled = self.drilled.as_ref().filter(|_| self.no_quorum.is_none())?;
+        // Drills begin with a cluster that works. Their good news does not hold for one that does not.
+        let is_failing = problems.iter().any(|problem| problem.severity == Severity::Error)
+            || self.facts.iter().any(OwnFacts::is_short_of_space);
+        let is_survived = drilled.reserve.machines.iter().all(|machine| machine.survived);
+        problems.extend(drilled.problems.iter().cloned());
+        (!(is_failing && is_survived)).then(|| drilled.reserve.clone())
+    }
+}
+
+/// Puts the worst problem first. Among errors, a fence device that is down matters least.
+fn sort(problems: &mut [Problem], placement: &Placement) {
+    let devices: BTreeSet<&str> = placement.devices().collect();
+    let is_of_device =
+        |problem: &Problem| problem.resource.as_deref().is_some_and(|id| devices.contains(id));
+    problems.sort_by_key(|problem| (Reverse(problem.severity), is_of_device(problem)));
+}
+
+impl Assessment {
+    /// The state of the cluster in a CIB, with proved remedies.
+    #[must_use]
+    pub fn of_cib(cib: &Document, now: Timestamp) -> Self {
+        let known = Knowledge::of_cib(cib.clone(), now, Past::default());
+        let mut assessment = known.assess(Observation::of_cib(cib.clone(), now).placement());
+        known.prove_remedies(&mut assessment);
+        assessment
+    }
+
+    /// Writes it into the API's answer.
+    pub fn write_into(self, status: &mut Status) {
+        self.placement.write_into(status);
+        status.headline = Some(self.headline);
+        status.reserve = self.reserve;
+        status.amiss = Some(self.problems.into_iter().map(TroubleText::from).collect());
+    }
+}

@@ -1,0 +1,207 @@
+//! Problems of the controllers: a lost quorum, silence, full disks, certificates.
+
+use lockstep_base::text::listed;
+use lockstep_engine::Severity;
+use lockstep_engine::explain::quoted;
+use lockstep_model::controller::Outlook;
+
+use super::{Knowledge, Placement, Voters};
+use crate::analysis::problems::{self, Problem};
+use crate::api::types::{ResourceStatus, Status};
+
+/// A certificate is renewed when a third of its lifetime is left. With as little as this left,
+/// renewal must have failed for a long time.
+const CERTIFICATE_SHORT_S: i64 = 14 * 24 * 60 * 60;
+
+/// Adds the problems that the controllers know of besides the log.
+pub(super) fn add(known: &Knowledge, all: &mut Vec<Problem>) {
+    match (&known.no_quorum, &known.behind) {
+        (Some(why), _) => all.push(no_quorum(known, why)),
+        // A controller without a vote holds no elections, so it keeps its last leader in mind.
+        (None, Some(_)) if lost_majority_at(&known.voters).is_some() => {
+            let missing = listed(&Vec::from_iter(known.voters.silent.keys().cloned()));
+            all.push(no_quorum(
+                known,
+                &format!("no majority of the voters answers (missing: {missing})"),
+            ));
+        }
+        (None, Some(why)) => all.push(behind(why)),
+        (None, None) => {}
+    }
+    for facts in &known.facts {
+        let space = match &facts.free_space {
+            _ if facts.disk_full => Some(disk_full(&facts.node)),
+            Some((folder, bytes)) if facts.is_short_of_space() => {
+                Some(problems::little_space(&facts.node, folder, *bytes))
+            }
+            _ => None,
+        };
+        let expiry = facts.certificate_left.and_then(|left| certificate(&facts.node, left));
+        let refused = facts.refused.iter().map(|(node, why)| no_connection(node, why));
+        for problem in space.into_iter().chain(expiry).chain(refused) {
+            if !all.contains(&problem) {
+                all.push(problem);
+            }
+        }
+        all.extend(facts.repeated.iter().map(problems::repeated));
+    }
+}
+
+fn no_quorum(Knowledge { voters, outlook, facts, .. }: &Knowledge, why: &str) -> Problem {
+    let problem = Problem::new(Severity::Error, "NO QUORUM").because(why);
+    let problem = voters.errors.iter().fold(problem, |problem, (node, error)| {
+        problem.continued(&format!("; {}", unreachable(node, error)))
+    });
+    let (since, nodes) = (lost_majority_at(voters), voters.silent.keys().cloned().collect());
+    let is_disk_full = facts.iter().any(|facts| facts.disk_full);
+    with_way_to_quorum(Problem { since, nodes, ..problem }, *outlook, is_disk_full)
+}
+
+fn behind(why: &str) -> Problem {
+    Problem::new(Severity::Warning, "This status may be out of date")
+        .because(why)
+        .advised("ask again in a moment, or on another node")
+}
+
+/// When the controller fell silent whose vote the majority needed; `None` if a majority still seems to answer.
+fn lost_majority_at(voters: &Voters) -> Option<i64> {
+    let mut times: Vec<i64> = voters.silent.values().copied().collect();
+    times.sort_unstable();
+    times.get(voters.count.saturating_sub(voters.count / 2 + 1)).copied()
+}
+
+/// Adds the remedy to the problem of a lost quorum. Controllers whose disks are full confirm nothing, so they count as
+/// missing.
+fn with_way_to_quorum(problem: Problem, outlook: Outlook, is_disk_full: bool) -> Problem {
+    match (outlook, problem.nodes.first().cloned()) {
+        _ if is_disk_full => problem.advised("free some space: the cluster then continues by itself"),
+        (Outlook::TakesOver, _) => {
+            problem.advised("wait: the cluster continues by itself once the missing machines are fenced")
+        }
+        (Outlook::NeedsConfirmation, Some(node)) => problem
+            .helped_by(format!("lockstep node confirm-down {}", quoted(&node)))
+            .advised(format!("start Lockstep on {node}, or repair its fencing; or, if {node} is certainly off:")),
+        _ => problem.helped_by("systemctl start lockstep").advised(
+            "if the missing machines are lost for good, `lockstep cluster take-over --force` continues without them. \
+             What they decided last is lost, and if one still runs, services run twice. Otherwise, on the missing machines:",
+        ),
+    }
+}
+
+/// `n2 at 10.0.0.2:4748: No route to host (is that TCP port open?)`.
+fn unreachable(node: &str, (address, error): &(String, String)) -> String {
+    format!("{node} at {address}: {error} (if Lockstep runs there, open that TCP port)")
+}
+
+/// The problem of a node that the leader waits for.
+pub(super) fn awaited(
+    node: &str,
+    left_s: u64,
+    starting: &[String],
+    placement: &Placement,
+) -> Problem {
+    let is_only_there = |one: &&ResourceStatus| {
+        let has_promoted = one.active.iter().any(|active| active.role == "promoted");
+        let mut serving =
+            one.active.iter().filter(|active| !has_promoted || active.role == "promoted");
+        !one.active.is_empty() && serving.all(|active| active.node == node)
+    };
+    let there = placement.resources.iter().filter(is_only_there).map(|one| one.id.clone());
+    let affects: Vec<String> = there.chain(starting.iter().cloned()).collect();
+    let severity = if affects.is_empty() { Severity::Warning } else { Severity::Error };
+    let problem = Problem::new(severity, format!("The cluster waits for {node}"))
+        .because(&format!("its executor does not answer, and nothing is started until it does, or counts as lost in {left_s} s"))
+        .at(node)
+        .advised("wait: the cluster then continues by itself");
+    Problem { affects, ..problem }
+}
+
+fn no_connection(node: &str, why: &str) -> Problem {
+    let text = format!("no connection with the controller of {node}: {why}");
+    Problem::new(Severity::Error, text).at(node).helped_by("lockstep cluster members")
+}
+
+pub(super) fn certificate(node: &str, left_s: i64) -> Option<Problem> {
+    let text = match left_s {
+        ..=0 => format!("The certificate of {node} has expired"),
+        1..CERTIFICATE_SHORT_S => format!(
+            "The certificate of {node} expires in {} days, and could not be renewed",
+            left_s / 86_400
+        ),
+        _ => return None,
+    };
+    let problem = Problem::new(Severity::Error, text).at(node).helped_by("lockstep cluster renew");
+    Some(problem.advised(format!("on {node}, this renews it, or says what prevents it:")))
+}
+
+fn disk_full(node: &str) -> Problem {
+    Problem::new(Severity::Error, format!("The disk of {node} is full"))
+        .because("its controller confirms nothing until there is space")
+        .at(node)
+        .helped_by("df -h")
+        .advised(format!("free some space on {node}. This shows its file systems:"))
+}
+
+/// Problems of a controller itself and of its connections to the others.
+pub fn of_controller(status: &Status) -> Vec<Problem> {
+    let mut found = Vec::new();
+    let node = &status.controller.node;
+    if status.controller.disk_full {
+        found.push(disk_full(node));
+    }
+    for (controller, why) in &status.diverged {
+        let text = format!("controller {controller} has diverged and cannot lead");
+        found.push(
+            Problem::new(Severity::Error, text)
+                .because(why)
+                .advised("restart it: it then copies the state of the others"),
+        );
+    }
+    if !status.configured {
+        found.push(
+            Problem::new(Severity::Notice, "The cluster is new").because("it has no services yet").advised(
+                "add machines with `lockstep cluster token`, and services with `lockstep resource create`",
+            ),
+        );
+    }
+    let warnings = status.warnings.iter();
+    found.extend(warnings.map(|text| Problem::new(Severity::Warning, text.clone())));
+    found
+}
+
+/// Adds controllers that do not answer, and what that means. A node that is gone has a problem already, which then
+/// includes it.
+pub(super) fn add_silent(problems: &mut Vec<Problem>, voters: &Voters) {
+    let answering = voters.count.saturating_sub(voters.silent.len());
+    let Some(spare) = answering.checked_sub(voters.count / 2 + 1) else {
+        // There is no quorum, which is a problem of its own.
+        return;
+    };
+    let mut consequence = format!("{answering} of {} controllers answer", voters.count);
+    if spare == 0 {
+        consequence += ", and one more failure stops the cluster";
+    }
+    for (node, since) in &voters.silent {
+        let same =
+            |problem: &&mut Problem| problem.resource.is_none() && problem.nodes.iter().eq([node]);
+        match problems.iter_mut().find(same) {
+            Some(problem) => {
+                problem.text += &format!("; {consequence}");
+                if spare == 0 {
+                    problem.severity = problem.severity.max(Severity::Warning);
+                }
+            }
+            None => {
+                let text = format!("The controller of {node} does not answer");
+                let error = voters.errors.get(node).map(|error| unreachable(node, error));
+                let problem = Problem::new(Severity::Warning, text)
+                    .because(&consequence)
+                    .continued(&error.map_or_else(String::new, |error| format!("; {error}")))
+                    .at(node)
+                    .helped_by("systemctl restart lockstep")
+                    .advised(format!("on {node}:"));
+                problems.push(Problem { since: Some(*since), ..problem });
+            }
+        }
+    }
+}

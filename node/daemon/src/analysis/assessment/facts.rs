@@ -1,0 +1,146 @@
+//! What controllers know besides the log.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use lockstep_base::moment::Moment;
+use lockstep_base::text::counted;
+use lockstep_model::checks::LITTLE_SPACE;
+use lockstep_model::cluster::rollout::Rollout;
+use lockstep_model::controller::{Controller, Repeated};
+use serde::{Deserialize, Serialize};
+
+use crate::api::types::ControllerLinks;
+
+/// What a controller knows about itself, and what it does as the leader. Controllers send it to each other as JSON.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct OwnFacts {
+    pub node: String,
+    pub disk_full: bool,
+    /// The data folder, with the bytes that are free there.
+    pub free_space: Option<(String, u64)>,
+    /// The nodes that it waits for as the leader, each with the seconds until it counts as lost.
+    pub awaited: BTreeMap<String, u64>,
+    /// The online nodes whose executors have not reached it for some time.
+    pub unconnected: Vec<String>,
+    /// The lifetime that is left to this node's certificate, in seconds.
+    pub certificate_left: Option<i64>,
+    /// Controllers that refuse connections, with their reasons.
+    pub refused: Vec<(String, String)>,
+    /// Actions that are due and have to wait, by their orders, with the reasons.
+    pub held: BTreeMap<String, String>,
+    /// Actions that are repeated with pauses.
+    pub repeated: Vec<Repeated>,
+    /// The state of its links to the other controllers.
+    pub links: Vec<ControllerLinks>,
+    pub link_numbers: LinkNumbers,
+    /// Differences between the files of its machine and what it does.
+    pub remarks: Vec<Remark>,
+}
+
+impl OwnFacts {
+    /// The facts that the core of the controller on this node has.
+    pub fn of(controller: &Controller, node: &str, now: Moment) -> Self {
+        let waiting = controller.waiting(now).into_iter();
+        Self {
+            node: node.to_owned(),
+            awaited: controller.awaited_nodes(now),
+            unconnected: controller.unconnected_nodes(now),
+            held: waiting.map(|(order, why)| (order.to_string(), why.to_string())).collect(),
+            repeated: controller.repeated(),
+            remarks: Vec::from_iter(
+                Remark::of_rollout(controller.cluster().rollout())
+                    .filter(|_| controller.is_in_charge()),
+            ),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn is_short_of_space(&self) -> bool {
+        self.free_space.as_ref().is_some_and(|(_, bytes)| *bytes < LITTLE_SPACE)
+    }
+}
+
+/// The controllers that decide together.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Voters {
+    /// Their number.
+    pub count: usize,
+    /// The nodes of those that do not answer, and since when, in seconds since the epoch.
+    pub silent: BTreeMap<String, i64>,
+    /// For those of them that cannot be connected to: the address, and the error.
+    pub errors: BTreeMap<String, (String, String)>,
+}
+
+/// The numbers that `corosync.conf` gives the links of a controller. Without that file, links are counted from 0.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LinkNumbers(pub(crate) Vec<u8>);
+
+impl LinkNumbers {
+    /// The number of the link at this place in a controller's list.
+    pub fn at(&self, place: usize) -> usize {
+        self.0.get(place).map_or(place, |number| usize::from(*number))
+    }
+}
+
+/// A difference between the files of a machine and what Lockstep does.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Remark {
+    pub(crate) weight: Weight,
+    /// The difference, in a few words.
+    pub(crate) headline: String,
+    pub(crate) reason: String,
+    /// The remedy, or the introduction of `command`.
+    pub(crate) advice: String,
+    pub(crate) command: Option<String>,
+}
+
+/// The severity of a remark in `lockstep status`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Weight {
+    Notice,
+    Warning,
+    Error,
+}
+
+impl Remark {
+    pub(crate) fn warning(
+        headline: impl Into<String>,
+        reason: impl Into<String>,
+        advice: impl Into<String>,
+    ) -> Self {
+        let (headline, reason, advice) = (headline.into(), reason.into(), advice.into());
+        Self { weight: Weight::Warning, headline, reason, advice, command: None }
+    }
+
+    fn of_rollout(rollout: &Rollout) -> Option<Self> {
+        let node = rollout.turn.iter().map(|turn| &turn.node).chain(&rollout.waiting).next()?;
+        let remark = match &rollout.stopped {
+            Some(why) => Self::warning(
+                format!("The rolling restart has stopped at {node}"),
+                why,
+                "fix the cause and repeat its command, or:",
+            ),
+            None => {
+                let progress = format!("{} done", counted(rollout.done.len(), "machine"));
+                Self {
+                    weight: Weight::Notice,
+                    ..Self::warning("A rolling restart is under way", progress, "to give it up:")
+                }
+            }
+        };
+        Some(remark.with_command("lockstep cluster restart --cancel"))
+    }
+
+    pub(crate) fn with_command(self, command: impl Into<String>) -> Self {
+        Self { command: Some(command.into()), ..self }
+    }
+}
+
+impl fmt::Display for Remark {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}; {}", self.headline, self.reason, self.advice)?;
+        self.command.as_ref().map_or(Ok(()), |command| write!(f, " {command}"))
+    }
+}

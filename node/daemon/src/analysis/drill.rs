@@ -1,0 +1,234 @@
+//! Drills: plays failures through before they happen, and predicts their outcome.
+//!
+//! A [`Baseline`] is a cluster with nothing left to do. [`Baseline::play`] copies it, lets the faults of a [`Scenario`]
+//! strike, and carries out the engine's plans in virtual time, until no further plan is due. The engine, the replicated
+//! state and the choice of fence devices are the real ones. Only the agents are modelled: they succeed unless a
+//! check has found a defect, and take as long as they did last time.
+//!
+//! Nothing here does I/O or reads a clock.
+
+mod durations;
+pub mod impact;
+mod play;
+mod preview;
+mod quorum;
+pub mod reserve;
+pub mod saved;
+mod scenario;
+mod services;
+mod timeline;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use lockstep_engine::config::{NodeKind, ResolveError};
+use lockstep_engine::parse::Document;
+use lockstep_engine::places;
+use lockstep_engine::time::Timestamp;
+
+pub use preview::preview;
+pub use preview::preview_restart;
+pub use scenario::Scenario;
+pub use scenario::{AgentFailure, Fault, TimedFault};
+
+use lockstep_model::checks;
+use lockstep_model::cluster::policy::guarded;
+use lockstep_model::cluster::sandbox::Sandbox;
+use lockstep_model::cluster::status;
+use lockstep_model::controller::forecast::obstacle_to_fencing;
+use lockstep_model::policy::Engine;
+
+use crate::api::types::{Drill, DrillConditions};
+use play::Play;
+use services::Services;
+
+/// Why a drill cannot be played.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum DrillError {
+    /// The engine refuses the configuration.
+    #[error(transparent)]
+    Config(#[from] ResolveError),
+    /// The failure names something that cannot fail.
+    #[error(
+        "'{0}' is not an online machine, an attribute of machines (rack=7), a running service or a saved incident"
+    )]
+    Unknown(String),
+    /// The engine has a bug.
+    #[error("the engine failed on this CIB: please report it")]
+    Engine,
+}
+
+/// The state of a cluster from which drills start.
+pub struct Baseline {
+    sandbox: Sandbox,
+    /// The engine's view of the sandbox.
+    observed: lockstep_engine::Cluster,
+    services: Services,
+    /// What checks have found, by node and service.
+    defects: BTreeMap<(String, String), checks::Verdict>,
+    /// The voters that have shut down while the cluster settled.
+    departed: BTreeSet<String>,
+    conditions: DrillConditions,
+    now: Timestamp,
+}
+
+impl Baseline {
+    /// The cluster of a CIB, once it has done what is left to do. Without a status section, all nodes are started first.
+    ///
+    /// # Errors
+    /// If the engine cannot plan for the CIB.
+    pub fn new(
+        mut cib: Document,
+        now: Timestamp,
+        conditions: DrillConditions,
+    ) -> Result<Self, DrillError> {
+        let is_cold = places::node_states(&cib).next().is_none();
+        if is_cold {
+            start_nodes(&mut cib, now);
+        }
+        let mut given = Self::unsettled(cib, now, conditions)?;
+        if is_cold {
+            given.services.expect_promotions();
+        }
+        catching(|| {
+            let mut sandbox = Play::new(&given).into_settled()?;
+            // Settling takes no time.
+            sandbox.set_clock(now.seconds);
+            let observed = lockstep_engine::Cluster::read(sandbox.cluster().cib(), now)?;
+            let departed = quorum::departed(&given.conditions.voters, [&given.sandbox, &sandbox]);
+            Ok(Self {
+                services: Services::of(&observed.state),
+                sandbox,
+                observed,
+                departed,
+                ..given
+            })
+        })
+    }
+
+    /// The cluster exactly as the CIB has it. What is left to do becomes part of each drill.
+    pub(crate) fn unsettled(
+        cib: Document,
+        now: Timestamp,
+        mut conditions: DrillConditions,
+    ) -> Result<Self, DrillError> {
+        catching(|| {
+            let observed = lockstep_engine::Cluster::read(&cib, now)?;
+            let state = &observed.state;
+            let nodes =
+                state.nodes.enumerate().map(|(id, node)| (node, state.node_states[id].online));
+            let nodes: Vec<_> = nodes.collect();
+            if conditions.voters.is_empty() {
+                for (node, online) in
+                    nodes.iter().filter(|(node, _)| node.kind == NodeKind::Cluster)
+                {
+                    conditions.voters.insert(node.name.clone());
+                    conditions.silent.extend((!online).then(|| node.name.clone()));
+                }
+            }
+            // The controller of a node that has just left may still answer.
+            let have_left =
+                conditions.voters.iter().filter(|voter| status::has_left_in_order(&cib, voter));
+            conditions.silent.extend(have_left.cloned());
+            conditions.learn_from_status(&cib);
+            // The executor of a remote node runs before its connection is started.
+            let nodes = nodes.iter().map(|(node, online)| {
+                (node.name.as_str(), *online || node.kind != NodeKind::Cluster)
+            });
+            let defects = checks::of_services(&cib);
+            let mut sandbox = Sandbox::new(cib, nodes, conditions.voters.len(), Arc::new(Engine));
+            sandbox.set_clock(now.seconds);
+            let (services, departed) = (Services::of(state), BTreeSet::new());
+            Ok(Self { services, defects, departed, sandbox, observed, conditions, now })
+        })
+    }
+
+    /// Plays a failure to its end.
+    ///
+    /// # Errors
+    /// If the engine cannot plan for a state on the way.
+    pub fn play(&self, scenario: &Scenario) -> Result<Drill, DrillError> {
+        catching(|| Play::new(self).run(scenario))
+    }
+
+    /// The online cluster nodes that could not be fenced, each with the reason. Without any device nothing runs, which
+    /// is a problem of its own.
+    pub(crate) fn unfenceable(&self) -> BTreeMap<String, String> {
+        let (options, state) = (&self.observed.config.options, &self.observed.state);
+        let members: Vec<&str> = status::members(self.cib()).collect();
+        if !options.fencing_enabled || !state.have_fencing || members.len() < 2 {
+            return BTreeMap::new();
+        }
+        let obstacle = |node: &str| {
+            Some((node.to_owned(), obstacle_to_fencing(self.sandbox.cluster(), node)?))
+        };
+        members.into_iter().filter_map(obstacle).collect()
+    }
+
+    fn cib(&self) -> &Document {
+        self.sandbox.cluster().cib()
+    }
+
+    /// The machines that can be lost, witnesses last. A guest is not a machine: it fails as a service.
+    fn machines(&self) -> Vec<&str> {
+        let state = &self.observed.state;
+        let is_up =
+            |id: &&_| state.node_states[**id].online && state.nodes[**id].kind != NodeKind::Guest;
+        let mut machines: Vec<&str> = state
+            .nodes_by_name
+            .iter()
+            .filter(is_up)
+            .map(|id| state.nodes[*id].name.as_str())
+            .collect();
+        let nodes: BTreeSet<&str> = state.nodes.iter().map(|node| node.name.as_str()).collect();
+        let answering = self.conditions.voters.difference(&self.conditions.silent);
+        machines.extend(answering.map(String::as_str).filter(|voter| !nodes.contains(voter)));
+        machines
+    }
+}
+
+/// The CIB that a cluster would have after its configuration was replaced by that of `new`.
+pub fn with_configuration(cib: &Document, new: &Document) -> Document {
+    let members = status::node_names(cib);
+    let nodes =
+        members.iter().map(|name| (name.as_str(), status::member_since(cib, name).is_some()));
+    let mut sandbox = Sandbox::new(cib.clone(), nodes, 0, Arc::new(Engine));
+    sandbox.configure(new);
+    sandbox.cluster().cib().clone()
+}
+
+fn start_nodes(cib: &mut Document, now: Timestamp) {
+    cib.set_attr(cib.root(), "have-quorum", "1");
+    for name in status::node_names(cib) {
+        let id = status::node_id(cib, &name).unwrap_or_default();
+        status::node_joined(cib, &id, &name, now.seconds, true);
+    }
+}
+
+/// Turns a panic into an error: a state that never happened must not stop a controller.
+fn catching<T>(work: impl FnOnce() -> Result<T, DrillError>) -> Result<T, DrillError> {
+    guarded(work).unwrap_or(Err(DrillError::Engine))
+}
+
+/// Names in a sentence: `n1, n2 and n3`. A long list ends with the number of the others.
+pub fn listed<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> String {
+    const MOST: usize = 6;
+    let mut names: Vec<String> = names.into_iter().map(|name| name.as_ref().to_owned()).collect();
+    if names.len() > MOST {
+        let others = names.split_off(MOST - 1);
+        names.push(format!("{} more", others.len()));
+    }
+    lockstep_base::text::listed(&names)
+}
+
+/// A duration for people, not more precise than a prediction is.
+pub fn duration_text(ms: u64) -> String {
+    match ms {
+        ..9_950 => {
+            let tenths = ((ms + 50) / 100).max(1);
+            format!("{}.{} s", tenths / 10, tenths % 10).replace(".0", "")
+        }
+        9_950..600_000 => format!("{} s", (ms + 500) / 1000),
+        _ => format!("{} min", ms / 60_000),
+    }
+}

@@ -1,0 +1,284 @@
+//! Plays one scenario: lets its faults strike, and plans until the cluster has settled.
+
+mod execute;
+mod scores;
+mod verdict;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_engine::config::{Evaluation, OperationContext, operation, operation_meta};
+use lockstep_engine::parse::Document;
+use lockstep_engine::time::Timestamp;
+use lockstep_engine::{Input, plan};
+use lockstep_model::cluster::base_name;
+use lockstep_model::cluster::sandbox::Sandbox;
+use lockstep_model::cluster::view::Role;
+
+use super::durations::is_watched;
+use super::services::Services;
+use super::timeline::Timeline;
+use super::{
+    AgentFailure, Baseline, DrillError, Fault, Scenario, TimedFault, duration_text, quorum,
+};
+use crate::api::types::{Drill, DrillStep, OutagePhase, parts_of};
+
+/// Upper bound on the plans after one fault. Some configurations repeat a failed start for ever.
+const MAX_PLANS: usize = 50;
+
+/// A drill under way.
+pub(super) struct Play<'b> {
+    baseline: &'b Baseline,
+    sandbox: Sandbox,
+    services: Services,
+    timeline: Timeline,
+    steps: Vec<DrillStep>,
+    /// Machines that are dead or fenced. They stay so unless the scenario brings them back.
+    gone: BTreeSet<String>,
+    /// Failures that wait for their actions.
+    armed: Vec<Fault>,
+    /// Why the controllers cannot decide any more.
+    no_quorum: Option<String>,
+    /// Why the latest plan cannot be completed.
+    obstacle: Option<String>,
+    /// Services whose failure the cluster does not notice, each with its node.
+    unnoticed: BTreeMap<String, String>,
+    agents_score: bool,
+    assumptions: BTreeSet<String>,
+}
+
+/// The services of a cluster that has settled.
+pub(super) struct Aftermath {
+    pub(super) services: Services,
+    /// The nodes on which each service was stopped on the way.
+    pub(super) stopped: BTreeMap<String, BTreeSet<String>>,
+    pub(super) assumptions: BTreeSet<String>,
+}
+
+impl<'b> Play<'b> {
+    pub(super) fn new(baseline: &'b Baseline) -> Self {
+        Self {
+            baseline,
+            sandbox: baseline.sandbox.fork(),
+            services: baseline.services.clone(),
+            timeline: Timeline::default(),
+            steps: Vec::new(),
+            gone: baseline.conditions.silent.clone(),
+            armed: Vec::new(),
+            no_quorum: None,
+            obstacle: None,
+            unnoticed: BTreeMap::new(),
+            agents_score: false,
+            assumptions: BTreeSet::new(),
+        }
+    }
+
+    /// Lets agents set a promotion score at each start, and delete it at each stop, as nearly all do.
+    pub(super) fn with_scoring_agents(self) -> Self {
+        Self { agents_score: true, ..self }
+    }
+
+    /// The cluster once it has settled without any fault.
+    pub(super) fn into_settled(mut self) -> Result<Sandbox, DrillError> {
+        self.settle()?;
+        Ok(self.sandbox)
+    }
+
+    /// Lets the cluster settle, and then gives it another configuration.
+    pub(super) fn then_configure(mut self, cib: &Document) -> Result<Self, DrillError> {
+        self.settle()?;
+        self.sandbox.configure(cib);
+        Ok(self)
+    }
+
+    /// Lets the cluster settle, after the loss of a machine if one is given.
+    pub(super) fn into_aftermath(mut self, lost: Option<&str>) -> Result<Aftermath, DrillError> {
+        if let Some(node) = lost {
+            self.strike(&Fault::MachineDies { node: node.to_owned() });
+            self.check_quorum();
+        }
+        self.settle()?;
+        self.count_departures();
+        let mut stopped: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        for DrillStep { key, node, .. } in self.steps {
+            if let Some((resource, "stop", _)) = parts_of(&key)
+                && let Some(service) = self.services.find(resource)
+            {
+                stopped.entry(service.name.clone()).or_default().insert(node);
+            }
+        }
+        Ok(Aftermath { services: self.services, stopped, assumptions: self.assumptions })
+    }
+
+    /// Faults with the same time strike together. Later ones wait until the cluster has settled.
+    pub(super) fn run(mut self, scenario: &Scenario) -> Result<Drill, DrillError> {
+        let faults = scenario.faults.iter().map(|timed| &timed.fault);
+        self.armed =
+            faults.filter(|fault| matches!(fault, Fault::ActionFails { .. })).cloned().collect();
+        for together in scenario.faults.chunk_by(|one, other| one.at == other.at) {
+            self.timeline.skip_to(u64::from(together[0].at) * 1000);
+            self.sandbox.set_clock(self.now().seconds);
+            let ms = together
+                .iter()
+                .map(|TimedFault { fault, .. }| self.strike(fault))
+                .fold(0, u64::max);
+            let notice =
+                self.timeline.begin(OutagePhase { task: "notice".to_owned(), ms, guessed: false });
+            self.timeline.end(notice);
+            self.check_quorum();
+            self.settle()?;
+        }
+        Ok(self.verdict(scenario))
+    }
+
+    fn now(&self) -> Timestamp {
+        let Timestamp { seconds, offset } = self.baseline.now;
+        Timestamp {
+            seconds: seconds.saturating_add_unsigned(self.timeline.now_ms() / 1000),
+            offset,
+        }
+    }
+
+    /// Lets a fault strike. Returns the time until the cluster notices it, in milliseconds.
+    fn strike(&mut self, fault: &Fault) -> u64 {
+        match fault {
+            Fault::MachineDies { node } => {
+                self.switch_off(node);
+                self.sandbox.lose(node);
+                return self
+                    .baseline
+                    .conditions
+                    .power_loss_noticed_ms(self.sandbox.cluster(), node);
+            }
+            Fault::MonitorFails { resource, node, failure } => {
+                return self.fail_monitor(resource, node, *failure).unwrap_or(0);
+            }
+            Fault::MachineReturns { node } => {
+                self.gone.remove(node);
+                // An incident may name a node that has been removed since.
+                if self.sandbox.cluster().nodes().contains_key(node)
+                    && !self.sandbox.is_online(node)
+                {
+                    self.sandbox.boot(node);
+                }
+            }
+            Fault::AttributeChanges { node, name, value } => {
+                self.sandbox.set_attribute(node, name, value.as_deref());
+            }
+            Fault::ActionFails { .. } => {}
+        }
+        0
+    }
+
+    fn switch_off(&mut self, node: &str) {
+        self.gone.insert(node.to_owned());
+        self.services.end_all_on(node, self.timeline.now_ms());
+    }
+
+    /// Lets a running resource fail. Returns the mean time until its monitor reports that, if it does.
+    fn fail_monitor(&mut self, resource: &str, node: &str, failure: AgentFailure) -> Option<u64> {
+        let service = self.services.find(resource)?;
+        let name = service.name.clone();
+        let there = service.instances.keys().find(|(on, id)| on == node && id == resource);
+        let instance = there.or_else(|| service.main_instance())?.clone();
+        let (node, resource) = &instance;
+        let Some(interval_ms) = self.sandbox.monitor_interval_ms(node, resource) else {
+            self.services.lower(&instance, Role::Stopped, self.timeline.now_ms());
+            self.unnoticed.insert(name, node.clone());
+            return None;
+        };
+        let timeout_ms = self.monitor_timeout_ms(resource, interval_ms);
+        let failure = self.with_timeout(failure, timeout_ms, "monitor", resource)?;
+        self.services.lower(&instance, Role::Stopped, self.timeline.now_ms());
+        self.sandbox.observe(node, resource, interval_ms, failure.outcome());
+        let is_crash = !failure.timed_out && is_watched(self.baseline.cib(), resource);
+        Some(if is_crash { 0 } else { interval_ms / 2 } + u64::from(failure.after_ms))
+    }
+
+    fn monitor_timeout_ms(&self, resource: &str, interval_ms: u64) -> Option<u64> {
+        let Baseline { observed, now, .. } = self.baseline;
+        let resource =
+            observed.state.resources.iter().find(|one| one.config_id == base_name(resource))?;
+        let interval_ms = interval_ms.try_into().ok()?;
+        let meta = operation_meta(
+            &mut Evaluation::new(self.baseline.cib(), *now),
+            &observed.config,
+            resource,
+            "monitor",
+            interval_ms,
+            operation::find(resource, "monitor", interval_ms, false),
+            OperationContext { managed: true, node: None },
+        );
+        meta.timeout_ms.try_into().ok()
+    }
+
+    /// What becomes of a recorded failure under the present timeout; `None` if the agent now has more time.
+    fn with_timeout(
+        &mut self,
+        failure: AgentFailure,
+        timeout_ms: Option<u64>,
+        task: &str,
+        resource: &str,
+    ) -> Option<AgentFailure> {
+        let after_ms = u64::from(failure.after_ms);
+        match timeout_ms {
+            Some(timeout_ms) if timeout_ms < after_ms => Some(AgentFailure::timeout(timeout_ms)),
+            // The measured time of an agent that is killed is close to its timeout, but not equal.
+            Some(timeout_ms) if failure.timed_out && timeout_ms > after_ms + after_ms / 20 => {
+                let limit = duration_text(timeout_ms);
+                self.assumptions
+                    .insert(format!("the {task} of {resource} succeeds within {limit}"));
+                None
+            }
+            _ => Some(failure),
+        }
+    }
+
+    fn check_quorum(&mut self) {
+        let Baseline { conditions, observed, .. } = self.baseline;
+        if self.no_quorum.is_none() {
+            self.no_quorum =
+                quorum::why_lost(self.sandbox.cluster(), &conditions.voters, &self.gone);
+        }
+        if self.no_quorum.is_some() {
+            let policy = observed.config.options.no_quorum_policy;
+            quorum::apply_policy(
+                policy,
+                &conditions.voters,
+                &mut self.services,
+                self.timeline.now_ms(),
+            );
+        }
+    }
+
+    /// Takes away the votes of the nodes that have shut down.
+    fn count_departures(&mut self) {
+        let voters = &self.baseline.conditions.voters;
+        let departed = quorum::departed(voters, [&self.baseline.sandbox, &self.sandbox]);
+        if !departed.is_subset(&self.gone) {
+            self.gone.extend(departed);
+            self.check_quorum();
+        }
+    }
+
+    /// Makes plans and carries them out, as long as one is due.
+    fn settle(&mut self) -> Result<(), DrillError> {
+        for _ in 0..MAX_PLANS {
+            if self.no_quorum.is_some() {
+                return Ok(());
+            }
+            if self.sandbox.cluster().wanted().is_none() && self.obstacle.is_none() {
+                self.assume_promotion_scores();
+            }
+            if self.sandbox.cluster().wanted().is_none() {
+                return Ok(());
+            }
+            let now = self.now();
+            let graph = plan(&Input { cib: self.sandbox.cluster().cib(), now })?.graph;
+            self.obstacle = None;
+            self.sandbox.begin(graph, now);
+            self.execute();
+        }
+        self.obstacle = Some(format!("the cluster has not settled after {MAX_PLANS} plans"));
+        Ok(())
+    }
+}

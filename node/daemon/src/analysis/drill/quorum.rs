@@ -1,0 +1,77 @@
+//! Predicts whether the remaining controllers can decide, and what their nodes do otherwise.
+
+use std::collections::BTreeSet;
+
+use lockstep_engine::config::NoQuorumPolicy;
+use lockstep_model::cluster::sandbox::Sandbox;
+use lockstep_model::cluster::view::Role;
+use lockstep_model::cluster::{Cluster, status};
+use lockstep_model::controller::forecast::can_switch_off;
+
+use super::listed;
+use super::services::Services;
+
+/// Why there is no quorum without these machines; `None` if there is one.
+pub(super) fn why_lost(
+    cluster: &Cluster,
+    voters: &BTreeSet<String>,
+    gone: &BTreeSet<String>,
+) -> Option<String> {
+    let (missing, left): (Vec<&String>, Vec<&String>) =
+        voters.iter().partition(|voter| gone.contains(*voter));
+    if missing.is_empty() || left.len() > missing.len() {
+        return None;
+    }
+    if left.is_empty() {
+        return Some("no controller is left".to_owned());
+    }
+    // The others do not fence machines that have left in order. One of a pair gives its vote back instead.
+    let have_left = missing.iter().all(|node| status::has_left_in_order(cluster.cib(), node));
+    if have_left && voters.len() == 2 {
+        return None;
+    }
+    if have_left || left.len() < missing.len() {
+        return Some(format!(
+            "there is no quorum with {} of {} controllers",
+            left.len(),
+            voters.len()
+        ));
+    }
+    let takes_over =
+        left.iter().any(|own| missing.iter().all(|node| can_switch_off(cluster, own, node)));
+    (!takes_over).then(|| {
+        format!("there is no quorum, because no fence device switches {} off", listed(missing))
+    })
+}
+
+/// The voters that were online in one sandbox, and are not in a later one.
+pub(super) fn departed(voters: &BTreeSet<String>, [was, is]: [&Sandbox; 2]) -> BTreeSet<String> {
+    voters.iter().filter(|node| was.is_online(node) && !is.is_online(node)).cloned().collect()
+}
+
+/// Applies `no-quorum-policy`, which each controller does for its own node.
+pub(super) fn apply_policy(
+    policy: NoQuorumPolicy,
+    voters: &BTreeSet<String>,
+    services: &mut Services,
+    now_ms: u64,
+) {
+    let mut lowered = Vec::new();
+    for service in services.iter() {
+        for (instance, role) in
+            service.instances.iter().filter(|((node, _), _)| voters.contains(node))
+        {
+            let role = match policy {
+                NoQuorumPolicy::Ignore | NoQuorumPolicy::Freeze => continue,
+                NoQuorumPolicy::Fence => Role::Stopped,
+                _ if service.unmanaged || !service.needs_quorum => continue,
+                NoQuorumPolicy::Demote if *role == Role::Promoted => Role::Started,
+                NoQuorumPolicy::Demote | NoQuorumPolicy::Stop => Role::Stopped,
+            };
+            lowered.push((instance.clone(), role));
+        }
+    }
+    for (instance, role) in lowered {
+        services.lower(&instance, role, now_ms);
+    }
+}

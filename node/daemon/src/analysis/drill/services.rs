@@ -1,0 +1,206 @@
+//! Tracks which services really work during a drill, whatever the cluster believes.
+//!
+//! A service is what clients use: a primitive, all instances of an anonymous clone, or all containers of a bundle. It
+//! works while one instance has the highest role that the service has had. Fence devices and connections to remote
+//! nodes are not services.
+
+use std::collections::BTreeMap;
+
+use lockstep_engine::config::{Requires, Resource, Variant};
+use lockstep_engine::state::State;
+use lockstep_engine::value::boolean;
+use lockstep_model::cluster::base_name;
+use lockstep_model::cluster::view::Role;
+
+/// The meta attribute by which an operator accepts the loss of a resource.
+const EXPENDABLE: &str = "lockstep-expendable";
+
+/// A node, and the name of a resource in that node's history.
+pub(super) type Instance = (String, String);
+
+#[derive(Clone, Debug)]
+pub(super) struct Service {
+    pub(super) name: String,
+    /// The id of the outermost resource around it.
+    pub(super) top: String,
+    pub(super) expendable: bool,
+    pub(super) unmanaged: bool,
+    pub(super) needs_quorum: bool,
+    pub(super) promotable: bool,
+    pub(super) instances: BTreeMap<Instance, Role>,
+    /// The role in which it works.
+    pub(super) needed: Role,
+    down_since_ms: Option<u64>,
+    /// Total length of the outages that have ended.
+    pub(super) down_ms: u64,
+    /// The node on which it last came back, and the span of the timeline that brought it back.
+    pub(super) back: Option<(String, usize)>,
+}
+
+impl Service {
+    pub(super) fn role(&self) -> Role {
+        self.instances.values().copied().max().unwrap_or(Role::Stopped)
+    }
+
+    pub(super) fn is_down(&self) -> bool {
+        self.role() < self.needed
+    }
+
+    /// The first instance with the highest role.
+    pub(super) fn main_instance(&self) -> Option<&Instance> {
+        let highest = self.role();
+        self.instances.iter().find(|(_, role)| **role == highest).map(|(instance, _)| instance)
+    }
+}
+
+/// All services, in the order of the configuration.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Services {
+    all: Vec<Service>,
+    /// Positions in `all`, by the names of resources.
+    by_resource: BTreeMap<String, usize>,
+    /// Guest nodes, by the resource in which they run.
+    guests: BTreeMap<String, String>,
+}
+
+impl Services {
+    pub(super) fn of(state: &State) -> Self {
+        let mut services = Self::default();
+        let mut by_name = BTreeMap::new();
+        for (id, resource) in state.resources.enumerate() {
+            if let (Some(launcher), Some(guest)) = (resource.launcher, resource.connection_to) {
+                services
+                    .guests
+                    .insert(state.resources[launcher].id.clone(), state.nodes[guest].name.clone());
+            }
+            let Some(name) = service_name(state, resource) else {
+                continue;
+            };
+            let seen = &state.resource_states[id];
+            let at = *by_name.entry(name).or_insert_with(|| {
+                let around = std::iter::successors(Some(resource), |inner| {
+                    Some(&state.resources[inner.parent?])
+                });
+                let expendable =
+                    around.clone().find_map(|one| boolean(one.meta_text.get(EXPENDABLE)?));
+                services.all.push(Service {
+                    name: name.to_owned(),
+                    top: around.last().unwrap_or(resource).id.clone(),
+                    expendable: expendable == Some(true),
+                    unmanaged: false,
+                    needs_quorum: seen.requires != Requires::Nothing,
+                    promotable: resource.promotable,
+                    instances: BTreeMap::new(),
+                    needed: Role::Stopped,
+                    down_since_ms: None,
+                    down_ms: 0,
+                    back: None,
+                });
+                services.all.len() - 1
+            });
+            services.by_resource.insert(resource.printable_id().to_owned(), at);
+            let service = &mut services.all[at];
+            let known_as = seen.history_id.as_deref().unwrap_or(resource.printable_id());
+            for &node in seen
+                .active_on
+                .iter()
+                .filter(|node| state.node_states[**node].online && !seen.failed)
+            {
+                service.unmanaged |= !seen.managed || state.node_states[node].maintenance;
+                service.instances.insert(
+                    (state.nodes[node].name.clone(), known_as.to_owned()),
+                    seen.role.into(),
+                );
+            }
+            service.needed = service.role();
+        }
+        services
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Service> {
+        self.all.iter()
+    }
+
+    /// The service that a resource is part of.
+    pub(super) fn find(&self, resource: &str) -> Option<&Service> {
+        self.position(resource).map(|at| &self.all[at])
+    }
+
+    fn position(&self, resource: &str) -> Option<usize> {
+        self.by_resource
+            .get(resource)
+            .or_else(|| self.by_resource.get(base_name(resource)))
+            .copied()
+    }
+
+    /// Lets promotable services count as down until they are promoted.
+    pub(super) fn expect_promotions(&mut self) {
+        for service in self.all.iter_mut().filter(|service| service.promotable) {
+            service.needed = Role::Promoted;
+        }
+    }
+
+    /// An instance has reached a role, by a span of the timeline that ends now.
+    pub(super) fn raise(&mut self, instance: Instance, role: Role, span: usize, now_ms: u64) {
+        let Some(at) = self.position(&instance.1) else {
+            return;
+        };
+        let (service, node) = (&mut self.all[at], instance.0.clone());
+        service.instances.insert(instance, role);
+        service.needed = service.needed.max(role);
+        if !service.is_down()
+            && let Some(since_ms) = service.down_since_ms.take()
+        {
+            service.down_ms += now_ms - since_ms;
+            service.back = Some((node, span));
+        }
+    }
+
+    /// An instance has at most this role from now on.
+    pub(super) fn lower(&mut self, instance: &Instance, role: Role, now_ms: u64) {
+        let resource = &instance.1;
+        let Some(at) = self.position(resource) else {
+            return;
+        };
+        let service = &mut self.all[at];
+        if service.instances.remove(instance).is_none() {
+            return;
+        }
+        if role > Role::Stopped {
+            service.instances.insert(instance.clone(), role);
+        }
+        if service.is_down() {
+            service.down_since_ms.get_or_insert(now_ms);
+        }
+        // After a live migration, the guest runs elsewhere.
+        let is_gone = service.instances.keys().all(|(_, other)| other != resource);
+        if is_gone && let Some(guest) = self.guests.get(resource).cloned() {
+            self.end_all_on(&guest, now_ms);
+        }
+    }
+
+    /// Ends everything that runs on a node.
+    pub(super) fn end_all_on(&mut self, node: &str, now_ms: u64) {
+        let instances = self.all.iter().flat_map(|service| service.instances.keys());
+        for instance in instances.filter(|(on, _)| on == node).cloned().collect::<Vec<_>>() {
+            self.lower(&instance, Role::Stopped, now_ms);
+        }
+    }
+}
+
+/// The name of the service that a resource is part of; `None` if clients do not use it.
+fn service_name<'s>(state: &'s State, resource: &'s Resource) -> Option<&'s str> {
+    if resource.agent().is_none()
+        || resource.removed
+        || resource.fence_device
+        || resource.remote_connection
+    {
+        return None;
+    }
+    match resource.parent.map(|parent| &state.resources[parent]) {
+        Some(Resource { variant: Variant::Bundle(_), id, .. }) => {
+            resource.replica_container.then_some(id)
+        }
+        _ => Some(resource.printable_id()),
+    }
+}

@@ -1,0 +1,128 @@
+//! Problems that the checks of machines have found, and services that were found running twice.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_engine::Severity;
+use lockstep_engine::explain::quoted;
+use lockstep_model::checks::{self, Finding, Subject, Verdict};
+use lockstep_model::cluster::{base_name, duplicates, status};
+use lockstep_model::edit;
+
+use super::{Overview, Problem, Seen, listed};
+
+const CHECK: &str = "lockstep check";
+
+/// Adds one problem for each defect, with all nodes that have it.
+pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
+    let resources = seen.cluster.state.resources.iter().filter(|one| !one.removed);
+    let configured: BTreeSet<&str> = resources.map(|one| one.config_id.as_str()).collect();
+    // A report stays until the next check, also if its subject is gone.
+    let is_current = |subject: &Subject| match subject {
+        Subject::Service { resource } => configured.contains(base_name(resource)),
+        Subject::Device { device, target } => {
+            configured.contains(device.as_str()) && status::member_since(seen.cib, target).is_some()
+        }
+        Subject::Machine => true,
+    };
+    let mut by_subject: BTreeMap<Subject, Vec<(Verdict, Vec<String>)>> = BTreeMap::new();
+    for (node, Finding { subject, verdict }) in checks::findings(seen.cib) {
+        if !verdict.is_defect() || !is_current(&subject) {
+            continue;
+        }
+        let known = by_subject.entry(subject).or_default();
+        match known.iter_mut().find(|(same, _)| *same == verdict) {
+            Some((_, nodes)) => nodes.push(node.to_owned()),
+            None => known.push((verdict, vec![node.to_owned()])),
+        }
+    }
+    for (subject, verdicts) in by_subject {
+        let described = verdicts
+            .into_iter()
+            .filter_map(|(verdict, nodes)| defect(seen, &subject, &verdict, nodes));
+        overview.problems.extend(described);
+    }
+    overview.problems.extend(duplicates::all(seen.cib).into_iter().map(ran_twice));
+}
+
+/// The problem of the nodes that have found this; `None` if it is not a defect.
+fn defect(
+    seen: &Seen<'_>,
+    subject: &Subject,
+    verdict: &Verdict,
+    nodes: Vec<String>,
+) -> Option<Problem> {
+    let on = listed(&nodes);
+    let warning = |text: String| Problem::new(Severity::Warning, text);
+    let fixed =
+        |problem: Problem, how: &str| problem.advised(format!("{how}, then:")).helped_by(CHECK);
+    let problem = match (subject, verdict) {
+        (Subject::Service { resource }, Verdict::Fails { why, .. } | Verdict::NoAgent { why }) => {
+            let id = base_name(resource);
+            let problem = warning(format!("{id} would not start on {on}")).because(why).of(id);
+            fixed(problem, &format!("fix that on {on}"))
+        }
+        (Subject::Service { resource }, Verdict::StartsAtBoot { unit }) => {
+            warning(format!("{} also starts at boot on {on}", base_name(resource)))
+                .because(&format!("{unit} is enabled, so it runs twice after a reboot"))
+                .of(base_name(resource))
+                .advised(format!("on {on}:"))
+                .helped_by(format!("systemctl disable {}", quoted(unit)))
+        }
+        (Subject::Service { resource }, Verdict::LacksNotifications) => {
+            let id = base_name(resource);
+            let clone = edit::constrain::outermost(seen.cib, id);
+            // An operator has decided, perhaps since the check.
+            let is_set = |name| {
+                let element = edit::resource(seen.cib, name);
+                element.and_then(|e| edit::meta::get(seen.cib, e, "notify")).is_some()
+            };
+            if is_set(id) || is_set(&clone) {
+                return None;
+            }
+            warning(format!("{id} may not replicate"))
+                .because("its agent takes notifications, and notify is not set")
+                .of(id)
+                .advised("set it to true; or to false, if the agent does not need them:")
+                .helped_by(format!(
+                    "lockstep resource update {} --option notify=true",
+                    quoted(&clone)
+                ))
+        }
+        (Subject::Device { device, target }, Verdict::Fails { why, .. }) => {
+            let problem = warning(format!("{device} would not fence {target} from {on}"));
+            fixed(problem.because(why).of(device), "repair the device or its parameters")
+        }
+        (Subject::Device { device, target }, Verdict::SaysOff) => {
+            let problem = warning(format!("{device} may switch another machine than {target}"))
+                .because(&format!("it says that {target} is off, although {target} is online"));
+            fixed(problem.of(device), "correct its address or its plug")
+        }
+        (_, Verdict::ClockDiffers { seconds }) => {
+            let direction = if *seconds > 0 { "ahead of" } else { "behind" };
+            let problem = warning(format!("The clock of {on} is wrong"))
+                .because(&format!("it is {} s {direction} that of a controller", seconds.abs()));
+            fixed(problem, "synchronise the clocks")
+        }
+        (_, Verdict::LittleSpace { folder, bytes }) => little_space(&on, folder, *bytes),
+        _ => return None,
+    };
+    Some(Problem { nodes, ..problem })
+}
+
+pub(crate) fn little_space(node: &str, folder: &str, bytes: u64) -> Problem {
+    Problem::new(Severity::Warning, format!("The disk of {node} is nearly full"))
+        .because(&format!("{} MiB are left for {folder}", bytes >> 20))
+        .at(node)
+        .helped_by(format!("df -h {}", quoted(folder)))
+        .advised(format!("free some space on {node}. This shows the file system:"))
+}
+
+fn ran_twice(found: duplicates::Duplicate<'_>) -> Problem {
+    let duplicates::Duplicate { resource, node, others } = found;
+    Problem::new(Severity::Warning, format!("{resource} was running twice"))
+        .because(&format!("it was found on {node}, while it also ran on {others}"))
+        .of(resource)
+        .at(node)
+        .advised(format!("check its data, and keep it from starting at boot on {node}. Then:"))
+        .helped_by(format!("lockstep resource cleanup {}", quoted(resource)))
+}

@@ -1,0 +1,164 @@
+//! Failures that have not been cleaned up: what failed, and what became of it.
+
+use std::collections::BTreeMap;
+
+use lockstep_engine::Severity;
+use lockstep_engine::config::Role;
+use lockstep_engine::explain::Failure;
+use lockstep_engine::id::ResourceId;
+use lockstep_model::cluster::{attributes, base_name, failures};
+
+use super::{Overview, Past, Problem, Seen, down, failed, listed};
+
+/// Fail counts from here on mean that the resource never returns by itself.
+const INFINITY: u64 = 1_000_000;
+/// Number of failures from which on it is worth saying how many may follow.
+const MANY: u64 = 2;
+
+/// Adds one problem for each resource with failures, unless it is down because of them.
+pub(super) fn add(seen: &Seen<'_>, past: &Past, overview: &mut Overview) {
+    let mut by_resource: BTreeMap<String, Vec<Failure>> = BTreeMap::new();
+    // A node that has to be fenced because of a failure is a problem that names it.
+    let state = &seen.cluster.state;
+    let is_unclean = |name: &str| {
+        let mut nodes = state.nodes.enumerate().filter(|(_, node)| node.name == name);
+        nodes.any(|(id, _)| state.node_states[id].unclean)
+    };
+    let all = seen.explainer.remembered_failures();
+    for failure in all.filter(|failure| !is_unclean(&failure.node)) {
+        by_resource.entry(failure.resource.clone()).or_default().push(failure);
+    }
+    for (name, mut all) in by_resource {
+        all.sort_by_key(|failure| failure.at);
+        if let Some(latest) = all.pop() {
+            let at = latest.at;
+            if overview.down.contains_key(&name) {
+                // The reason is there already.
+                let causes = overview.problems.iter_mut();
+                for cause in causes.filter(|cause| cause.affects.first() == Some(&name)) {
+                    cause.latest = cause.latest.max(at);
+                }
+                continue;
+            }
+            all.push(latest);
+            let problem = described(seen, past, &name, &all);
+            if !problem.affects.is_empty() {
+                overview.down.insert(name, problem.reason().to_owned());
+            }
+            overview.problems.push(problem);
+        }
+    }
+}
+
+/// The problem of a resource with these failures, oldest first.
+fn described(seen: &Seen<'_>, past: &Past, name: &str, all: &[Failure]) -> Problem {
+    let Some(latest) = all.last() else {
+        return Problem::new(Severity::Warning, format!("{name} failed")).of(name);
+    };
+    let mut nodes: Vec<String> = Vec::new();
+    // The sentence names one operation, so it names only the nodes on which that one failed.
+    let is_probe = |failure: &Failure| failure.key.ends_with("_monitor_0");
+    let alike =
+        all.iter().filter(|one| one.task == latest.task && is_probe(one) == is_probe(latest));
+    for failure in alike.clone() {
+        if !nodes.contains(&failure.node) {
+            nodes.push(failure.node.clone());
+        }
+    }
+    let blocked = all.iter().any(|one| seen.cluster.state.resource_states[one.of].blocked);
+    let count = counted(seen, name, &nodes).max(alike.count() as u64);
+    let times = match count {
+        INFINITY.. | 0 | 1 => String::new(),
+        _ => format!(" {count} times"),
+    };
+    let on = listed(&nodes);
+    let what = match latest.task.as_str() {
+        "monitor" if is_probe(latest) => format!("could not be checked on {on}"),
+        task => format!("{}{times} on {on}", failed(task)),
+    };
+    let running = running(seen, name);
+    let (severity, outcome) = if blocked {
+        (Severity::Error, ", and is left alone until that is cleaned up".to_owned())
+    } else {
+        (Severity::Warning, outcome(seen, name, &nodes, &running))
+    };
+    let is_down = blocked && running.is_empty();
+    let affects = is_down.then(|| name.to_owned()).into_iter().collect();
+    let mut why = match &latest.said {
+        Some(said) => said.clone(),
+        None => format!("its {} {}", latest.task, latest.ended),
+    };
+    if !blocked && (MANY..INFINITY).contains(&count) {
+        why += &left(seen, latest.of, name, &latest.node);
+    }
+    let since = match count {
+        1 => latest.at,
+        _ => past.first_failure(&latest.key, &latest.node, counted_on(seen, name, &latest.node)),
+    };
+    let problem = Problem::new(severity, format!("{name} {what}{outcome}")).because(&why);
+    let problem = problem
+        .of(name)
+        .helped_by(format!("lockstep resource cleanup {name}"))
+        .advised(format!("see `lockstep resource log {name}`, fix the cause, then:"));
+    Problem { nodes, affects, since, latest: latest.at, ..problem }
+}
+
+/// The nodes on which a resource runs without a failure.
+fn running(seen: &Seen<'_>, name: &str) -> Vec<String> {
+    let state = &seen.cluster.state;
+    let instances = state.resources.enumerate().filter(|(_, resource)| resource.config_id == name);
+    let observed = instances.map(|(id, _)| &state.resource_states[id]);
+    let healthy = observed.filter(|observed| !observed.failed && observed.role > Role::Stopped);
+    let nodes = healthy.flat_map(|observed| &observed.active_on);
+    nodes.map(|on| state.nodes[*on].name.clone()).collect()
+}
+
+/// What the cluster did after the failure.
+fn outcome(seen: &Seen<'_>, name: &str, failed_on: &[String], running: &[String]) -> String {
+    if failed_on.iter().all(|node| running.contains(node)) {
+        return " and was restarted there".to_owned();
+    }
+    if !running.is_empty() {
+        return format!(", and runs on {}", listed(running));
+    }
+    let mut instances = seen.cluster.state.resources.enumerate();
+    let will_run = instances.any(|(id, resource)| {
+        resource.config_id == name && down::role_then(seen, id) != Role::Stopped
+    });
+    if will_run { ", and is being recovered".to_owned() } else { String::new() }
+}
+
+/// Number of failures of a resource on these nodes since the last cleanup.
+fn counted(seen: &Seen<'_>, name: &str, nodes: &[String]) -> u64 {
+    nodes.iter().map(|node| counted_on(seen, name, node)).max().unwrap_or(0)
+}
+
+fn counted_on(seen: &Seen<'_>, name: &str, node: &str) -> u64 {
+    let pairs = attributes::transient_pairs(seen.cib, node).into_iter();
+    let counts = pairs.filter_map(|(attribute, value)| {
+        let of =
+            failures::resource_of(attribute).filter(|_| attribute.starts_with("fail-count-"))?;
+        let count = if value == "INFINITY" { INFINITY } else { value.parse().ok()? };
+        (base_name(of) == name).then_some(count)
+    });
+    counts.fold(0, u64::saturating_add)
+}
+
+/// How many more failures a resource may have before it has to leave its node.
+fn left(seen: &Seen<'_>, of: ResourceId, name: &str, node: &str) -> String {
+    let threshold = seen.cluster.state.resources[of].meta.migration_threshold;
+    let threshold = u64::try_from(threshold).unwrap_or(0);
+    if threshold == 0 || threshold >= INFINITY {
+        return "; it is restarted there each time, because migration-threshold is not set"
+            .to_owned();
+    }
+    match threshold.saturating_sub(counted_on(seen, name, node)) {
+        0 => format!("; it has reached migration-threshold={threshold}"),
+        1 => format!("; after 1 more failure it leaves {node} (migration-threshold={threshold})"),
+        more => {
+            format!(
+                "; after {more} more failures it leaves {node} (migration-threshold={threshold})"
+            )
+        }
+    }
+}

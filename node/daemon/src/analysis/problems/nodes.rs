@@ -1,0 +1,177 @@
+//! Problems of nodes: lost and fenced ones, and ones that run no resources.
+
+use std::collections::BTreeMap;
+
+use lockstep_engine::Severity;
+use lockstep_engine::config::Role;
+use lockstep_engine::explain::{NodeExplanation, NodeFact, Why, quoted};
+use lockstep_model::cluster::fencing_cause::FencingCause;
+use lockstep_model::cluster::status;
+
+use super::{Overview, Past, Problem, Seen, failed, loops};
+
+pub(super) fn add(seen: &Seen<'_>, past: &Past, overview: &mut Overview) {
+    for id in seen.explainer.all_nodes() {
+        let node = seen.explainer.node(id);
+        if let Some(problem) = about(seen, &node, past) {
+            if let Some(cause) = &problem.cause {
+                overview.down.extend(problem.affects.iter().map(|id| (id.clone(), cause.clone())));
+            }
+            overview.problems.push(problem.at(&node.node));
+        }
+    }
+}
+
+fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem> {
+    let facts = || {
+        node.facts.iter().filter_map(|why| match why {
+            Why::Node(fact) => Some(fact),
+            _ => None,
+        })
+    };
+    let unclean = facts().find_map(|fact| match fact {
+        NodeFact::Unclean { reason } => Some(reason),
+        _ => None,
+    });
+    if let Some(reason) = unclean {
+        return Some(unfenced(seen, node, &why_unclean(seen, node, reason), past));
+    }
+    if let Some(problem) = loops::fenced_repeatedly(seen, &node.node, past) {
+        return Some(problem);
+    }
+    let name = &node.node;
+    // A remote node or a guest is missing if its connection does not run, and that is a resource.
+    let is_member = node.kind == "cluster node";
+    // A node that is away does not return by the end of its standby.
+    if is_member && facts().any(|fact| matches!(fact, NodeFact::Offline)) {
+        let is_standby = facts().any(|fact| matches!(fact, NodeFact::Standby));
+        let is_maintained = facts().any(|fact| matches!(fact, NodeFact::Maintenance));
+        let states =
+            [(is_standby, "; it is in standby"), (is_maintained, "; it is in maintenance")];
+        let states = states.into_iter().filter(|(holds, _)| *holds);
+        return Some(
+            states.fold(absent(seen, name, past), |problem, (_, state)| problem.continued(state)),
+        );
+    }
+    let word = quoted(name);
+    facts().find_map(|fact| match fact {
+        NodeFact::StandbyAfter { .. } => Some(
+            Problem::new(Severity::Warning, format!("{name} runs nothing"))
+                .because("a service failed there (on-fail=standby)")
+                .helped_by(format!("lockstep resource cleanup --node {word}"))
+                .advised("fix the cause, then:"),
+        ),
+        NodeFact::Standby => Some(
+            Problem::new(Severity::Notice, format!("{name} is in standby"))
+                .helped_by(format!("lockstep node online {word}")),
+        ),
+        NodeFact::Maintenance => Some(
+            Problem::new(Severity::Notice, format!("{name} is in maintenance"))
+                .because("nothing is started, stopped or watched there")
+                .helped_by(format!("lockstep node ready {word}")),
+        ),
+        NodeFact::NeverSeen if is_member => Some(
+            Problem::new(Severity::Warning, format!("{name} has never joined the cluster"))
+                .helped_by("lockstep cluster token")
+                .advised("it is configured. This shows how a machine joins:"),
+        ),
+        _ => None,
+    })
+}
+
+/// A node that is away: it was shut down, or it was fenced and has not come back.
+fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
+    let start = |problem: Problem| {
+        problem
+            .helped_by("systemctl start lockstep")
+            .advised(format!("to bring it back, on {name}:"))
+    };
+    // A node that left in order keeps its history; fencing deletes it.
+    let latest = past.fencings_of(name).next_back();
+    let Some(fencing) = latest.filter(|_| !status::has_history(seen.cib, name)) else {
+        return start(Problem::new(Severity::Notice, format!("{name} is shut down")));
+    };
+    let by = fencing.device().map_or_else(String::new, |device| format!(" by {device}"));
+    let text = match past.cause_of(fencing) {
+        Some(FencingCause::Lost) => {
+            format!("{name} was lost, was fenced{by}, and has not come back")
+        }
+        Some(FencingCause::Failed { resource, task, said }) => {
+            let said = said.map_or_else(String::new, |said| format!(" ({said})"));
+            let what = failed(&task);
+            format!(
+                "{name} was fenced{by} because {resource} {what} there{said}, and has not come back"
+            )
+        }
+        Some(FencingCause::Requested) => {
+            format!("{name} was fenced{by} on request, and has not come back")
+        }
+        None => format!("{name} was fenced{by}, and has not come back"),
+    };
+    let mut problem = start(Problem::new(Severity::Warning, text));
+    if fencing.action == "off" {
+        problem = problem.advised(format!("to bring it back, switch {name} on. Then, there:"));
+    }
+    if let Some(resource) = past.promoted_before(fencing) {
+        problem = problem.advised(format!(
+            "{resource} was promoted there, so its data may need a repair first. To bring the node back, on {name}:"
+        ));
+    }
+    Problem { since: Some(fencing.at), ..problem }
+}
+
+/// Why a node has to be fenced; `reason` is what the engine says.
+fn why_unclean(seen: &Seen<'_>, node: &NodeExplanation, reason: &str) -> String {
+    if status::member_since(seen.cib, &node.node).is_none() {
+        return "it was lost".to_owned();
+    }
+    let failures = seen.explainer.remembered_failures();
+    let here = failures.filter(|failure| failure.node == node.node);
+    let Some(decisive) = here.max_by_key(|failure| (failure.task == "stop", failure.at)) else {
+        return reason.to_owned();
+    };
+    let said = decisive.said.map_or_else(String::new, |said| format!(" ({said})"));
+    format!("{} {} there{said}", decisive.resource, failed(&decisive.task))
+}
+
+/// A lost node on which services may still run.
+fn unfenced(seen: &Seen<'_>, node: &NodeExplanation, reason: &str, past: &Past) -> Problem {
+    let name = &node.node;
+    let cannot =
+        node.facts.iter().find(|why| matches!(why, Why::Node(NodeFact::CannotFence { .. })));
+    let failed = past.failed_fencing(name);
+    let problem = Problem::new(Severity::Error, format!("{name} may still run services"));
+    let text = match (cannot, failed) {
+        (Some(why), _) => format!("{reason}; {}", why.text()),
+        (None, Some(failed)) if failed.detail.is_empty() => format!("{reason}; fencing failed"),
+        (None, Some(failed)) => format!("{reason}; fencing failed: {}", failed.detail),
+        (None, None) => return problem.because(&format!("{reason}; it is being fenced")),
+    };
+    let problem = problem
+        .because(&text)
+        .helped_by(format!("lockstep node confirm-down {}", quoted(name)))
+        .advised(format!("repair its fence device; or, if {name} is certainly off:"));
+    let problem = Problem { latest: failed.map(|failed| failed.at), ..problem };
+    // A node that is still a member may go on serving.
+    if status::member_since(seen.cib, name).is_some() {
+        return problem;
+    }
+    let cause = Some(format!("{name} is not fenced"));
+    Problem { affects: served_only_by(seen, name), cause, ..problem }
+}
+
+/// The services that a node has, and no other: the promoted instance, or else the only one.
+fn served_only_by(seen: &Seen<'_>, node: &str) -> Vec<String> {
+    let state = &seen.cluster.state;
+    // For each service: whether its best instance is promoted, and whether one as good is elsewhere.
+    let mut best: BTreeMap<&str, (bool, bool)> = BTreeMap::new();
+    for (id, resource) in state.resources.enumerate().filter(|(_, one)| one.agent().is_some()) {
+        let observed = &state.resource_states[id];
+        for on in &observed.active_on {
+            let instance = (observed.role == Role::Promoted, state.nodes[*on].name != node);
+            let known = best.entry(&resource.config_id).or_insert(instance);
+            *known = instance.max(*known);
+        }
+    }
+    best.into_iter().filter(|(_, (_, elsewhere))| !elsewhere).map(|(id, _)| id.to_owned()).collect()
+}

@@ -1,0 +1,191 @@
+//! Earlier events that the CIB no longer contains.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_model::cluster::Cluster;
+use lockstep_model::cluster::event::{Event, What};
+use lockstep_model::cluster::fencing_cause::{BeforeFencing, FencingCause};
+use lockstep_model::cluster::fencing_loops::STREAK_GAP_S;
+use lockstep_model::cluster::fencings::FencingRecord;
+
+/// Earlier events that explain the present state.
+#[derive(Clone, Debug, Default)]
+pub struct Past {
+    /// The present time, in seconds since the epoch.
+    pub(super) now: i64,
+    /// The latest fencings, oldest first.
+    fencings: Vec<(FencingRecord, BeforeFencing)>,
+    /// The nodes that no fencing has failed for since they last joined.
+    untried: BTreeSet<String>,
+    /// Failed operations, oldest first.
+    failures: Vec<FailedOperation>,
+    /// Repeated fencings by node, if the cluster counts them.
+    loops: Option<BTreeMap<String, FencingLoop>>,
+}
+
+/// The latest fencings of a node that belong together.
+#[derive(Clone, Debug)]
+pub(super) struct FencingLoop {
+    pub(super) count: u32,
+    /// In seconds since the epoch.
+    pub(super) first_at: i64,
+    pub(super) latest_at: i64,
+    /// The longest time between two of the fencings, in seconds.
+    pub(super) longest_gap_s: i64,
+    pub(super) cause: Option<FencingCause>,
+    pub(super) is_held: bool,
+}
+
+/// A failed operation.
+#[derive(Clone, Debug)]
+struct FailedOperation {
+    /// In seconds since the epoch.
+    at: i64,
+    /// Resource, task and interval.
+    key: String,
+    node: String,
+}
+
+impl Past {
+    /// What a controller remembers.
+    pub(crate) fn of<'e>(
+        cluster: &Cluster,
+        events: impl Iterator<Item = &'e Event>,
+        now: i64,
+    ) -> Self {
+        let fencings = cluster.fencings().iter();
+        Self {
+            now,
+            fencings: fencings.map(|record| (record.clone(), cluster.before(record))).collect(),
+            untried: cluster
+                .nodes()
+                .keys()
+                .filter(|node| !cluster.failed_fencings().contains_key(*node))
+                .cloned()
+                .collect(),
+            failures: events.filter_map(FailedOperation::of).collect(),
+            loops: loops_of(cluster),
+        }
+    }
+
+    /// Forgets why nodes were fenced, and which operations failed.
+    pub(crate) fn forget_reasons(&mut self) {
+        self.fencings.iter_mut().for_each(|(_, before)| *before = BeforeFencing::default());
+        self.failures.clear();
+        self.loops.iter_mut().flat_map(BTreeMap::values_mut).for_each(|one| one.cause = None);
+    }
+
+    /// Only these fencings, without their reasons.
+    pub(super) fn with_fencings(fencings: &[FencingRecord], now: i64) -> Self {
+        let known = fencings.iter();
+        let fencings = known.map(|record| (record.clone(), BeforeFencing::default())).collect();
+        Self { now, fencings, ..Self::default() }
+    }
+
+    /// For tests: fencings, each with the CIB before it.
+    #[doc(hidden)]
+    pub fn told(fencings: impl Iterator<Item = (FencingRecord, String)>, now: i64) -> Self {
+        let with_input = |(record, cib): (_, String)| (record, BeforeFencing::told(&cib));
+        Self { now, fencings: fencings.map(with_input).collect(), ..Self::default() }
+    }
+
+    /// The fencings of a node, oldest first.
+    pub(super) fn fencings_of(
+        &self,
+        node: &str,
+    ) -> impl DoubleEndedIterator<Item = &FencingRecord> {
+        let all = self.fencings.iter().map(|(record, _)| record);
+        all.filter(move |record| record.target == node)
+    }
+
+    /// The latest fencing of a node, if it has failed and belongs to the present loss.
+    pub(super) fn failed_fencing(&self, node: &str) -> Option<&FencingRecord> {
+        let latest = self.fencings_of(node).next_back();
+        latest.filter(|fencing| !fencing.succeeded && !self.untried.contains(node))
+    }
+
+    /// Why a node was fenced; `None` if that is no longer known.
+    pub(super) fn cause_of(&self, fencing: &FencingRecord) -> Option<FencingCause> {
+        self.before(fencing)?.cause(&fencing.target)
+    }
+
+    /// A resource that was promoted on a node when it was fenced.
+    pub(super) fn promoted_before(&self, fencing: &FencingRecord) -> Option<String> {
+        self.before(fencing)?.promoted_on(&fencing.target)
+    }
+
+    fn before(&self, fencing: &FencingRecord) -> Option<&BeforeFencing> {
+        self.fencings.iter().find(|(record, _)| record == fencing).map(|(_, before)| before)
+    }
+
+    /// Whether the cluster counts fencings by cause, and ends loops by itself.
+    pub(super) fn counts_streaks(&self) -> bool {
+        self.loops.is_some()
+    }
+
+    /// The latest fencings of a node that belong together. Unless the cluster counts them, only their times tell.
+    pub(super) fn fencing_loop(&self, node: &str) -> Option<FencingLoop> {
+        if let Some(loops) = &self.loops {
+            return loops.get(node).cloned();
+        }
+        let mut fencings = self.fencings_of(node).rev().filter(|fencing| fencing.is_off());
+        let latest = fencings.next()?;
+        let (mut count, mut first_at, mut longest_gap_s) = (1, latest.at, 0);
+        for fencing in fencings {
+            let gap_s = first_at - fencing.at;
+            if gap_s > STREAK_GAP_S {
+                break;
+            }
+            // The fencing for a take-over is recorded together with the one that made it necessary.
+            count += u32::from(gap_s > 1);
+            longest_gap_s = longest_gap_s.max(gap_s);
+            first_at = fencing.at;
+        }
+        let cause = (count > 1).then(|| self.cause_of(latest)).flatten();
+        Some(FencingLoop {
+            count,
+            first_at,
+            latest_at: latest.at,
+            longest_gap_s,
+            cause,
+            is_held: false,
+        })
+    }
+
+    /// When the first of the latest `count` failures of an operation on a node happened.
+    pub(super) fn first_failure(&self, key: &str, node: &str, count: u64) -> Option<i64> {
+        let nth = usize::try_from(count.checked_sub(1)?).ok()?;
+        let failures = self.failures.iter().rev();
+        let mut same = failures.filter(|failure| failure.key == key && failure.node == node);
+        same.nth(nth).map(|failure| failure.at)
+    }
+}
+
+fn loops_of(cluster: &Cluster) -> Option<BTreeMap<String, FencingLoop>> {
+    let loops = cluster.fencing_streaks()?.map(|(node, streak)| {
+        let one = FencingLoop {
+            count: streak.count,
+            first_at: streak.first_at,
+            latest_at: streak.latest_at,
+            longest_gap_s: streak.longest_gap_s,
+            cause: Some(streak.cause.clone()),
+            is_held: cluster.is_held(node),
+        };
+        (node.to_owned(), one)
+    });
+    Some(loops.collect())
+}
+
+impl FailedOperation {
+    fn of(event: &Event) -> Option<Self> {
+        let (key, node, has_failed) = match &event.what {
+            What::Done { key, node, expected, .. } => (key, node, !expected),
+            // A recurring monitor reports only changes.
+            What::Observed { key, node, outcome } => {
+                (key, node, !matches!(outcome.code.effective().0, 0 | 8))
+            }
+            _ => return None,
+        };
+        has_failed.then(|| Self { at: event.at, key: key.clone(), node: node.clone() })
+    }
+}

@@ -1,0 +1,163 @@
+//! Settings that keep services from running, or may have been forgotten.
+
+use std::collections::BTreeSet;
+
+use lockstep_engine::config::{Role, Variant};
+use lockstep_engine::id::ResourceId;
+use lockstep_engine::{Severity, places};
+use lockstep_model::edit::place::Placed;
+use lockstep_model::edit::{self, constrain};
+
+use super::{Overview, Problem, Seen, down};
+
+pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
+    for mut problem in problems(seen) {
+        // Without a fence device, they are down for another reason.
+        problem.affects.retain(|name| !overview.down.contains_key(name));
+        for name in &problem.affects {
+            overview.down.insert(name.clone(), problem.reason().to_owned());
+        }
+        overview.problems.push(problem);
+    }
+}
+
+fn problems(seen: &Seen<'_>) -> Vec<Problem> {
+    let mut found = cluster_wide(seen);
+    found.extend(moves(seen));
+    let resources = places::section(seen.cib, &["configuration", "resources"]);
+    let elements = resources.into_iter().flat_map(|e| seen.cib.descendants(e));
+    for element in elements.filter(|e| edit::is_resource(seen.cib, *e)) {
+        let Some(id) = seen.cib.id(element) else {
+            continue;
+        };
+        let option = |name| edit::meta::get(seen.cib, element, name);
+        if option("target-role").and_then(Role::parse) == Some(Role::Stopped) {
+            found.push(
+                notice(format!("{id} is disabled"), format!("lockstep resource enable {id}"))
+                    .of(id),
+            );
+        }
+        if option("is-managed").is_some_and(|text| !edit::is_true(text)) {
+            let help = format!("lockstep resource manage {id}");
+            found.push(left_alone(seen, id, "is not managed").helped_by(help));
+        }
+        if option("maintenance").is_some_and(edit::is_true) {
+            let help = format!("lockstep resource update {id} --option maintenance=false");
+            found.push(left_alone(seen, id, "is in maintenance").helped_by(help));
+        }
+    }
+    found
+}
+
+/// A resource that the cluster does not manage. If it does not run, it stays so.
+fn left_alone(seen: &Seen<'_>, id: &str, state: &str) -> Problem {
+    let found = seen.explainer.find_resource(id).ok();
+    let parts = found.into_iter().flat_map(|found| down::parts(seen, found));
+    let affects: Vec<String> = left_down(seen, parts).into_iter().collect();
+    let text = format!("{id} {state}");
+    let problem = if affects.is_empty() {
+        Problem::new(Severity::Notice, text).because("nothing is done with it")
+    } else {
+        Problem::new(Severity::Warning, format!("{text}, and does not run"))
+    };
+    Problem { affects, ..problem.of(id) }
+}
+
+/// The primitives among these resources that should run, and are known to run nowhere.
+fn left_down(seen: &Seen<'_>, among: impl Iterator<Item = ResourceId>) -> BTreeSet<String> {
+    let state = &seen.cluster.state;
+    let name = |id: ResourceId| state.resources[id].config_id.clone();
+    let is_wanted = |id: &ResourceId| {
+        let resource = &state.resources[*id];
+        let is_primitive = matches!(resource.variant, Variant::Primitive(_));
+        is_primitive && !resource.removed && !down::is_disabled(seen, *id)
+    };
+    let may_run = |id: &ResourceId| {
+        let observed = &state.resource_states[*id];
+        !observed.active_on.is_empty() && observed.role > Role::Stopped
+            || down::is_unprobed(seen, *id)
+    };
+    let (running, stopped): (Vec<_>, Vec<_>) = among.filter(is_wanted).partition(may_run);
+    let running: BTreeSet<String> = running.into_iter().map(name).collect();
+    stopped.into_iter().map(name).filter(|name| !running.contains(name)).collect()
+}
+
+fn notice(text: String, help: String) -> Problem {
+    Problem::new(Severity::Notice, text).helped_by(help)
+}
+
+/// Adds the problem of a cluster that cannot fence: it starts nothing.
+pub(super) fn add_fencing(seen: &Seen<'_>, overview: &mut Overview) {
+    let options = &seen.cluster.config.options;
+    if !options.fencing_enabled || seen.cluster.state.have_fencing {
+        return;
+    }
+    const WHY: &str = "there is no fence device";
+    let resources = seen.cluster.state.resources.enumerate();
+    let managed = resources.filter(|(_, resource)| resource.meta.managed).map(|(id, _)| id);
+    let waiting = left_down(seen, managed);
+    let problem = Problem::new(Severity::Error, format!("Nothing will start: {WHY}"))
+        .helped_by("lockstep option set fencing-enabled=false")
+        .advised(
+            "add one with `lockstep fence create`; or accept that a lost node may damage data:",
+        );
+    let affects = waiting.iter().cloned().collect();
+    overview.problems.push(Problem { affects, ..problem });
+    overview.down.extend(waiting.into_iter().map(|name| (name, WHY.to_owned())));
+}
+
+fn cluster_wide(seen: &Seen<'_>) -> Vec<Problem> {
+    let options = &seen.cluster.config.options;
+    let mut found = Vec::new();
+    // With one of these, the cluster recovers nothing, also if the operator has forgotten it.
+    let all = || seen.cluster.state.resources.enumerate().map(|(id, _)| id);
+    for (holds, name, text, why) in [
+        (
+            options.maintenance_mode,
+            "maintenance-mode",
+            "The cluster is in maintenance",
+            "no service is started, stopped or watched",
+        ),
+        (
+            options.stop_all_resources,
+            "stop-all-resources",
+            "All services are stopped",
+            "stop-all-resources is set",
+        ),
+    ] {
+        if holds {
+            let problem = Problem::new(Severity::Warning, text).because(why);
+            let affects = if options.stop_all_resources {
+                // All of them are down on purpose.
+                Vec::new()
+            } else {
+                left_down(seen, all()).into_iter().collect()
+            };
+            let problem = Problem { affects, ..problem };
+            found.push(problem.helped_by(format!("lockstep option unset {name}")));
+        }
+    }
+    if !options.fencing_enabled {
+        found.push(
+            Problem::new(Severity::Notice, "no node is fenced (fencing-enabled=false)")
+                .because("what a lost node writes to may be damaged")
+                .helped_by("lockstep option unset fencing-enabled")
+                .advised("once there is a fence device:"),
+        );
+    }
+    found
+}
+
+/// Constraints that `move` and `ban` left.
+fn moves(seen: &Seen<'_>) -> Vec<Problem> {
+    let left = constrain::all(seen.cib).filter_map(|e| Placed::read(seen.cib, e)).map(|placed| {
+        let (resource, place) = (placed.resource, placed.place());
+        let text = match placed {
+            Placed { is_ban: true, .. } => format!("{resource} is banned from {place}"),
+            Placed { until: Some(_), .. } => format!("{resource} was moved, and prefers {place}"),
+            _ => format!("{resource} was moved, and prefers {place} until that is cleared"),
+        };
+        notice(text, format!("lockstep resource clear {resource}")).of(resource)
+    });
+    left.collect()
+}

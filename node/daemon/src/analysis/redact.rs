@@ -1,0 +1,314 @@
+//! Removes secrets from a report: passwords, keys and tokens in the configuration, and wherever
+//! else they appear, for example in an agent's output.
+
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use lockstep_engine::parse::{Document, Limits};
+use lockstep_model::orders::SECRET;
+use regex::bytes::{Regex, RegexBuilder};
+use serde_json::Value;
+
+/// Prefix of a note that names a parameter whose values were removed.
+pub const SECRET_NOTE: &str = "secret: ";
+/// The text that replaces a secret.
+const TAKEN_OUT: &str = "(taken out)";
+/// Minimum length of a value that is removed wherever it appears. Shorter ones would match
+/// everywhere.
+const SHORTEST: usize = 5;
+/// Minimum length of a value that is also removed from longer words.
+const NO_WORD: usize = 8;
+/// Parts of names that mark a parameter as secret.
+const SECRET_NAMES: [&str; 11] = [
+    "passw",
+    "passphrase",
+    "pwd",
+    "secret",
+    "token",
+    "credential",
+    "private",
+    "community",
+    "apikey",
+    "authkey",
+    "cookie",
+];
+/// Words that mark a parameter as secret only if they stand alone, as in `db_pass`.
+const SECRET_WORDS: [&str; 3] = ["key", "pass", "pw"];
+/// Attributes of the CIB that contain free text. All others contain names and numbers.
+const TEXTS: [&str; 3] = ["value", "exit-reason", "description"];
+
+/// Assignments such as `password=…`, `"token": …` and `--passwd …` in commands and logs.
+static ASSIGNMENT: LazyLock<Regex> = LazyLock::new(|| {
+    let words = SECRET_WORDS.map(|word| format!(r"_{word}\b")).join("|");
+    let names = format!("{}|{words}", SECRET_NAMES.join("|"));
+    let value = r#""[^"]*"|'[^']*'|[^\s,;&<>"']+"#;
+    pattern(&format!(
+        r#"((?:[\w.-]*(?:{names}|_key)[\w.-]*["']?\s*[=:]|--?[\w-]*(?:{names}|_key)[\w-]*\s)\s*)(?:{value})"#
+    ))
+});
+/// The password in a URL.
+static IN_URL: LazyLock<Regex> = LazyLock::new(|| pattern(r"(://[^\s/:@]*:)([^\s/]+)@"));
+/// Private keys in PEM format, and join tokens.
+static KEYS: LazyLock<[Regex; 2]> = LazyLock::new(|| {
+    [
+        pattern(r"-----BEGIN [A-Z ]*PRIVATE KEY-----[^-]*(?:-----END [A-Z ]*PRIVATE KEY-----)?"),
+        pattern(r"lockstep1/[0-9a-f.:\[\]]+/[0-9a-f]+/[0-9a-f]+"),
+    ]
+});
+
+fn pattern(text: &str) -> Regex {
+    let built = RegexBuilder::new(text).unicode(false).case_insensitive(true).build();
+    built.unwrap_or_else(|error| unreachable!("a constant: {error}"))
+}
+
+/// Whether a parameter with that name is secret.
+fn is_secret(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    SECRET_NAMES.iter().any(|part| name.contains(part))
+        || name.split(['_', '-']).any(|word| SECRET_WORDS.contains(&word))
+}
+
+/// The secrets found so far.
+#[derive(Debug, Default)]
+pub struct Secrets {
+    values: BTreeSet<String>,
+    /// The parameters that contained them.
+    names: BTreeSet<String>,
+}
+
+impl Secrets {
+    /// Begins with secrets that are stored outside of the configuration.
+    pub fn with_values(values: &[String]) -> Self {
+        let mut secrets = Self::default();
+        values.iter().for_each(|value| secrets.learn(value));
+        secrets
+    }
+
+    /// Begins with the secrets among an agent's parameters.
+    pub(crate) fn of_parameters(parameters: &[(String, String)]) -> Self {
+        let mut secrets = Self::default();
+        for (name, value) in parameters {
+            if is_secret(name) {
+                secrets.learn(value);
+            }
+            secrets.learn_from_urls(value);
+        }
+        secrets
+    }
+
+    fn learn_from_urls(&mut self, text: &str) {
+        for found in IN_URL.captures_iter(text.as_bytes()) {
+            self.learn(&String::from_utf8_lossy(&found[2]));
+        }
+    }
+
+    fn learn(&mut self, value: &str) {
+        if value.len() >= SHORTEST {
+            self.values.insert(value.to_owned());
+        }
+    }
+
+    /// One note per parameter whose value was removed.
+    pub(crate) fn notes(&self) -> impl Iterator<Item = String> {
+        self.names.iter().map(|name| format!("{SECRET_NOTE}{name}"))
+    }
+
+    /// Removes the secrets from a CIB, and remembers them. A CIB that cannot be read is omitted.
+    pub(crate) fn take_out_of_cib(&mut self, xml: &str) -> String {
+        let mut cib = match Document::parse(xml.as_bytes(), &Limits::default()) {
+            Ok(cib) => cib,
+            Err(error) => return format!("<!-- omitted: {} -->\n", error.message()),
+        };
+        let root = cib.root();
+        let all: Vec<_> = cib.descendants(root).collect();
+        for element in &all {
+            self.learn_from_urls(cib.attr(*element, "value").unwrap_or_default());
+            let name = cib.attr(*element, "name").filter(|name| is_secret(name));
+            let value = cib.attr(*element, "value").filter(|value| !value.is_empty());
+            let (Some(name), Some(value)) = (name, value) else {
+                continue;
+            };
+            if cib.name(*element) != "nvpair" || value == SECRET || value == TAKEN_OUT {
+                continue;
+            }
+            self.names.insert(name.to_owned());
+            let value = value.to_owned();
+            self.learn(&value);
+            cib.set_attr(*element, "value", TAKEN_OUT);
+        }
+        for element in all {
+            for name in TEXTS {
+                if let Some(text) = cib.attr(element, name) {
+                    let without = self.take_out(text);
+                    if without != text {
+                        cib.set_attr(element, name, &without);
+                    }
+                }
+            }
+        }
+        cib.to_xml()
+    }
+
+    /// Removes the known secrets from a JSON answer.
+    pub(crate) fn take_out_of_json(&self, text: &str) -> String {
+        match serde_json::from_str::<Value>(text) {
+            Ok(mut value) => {
+                self.take_out_of_value(&mut value);
+                serde_json::to_string_pretty(&value).unwrap_or_default() + "\n"
+            }
+            Err(error) => format!("omitted: {error}\n"),
+        }
+    }
+
+    fn take_out_of_value(&self, value: &mut Value) {
+        match value {
+            Value::String(text) => *text = self.take_out(text),
+            Value::Array(all) => all.iter_mut().for_each(|one| self.take_out_of_value(one)),
+            Value::Object(fields) => {
+                fields.values_mut().for_each(|field| self.take_out_of_value(field))
+            }
+            _ => {}
+        }
+    }
+
+    /// Removes the known secrets from any text.
+    pub(crate) fn take_out(&self, text: &str) -> String {
+        let mut text = text.to_owned();
+        // The longest first, because it may contain another one.
+        let mut values: Vec<&String> = self.values.iter().collect();
+        values.sort_by_key(|value| std::cmp::Reverse(value.len()));
+        for value in values {
+            if text.contains(value.as_str()) {
+                text = without(&text, value);
+            }
+        }
+        if text.contains("PRIVATE KEY-") || text.contains("lockstep1/") {
+            for key in KEYS.iter() {
+                text = replaced(key, &text, TAKEN_OUT);
+            }
+        }
+        if text.contains("://") {
+            text = replaced(&IN_URL, &text, &format!("${{1}}{TAKEN_OUT}@"));
+        }
+        // Line by line, because the pattern is slow and few lines need it.
+        let lines = text.split_inclusive('\n').map(|line| {
+            let small = line.to_ascii_lowercase();
+            let may_have = SECRET_NAMES.iter().any(|name| small.contains(name));
+            if may_have || SECRET_WORDS.iter().any(|word| small.contains(&format!("_{word}"))) {
+                replaced(&ASSIGNMENT, line, &format!("${{1}}{TAKEN_OUT}"))
+            } else {
+                line.to_owned()
+            }
+        });
+        lines.collect()
+    }
+}
+
+fn replaced(pattern: &Regex, text: &str, by: &str) -> String {
+    let bytes = pattern.replace_all(text.as_bytes(), by.as_bytes());
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
+/// Removes a value from a text. A short value is removed only where it stands alone.
+fn without(text: &str, value: &str) -> String {
+    let is_word = |c: char| c.is_alphanumeric() || matches!(c, '_' | '-');
+    let mut rest = text;
+    let mut out = String::with_capacity(text.len());
+    while let Some(at) = rest.find(value) {
+        let (before, after) = (&rest[..at], &rest[at + value.len()..]);
+        let begins = before.chars().next_back().or(out.chars().next_back());
+        let stands_alone = !begins.is_some_and(is_word) && !after.starts_with(is_word);
+        out += before;
+        out += if value.len() >= NO_WORD || stands_alone { TAKEN_OUT } else { value };
+        rest = after;
+    }
+    out + rest
+}
+
+/// The value of a setting as an operator may be shown it.
+pub fn without_secret(name: &str, value: &str) -> String {
+    if is_secret(name) {
+        return "(hidden)".to_owned();
+    }
+    Secrets::of_parameters(&[(name.to_owned(), value.to_owned())]).take_out(value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CIB: &str = r#"<cib><configuration><resources><primitive id="board" class="stonith" type="fence_ipmilan">
+<instance_attributes id="a"><nvpair id="a-1" name="username" value="admin"/>
+<nvpair id="a-2" name="passwd" value="Tr0ub4&amp;dor"/><nvpair id="a-3" name="secret_key" value="ab"/>
+<nvpair id="a-4" name="login_token" value="lrm://"/><nvpair id="a-5" name="options" value="-P Tr0ub4&amp;dor -v"/>
+<nvpair id="a-6" name="monkey" value="business"/></instance_attributes></primitive></resources></configuration>
+<status><node_state id="1"><lrm_rsc_op id="x" exit-reason="no login with Tr0ub4&amp;dor"/></node_state></status></cib>"#;
+
+    #[test]
+    fn passwords_are_found_in_urls_and_under_short_names() {
+        for (name, value) in [
+            ("url", "postgres://u:Sesame123@db/x"),
+            ("url", "amqp://:Sesame123@mq"),
+            ("options", "--source mysql://u:Sesame123@x@db --fast"),
+            ("db_pass", "Sesame123"),
+            ("PW", "Sesame123"),
+            ("admin-pw", "Sesame123"),
+        ] {
+            let pair = format!(r#"<cib><nvpair name="{name}" value="{value}"/></cib>"#);
+            let mut secrets = Secrets::default();
+            let texts = [
+                secrets.take_out_of_cib(&pair),
+                secrets.take_out(&format!("cannot log in with {value}")),
+                Secrets::of_parameters(&[(name.into(), value.into())]).take_out(value),
+            ];
+            assert!(!texts.concat().contains("Sesame"), "{texts:?}");
+        }
+        let harmless = "bypass=yes passive: no http://db:5432/x root@db";
+        assert_eq!(Secrets::default().take_out(harmless), harmless);
+        assert_eq!(Secrets::default().take_out("db_pass=x1"), "db_pass=(taken out)");
+    }
+
+    #[test]
+    fn no_password_of_the_configuration_is_left_anywhere() {
+        let mut secrets = Secrets::default();
+        let cib = secrets.take_out_of_cib(CIB);
+        assert!(!cib.contains("Tr0ub4"), "{cib}");
+        assert!(!cib.contains("value=\"ab\""), "{cib}");
+        for kept in ["value=\"admin\"", "lrm://", "business", "no login with ("] {
+            assert!(cib.contains(kept), "{kept}: {cib}");
+        }
+        let log = secrets.take_out("ran ipmitool -U admin -PTr0ub4&dor power status");
+        assert_eq!(log, "ran ipmitool -U admin -P(taken out) power status");
+        let json = secrets.take_out_of_json(r#"{"a": ["x Tr0ub4&dor\" y", 1]}"#);
+        assert!(json.contains(r#""x (taken out)\" y""#), "{json}");
+        let notes: Vec<_> = secrets.notes().collect();
+        assert_eq!(notes, ["secret: passwd", "secret: secret_key"]);
+    }
+
+    #[test]
+    fn secrets_that_no_configuration_names_are_known_by_their_looks() {
+        let secrets = Secrets::default();
+        for (text, without) in [
+            ("a --password hunter2 b", "a --password (taken out) b"),
+            ("db_passwd=\"a b\" c", "db_passwd=(taken out) c"),
+            ("{'token': 'x', 'n': 1}", "{'token': (taken out), 'n': 1}"),
+            ("api_key: 1234, user: me", "api_key: (taken out), user: me"),
+            ("join lockstep1/10.0.0.1:4748/ab01/cd02 now", "join (taken out) now"),
+            (
+                "x\n-----BEGIN EC PRIVATE KEY-----\nMIGH\nAgEA\n-----END EC PRIVATE KEY-----\ny",
+                "x\n(taken out)\ny",
+            ),
+            ("the monitor of db failed", "the monitor of db failed"),
+        ] {
+            assert_eq!(secrets.take_out(text), without);
+        }
+    }
+
+    #[test]
+    fn a_short_password_does_not_take_other_words_apart() {
+        let mut secrets = Secrets::default();
+        secrets.learn("admin");
+        let text = secrets.take_out("admin_epoch=1 user admin, x");
+        assert_eq!(text, "admin_epoch=1 user (taken out), x");
+    }
+}

@@ -1,0 +1,82 @@
+//! Previews of changes, the history of the configuration, and rolling restarts.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The header in which root names the user who has called `sudo`.
+pub(crate) const SUDO_USER: &str = "lockstep-sudo-user";
+
+/// `GET /v1/preview`: what a change would do to the services.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Preview {
+    pub effects: Vec<Consequence>,
+    /// Failures that the cluster survives now, and would not survive then. Missing if that is not known.
+    pub reserve: Option<Vec<String>>,
+    /// What the prediction takes for granted.
+    pub assumptions: Vec<String>,
+}
+
+/// What would happen to some services.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Consequence {
+    pub services: Vec<String>,
+    /// For example `n1 → n2` or `stops on n1`.
+    pub what: String,
+    /// For example `away for about 3 s`.
+    pub outage: Option<String>,
+    pub stays_down: bool,
+}
+
+/// `GET /v1/config/history`: a change of the configuration.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ConfigVersion {
+    /// The version that it has made, as `ADMIN.EPOCH`.
+    pub version: String,
+    /// The version before it.
+    pub previous: String,
+    /// Its index in the log.
+    pub index: u64,
+    /// Its time, in seconds since 1970.
+    pub at: i64,
+    /// For example `alice (sudo) on n1`.
+    pub author: Option<String>,
+    /// Whether an agent has made it. Such a change is never reverted.
+    pub by_agent: bool,
+    /// The change in words.
+    pub changes: Vec<String>,
+}
+
+/// `POST /v1/restart`
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct RestartRequest {
+    /// Reboot each machine, instead of restarting Lockstep there.
+    pub reboot: bool,
+    /// The absolute path of a program that root owns. It runs on each machine once that is empty.
+    pub hook: Option<String>,
+    /// Give the rolling restart up.
+    pub cancel: bool,
+}
+
+impl RestartRequest {
+    /// Checks what can be checked without the machines.
+    pub fn check(&self) -> Result<(), &'static str> {
+        if self.hook.as_ref().is_some_and(|hook| !hook.starts_with('/')) {
+            return Err("the hook has to be the absolute path of a program, without arguments");
+        }
+        Ok(())
+    }
+}
+
+/// `GET /v1/restart`: the latest rolling restart.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RestartProgress {
+    /// The machines that have been restarted.
+    pub done: Vec<String>,
+    /// The others, beginning with the one whose turn it is.
+    pub left: Vec<String>,
+    /// What happens now, for example `n2 reboots`.
+    pub doing: Option<String>,
+    /// Why it does not go on.
+    pub stopped: Option<String>,
+}

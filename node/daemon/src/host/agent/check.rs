@@ -1,0 +1,158 @@
+//! Finds out whether a service would start on this machine, or a device would fence, without doing either.
+
+use lockstep_model::checks::{Check, Subject, Verdict};
+use lockstep_model::orders::{Operation, Outcome, ResultCode, Status};
+use rustix::process::{Pid, setpriority_pgrp};
+use tokio::time::Instant;
+
+use super::{Agents, Run, secrets};
+
+/// The nice value of agents that only check.
+const NICENESS: i32 = 19;
+
+/// The exit reason of the agents' library for a program that is not installed.
+const NO_PROGRAM: &str = "couldn't find command";
+
+impl Agents {
+    /// Whether all fence devices of one level say in time that their target is off. The first "on" ends the search.
+    pub(crate) async fn is_machine_off(
+        &self,
+        levels: &[Vec<Operation>],
+        deadline: Instant,
+    ) -> bool {
+        'levels: for level in levels {
+            for mut call in level.iter().cloned() {
+                call.timeout_ms =
+                    deadline.saturating_duration_since(Instant::now()).as_millis() as u64;
+                if call.timeout_ms == 0 || secrets::reveal(&mut call).is_err() {
+                    continue 'levels;
+                }
+                match self.fence.check(&call, &Run::by_hand()).await {
+                    Verdict::SaysOff => {}
+                    Verdict::Works => return false,
+                    _ => continue 'levels,
+                }
+            }
+            return true;
+        }
+        false
+    }
+
+    pub(crate) async fn check(&self, check: &Check) -> Verdict {
+        let mut operation = check.operation("validate-all");
+        if self.stand_in.replaces(&operation.agent) {
+            return Verdict::Works;
+        }
+        if let Err(outcome) = secrets::reveal(&mut operation) {
+            return fails(outcome);
+        }
+        if let Subject::Device { .. } = check.subject {
+            return self.fence.check(&operation, &in_background()).await;
+        }
+        let kind = operation.agent.kind.clone();
+        let class = match operation.agent.class.as_str() {
+            "service" => self.class_of_service(&kind).await,
+            class => class,
+        };
+        match class {
+            "ocf" => match self.validate(operation.clone(), check.storage.as_deref()).await {
+                Verdict::Works | Verdict::Unchecked { .. } | Verdict::Invalid { .. }
+                    if self.lacks_notifications(&operation).await =>
+                {
+                    Verdict::LacksNotifications
+                }
+                verdict => verdict,
+            },
+            "systemd" => self.systemd.check(&operation, check.storage.as_deref()).await,
+            "lsb" if self.lsb.has(&kind) => Verdict::Works,
+            "lsb" => Verdict::NoAgent { why: format!("there is no init script {kind}") },
+            class => {
+                fails(Outcome::not_supported(format!("there are no agents of class '{class}'")))
+            }
+        }
+    }
+
+    /// Instances of such agents find each other by notifications: without them, Redis does not replicate.
+    async fn lacks_notifications(&self, operation: &Operation) -> bool {
+        let is_promotable = operation.parameter("CRM_meta_promoted_max").is_some();
+        if !is_promotable || operation.parameter("CRM_meta_notify") == Some("true") {
+            return false;
+        }
+        let metadata = self.metadata(&operation.agent).await;
+        metadata.is_ok_and(|(_, agent)| agent.actions.iter().any(|action| action.name == "notify"))
+    }
+
+    async fn validate(&self, mut operation: Operation, storage: Option<&str>) -> Verdict {
+        // By OCF 1.1, this level includes what depends on the machine.
+        operation.parameters.retain(|(name, _)| name != "OCF_CHECK_LEVEL");
+        operation.parameters.push(("OCF_CHECK_LEVEL".to_owned(), "10".to_owned()));
+        of_validation(self.of_class("ocf").run(operation, in_background()).await, storage)
+    }
+}
+
+fn in_background() -> Run {
+    let started = |group: u32| {
+        // If that fails, the check is only less polite.
+        if let Some(group) = i32::try_from(group).ok().and_then(Pid::from_raw) {
+            let _ = setpriority_pgrp(Some(group), NICENESS);
+        }
+    };
+    Run { order: String::new(), started: Box::new(started) }
+}
+
+fn of_validation(outcome: Outcome, storage: Option<&str>) -> Verdict {
+    match storage {
+        _ if outcome.is_no_failure() => Verdict::Works,
+        _ if outcome.status == Status::Timeout => Verdict::Unchecked { why: outcome.reason },
+        // An agent without the action answers with its usage.
+        _ if outcome.code == ResultCode::UNIMPLEMENTED => {
+            Verdict::Unchecked { why: "its agent has no action validate-all".to_owned() }
+        }
+        _ if outcome.status == Status::NotInstalled => Verdict::NoAgent { why: outcome.reason },
+        _ if outcome.reason.contains(NO_PROGRAM) => fails(outcome),
+        Some(storage) => needs(storage),
+        None => Verdict::Invalid { code: outcome.code.0, why: reason(outcome) },
+    }
+}
+
+/// The verdict for a defect that storage on another node may explain.
+pub(super) fn needs(storage: &str) -> Verdict {
+    Verdict::Unchecked { why: format!("it needs {storage}, which is not active on this node") }
+}
+
+pub(super) fn fails(outcome: Outcome) -> Verdict {
+    Verdict::Fails { code: outcome.code.0, why: reason(outcome) }
+}
+
+fn reason(Outcome { code, reason, .. }: Outcome) -> String {
+    if reason.is_empty() { format!("its agent exited with code {}", code.0) } else { reason }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn storage_on_another_node_excuses_missing_files_but_not_missing_programs() {
+        let ended = |code, reason: &str| Outcome::new(ResultCode(code), Status::Done, reason);
+        let no_program = "Setup problem: couldn't find command: nginx";
+        for (outcome, alone, with_storage) in [
+            (ended(0, ""), "works", "works"),
+            (ended(3, ""), "unchecked", "unchecked"),
+            (Outcome::new(ResultCode(1), Status::Timeout, "late"), "unchecked", "unchecked"),
+            (ended(5, "/srv/nginx.conf not found"), "invalid", "unchecked"),
+            (ended(6, ""), "invalid", "unchecked"),
+            (ended(5, no_program), "fails", "fails"),
+            (Outcome::not_installed("no executable agent"), "no agent", "no agent"),
+        ] {
+            let word = |storage| match of_validation(outcome.clone(), storage) {
+                Verdict::Works => "works",
+                Verdict::Fails { .. } => "fails",
+                Verdict::NoAgent { .. } => "no agent",
+                Verdict::Invalid { .. } => "invalid",
+                _ => "unchecked",
+            };
+            assert_eq!((word(None), word(Some("disk"))), (alone, with_storage), "{outcome:?}");
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! Finds out whether a device can fence a node.
+//!
+//! Its parameters say so, or it is asked: by `list`, or by `status` for the node.
+
+use std::sync::Arc;
+
+use lockstep_model::orders::{Ask, Device, Operation, Reach, ResultCode, lists};
+
+use super::{Fence, IS_OFF, locked};
+use crate::host::agent::Run;
+
+/// Greatest length of a device's answer to `list`, in bytes.
+const MAX_LIST: usize = 1 << 20;
+/// Time limit for a question unless a parameter sets another, in milliseconds.
+const QUESTION_MS: u64 = 20_000;
+/// Time for which an answer to `list` is kept, in milliseconds.
+const LISTED_MS: u64 = 60_000;
+
+/// A device's answer to `list`.
+#[derive(Clone)]
+pub(super) struct Listed {
+    /// The device's parameters when it was asked.
+    parameters: Vec<(String, String)>,
+    at_ms: u64,
+    output: Arc<[u8]>,
+}
+
+impl Fence {
+    /// Whether the device can fence a node; asks it if its parameters do not say.
+    pub(super) async fn can_reach(&self, operation: &Operation, target: &str, run: &Run) -> bool {
+        let device = Device::new(&operation.parameters);
+        let ask = match device.reach(target) {
+            Reach::Yes => return true,
+            Reach::No => return false,
+            // The target's announcement decides.
+            Reach::Ask(_) if self.uses_disks(&operation.agent.kind) => return true,
+            Reach::Ask(ask) => ask,
+        };
+        let metadata = self.metadata(&operation.agent).await;
+        let has = |action| metadata.as_ref().is_some_and(|metadata| metadata.has_action(action));
+        let is_listed = match ask {
+            Ask::Status => None,
+            Ask::Either if !has("list") => None,
+            Ask::List | Ask::Either => self.is_listed(operation, target, run).await,
+        };
+        match (is_listed, ask) {
+            (Some(is_listed), _) => is_listed,
+            // Some agents say that they can list, and cannot.
+            (None, Ask::Either) if has("status") => self.has_status(operation, run).await,
+            (None, Ask::Status) => self.has_status(operation, run).await,
+            (None, Ask::Either) => !has("list"),
+            (None, Ask::List) => false,
+        }
+    }
+
+    /// Whether the device lists a node, with all of its plugs; `None` if it never listed any.
+    pub(super) async fn is_listed(
+        &self,
+        operation: &Operation,
+        target: &str,
+        run: &Run,
+    ) -> Option<bool> {
+        let device = Device::new(&operation.parameters);
+        let has_all = |listed: &Listed| {
+            let mut plugs = device.plugs(target).into_iter();
+            lists(&listed.output, &device.plug(target))
+                || plugs.all(|plug| lists(&listed.output, plug))
+        };
+        let own = device.own();
+        let known = || {
+            let devices = locked(&self.devices);
+            let listed = devices.get(&operation.resource)?.listed.clone();
+            listed.filter(|listed| listed.parameters == own)
+        };
+        let now_ms = self.clock.monotonic_ms();
+        let is_fresh = |listed: &Listed| now_ms < listed.at_ms + LISTED_MS;
+        // A list that is a moment old may still lack new plugs: it only counts if it has all of
+        // them.
+        if known().is_some_and(|listed| is_fresh(&listed) && has_all(&listed)) {
+            return Some(true);
+        }
+        self.list(operation, run).await;
+        // If it does not answer now, what it said last has to do.
+        known().map(|listed| has_all(&listed))
+    }
+
+    /// Asks the device whom it can fence, and remembers the answer.
+    async fn list(&self, operation: &Operation, run: &Run) {
+        let device = Device::new(&operation.parameters);
+        let mut question = operation.clone();
+        question.timeout_ms = device.timeout_ms("list").unwrap_or(QUESTION_MS);
+        // It is not about a node.
+        question.parameters = device.own();
+        let action = device.action("list");
+        let listed = match self.ask(&question, action, MAX_LIST, run).await {
+            Ok(finished) if finished.succeeded() => finished.stdout,
+            _ => return,
+        };
+        let mut devices = locked(&self.devices);
+        let device = devices.entry(operation.resource.clone()).or_default();
+        device.listed = Some(Listed {
+            parameters: question.parameters,
+            at_ms: self.clock.monotonic_ms(),
+            output: listed.into(),
+        });
+    }
+
+    async fn has_status(&self, operation: &Operation, run: &Run) -> bool {
+        let mut question = operation.clone();
+        question.timeout_ms = QUESTION_MS;
+        let code = self.call(&question, "status", run).await.code;
+        matches!(code, ResultCode::OK | IS_OFF)
+    }
+
+    /// Asks the device in advance, because at a fencing there is no time to lose.
+    pub(super) async fn look_ahead(self: Arc<Self>, operation: Operation) {
+        let metadata = self.metadata(&operation.agent).await;
+        let has_list = metadata.is_some_and(|metadata| metadata.has_action("list"));
+        let nobody = "";
+        let reach = Device::new(&operation.parameters).reach(nobody);
+        if has_list && matches!(reach, Reach::Ask(Ask::List | Ask::Either)) {
+            let quiet = Run { order: String::new(), started: Box::new(|_| ()) };
+            self.list(&operation, &quiet).await;
+        }
+    }
+}

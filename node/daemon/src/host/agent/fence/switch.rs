@@ -1,0 +1,205 @@
+//! Fences a node with a device, and confirms it.
+//!
+//! When a device says that it did what was wanted, to all plugs of the node; of several devices
+//! together, when each of them says so. What is switched on again afterwards does not count.
+
+use std::time::Duration;
+
+use lockstep_base::clock::Clock;
+use lockstep_model::orders::{
+    Attempt, Device, Fencing, Operation, Outcome, ResultCode, Status, TARGET, fencing_report,
+};
+
+use super::Fence;
+use crate::host::agent::Run;
+use crate::host::agent::metadata::Metadata;
+
+/// Actions that take no power away, whatever they are called for.
+const HARMLESS: [&str; 7] =
+    ["on", "status", "monitor", "list", "list-status", "metadata", "validate-all"];
+
+impl Fence {
+    /// Fences with one device, after the delay that the cluster wants besides the device's own. The reason of a failure
+    /// begins with the name of the device.
+    pub(super) async fn fence(&self, operation: &Operation, delay_ms: u64, run: &Run) -> Outcome {
+        let mut outcome = self.attempt(operation, delay_ms, run).await;
+        if outcome.code != ResultCode::OK {
+            outcome.reason = format!("{}: {}", operation.resource, outcome.reason);
+        }
+        outcome
+    }
+
+    async fn attempt(&self, operation: &Operation, delay_ms: u64, run: &Run) -> Outcome {
+        let device = Device::new(&operation.parameters);
+        let mut action = device.last("action").unwrap_or("reboot");
+        let target = device.last(TARGET).unwrap_or_default();
+        if !target.is_empty() && !self.can_reach(operation, target, run).await {
+            let reason = format!("the device cannot fence {target}");
+            return Outcome::new(ResultCode::UNKNOWN_ERROR, Status::NoFenceDevice, reason);
+        }
+        let metadata = self.metadata(&operation.agent).await;
+        let metadata = metadata.as_deref();
+        let lacks_reboot = metadata.is_some_and(|metadata| !metadata.has_action("reboot"));
+        if action == "reboot" && lacks_reboot {
+            action = "off";
+        }
+        if !target.eq_ignore_ascii_case(&self.site.node) && is_for_target_only(action, metadata) {
+            // Leaders have the target itself do it when they see this status.
+            let reason = format!("only {target} itself can do '{action}'");
+            return Outcome::not_supported(reason);
+        }
+        let takes_power = matches!(action, "off" | "reboot");
+        let of_agent = device.action(action);
+        if takes_power && HARMLESS.contains(&of_agent) {
+            let reason = format!("pcmk_{action}_action={of_agent} does not fence a node");
+            return Outcome::error(reason);
+        }
+        if takes_power {
+            let (base_ms, max_ms) = device.delay_ms(target);
+            let delay_ms = base_ms + delay_ms + random_below(max_ms - base_ms);
+            tokio::time::sleep(Duration::from_millis(delay_ms)).await;
+        }
+        let mut outcome = self.switch(operation, action, target, run).await;
+        if outcome.code == ResultCode::OK {
+            outcome.reason = fencing_report(action, target, &operation.resource);
+        } else if outcome.reason.is_empty() {
+            // Not the agent's last line: agents print the commands that they ran, with passwords.
+            outcome.reason =
+                format!("{} exited with code {}", operation.agent.kind, outcome.code.0);
+        }
+        outcome
+    }
+
+    /// Has all plugs of a node switched.
+    async fn switch(
+        &self,
+        operation: &Operation,
+        action: &str,
+        target: &str,
+        run: &Run,
+    ) -> Outcome {
+        let clock = Clock::start();
+        let outcome = self.call(operation, action, run).await;
+        let device = Device::new(&operation.parameters);
+        let plugs = device.plugs(target);
+        let refused = outcome.code != ResultCode::OK && outcome.status == Status::Done;
+        if plugs.len() < 2 || !refused {
+            return outcome;
+        }
+        let metadata = self.metadata(&operation.agent).await;
+        if metadata.is_some_and(|metadata| metadata.has_parameter("plug_separator")) {
+            // It knows lists, and failed for another reason.
+            return outcome;
+        }
+        let timeout_ms = device.timeout_ms(action).unwrap_or(operation.timeout_ms);
+        // The remaining time is for all attempts together; 0 means no limit.
+        let left_ms = || match timeout_ms {
+            0 => Some(0),
+            limit => limit.checked_sub(clock.monotonic_ms()).filter(|ms| *ms > 0),
+        };
+        let takes_power = if action == "on" { "on" } else { "off" };
+        for plug in &plugs {
+            let Some(left_ms) = left_ms() else {
+                return outcome;
+            };
+            let one = with_plug(operation, target, plug, left_ms);
+            let switched = self.call(&one, takes_power, run).await;
+            if switched.code != ResultCode::OK {
+                return switched;
+            }
+        }
+        let stays_off = action != "reboot" || device.action("reboot") == "off";
+        for plug in plugs.iter().filter(|_| !stays_off) {
+            let Some(left_ms) = left_ms() else { break };
+            let one = with_plug(operation, target, plug, left_ms);
+            let switched = self.call(&one, "on", run).await;
+            if switched.code != ResultCode::OK {
+                let (device, reason) = (&operation.resource, switched.reason);
+                tracing::warn!(device, plug, reason, "stays off");
+            }
+        }
+        Outcome::new(ResultCode::OK, Status::Done, "")
+    }
+
+    /// Whether a device is to give power back after all of its level took it away.
+    async fn gives_back(&self, operation: &Operation) -> bool {
+        if Device::new(&operation.parameters).action("reboot") == "off" {
+            return false;
+        }
+        let metadata = self.metadata(&operation.agent).await;
+        // A node that has to be let in again is when it joins, not before.
+        metadata.is_none_or(|metadata| {
+            metadata.has_action("on") && !metadata.unfences() && !metadata.is_for_target_only("on")
+        })
+    }
+
+    /// Fences with one device after the other.
+    pub(in crate::host::agent) async fn carry_out(&self, fencing: Fencing, run: Run) -> Outcome {
+        let mut failures: Vec<String> = Vec::new();
+        let mut last = Outcome::new(ResultCode::UNKNOWN_ERROR, Status::NoFenceDevice, "");
+        for level in &fencing.levels {
+            let mut done = Vec::new();
+            let mut failed = false;
+            for Attempt { operation, required } in level {
+                if !required && !self.gives_back(operation).await {
+                    continue;
+                }
+                let delay_ms = operation.start_delay_ms;
+                let outcome = self.fence(operation, delay_ms, &run).await;
+                let succeeded = outcome.code == ResultCode::OK;
+                done.push(outcome.reason.clone());
+                if !succeeded {
+                    let device = &operation.resource;
+                    tracing::warn!(device, order = run.order, reason = outcome.reason, "failed");
+                    failures.push(outcome.reason.clone());
+                    // Only if none of them can is there no device.
+                    if outcome.status != Status::NoFenceDevice
+                        || last.status == Status::NoFenceDevice
+                    {
+                        last = outcome;
+                    }
+                }
+                failed = !succeeded && *required;
+                if failed {
+                    break;
+                }
+            }
+            if !failed {
+                return Outcome::new(ResultCode::OK, Status::Done, done.join(", "));
+            }
+        }
+        let reason = failures.join("; ");
+        Outcome::new(last.code, last.status, reason).with_output(last.output.as_bytes())
+    }
+}
+
+/// Whether an action would change the machine that runs the agent, and not the target. An agent that does not
+/// describe itself may be of that kind, such as `fence_scsi`, whose `on` registers the own machine with a disk.
+fn is_for_target_only(action: &str, metadata: Option<&Metadata>) -> bool {
+    metadata.map_or(action == "on", |metadata| metadata.is_for_target_only(action))
+}
+
+/// The same operation for one plug of several.
+fn with_plug(operation: &Operation, target: &str, plug: &str, timeout_ms: u64) -> Operation {
+    let mut one = operation.clone();
+    one.timeout_ms = timeout_ms;
+    let replaced = |name: &str| {
+        let is_timeout = name.starts_with("pcmk_") && name.ends_with("_timeout");
+        is_timeout || name == "pcmk_host_map"
+    };
+    one.parameters.retain(|(name, _)| !replaced(name));
+    let map = format!("{target}:{plug}");
+    one.parameters.push(("pcmk_host_map".into(), map));
+    one
+}
+
+/// A number below a bound, 0 for 0, so that two nodes do not draw the same.
+fn random_below(bound: u64) -> u64 {
+    let mut bytes = [0; 8];
+    let filled = ring::rand::SecureRandom::fill(&ring::rand::SystemRandom::new(), &mut bytes);
+    match filled {
+        Ok(()) => u64::from_le_bytes(bytes).checked_rem(bound).unwrap_or(0),
+        // Without randomness the longest delay is as good as any.
+        Err(_) => bound,
+    }
+}

@@ -1,0 +1,310 @@
+//! Calls OCF resource agents.
+//!
+//! By the OCF resource agent API 1.1: the task is the argument, parameters come as `OCF_RESKEY_*`
+//! in the environment, the exit code is the result. The environment is the one that agents find
+//! under Pacemaker, because they were written and tested there.
+
+use std::ffi::{OsStr, OsString};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use lockstep_model::orders::{Operation, Outcome, ResultCode, Status};
+
+use super::log::Log;
+use super::process::{self, Ended, Finished, Invocation};
+use super::reload::{self, Reload, Reloads};
+use super::{Agent, Callbacks, Pending, Run, Site};
+use crate::analysis::redact::Secrets;
+
+/// The provider whose agents are part of this binary.
+pub(crate) const BUNDLED_PROVIDER: &str = "lockstep";
+
+/// Agents call the usual tools by name.
+const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+/// Environment of every agent, whatever its standard. Agents that ask for the cluster type know
+/// `corosync` and fall back to the behaviour of Heartbeat for all else.
+const COMMON_ENVIRONMENT: [(&str, &str); 14] = [
+    ("LC_ALL", "C"),
+    ("HA_LOGFACILITY", "daemon"),
+    ("HA_logfacility", "daemon"),
+    ("HA_debug", "0"),
+    ("HA_cluster_type", "corosync"),
+    ("PCMK_cluster_type", "corosync"),
+    ("PCMK_debug", "0"),
+    ("HA_mcp", "true"),
+    ("HA_quorum_type", "corosync"),
+    ("PCMK_mcp", "true"),
+    ("PCMK_quorum_type", "corosync"),
+    ("PCMK_logfacility", "daemon"),
+    ("PCMK_watchdog", "false"),
+    ("PCMK_service", "pacemaker-execd"),
+];
+
+/// Further environment of every OCF agent, whatever the resource.
+const OCF_ENVIRONMENT: [(&str, &str); 4] = [
+    ("OCF_RA_VERSION_MAJOR", "1"),
+    ("OCF_RA_VERSION_MINOR", "1"),
+    ("OCF_EXIT_REASON_PREFIX", "ocf-exit-reason:"),
+    ("OCF_OUTPUT_FORMAT", "text"),
+];
+
+/// Runs OCF agents, and the bundled ones in their place where the site says so.
+pub(super) struct Ocf {
+    site: Arc<Site>,
+    reloads: Reloads,
+}
+
+impl Ocf {
+    pub(super) fn new(site: Arc<Site>) -> Self {
+        Self { site, reloads: Reloads::default() }
+    }
+
+    /// Program and arguments for an operation, or why there are none.
+    fn program(&self, operation: &Operation) -> Result<(PathBuf, Vec<OsString>), Outcome> {
+        let agent = &operation.agent;
+        let provider = agent.provider.as_deref().unwrap_or("heartbeat");
+        let bundled = |kind: &str| {
+            let arguments = ["agent", kind, &operation.task].map(OsString::from);
+            Ok((self.site.program.clone(), arguments.to_vec()))
+        };
+        if self.site.stand_in && provider != BUNDLED_PROVIDER {
+            return bundled(super::bundled::STAND_IN);
+        }
+        if provider == BUNDLED_PROVIDER {
+            return bundled(&agent.kind);
+        }
+        // Names come from the configuration: they must not lead out of the agents' folder.
+        let plain = |name: &str| !name.is_empty() && !name.contains('/') && !name.starts_with('.');
+        if !plain(provider) || !plain(&agent.kind) {
+            return Err(Outcome::not_installed(format!("'{agent}' is not the name of an agent")));
+        }
+        let path = self.site.ocf_root.join("resource.d").join(provider).join(&agent.kind);
+        if process::is_program(&path) {
+            Ok((path, vec![OsString::from(&operation.task)]))
+        } else {
+            Err(Outcome::not_installed(format!("no executable agent at {}", path.display())))
+        }
+    }
+
+    /// The call of the agent for an operation.
+    pub(super) fn invocation(
+        &self,
+        operation: &Operation,
+        order: &str,
+    ) -> Result<Invocation, Outcome> {
+        let (program, arguments) = self.program(operation)?;
+        Ok(Invocation {
+            program,
+            arguments,
+            environment: self.environment(operation, order),
+            input: Vec::new(),
+            timeout: timeout(operation),
+            kill_scope: operation.kill_scope(),
+            keep: None,
+        })
+    }
+
+    /// The ability of an operation's agent to take changed parameters without a restart. Bundled
+    /// agents have none.
+    async fn reload(&self, operation: &Operation) -> Reload {
+        let provider = operation.agent.provider.as_deref();
+        if self.site.stand_in || provider == Some(BUNDLED_PROVIDER) {
+            return Reload::default();
+        }
+        let asked = Operation::alone(operation.agent.clone(), "meta-data");
+        match self.invocation(&asked, "") {
+            Ok(invocation) => self.reloads.of_agent(invocation).await,
+            Err(_) => Reload::default(),
+        }
+    }
+
+    fn environment(&self, operation: &Operation, order: &str) -> Vec<(OsString, OsString)> {
+        let site = &self.site;
+        let agent = &operation.agent;
+        let mut all = common_environment(site, order);
+        let mut set = |name: &str, value: &OsStr| all.push((name.into(), value.into()));
+        for (name, value) in OCF_ENVIRONMENT {
+            set(name, value.as_ref());
+        }
+        set("OCF_ROOT", site.ocf_root.as_os_str());
+        set("OCF_RESOURCE_INSTANCE", operation.resource.as_ref());
+        set("OCF_RESOURCE_TYPE", agent.kind.as_ref());
+        if let Some(provider) = &agent.provider {
+            set("OCF_RESOURCE_PROVIDER", provider.as_ref());
+        }
+        for (name, value) in &operation.parameters {
+            // A name with these cannot be in an environment.
+            if name.is_empty() || name.contains(['=', '\0']) || value.contains('\0') {
+                continue;
+            }
+            match name.as_str() {
+                "OCF_CHECK_LEVEL" | "OCF_TRACE_RA" | "OCF_TRACE_FILE" => set(name, value.as_ref()),
+                _ => set(&format!("OCF_RESKEY_{name}"), value.as_ref()),
+            }
+        }
+        all
+    }
+}
+
+/// Environment of agents of every standard on a site.
+pub(super) fn common_environment(site: &Site, order: &str) -> Vec<(OsString, OsString)> {
+    let mut all: Vec<(OsString, OsString)> = Vec::with_capacity(48);
+    let mut set = |name: &str, value: &OsStr| all.push((name.into(), value.into()));
+    for (name, value) in COMMON_ENVIRONMENT {
+        set(name, value.as_ref());
+    }
+    set("PATH", &search_path(site));
+    if let Some(Callbacks { tools, socket, .. }) = &site.callbacks {
+        // Agents call some tools by this folder.
+        set("HA_SBIN_DIR", tools.as_os_str());
+        set("LOCKSTEP_SOCKET", socket.as_os_str());
+    }
+    // Ours: which order this run belongs to, so that an agent's own log can name it.
+    set("LOCKSTEP_NODE", site.node.as_ref());
+    set("LOCKSTEP_ORDER", order.as_ref());
+    set("LOCKSTEP_STATE_DIR", site.bundled_state_dir.as_os_str());
+    if let Some(witness) = &site.witness {
+        set("LOCKSTEP_WITNESS", witness.as_os_str());
+    }
+    all
+}
+
+/// The search path of agents. The tools that ask the cluster come first.
+fn search_path(site: &Site) -> OsString {
+    let mut path = OsString::new();
+    if let Some(Callbacks { tools, .. }) = &site.callbacks {
+        path.push(tools);
+        path.push(":");
+    }
+    path.push(SEARCH_PATH);
+    path
+}
+
+impl Agent for Ocf {
+    fn run(self: Arc<Self>, mut operation: Operation, run: Run) -> Pending<Outcome> {
+        Box::pin(async move {
+            if operation.task == "reload-agent" && self.reload(&operation).await.is_legacy {
+                "reload".clone_into(&mut operation.task);
+            }
+            let mut invocation = match self.invocation(&operation, &run.order) {
+                Ok(invocation) => invocation,
+                Err(outcome) => return outcome,
+            };
+            let log = Log::begin(&self.site, &operation.resource);
+            if let Some(Log { path, .. }) = &log {
+                let place = ("HA_LOGFILE".into(), path.into());
+                invocation.environment.push(place);
+            }
+            let finished =
+                process::run_for(Some(&operation.resource), invocation, run.started).await;
+            let stderr = finished.stderr.clone();
+            let mut outcome = read_result(&operation, finished);
+            if let (Some(log), false) = (log, outcome.is_no_failure()) {
+                let logged = log.lines(&stderr).into_bytes();
+                outcome = outcome.with_output(&[logged, stderr].concat());
+            }
+            complete_reason(&mut outcome, &operation);
+            if reload::is_compared(&operation, &outcome) {
+                outcome.restart_for = self.reload(&operation).await.restart_for;
+            }
+            outcome
+        })
+    }
+}
+
+/// The operation's deadline, if it has one.
+pub(super) fn timeout(operation: &Operation) -> Option<Duration> {
+    (operation.timeout_ms > 0).then(|| Duration::from_millis(operation.timeout_ms))
+}
+
+/// The outcome that the end of an agent's process means.
+pub fn read_result(operation: &Operation, finished: Finished) -> Outcome {
+    let agent = &operation.agent;
+    let outcome = match finished.ended {
+        Ended::Exited(status) => match status.code() {
+            // Also "not installed" and "not implemented": the engine reads those from the code.
+            Some(exit) => {
+                let code = match agent.class.as_str() {
+                    "ocf" => ResultCode::of_ocf_agent(exit),
+                    _ => ResultCode(exit),
+                };
+                let mut reason = exit_reason(&finished.stderr);
+                if code.0 != exit && reason.is_empty() {
+                    reason = format!("the agent exited with the unknown code {exit}");
+                }
+                Outcome::new(code, Status::Done, reason)
+            }
+            None => Outcome::error(format!("'{agent}' was ended by a signal: {status}")),
+        },
+        Ended::TimedOut => {
+            let reason =
+                format!("{} did not complete within {} ms", operation.task, operation.timeout_ms);
+            Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Timeout, reason)
+        }
+        Ended::NotStarted(error) => Outcome::error(format!("'{agent}' cannot be run: {error}")),
+    };
+    if outcome.is_no_failure() { outcome } else { outcome.with_output(&finished.stderr) }
+}
+
+/// Gives a failure without a reason the agent's last error line. Every user sees reasons, so secrets are taken out.
+fn complete_reason(outcome: &mut Outcome, operation: &Operation) {
+    if outcome.is_no_failure() {
+        return;
+    }
+    let reason = match outcome.reason.as_str() {
+        "" => last_error(&outcome.output),
+        given => given,
+    };
+    let reason = Secrets::of_parameters(&operation.parameters).take_out(reason);
+    outcome.reason = Outcome::new(outcome.code, outcome.status, reason).reason;
+}
+
+/// The last line of an agent's output that is marked as an error, without the mark.
+fn last_error(output: &str) -> &str {
+    let errors = output.lines().filter_map(|line| Some(line.split_once("ERROR:")?.1.trim()));
+    errors.rev().find(|error| !error.is_empty()).unwrap_or_default().trim_end_matches(':')
+}
+
+/// The agent's reason for its failure: the last line after `ocf-exit-reason:` in its standard error
+/// (OCF 1.1).
+fn exit_reason(stderr: &[u8]) -> String {
+    const PREFIX: &str = "ocf-exit-reason:";
+    let text = String::from_utf8_lossy(stderr);
+    let Some(at) = text.rfind(PREFIX) else {
+        return String::new();
+    };
+    let reason = text[at + PREFIX.len()..].lines().next().unwrap_or("").trim();
+    reason.to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failure_has_the_exit_reason_or_the_last_error_and_no_password() {
+        let agent = "ocf:heartbeat:nginx".parse().expect("it is an agent");
+        let mut operation = Operation::alone(agent, "start");
+        operation.parameters.push(("db_pass".into(), "Sesame123".into()));
+        for (code, given, output, reason) in [
+            (
+                1,
+                "",
+                "ERROR: first\nMay 4 ERROR: unknown directive\nINFO: done\nERROR:",
+                "unknown directive",
+            ),
+            (1, "", "ERROR: cannot open:", "cannot open"),
+            (1, "", "ERROR: Sesame123 is refused", "(taken out) is refused"),
+            (1, "Sesame123 is refused", "ERROR: other", "(taken out) is refused"),
+            (1, "", "INFO: starting", ""),
+            (7, "", "ERROR: not running", ""),
+        ] {
+            let mut outcome =
+                Outcome::new(ResultCode(code), Status::Done, given).with_output(output.as_bytes());
+            complete_reason(&mut outcome, &operation);
+            assert_eq!(outcome.reason, reason, "{output}");
+        }
+    }
+}

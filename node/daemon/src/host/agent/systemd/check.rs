@@ -1,0 +1,55 @@
+//! Finds out whether a unit would start, and whether systemd starts it by itself.
+
+use std::path::Path;
+use std::time::Duration;
+
+use lockstep_model::checks::Verdict;
+use lockstep_model::orders::{Operation, Outcome};
+
+use super::manager::ManagerError;
+use super::{Systemd, read_error, unit};
+use crate::host::agent::check::{fails, needs};
+
+impl Systemd {
+    /// `storage` is active on another node, and may hold the unit's program.
+    pub(in crate::host::agent) async fn check(
+        &self,
+        operation: &Operation,
+        storage: Option<&str>,
+    ) -> Verdict {
+        let kind = &operation.agent.kind;
+        let limit = Duration::from_millis(operation.timeout_ms);
+        match tokio::time::timeout(limit, self.inspect(unit::name(kind), storage)).await {
+            Ok(Ok(verdict)) => verdict,
+            Ok(Err(error @ (ManagerError::NoUnit(_) | ManagerError::NoConnection(_)))) => {
+                fails(read_error(kind, &error))
+            }
+            Ok(Err(error)) => Verdict::Unchecked { why: error.to_string() },
+            Err(_) => Verdict::Unchecked { why: "systemd does not answer".to_owned() },
+        }
+    }
+
+    async fn inspect(&self, unit: String, storage: Option<&str>) -> Result<Verdict, ManagerError> {
+        let path = self.manager.load(&unit).await?;
+        match self.manager.property(&path, "LoadState").await?.as_str() {
+            "loaded" => {}
+            "not-found" => return Err(ManagerError::NoUnit(unit)),
+            "masked" => return Ok(fails(Outcome::error(format!("{unit} is masked")))),
+            state => {
+                return Ok(fails(Outcome::error(format!("systemd cannot load {unit} ({state})"))));
+            }
+        }
+        // Only a service has programs.
+        let programs = self.manager.programs(&path).await.unwrap_or_default();
+        let missing = programs.iter().find(|one| one.starts_with('/') && !Path::new(one).exists());
+        let starts_at_boot = self.manager.property(&path, "UnitFileState").await? == "enabled";
+        Ok(match (missing, storage) {
+            (Some(program), None) => {
+                fails(Outcome::error(format!("{unit} runs {program}, which does not exist")))
+            }
+            _ if starts_at_boot => Verdict::StartsAtBoot { unit },
+            (Some(_), Some(storage)) => needs(storage),
+            (None, _) => Verdict::Works,
+        })
+    }
+}

@@ -1,0 +1,64 @@
+//! Gives the processes that an agent starts a control group of their own.
+//!
+//! Otherwise a database would belong to Lockstep's unit, and share its limits and its accounting.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use lockstep_base::clock::Clock;
+use rustix::process::{Pid, Signal, kill_process};
+
+use super::{Run, Systemd};
+
+/// Time for which an agent waits for its scope. Then it starts its service without one.
+const SCOPE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Upper bound on the part of a scope's name that comes from the resource.
+const MAX_NAME: usize = 200;
+
+/// A process that stands still while this value exists, so that it leaves no child in its former control group.
+struct Paused(Pid);
+
+impl Paused {
+    fn new(id: u32) -> Option<Self> {
+        let id = Pid::from_raw(id.cast_signed())?;
+        kill_process(id, Signal::STOP).ok().map(|()| Self(id))
+    }
+}
+
+impl Drop for Paused {
+    fn drop(&mut self) {
+        // It may have been killed meanwhile.
+        let _ = kill_process(self.0, Signal::CONT);
+    }
+}
+
+impl Systemd {
+    /// The same run, whose agent is moved into a new scope as soon as it exists.
+    pub(in crate::host::agent) fn in_own_scope(self: &Arc<Self>, resource: &str, run: Run) -> Run {
+        if !self.is_own_unit {
+            return run;
+        }
+        let (systemd, resource) = (Arc::clone(self), resource.to_owned());
+        let started = move |agent| {
+            let (paused, clock) = (Paused::new(agent), Clock::start());
+            (run.started)(agent);
+            let (systemd, scope) = (Arc::clone(&systemd), name(&resource, agent));
+            tokio::spawn(async move {
+                let made = systemd.manager.start_scope(&scope, agent);
+                let result = tokio::time::timeout(SCOPE_TIMEOUT, made).await;
+                drop(paused);
+                tracing::debug!(scope, ms = clock.monotonic_ms(), "waited");
+                if !matches!(&result, Ok(Ok(word)) if word == "done") {
+                    tracing::warn!(scope, ?result, "the service stays in Lockstep's control group");
+                }
+            });
+        };
+        Run { order: run.order, started: Box::new(started) }
+    }
+}
+
+fn name(resource: &str, agent: u32) -> String {
+    let permitted = |c: char| if c.is_ascii_alphanumeric() || "-.:".contains(c) { c } else { '_' };
+    let resource: String = resource.chars().map(permitted).take(MAX_NAME).collect();
+    format!("resource-{resource}-{agent}.scope")
+}

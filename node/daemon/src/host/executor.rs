@@ -1,0 +1,57 @@
+//! Runs operations on this node, as the leader orders them.
+//!
+//! An executor is a process of its own, so that the death of a controller kills nothing: services
+//! and monitors continue, and the next leader is followed over its own connection. It promises:
+//!
+//! - **at most once**: an order is journaled durably before it runs and is known by its
+//!   [`OrderKey`]; a repeat is answered with the recorded result, never run again;
+//! - **one leader**: a lower term than the highest seen is refused, also after a restart;
+//! - **one at a time**: orders for one resource run in the order in which they came;
+//! - **nothing lost**: a result is kept, and sent again, until the leader says that it is committed.
+//!
+//! The core, [`Executor`], decides which order runs when, and what is answered.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `journal.rs` | what survives a crash: records in a checksummed file |
+//! | `boot.rs` | whether the machine was restarted since the last run |
+//! | `callbacks.rs`, `relay.rs` | agents' questions: their local socket, and the way to a controller |
+//! | `cancellation.rs` | how the agent of a pre-empted run is killed |
+//! | `keeper.rs` | attributes that agents set without a quorum |
+//! | `capacity.rs` | how much work this machine can do at a time |
+//! | `container.rs` | files that make a container a node of its own |
+//! | `departure.rs` | moves all services off a worker before its executor ends |
+//! | `directory.rs` | the addresses of the controllers, and which of them is believed |
+//! | `dial.rs` | a connection to each of them |
+//! | `stall.rs` | ends an executor whose disk neither writes nor fails |
+//! | `symptoms.rs` | signs of a failure, which make a monitor due |
+//! | `shell.rs` | sockets, clock, disk and processes around the core |
+
+mod boot;
+mod callbacks;
+mod cancellation;
+mod capacity;
+mod checker;
+mod container;
+mod departure;
+mod dial;
+mod directory;
+pub mod journal;
+mod keeper;
+mod relay;
+mod rollout;
+pub mod shell;
+mod stall;
+mod symptoms;
+
+#[cfg(fuzzing)]
+pub use keeper::cut_off;
+pub use lockstep_model::executor::{
+    Effects, Executor, Identity, Input, Orphan, Record, RunId, StartRun,
+};
+
+// Programs look for these here.
+pub use lockstep_model::orders::{
+    ConnectionId, FromExecutor, Order, OrderKey, OrderRefusal, REMAINS, Remains, Report,
+    ToExecutor, Work,
+};

@@ -1,0 +1,70 @@
+//! Kills the agent of a run that a later order pre-empts.
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use lockstep_base::process::{KillScope, Process};
+use lockstep_model::orders::{Outcome, ResultCode, Status};
+use tokio::sync::oneshot;
+
+use crate::host::agent::Pending;
+
+/// Cancels one run.
+pub(super) struct Cancel(oneshot::Sender<()>);
+
+impl Cancel {
+    /// Does nothing if the run has just ended.
+    pub(super) fn now(self) {
+        let _ = self.0.send(());
+    }
+}
+
+/// A run that can be cancelled.
+pub(super) struct Cancellable {
+    cancelled: oneshot::Receiver<()>,
+    agent: Agent,
+    scope: KillScope,
+}
+
+/// The process of a run's agent: the latest one, if several run one after the other.
+#[derive(Clone, Default)]
+pub(super) struct Agent(Arc<Mutex<Option<Process>>>);
+
+impl Agent {
+    pub(super) fn started(&self, process: Process) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(process);
+    }
+
+    fn kill(&self, scope: KillScope) -> bool {
+        let process = *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        process.is_some_and(|process| process.kill_agent(scope))
+    }
+}
+
+impl Cancellable {
+    pub(super) fn new(scope: KillScope) -> (Cancel, Self) {
+        let (cancel, cancelled) = oneshot::channel();
+        (Cancel(cancel), Self { cancelled, agent: Agent::default(), scope })
+    }
+
+    /// The place to note the agent's process.
+    pub(super) fn agent(&self) -> Agent {
+        self.agent.clone()
+    }
+
+    /// Waits until the run has ended or is cancelled. It does not wait for a killed agent to disappear: one that
+    /// hangs in the kernel, for example on a lost file server, would hold up the stop that is to release it.
+    pub(super) async fn ended(self, run: Pending<Outcome>) -> Outcome {
+        let Self { cancelled, agent, scope } = self;
+        tokio::select! {
+            outcome = run => outcome,
+            Ok(()) = cancelled => {
+                let was_running = agent.kill(scope);
+                tracing::info!(was_running, "cancelled a run because of a later order");
+                Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Cancelled, "")
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

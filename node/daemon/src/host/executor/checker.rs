@@ -1,0 +1,253 @@
+//! Checks whether this machine could take over: on request, after changes of the configuration, and daily.
+//!
+//! One check runs at a time, beside the executor's orders. It starts and stops nothing, so it needs no journal.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use lockstep_base::clock::Clock;
+use lockstep_base::machine::free_space;
+use lockstep_base::text::for_log;
+use lockstep_model::checks::{
+    Check, Checklist, Demand, Finding, LIST_PATH, LITTLE_SPACE, REPORT_PATH, Report, Subject,
+    Verdict, WATCH_PATH,
+};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::relay::Relay;
+use crate::api::types::MAX_VALUE;
+use crate::host::agent::Agents;
+use crate::host::fabric::Asked;
+
+/// Time from the last change of the configuration, or from a start, to the checks. An operator may still be copying
+/// files, and a machine that boots has more urgent work.
+const QUIET_TIME: Duration = Duration::from_secs(120);
+
+/// First pause before checks that found a defect are repeated. It doubles while the findings stay the same.
+const DEFECT_AGAIN: Duration = Duration::from_secs(300);
+
+/// Time after which any check is repeated.
+const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// Pause after a request that failed. A controller of an earlier version refuses all of them.
+const RETRY: Duration = Duration::from_secs(5);
+
+/// Time limit for a controller's answer. A watch lasts less.
+const ANSWER_TIME: Duration = Duration::from_secs(900);
+
+/// Clocks may differ by this many seconds.
+const CLOCK_TOLERANCE_S: i64 = 5;
+
+pub(super) struct Checker {
+    agents: Agents,
+    relay: Relay,
+    /// The executor's folder.
+    folder: PathBuf,
+    /// The checks that have passed, each with its time.
+    passed: BTreeMap<Subject, (Check, Instant)>,
+    /// The report that the cluster has.
+    sent: Option<Report>,
+    /// The pause before the next look at a defect.
+    again: Duration,
+}
+
+/// When the next checks are due.
+struct Schedule {
+    known: Demand,
+    due: Instant,
+}
+
+impl Schedule {
+    fn new(now: Instant) -> Self {
+        Self { known: Demand::default(), due: now + QUIET_TIME }
+    }
+
+    /// Whether an operator has asked again.
+    fn is_request(&self, demand: &Demand) -> bool {
+        demand.request.is_some() && demand.request != self.known.request
+    }
+
+    fn learn(&mut self, demand: Demand, now: Instant) {
+        let is_forgotten = self.known.has_report && !demand.has_report;
+        if self.is_request(&demand) {
+            self.due = now;
+        } else if (demand.epoch != self.known.epoch || is_forgotten) && self.due > now {
+            self.due = now + QUIET_TIME;
+        }
+        self.known = demand;
+    }
+}
+
+impl Checker {
+    pub(super) fn new(agents: Agents, relay: Relay, folder: PathBuf) -> Self {
+        Self { agents, relay, folder, passed: BTreeMap::new(), sent: None, again: DEFECT_AGAIN }
+    }
+
+    /// Never ends.
+    pub(super) async fn run(self) {
+        let (demands, news) = watch::channel(Demand::default());
+        let chores = super::rollout::do_chores(self.relay.clone(), news.clone());
+        tokio::join!(follow(self.relay.clone(), demands), chores, self.check_when_due(news));
+    }
+
+    async fn check_when_due(mut self, mut news: watch::Receiver<Demand>) {
+        let mut schedule = Schedule::new(Instant::now());
+        loop {
+            if timeout_at(schedule.due, news.changed()).await.is_err() {
+                let pause = self.check(schedule.known.request.clone()).await;
+                schedule.due = Instant::now() + pause;
+                continue;
+            }
+            let demand = news.borrow_and_update().clone();
+            if !demand.has_report {
+                self.sent = None;
+            }
+            if schedule.is_request(&demand) {
+                self.passed.clear();
+            }
+            schedule.learn(demand, Instant::now());
+        }
+    }
+
+    /// Carries out the checks that are due, and reports. Returns the time until the next ones.
+    async fn check(&mut self, request: Option<String>) -> Duration {
+        let clock = Clock::start();
+        let asked_at = clock.unix_s();
+        let Some(Checklist { now, checks, left_out }) = ask(&self.relay, LIST_PATH, &()).await
+        else {
+            return RETRY;
+        };
+        let mut findings = self.of_machine(now.clamp(asked_at, clock.unix_s().max(asked_at)) - now);
+        let mut earlier = std::mem::take(&mut self.passed);
+        let checked = checks.len();
+        for check in checks {
+            let subject = check.subject.clone();
+            let is_recent =
+                |(passed, at): &(Check, Instant)| *passed == check && at.elapsed() < DAY;
+            let recent = earlier.remove(&subject).filter(is_recent);
+            let verdict = match recent {
+                Some(_) => Verdict::Works,
+                None => self.agents.check(&check).await,
+            };
+            if verdict == Verdict::Works {
+                self.passed.insert(subject.clone(), recent.unwrap_or((check, Instant::now())));
+            }
+            // One node that reaches a fence device is enough, so its success matters, too.
+            if verdict != Verdict::Works || matches!(subject, Subject::Device { .. }) {
+                findings.push(Finding { subject, verdict: printable(verdict) });
+            }
+        }
+        let has_defect = findings.iter().any(|finding| finding.verdict.is_defect());
+        let report = shortened(Report { request, checked, left_out, findings });
+        self.again = (self.again * 2).min(DAY);
+        if self.sent.as_ref() != Some(&report) {
+            self.again = DEFECT_AGAIN;
+            if ask::<serde::de::IgnoredAny>(&self.relay, REPORT_PATH, &report).await.is_none() {
+                return DEFECT_AGAIN;
+            }
+            self.sent = Some(report);
+        }
+        if has_defect { self.again } else { DAY }
+    }
+
+    /// The defects of this machine, whose clock is `ahead_s` ahead of a controller's.
+    fn of_machine(&self, ahead_s: i64) -> Vec<Finding> {
+        let clock = (ahead_s.abs() > CLOCK_TOLERANCE_S)
+            .then_some(Verdict::ClockDiffers { seconds: ahead_s });
+        let space = free_space(&self.folder)
+            .filter(|bytes| *bytes < LITTLE_SPACE)
+            .map(|bytes| Verdict::LittleSpace { folder: self.folder.display().to_string(), bytes });
+        let verdicts = clock.into_iter().chain(space);
+        verdicts.map(|verdict| Finding { subject: Subject::Machine, verdict }).collect()
+    }
+}
+
+/// Keeps the demand up to date, without end.
+async fn follow(relay: Relay, demands: watch::Sender<Demand>) {
+    loop {
+        let known = demands.borrow().clone();
+        match ask(&relay, WATCH_PATH, &known).await {
+            Some(demand) => drop(demands.send_replace(demand)),
+            None => sleep(RETRY).await,
+        }
+    }
+}
+
+pub(super) async fn ask<T: DeserializeOwned>(
+    relay: &Relay,
+    path: &str,
+    body: &impl Serialize,
+) -> Option<T> {
+    let asked = Asked { change: true, path: path.to_owned(), body: serde_json::to_vec(body).ok()? };
+    let answer = relay.ask_within(ANSWER_TIME, asked).await;
+    serde_json::from_slice(&answer.body).ok().filter(|_| answer.code == 200)
+}
+
+/// An agent's reason may have characters that an attribute cannot.
+fn printable(mut verdict: Verdict) -> Verdict {
+    if let Verdict::Fails { why, .. } | Verdict::Invalid { why, .. } | Verdict::NoAgent { why } =
+        &mut verdict
+    {
+        *why = for_log(why).into_owned();
+    }
+    verdict
+}
+
+/// A report that fits into an attribute. Defects are the last findings to be left out.
+fn shortened(mut report: Report) -> Report {
+    report.findings.sort_by_key(|finding| !finding.verdict.is_defect());
+    while serde_json::to_vec(&report).is_ok_and(|text| text.len() > MAX_VALUE) {
+        let Some(last) = report.findings.len().checked_sub(1) else { break };
+        report.left_out += report.findings.drain(last * 3 / 4..).count();
+    }
+    report
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn checks_are_due_on_request_and_once_changes_have_ended() {
+        let start = Instant::now();
+        let at = |seconds| start + Duration::from_secs(seconds);
+        let mut schedule = Schedule::new(start);
+        assert_eq!(schedule.due, at(120));
+        schedule.due = start + DAY;
+        for (now_s, epoch, request, has_report, due_s) in [
+            (200, "", None, true, 86_400),
+            (300, "0.2", None, true, 420),
+            (400, "0.3", None, true, 520),
+            (410, "0.3", None, false, 530),
+            (420, "0.3", Some("1"), false, 420),
+            // A change does not put off what has been asked for.
+            (421, "0.4", Some("1"), true, 420),
+        ] {
+            let (epoch, request) = (epoch.to_owned(), request.map(str::to_owned));
+            schedule.learn(Demand { epoch, request, has_report, chore: None }, at(now_s));
+            assert_eq!(schedule.due, at(due_s), "at {now_s} s");
+        }
+    }
+
+    #[test]
+    fn a_long_report_keeps_its_defects() {
+        let finding = |number: usize, verdict| Finding {
+            subject: Subject::Service { resource: format!("service{number}") },
+            verdict,
+        };
+        let unchecked =
+            (0..2_000).map(|at| finding(at, Verdict::Unchecked { why: "x".repeat(50) }));
+        let defect = finding(2_000, Verdict::Fails { code: 5, why: "missing".into() });
+        let findings = unchecked.chain([defect.clone()]).collect();
+        let report = shortened(Report { findings, ..Report::default() });
+        assert!(serde_json::to_vec(&report).unwrap().len() <= MAX_VALUE);
+        assert_eq!(
+            (&report.findings[0], report.findings.len() + report.left_out),
+            (&defect, 2_001)
+        );
+    }
+}

@@ -1,0 +1,550 @@
+//! Sockets, clock, disk and processes around the executor's core.
+//!
+//! One task owns core and journal and does everything in the order that the core demands: records
+//! first, durably, then runs and messages. Where the journal cannot be written it waits a moment with
+//! all that in hand, and then ends: nothing is run or told that is not written, and an executor that
+//! only waited would look alive while its services are not monitored. Where the disk does not even fail, it is
+//! ended ([`super::stall`]).
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use lockstep_base::clock::Clock;
+use lockstep_base::lock::{FolderLock, LockError};
+use lockstep_base::process::Process;
+use lockstep_consensus::tls::Credentials;
+use lockstep_model::executor::{Effects, Executor, Identity, Input, Orphan, RunId, StartRun};
+use lockstep_model::orders::{ConnectionId, FromExecutor};
+use tokio::sync::{mpsc, oneshot, watch};
+
+use super::cancellation::{Cancel, Cancellable};
+use super::checker::Checker;
+use super::container::Containers;
+use super::departure::Departure;
+use super::dial::{Dialers, Dialling};
+use super::journal::{Header, Journal, JournalError, PrivateFolder, Record};
+use super::keeper::Keeper;
+use super::relay::Relay;
+use super::stall::Rounds;
+use super::symptoms::Watcher;
+use super::{boot, callbacks, capacity};
+use crate::host::agent::{Agents, Operation, Outcome, Pending, Run, Site};
+use crate::host::config::addresses::EXECUTOR_LIST;
+use crate::host::fabric::{Asked, Greeter, Heartbeat, Hello, ToController};
+use crate::host::security::files::Files;
+use crate::host::security::{SecurityError, renew};
+
+/// A journal longer than this is rewritten at the next start, in bytes.
+const COMPACT_FROM: u64 = 1 << 20;
+/// A journal longer than this is rewritten while running, in bytes.
+const COMPACT_RUNNING_FROM: u64 = 16 << 20;
+/// Pause before a failed write to the journal is tried again.
+const DISK_RETRY: Duration = Duration::from_millis(200);
+/// Number of such attempts before the executor ends.
+const DISK_RETRIES: u32 = 15;
+/// Pause between two reports of this machine's load to the leader. The first comes after one such
+/// pause: a machine that has just started is busy with that.
+const LOOK_AT_LOAD: Duration = Duration::from_secs(30);
+/// Pause between two looks at the list of controllers, while there is no leader.
+const LOOK_AT_LIST: Duration = Duration::from_secs(1);
+/// The number of a question without a waiting client.
+const NO_ANSWER: u64 = u64::MAX;
+
+/// The settings of an executor.
+#[derive(Clone, Debug)]
+pub struct ExecutorSettings {
+    /// Name of the cluster.
+    pub cluster: String,
+    /// The folder for journal and lock; made if missing.
+    pub folder: PathBuf,
+    /// Addresses of some controllers to begin with, as `host:port`.
+    pub controllers: Vec<String>,
+    /// This node's certificate and key.
+    pub files: Files,
+    /// This node, for its agents.
+    pub site: Site,
+    /// The times by which a lost connection to a controller is noticed.
+    pub heartbeat: Heartbeat,
+}
+
+/// The same by its first name.
+pub type Settings = ExecutorSettings;
+
+/// Why an executor did not start, or could not go on.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    /// Another one runs here, or the folder cannot be used.
+    #[error(transparent)]
+    Lock(#[from] LockError),
+    /// The journal cannot be used, or takes no more records.
+    #[error(transparent)]
+    Journal(#[from] JournalError),
+    /// This machine's certificates cannot be used.
+    #[error(transparent)]
+    Security(#[from] SecurityError),
+    /// The system gives no thread.
+    #[error("cannot start a thread: {0}")]
+    Thread(std::io::Error),
+    /// The cluster has removed this node.
+    #[error(
+        "this node was removed from the cluster: `lockstep cluster join` makes this machine a node again, once its \
+         data folder and configuration file are moved away"
+    )]
+    Removed,
+}
+
+/// The folder of the journal within the executor's folder.
+pub fn journal_path(folder: &Path) -> PathBuf {
+    folder.join("journal")
+}
+
+/// Events for the task that owns the core.
+pub(super) enum Event {
+    Input(Input),
+    Opened(ConnectionId, mpsc::Sender<ToController>),
+    /// A controller sends the addresses of all controllers.
+    Controllers(ConnectionId, Vec<String>),
+    /// The certificate of this node, a worker, is to be renewed.
+    Renew,
+    /// A controller says that this node was removed from the cluster.
+    Removed,
+}
+
+/// Runs until `stop` says so, or a leader has it leave the cluster.
+pub async fn run(
+    settings: ExecutorSettings,
+    stop: watch::Receiver<bool>,
+) -> Result<(), StartError> {
+    // No more questions: the sender is gone.
+    run_worker(settings, stop, oneshot::channel().1).await
+}
+
+/// The same for a worker. Once `leave` has a value, the cluster moves all services off this node, and then it ends.
+/// The value is the time without any action under way after which it ends with services running.
+pub async fn run_worker(
+    settings: ExecutorSettings,
+    mut stop: watch::Receiver<bool>,
+    leave: oneshot::Receiver<Duration>,
+) -> Result<(), StartError> {
+    let clock = Clock::start();
+    let _lock = FolderLock::take(&settings.folder)?;
+    settings.files.confirm()?;
+    let credentials = Arc::new(settings.files.credentials()?);
+    let (core, journal) = recover(&settings, &clock)?;
+
+    let (events, mut inbox) = mpsc::channel(1024);
+    let relay = Relay::default();
+    let renewal = keep_fresh(settings.files.clone(), credentials.clone(), events.clone());
+    let _renewal = AbortOnDrop(tokio::spawn(renewal).abort_handle());
+    let keeper = Keeper::new(&settings.site.node, relay.clone());
+    let _callbacks = callbacks::serve(&settings.site, keeper).map(AbortOnDrop);
+    let departed = departed(settings.site.node.clone(), relay.clone(), leave);
+    tokio::pin!(departed);
+    let folder = settings.folder.clone();
+    let mut shell = Shell::new(settings, core, journal, clock, relay.clone(), credentials, events);
+    let checker = Checker::new(shell.agents.clone(), relay, folder);
+    let _checks = AbortOnDrop(tokio::spawn(checker.run()).abort_handle());
+    let mut looks = tokio::time::interval(LOOK_AT_LOAD);
+    let mut searches = tokio::time::interval(LOOK_AT_LIST);
+    searches.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let rounds = Rounds::watched().map_err(StartError::Thread)?;
+    loop {
+        let wake = shell.next_wake();
+        let event = tokio::select! {
+            event = inbox.recv() => match event {
+                Some(event) => event,
+                None => return Ok(()),
+            },
+            () = wake => Event::Input(Input::Tick),
+            Some(symptom) = shell.watcher.next() => {
+                let now_ms = shell.clock.monotonic_ms();
+                shell.core.hasten_monitors(now_ms, |monitor| symptom.concerns(monitor));
+                continue;
+            }
+            _ = looks.tick() => {
+                shell.send_capacity();
+                continue;
+            }
+            _ = searches.tick(), if shell.is_leaderless() => {
+                shell.dialers.read_list();
+                continue;
+            }
+            () = &mut departed => return Ok(()),
+            _ = stop.wait_for(|stop| *stop) => {
+                tracing::info!("executor stops; services run on");
+                return Ok(());
+            }
+        };
+        let _round = rounds.begin();
+        shell.handle(event).await?;
+        if shell.leaving {
+            shell.say_goodbye().await;
+            tracing::info!("executor leaves the cluster in order");
+            return Ok(());
+        }
+    }
+}
+
+/// Returns once the cluster has moved all services off this node, after `leave` asked for that.
+async fn departed(node: String, relay: Relay, leave: oneshot::Receiver<Duration>) {
+    match leave.await {
+        Ok(idle_limit) => Departure { node, relay, idle_limit }.complete().await,
+        Err(_) => std::future::pending().await,
+    }
+}
+
+/// Takes up what an earlier executor left, and ends what it left running.
+fn recover(
+    settings: &ExecutorSettings,
+    clock: &Clock,
+) -> Result<(Executor, Journal), JournalError> {
+    let fresh = Header {
+        cluster: settings.cluster.clone(),
+        node: settings.site.node.clone(),
+        journal: clock.unix_us(),
+    };
+    let folder = PrivateFolder::new(&settings.folder);
+    let (mut journal, records) = Journal::open(folder, fresh)?;
+    let identity = Identity {
+        node: settings.site.node.clone(),
+        journal: journal.header().journal,
+        incarnation: clock.unix_us(),
+    };
+    let (mut core, recovered, orphans) = Executor::recover(identity, records);
+    if boot::is_first_start_since(&settings.folder) {
+        core.after_boot();
+    }
+    orphans.iter().for_each(kill_orphan);
+    journal.append(&recovered.records, true)?;
+    if journal.size() > COMPACT_FROM
+        && let Err(error) = journal.compact(&core.checkpoint())
+    {
+        // The long journal is as good.
+        tracing::warn!(%error, "cannot compact the journal");
+    }
+    tracing::info!(
+        node = %settings.site.node,
+        incarnation = core.identity().incarnation,
+        interrupted = recovered.records.len(),
+        "executor started"
+    );
+    Ok((core, journal))
+}
+
+struct Shell {
+    core: Executor,
+    journal: Journal,
+    agents: Agents,
+    watcher: Watcher,
+    containers: Containers,
+    clock: Clock,
+    events: mpsc::Sender<Event>,
+    running: BTreeMap<RunId, Cancel>,
+    connections: BTreeMap<ConnectionId, mpsc::Sender<ToController>>,
+    dialers: Dialers,
+    /// What new connections begin with.
+    hello: watch::Sender<Hello>,
+    files: Files,
+    /// The controller that was told this machine's capacity.
+    told: Option<ConnectionId>,
+    /// Whether nothing real is started.
+    simulates: bool,
+    leaving: bool,
+}
+
+impl Shell {
+    /// Begins to connect to controllers.
+    fn new(
+        settings: ExecutorSettings,
+        core: Executor,
+        journal: Journal,
+        clock: Clock,
+        relay: Relay,
+        credentials: Arc<Credentials>,
+        events: mpsc::Sender<Event>,
+    ) -> Self {
+        let ExecutorSettings { cluster, folder, controllers, files, site, heartbeat } = settings;
+        let greeter = Greeter::Executor {
+            node: site.node.clone(),
+            journal: core.identity().journal,
+            incarnation: core.identity().incarnation,
+            acknowledged: core.acknowledged(),
+        };
+        let (hello, hello_watch) = watch::channel(Hello { cluster, greeter });
+        let dialling = Dialling {
+            relay: relay.clone(),
+            hello: hello_watch,
+            heartbeat,
+            credentials,
+            files: files.clone(),
+            events: events.clone(),
+        };
+        let agents = Agents::new(site.clone());
+        Self {
+            core,
+            journal,
+            containers: Containers::new(folder.join("containers"), &site, relay),
+            clock,
+            events,
+            running: BTreeMap::new(),
+            connections: BTreeMap::new(),
+            dialers: Dialers::begin(dialling, folder.join(EXECUTOR_LIST), controllers),
+            hello,
+            files,
+            told: None,
+            simulates: site.stand_in,
+            leaving: false,
+            watcher: Watcher::start(agents.clone()),
+            agents,
+        }
+    }
+
+    async fn handle(&mut self, event: Event) -> Result<(), StartError> {
+        match event {
+            Event::Input(input) => self.take(input).await?,
+            Event::Opened(connection, send) => {
+                self.connections.insert(connection, send);
+                self.core.opened(connection);
+            }
+            Event::Controllers(by, addresses) => self.dialers.hear(by, addresses),
+            Event::Renew => self.ask_for_certificate(),
+            Event::Removed => return Err(StartError::Removed),
+        }
+        Ok(())
+    }
+
+    fn is_leaderless(&self) -> bool {
+        self.core.leader().is_none_or(|leader| !self.connections.contains_key(&leader))
+    }
+
+    fn next_wake(&self) -> impl Future<Output = ()> + use<> {
+        let wake = self.core.next_wake_ms().map(|at| self.clock.until_ms(at));
+        async move {
+            match wake {
+                Some(wait) => tokio::time::sleep(wait).await,
+                None => std::future::pending().await,
+            }
+        }
+    }
+
+    async fn take(&mut self, input: Input) -> Result<(), JournalError> {
+        match &input {
+            Input::Closed(connection) => {
+                self.connections.remove(connection);
+                self.dialers.closed(*connection);
+            }
+            Input::Started { run, process } => self.watcher.agent_started(*run, *process),
+            Input::Ended { run, .. } => {
+                self.running.remove(run);
+                self.watcher.run_ended(*run);
+            }
+            _ => {}
+        }
+        let effects = self.core.step(self.clock.monotonic_ms(), input);
+        let Effects { records, kills, runs, messages, leave } = effects;
+        if !records.is_empty() {
+            self.write(&records).await?;
+        }
+        for run in kills {
+            if let Some(cancel) = self.running.remove(&run) {
+                cancel.now();
+            }
+        }
+        for run in runs {
+            self.start(run);
+        }
+        for (connection, message) in messages {
+            self.tell(connection, message);
+        }
+        self.leaving |= leave;
+        self.dialers.follow(self.core.leader());
+        if self.told != self.core.leader() {
+            self.send_capacity();
+        }
+        self.update_hello();
+        Ok(())
+    }
+
+    /// New connections begin with the latest report that was acknowledged.
+    fn update_hello(&self) {
+        let upto = self.core.acknowledged();
+        self.hello.send_if_modified(|present| match &mut present.greeter {
+            Greeter::Executor { acknowledged, .. } if *acknowledged != upto => {
+                *acknowledged = upto;
+                true
+            }
+            _ => false,
+        });
+    }
+
+    /// Writes records. After an error none of what follows from them may happen, nor anything else.
+    async fn write(&mut self, records: &[Record]) -> Result<(), JournalError> {
+        let durable = records.iter().any(Record::is_urgent);
+        let mut failures = 0;
+        loop {
+            let journal = &mut self.journal;
+            match tokio::task::block_in_place(|| journal.append(records, durable)) {
+                Ok(()) => break,
+                Err(error) if failures == DISK_RETRIES => {
+                    tracing::error!(%error, "cannot write the journal: this executor ends, and its node is lost until it can");
+                    return Err(error);
+                }
+                Err(error) => {
+                    if failures == 0 {
+                        tracing::error!(%error, "cannot write the journal: nothing runs until it can");
+                    }
+                    failures += 1;
+                    tokio::time::sleep(DISK_RETRY).await;
+                }
+            }
+        }
+        if failures > 0 {
+            tracing::info!("the journal can be written again");
+        }
+        if self.journal.size() > COMPACT_RUNNING_FROM {
+            let checkpoint = self.core.checkpoint();
+            // The long journal is as good, until there is room for the short one.
+            if let Err(error) = self.journal.compact(&checkpoint) {
+                tracing::warn!(%error, "cannot compact the journal");
+            }
+        }
+        Ok(())
+    }
+
+    fn start(&mut self, StartRun { run, order, operation, fencing }: StartRun) {
+        if !order.is_empty() {
+            let (resource, task) = (&operation.resource, &operation.task);
+            tracing::info!(order, %resource, %task, agent = %operation.agent, "begins");
+        }
+        self.watcher.run_begins(run, &operation);
+        let events = self.events.clone();
+        let beginnings = self.events.clone();
+        let (cancel, cancellable) = Cancellable::new(operation.kill_scope());
+        self.running.insert(run, cancel);
+        let process_of_run = cancellable.agent();
+        let started = move |group| {
+            let process = Process::of(group);
+            process_of_run.started(process);
+            // A full queue only loses what helps to clean up after a crash.
+            let _ = beginnings.try_send(Event::Input(Input::Started { run, process }));
+        };
+        let name = format!("{}_{}_{}", operation.resource, operation.task, operation.interval_ms);
+        let (began_at, clock) = (self.clock.unix_s(), Clock::start());
+        let about = Run { order: order.clone(), started: Box::new(started) };
+        let ended = match fencing {
+            Some(fencing) => self.agents.fence(fencing, about),
+            None if self.containers.is_asked_for(&operation) => self.begin(operation, about),
+            None => self.agents.run(operation, about),
+        };
+        tokio::spawn(async move {
+            let mut outcome = cancellable.ended(ended).await;
+            outcome.began_at = began_at;
+            let (code, ms) = (outcome.code.0, clock.monotonic_ms());
+            if order.is_empty() {
+                tracing::debug!(key = name, code, ms, "repeated");
+            } else {
+                tracing::info!(order, key = name, code, ms, reason = outcome.reason, "ended");
+            }
+            let _ = events.send(Event::Input(Input::Ended { run, outcome })).await;
+        });
+    }
+
+    /// Starts a container that is a node of its own.
+    fn begin(&self, operation: Operation, about: Run) -> Pending<Outcome> {
+        let (agents, containers) = (self.agents.clone(), self.containers.clone());
+        Box::pin(async move {
+            match containers.furnish(operation).await {
+                Ok(operation) => agents.run(operation, about).await,
+                Err(outcome) => outcome,
+            }
+        })
+    }
+
+    fn tell(&mut self, connection: ConnectionId, message: FromExecutor) {
+        let Some(send) = self.connections.get(&connection) else {
+            return;
+        };
+        if send.try_send(ToController::Executor(message)).is_err() {
+            // It does not keep up, or is gone: it will ask again on its next connection.
+            self.connections.remove(&connection);
+        }
+    }
+
+    /// Tells the leader what this machine can take.
+    fn send_capacity(&mut self) {
+        let leader = self.core.leader();
+        self.told = leader;
+        let Some(send) = leader.and_then(|leader| self.connections.get(&leader)) else {
+            return;
+        };
+        // The load of this machine says nothing about a simulated one.
+        let rested =
+            !self.simulates && self.clock.monotonic_ms() >= LOOK_AT_LOAD.as_millis() as u64;
+        let asked = Asked::telling(capacity::of_this_machine(rested), capacity::action_limit());
+        let number = NO_ANSWER;
+        // It is told again soon.
+        let _ = send.try_send(ToController::Ask { number, asked });
+    }
+
+    /// Asks some controller for a new certificate; the next one is asked if none comes.
+    fn ask_for_certificate(&self) {
+        let key = match self.files.key() {
+            Ok(key) => key.public().0,
+            Err(error) => return tracing::error!(%error, "cannot renew the certificate"),
+        };
+        let mut ways = self.connections.values();
+        let asked = ways.any(|send| send.try_send(ToController::Renew { key }).is_ok());
+        if !asked {
+            tracing::warn!("no controller to renew this node's certificate is connected");
+        }
+    }
+
+    /// Waits, with a bound, until what was said is on its way.
+    async fn say_goodbye(&mut self) {
+        for send in std::mem::take(&mut self.connections).into_values() {
+            let capacity = send.max_capacity();
+            let sent = send.reserve_many(capacity);
+            let _ = tokio::time::timeout(Duration::from_secs(1), sent).await;
+        }
+    }
+}
+
+/// A task that ends with its owner.
+struct AbortOnDrop(tokio::task::AbortHandle);
+
+impl Drop for AbortOnDrop {
+    fn drop(&mut self) {
+        self.0.abort();
+    }
+}
+
+/// Shows the newest certificate. A controller on this node renews it; without one, it is asked for.
+async fn keep_fresh(files: Files, credentials: Arc<Credentials>, events: mpsc::Sender<Event>) {
+    let is_worker = !files.folder().join("authority.key").exists();
+    let clock = Clock::start();
+    renew::keep_fresh(files.clone(), credentials, || async {
+        if !is_worker {
+            return;
+        }
+        // No controller may accept a certificate from the future, not even to renew it.
+        let now = clock.unix_s();
+        let is_unusable =
+            files.good_until().is_ok_and(|until| renew::is_from_the_future(until, now));
+        if is_unusable && files.restore_certificate(now).is_ok_and(|restored| restored) {
+            return;
+        }
+        // When there is no receiver any more, the executor ends.
+        let _ = events.send(Event::Renew).await;
+    })
+    .await;
+}
+
+/// Ends what an earlier executor started and did not see end: its result is unknown, and it must
+/// not change the resource while that is found out.
+fn kill_orphan(orphan: &Orphan) {
+    if orphan.process.kill_agent(orphan.scope) {
+        tracing::warn!(group = orphan.process.id, "ended what an earlier executor left running");
+    }
+}

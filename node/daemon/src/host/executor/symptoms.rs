@@ -1,0 +1,160 @@
+//! Watches what services consist of, so that a failure need not wait for the next monitor.
+//!
+//! A symptom only makes a monitor due. The agent still decides, so a wrong symptom costs one monitor, and a missed one
+//! is found by polling.
+
+mod kernel;
+mod processes;
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::os::fd::OwnedFd;
+use std::path::{Path, PathBuf};
+
+use lockstep_base::process::Process;
+use lockstep_model::executor::RunId;
+use tokio::io::Interest;
+use tokio::io::unix::AsyncFd;
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+
+use crate::host::agent::{Agents, BUNDLED_PROVIDER, Operation};
+
+/// Upper bound on symptoms that wait for the executor. Further ones are left to polling.
+const MAX_WAITING: usize = 1024;
+
+/// A sign that a service may have failed.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Symptom {
+    /// A process or the unit of this resource has ended.
+    Ended(String),
+    AddressGone(IpAddr),
+    LinkDown(String),
+    Unmounted(PathBuf),
+}
+
+impl Symptom {
+    /// Whether it is about the resource of an operation. Any parameter may name an address, a link or a folder.
+    pub(super) fn concerns(&self, operation: &Operation) -> bool {
+        let own = operation.parameters.iter().filter(|(name, _)| !name.starts_with("CRM_meta_"));
+        let mut values = own.map(|(_, value)| value.as_str());
+        match self {
+            Self::Ended(resource) => operation.resource == *resource,
+            Self::AddressGone(address) => values
+                .filter_map(|value| value.split('/').next())
+                .any(|value| value.parse() == Ok(*address)),
+            Self::LinkDown(link) => values.any(|value| value == link),
+            Self::Unmounted(folder) => values.any(|value| Path::new(value) == folder),
+        }
+    }
+}
+
+/// Passes symptoms to the executor, without ever waiting for it.
+#[derive(Clone)]
+struct Reporter(mpsc::Sender<Symptom>);
+
+impl Reporter {
+    fn report(&self, symptom: Symptom) {
+        let _ = self.0.try_send(symptom);
+    }
+}
+
+/// The tasks that watch the services of this node. They end with this value.
+pub(super) struct Watcher {
+    agents: Agents,
+    reporter: Reporter,
+    symptoms: mpsc::Receiver<Symptom>,
+    /// The runs that may leave processes behind: the resource, and the agent's process once there is one.
+    runs: BTreeMap<RunId, (String, Option<Process>)>,
+    /// The tasks of each resource.
+    of_processes: BTreeMap<String, JoinSet<()>>,
+    of_units: BTreeMap<String, JoinSet<()>>,
+    _of_kernel: JoinSet<()>,
+}
+
+impl Watcher {
+    pub(super) fn start(agents: Agents) -> Self {
+        let (send, symptoms) = mpsc::channel(MAX_WAITING);
+        let reporter = Reporter(send);
+        Self {
+            _of_kernel: kernel::watch(&reporter),
+            agents,
+            reporter,
+            symptoms,
+            runs: BTreeMap::new(),
+            of_processes: BTreeMap::new(),
+            of_units: BTreeMap::new(),
+        }
+    }
+
+    pub(super) async fn next(&mut self) -> Option<Symptom> {
+        self.symptoms.recv().await
+    }
+
+    pub(super) fn run_begins(&mut self, run: RunId, operation: &Operation) {
+        let Operation { resource, agent, .. } = operation;
+        if agent.class == "stonith" || agent.provider.as_deref() == Some(BUNDLED_PROVIDER) {
+            return;
+        }
+        if operation.task == "stop" {
+            self.of_processes.remove(resource);
+            self.of_units.remove(resource);
+        } else if operation.changes_state() {
+            self.runs.insert(run, (resource.clone(), None));
+        } else if operation.interval_ms > 0 && !self.of_units.contains_key(resource) {
+            let watch = self.agents.watch_unit(agent, self.on_end(resource));
+            self.of_units
+                .extend(watch.map(|watch| (resource.clone(), JoinSet::from_iter([watch]))));
+        }
+    }
+
+    pub(super) fn agent_started(&mut self, run: RunId, agent: Process) {
+        if let Some((_, process)) = self.runs.get_mut(&run) {
+            *process = Some(agent);
+        }
+    }
+
+    pub(super) fn run_ended(&mut self, run: RunId) {
+        let Some((resource, Some(agent))) = self.runs.remove(&run) else {
+            return;
+        };
+        let watch = processes::watch_left_by(agent, self.on_end(&resource));
+        let tasks = self.of_processes.entry(resource).or_default();
+        while tasks.try_join_next().is_some() {}
+        tasks.spawn(watch);
+    }
+
+    fn on_end(&self, resource: &str) -> impl Fn() + Send + Sync + use<> {
+        let (reporter, symptom) = (self.reporter.clone(), Symptom::Ended(resource.to_owned()));
+        move || reporter.report(symptom.clone())
+    }
+}
+
+#[expect(deprecated, reason = "it is sound for an owned descriptor, and its successor is unsafe")]
+fn pollable(descriptor: OwnedFd, interest: Interest) -> std::io::Result<AsyncFd<OwnedFd>> {
+    AsyncFd::with_interest(descriptor, interest)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_symptom_concerns_the_resources_that_name_its_subject_in_any_spelling() {
+        let address = |text: &str| Symptom::AddressGone(text.parse().unwrap());
+        for (symptom, name, value, concerns) in [
+            (address("10.0.0.1"), "ip", "10.0.0.1", true),
+            (address("10.0.0.1"), "cidr", "10.0.0.1/24", true),
+            (address("10.0.0.1"), "ip", "10.0.0.10", false),
+            (address("fd00::a"), "ip", "FD00:0::A", true),
+            (Symptom::LinkDown("eth1".into()), "interface", "eth1", true),
+            (Symptom::LinkDown("eth1".into()), "CRM_meta_on_node", "eth1", false),
+            (Symptom::Unmounted("/srv/db".into()), "directory", "/srv//db/", true),
+            (Symptom::Unmounted("/srv/db".into()), "directory", "/srv/db2", false),
+        ] {
+            let mut operation = Operation::alone("ocf:any:Any".parse().unwrap(), "monitor");
+            operation.parameters.push((name.to_owned(), value.to_owned()));
+            assert_eq!(symptom.concerns(&operation), concerns, "{symptom:?}: {name}={value}");
+        }
+    }
+}

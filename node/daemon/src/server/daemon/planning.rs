@@ -1,0 +1,38 @@
+//! Keeps the engine from running with the core's real-time priority.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use lockstep_engine::graph::GraphAction;
+use lockstep_engine::parse::Document;
+use lockstep_engine::time::Timestamp;
+use lockstep_model::cluster::policy::{ActionResult, Planned, Policy, Reached};
+
+use crate::host::priority::without_real_time;
+
+/// A policy whose long calls run on another thread.
+pub(super) struct Aside(pub(super) Arc<dyn Policy>);
+
+impl Policy for Aside {
+    fn plan(
+        &self,
+        cib: &Document,
+        transition: u64,
+        now: Timestamp,
+        level: u16,
+    ) -> Result<Planned, String> {
+        without_real_time(|| self.0.plan(cib, transition, now, level))
+    }
+
+    fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {
+        self.0.record(cib, action, result);
+    }
+
+    fn record_fencing(&self, cib: &mut Document, node: &str, operation: &str) {
+        self.0.record_fencing(cib, node, operation);
+    }
+
+    fn remote_nodes(&self, cib: &Document) -> BTreeMap<String, Reached> {
+        without_real_time(|| self.0.remote_nodes(cib))
+    }
+}

@@ -1,0 +1,93 @@
+//! Starts an executor if this node has none.
+//!
+//! It is a process of its own that a controller starts and does not stop: a controller that was
+//! restarted finds it at work, by the lock on its folder, and leaves it alone.
+
+use std::fs::OpenOptions;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::PathBuf;
+use std::process::Stdio;
+use std::time::Duration;
+
+use lockstep_base::clock::Clock;
+use lockstep_base::lock::{FolderLock, LockError};
+use tokio::process::Command;
+use tokio::sync::watch;
+
+use crate::host::config::Config;
+
+/// Pause between two looks at a running executor that is not our child.
+const LOOK: Duration = Duration::from_millis(500);
+/// Pause before an executor that ended is started again. It doubles each time that the executor
+/// ends at once.
+const AGAIN: Duration = Duration::from_millis(200);
+/// The longest such pause.
+const AGAIN_LAST: Duration = Duration::from_secs(5);
+/// A log file longer than this is put aside when an executor starts, in bytes.
+const MAX_LOG: u64 = 16 << 20;
+
+/// The call that starts an executor.
+#[derive(Clone, Debug)]
+pub struct ExecutorProgram {
+    pub program: PathBuf,
+    pub arguments: Vec<std::ffi::OsString>,
+    /// Whether it gets our standard input, whose end then ends it as well.
+    pub inherit_stdin: bool,
+}
+
+/// Keeps an executor running while this node `stays`.
+pub(super) async fn run(config: Config, executor: ExecutorProgram, stays: watch::Receiver<bool>) {
+    let folder = config.executor_dir();
+    let clock = Clock::start();
+    let mut pause = AGAIN;
+    loop {
+        match FolderLock::take(&folder) {
+            // Free: no executor runs. It takes the lock itself.
+            Ok(lock) => drop(lock),
+            Err(LockError::Taken { .. }) => {
+                tokio::time::sleep(LOOK).await;
+                continue;
+            }
+            Err(error) => {
+                tracing::error!(%error, "cannot start the executor");
+                tokio::time::sleep(AGAIN).await;
+                continue;
+            }
+        }
+        if !*stays.borrow() {
+            return;
+        }
+        match start(&config, &executor) {
+            Ok(mut child) => {
+                let begun_ms = clock.monotonic_ms();
+                tracing::info!(pid = child.id(), "executor started");
+                match child.wait().await {
+                    Ok(status) if status.success() => tracing::info!("executor ended"),
+                    Ok(status) => tracing::warn!("executor ended ({status})"),
+                    Err(error) => tracing::warn!("cannot wait for the executor: {error}"),
+                }
+                let at_once = clock.monotonic_ms() < begun_ms + AGAIN_LAST.as_millis() as u64;
+                pause = if at_once { (pause * 2).min(AGAIN_LAST) } else { AGAIN };
+            }
+            Err(error) => tracing::error!(%error, "cannot start the executor"),
+        }
+        tokio::time::sleep(pause).await;
+    }
+}
+
+fn start(config: &Config, executor: &ExecutorProgram) -> std::io::Result<tokio::process::Child> {
+    let path = config.data_dir.join("executor.log");
+    if path.metadata().is_ok_and(|meta| meta.len() > MAX_LOG) {
+        std::fs::rename(&path, path.with_extension("log.1"))?;
+    }
+    let log = OpenOptions::new().create(true).append(true).mode(0o600).open(path)?;
+    Command::new(&executor.program)
+        .args(&executor.arguments)
+        .stdin(if executor.inherit_stdin { Stdio::inherit() } else { Stdio::null() })
+        .stdout(Stdio::from(log.try_clone()?))
+        .stderr(Stdio::from(log))
+        // Signals that a terminal sends to us are not meant for the executor.
+        .process_group(0)
+        .kill_on_drop(false)
+        .spawn()
+}

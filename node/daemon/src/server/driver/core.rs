@@ -1,0 +1,517 @@
+//! The controller's thread: takes inputs one after another, and carries out the effects.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use lockstep_base::clock::{Clock, thread_time};
+use lockstep_consensus::runtime::{Event as GroupEvent, Handle};
+use lockstep_consensus::types::Role;
+use lockstep_model::cluster::command::{Command, Entry};
+use lockstep_model::cluster::event::{Event, What};
+use lockstep_model::controller::{Controller, Effect, Input, Reaction};
+use lockstep_model::orders::ConnectionId;
+use tokio::sync::{mpsc, oneshot, watch};
+
+use super::board::Board;
+use super::drills::DrillBoard;
+use super::event_log::EventLog;
+use super::freshness::{Freshness, Leadership};
+use super::handle::{CoreHandle, Message, Reply, SubmitError};
+use super::log_lines::{log, warn_of_watchdog, without_quorum};
+use super::metrics::Metrics;
+use super::power::PowerMeter;
+use super::report::{Cached, View};
+use super::snapshots::{self, Schedule};
+use super::submissions::Submissions;
+use super::teller::Alerts;
+use super::watchdog::SelfFencing;
+use super::{Silence, first_cib};
+use crate::host::config::{Config, ControllerAddress};
+use crate::host::fabric::FromController;
+use crate::host::priority;
+
+/// Maximum number of queued inputs.
+const INBOX: usize = 4096;
+/// Maximum number of queued proposals.
+const OUTBOX: usize = 4096;
+
+/// What the core knows about its controller.
+#[derive(Clone, Debug)]
+pub(crate) struct About {
+    /// This node's configuration.
+    pub config: Config,
+    /// The name of the cluster for people. `config` has the one in its certificates, which never changes.
+    pub cluster_name: String,
+    /// Id and address of this controller.
+    pub me: ControllerAddress,
+    /// The id of this process.
+    pub incarnation: u64,
+    pub clock: Clock,
+    /// Whether the node has its machine to itself. In a trial it does not.
+    pub is_machine: bool,
+}
+
+/// Why a core ended by itself.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Ended {
+    /// The controller cannot continue.
+    Unfit(String),
+    /// The cluster fenced this node.
+    Fenced(Reaction),
+    /// The cluster removed this controller.
+    Removed,
+}
+
+impl From<String> for Ended {
+    fn from(reason: String) -> Self {
+        Self::Unfit(reason)
+    }
+}
+
+/// Starts the thread. The returned channel closes when the core ends, with a reason if that was
+/// unexpected.
+pub(crate) fn start(
+    about: About,
+    controller: Controller,
+    group: Handle,
+    mut group_events: mpsc::Receiver<GroupEvent>,
+) -> std::io::Result<(CoreHandle, oneshot::Receiver<Option<Ended>>)> {
+    let (inbox, messages) = mpsc::channel(INBOX);
+    let (proposals, proposed) = mpsc::channel(OUTBOX);
+    let (news, news_watch) = watch::channel(0);
+    let (leadership, leadership_watch) = watch::channel(Leadership::none_yet(about.clock.unix_s()));
+    let events = EventLog::default();
+    let handle = CoreHandle {
+        inbox: inbox.clone(),
+        events: events.clone(),
+        news: news_watch.clone(),
+        proposals: Arc::new(Mutex::new(Some(proposed))),
+        freshness: Freshness {
+            node: about.me.node.clone(),
+            group: group.clone(),
+            applied: news_watch,
+            leadership: leadership_watch,
+            clock: about.clock,
+        },
+        silence: Silence::default(),
+        drills: DrillBoard::default(),
+        board: Board::default(),
+        others: Arc::default(),
+        waits: true,
+    };
+    let runtime = tokio::runtime::Handle::current();
+    let touch = handle.freshness.clone().keep_in_touch(inbox.downgrade());
+    let watchdog =
+        SelfFencing::new(&about.config, about.is_machine, move || drop(runtime.spawn(touch)))?;
+    let alerts = Alerts::new(&about, &group);
+    let core = Core {
+        power: PowerMeter::new(&about.config)?,
+        silence: handle.silence(),
+        watchdog,
+        began: about.clock.unix_s(),
+        fenced: None,
+        submissions: Submissions::new(about.me.id, about.incarnation),
+        about,
+        controller,
+        group,
+        runtime: tokio::runtime::Handle::current(),
+        proposals,
+        connections: BTreeMap::new(),
+        metrics: Metrics::default(),
+        events,
+        news,
+        leadership,
+        milestones: Milestones::default(),
+        configured_at: None,
+        cached: Cached::default(),
+        snapshots: Schedule::default(),
+        offered_first_cib: false,
+        plans: Plans::Held(None),
+        alerts,
+        inbox: inbox.downgrade(),
+    };
+    let (ended, core_ended) = oneshot::channel();
+    std::thread::Builder::new()
+        .name("core".into())
+        .spawn(move || drop(ended.send(core.run(messages).err())))?;
+    tokio::spawn(async move {
+        while let Some(event) = group_events.recv().await {
+            if inbox.send(Message::Group(event)).await.is_err() {
+                return;
+            }
+        }
+    });
+    Ok((handle, core_ended))
+}
+
+/// What this controller has reached as leader, in microseconds since the epoch.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Milestones {
+    /// It was elected.
+    pub(super) leads_since_us: Option<u64>,
+    /// It had applied everything that earlier leaders left, and took charge of the plan.
+    pub(super) in_charge_since_us: Option<u64>,
+    /// It gave an executor its first order.
+    pub(super) first_order_us: Option<u64>,
+}
+
+/// Whether this controller may propose plans.
+enum Plans {
+    /// Not before [`Message::ReleasePlans`]. The controller may have asked for one already.
+    Held(Option<Box<Command>>),
+    Released,
+}
+
+/// The state of the thread.
+pub(super) struct Core {
+    pub(super) about: About,
+    pub(super) controller: Controller,
+    pub(super) group: Handle,
+    pub(super) runtime: tokio::runtime::Handle,
+    proposals: mpsc::Sender<Entry>,
+    connections: BTreeMap<ConnectionId, mpsc::Sender<FromController>>,
+    submissions: Submissions,
+    pub(super) metrics: Metrics,
+    pub(super) events: EventLog,
+    news: watch::Sender<u64>,
+    leadership: watch::Sender<Leadership>,
+    pub(super) milestones: Milestones,
+    /// Time of the latest change of the configuration, in seconds since the epoch.
+    pub(super) configured_at: Option<i64>,
+    pub(super) cached: Cached,
+    snapshots: Schedule,
+    offered_first_cib: bool,
+    plans: Plans,
+    watchdog: Option<SelfFencing>,
+    /// Start of this process, in seconds since the epoch.
+    began: i64,
+    /// What to do if this node was fenced but is still running.
+    fenced: Option<Reaction>,
+    alerts: Alerts,
+    power: PowerMeter,
+    silence: Silence,
+    /// Sends answers to the core itself. Weak, so that it does not keep the thread running.
+    pub(super) inbox: mpsc::WeakSender<Message>,
+}
+
+impl Core {
+    /// Runs until all senders are gone. An error is a reason to stop the process.
+    fn run(mut self, mut messages: mpsc::Receiver<Message>) -> Result<(), Ended> {
+        priority::raise_this_thread(priority::Duty::Watchdog);
+        while let Some(message) = messages.blocking_recv() {
+            match message {
+                Message::Input(input) => {
+                    if let Input::Tick = &input {
+                        self.tend_watchdog();
+                        self.watch_absences();
+                        for connection in
+                            self.controller.release_executors(self.about.clock.moment())
+                        {
+                            self.connections.remove(&connection);
+                        }
+                    }
+                    if let Input::Closed(connection) = &input {
+                        self.connections.remove(connection);
+                    }
+                    self.step(input)?;
+                }
+                Message::Opened(connection, executor, send) => {
+                    self.connections.insert(connection, send);
+                    self.step(Input::Joined { connection, executor })?;
+                }
+                Message::Group(event) => self.group_event(event)?,
+                Message::Submit(command, answer) => self.submit(command, answer),
+                Message::Ask(question) => question(&View::new(&self)),
+                Message::NotProposed(entry, reason) => self.not_proposed(entry, reason)?,
+                Message::InTouch(asked_ms) => self.in_touch(asked_ms),
+                Message::IsOff(query) => {
+                    self.controller.machine_is_off(&query);
+                    self.step(Input::Tick)?;
+                }
+                Message::Leave(reply) => {
+                    self.controller.leave(&self.about.me.node, self.about.clock.moment());
+                    drop(reply.send(self.controller.departure().cloned()));
+                }
+                Message::IsWatchdogArmed(reply) => {
+                    self.tend_watchdog();
+                    let _ = reply.send(self.watchdog.as_ref().is_some_and(SelfFencing::is_armed));
+                }
+                Message::ActionLimit(node, limit) => self.controller.set_action_limit(node, limit),
+                Message::ReleasePlans => {
+                    if let Plans::Held(Some(plan)) =
+                        std::mem::replace(&mut self.plans, Plans::Released)
+                    {
+                        self.step(Input::NotProposed(*plan))?;
+                    }
+                }
+                Message::Timers(timers) => {
+                    self.controller.set_timeouts(timers.node_lost_ms, timers.quorum_lost_ms);
+                    self.about.config.timers = timers;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn step(&mut self, input: Input) -> Result<(), Ended> {
+        let now = self.about.clock.moment();
+        let effects = self.controller.step(now, input).map_err(|error| error.to_string())?;
+        for effect in effects {
+            self.carry_out(effect);
+        }
+        if let Some(reaction) = self.fenced {
+            return Err(Ended::Fenced(reaction));
+        }
+        if self.controller.is_in_charge() {
+            let now_us = self.about.clock.unix_us();
+            self.milestones.in_charge_since_us.get_or_insert(now_us);
+        }
+        if self.controller.is_in_charge() && !self.controller.cluster().is_configured() {
+            self.give_first_cib();
+        }
+        Ok(())
+    }
+
+    /// Finds out what it can about the machines whose executors are absent.
+    fn watch_absences(&mut self) {
+        self.controller.set_answering(|| self.silence.answering(&self.group.status().members));
+        for query in self.controller.power_queries(self.about.clock.moment()) {
+            self.runtime.spawn(self.power.clone().ask(query, self.inbox.clone()));
+        }
+    }
+
+    /// Feeds or disarms the watchdog, if that is due.
+    fn tend_watchdog(&mut self) {
+        let now_ms = self.about.clock.monotonic_ms();
+        let watchdog = self.watchdog.as_mut();
+        warn_of_watchdog(watchdog.map(|watchdog| watchdog.tick(&self.controller, now_ms)));
+    }
+
+    /// Resets the watchdog's timer, if the cluster trusts this node.
+    fn in_touch(&mut self, asked_ms: u64) {
+        let Some(watchdog) = &mut self.watchdog else {
+            return;
+        };
+        match watchdog.in_touch(&self.controller, asked_ms) {
+            Ok(commands) => {
+                let at = self.about.clock.unix_s();
+                for command in commands {
+                    self.propose(Entry { at, request: None, command });
+                }
+            }
+            Err(error) => warn_of_watchdog(Some(Err(error))),
+        }
+    }
+
+    fn group_event(&mut self, event: GroupEvent) -> Result<(), Ended> {
+        match event {
+            GroupEvent::Committed(committed) => {
+                let index = committed.index;
+                let (began, planned) = (self.about.clock.elapsed(), self.metrics.planned);
+                self.step(Input::Committed { index, data: committed.data.to_vec() })?;
+                let took = self.about.clock.elapsed().saturating_sub(began);
+                self.snapshots.add(took);
+                if self.metrics.planned > planned {
+                    self.metrics.planning.add(took);
+                }
+                self.news.send_replace(index);
+                self.snapshot_if_due(index);
+                Ok(())
+            }
+            GroupEvent::Restore { index, data, .. } => {
+                // The group's initial state contains no cluster.
+                if !data.is_empty() {
+                    self.step(Input::Restore { data: data.to_vec() })?;
+                    self.snapshots.begin(index, Duration::ZERO);
+                }
+                self.news.send_replace(index);
+                Ok(())
+            }
+            GroupEvent::Role(role) => {
+                let leads = role.role == Role::Leader;
+                tracing::debug!(role = %role.role, leader = role.leader, term = role.term, "role");
+                self.milestones = Milestones {
+                    leads_since_us: leads.then(|| self.about.clock.unix_us()),
+                    ..Milestones::default()
+                };
+                let has = role.leader.is_some();
+                self.alerts.led(has, &self.runtime);
+                let now = self.about.clock.unix_s();
+                self.leadership.send_if_modified(|leadership| leadership.changes(has, now));
+                self.step(Input::Role { leads, term: role.term })?;
+                self.step(Input::Quorum { has })
+            }
+            GroupEvent::Members { index, members } => {
+                tracing::info!(voters = ?members.voters, learners = ?members.learners, "members");
+                self.step(Input::Members { index, voters: members.voters })
+            }
+            GroupEvent::Removed => Err(Ended::Removed),
+            GroupEvent::DiskFull => {
+                tracing::error!("the disk is full: nothing is acknowledged until there is space");
+                Ok(())
+            }
+            GroupEvent::DiskOk => {
+                tracing::info!("the disk has space again; nothing was lost");
+                Ok(())
+            }
+            GroupEvent::Fatal(error) => Err(error.to_string().into()),
+        }
+    }
+
+    fn carry_out(&mut self, effect: Effect) {
+        match effect {
+            Effect::Propose(entry) => self.propose(entry),
+            Effect::Tell { connection, message } => {
+                let message = FromController::Executor(message);
+                let sent =
+                    self.connections.get(&connection).map(|send| send.try_send(message).is_ok());
+                if sent == Some(false) {
+                    // The executor does not keep up. Without its queue, the connection ends; the
+                    // executor then reconnects and receives everything again.
+                    self.connections.remove(&connection);
+                }
+            }
+            Effect::Eligible(eligible) => {
+                if !eligible {
+                    tracing::error!(
+                        "this controller has DIVERGED from the others: it will not lead"
+                    );
+                }
+                let group = self.group.clone();
+                self.runtime.spawn(async move { group.set_eligible(eligible).await });
+            }
+            Effect::Event(event) => self.note_event(event),
+            Effect::Dispatched { order, key, node } => {
+                let now_us = self.about.clock.unix_us();
+                self.milestones.first_order_us.get_or_insert(now_us);
+                let plan = order.transition;
+                tracing::info!(plan, order = %order, key, node, "ordered");
+            }
+            Effect::AwaitsReset { node, wait_ms } => tracing::warn!(
+                node,
+                wait_ms,
+                "no device can fence this node: waiting until its watchdog has reset it"
+            ),
+            Effect::TwoMachines { node } => tracing::error!(
+                node,
+                "two machines say that they are this node, and the second one gets nothing to do: \
+                 remove its data folder, and have it join under a name of its own"
+            ),
+            Effect::WithoutQuorum(fate) => {
+                let has_watchdog = self.watchdog.as_ref().is_some_and(SelfFencing::is_in_use);
+                without_quorum(&fate, has_watchdog, self.controller.departure().is_some());
+                let counted_on = self.controller.cluster().counts_on_watchdogs().is_some();
+                let watchdog = self.watchdog.as_mut();
+                let taken = watchdog.map(|watchdog| watchdog.take(&fate, counted_on));
+                warn_of_watchdog(taken);
+            }
+            Effect::PrepareTakeOver { by_force } => self.prepare_take_over(by_force),
+            Effect::TakeOver { attempt, ended } => self.take_over(attempt, ended),
+            Effect::FencesToTakeOver { nodes } => tracing::error!(
+                nodes = nodes.join(" "),
+                "quorum LOST: fencing the missing controllers, to continue without them"
+            ),
+            Effect::NotTakenOver { reason } => {
+                tracing::error!(reason, "this node cannot go on without the others yet");
+            }
+            Effect::Answered { request, index, outcome } => {
+                let answer = outcome.map(|()| index).map_err(SubmitError::Refused);
+                if let Some(since) = self.submissions.answer(request, answer) {
+                    let took = self.about.clock.elapsed().saturating_sub(since);
+                    self.metrics.changing.add(took);
+                }
+            }
+        }
+    }
+
+    /// Counts, announces and logs an event, and reacts if it concerns this node.
+    fn note_event(&mut self, event: Event) {
+        self.metrics.count(&event.what);
+        // If this controller did not see the change, it was earlier than everything else it knows.
+        if matches!(event.what, What::Configured { .. }) || self.configured_at.is_none() {
+            self.configured_at = Some(event.at);
+        }
+        // Older events belong to an earlier run.
+        if event.at >= self.began {
+            self.fenced = self.fenced.or(self.controller.reaction_to(&event.what));
+        }
+        if self.controller.cluster().releases_watchdog(&event.what, &self.about.me.node) {
+            let (cluster, now_ms) = (self.controller.cluster(), self.about.clock.monotonic_ms());
+            warn_of_watchdog(self.watchdog.as_mut().map(|watchdog| watchdog.left(cluster, now_ms)));
+        }
+        self.alerts.tell(&event, &self.controller);
+        let event = Event { what: event.what.abridged(), ..event };
+        log(&event, self.began);
+        self.events.add(event);
+    }
+
+    fn propose(&mut self, entry: Entry) {
+        if let (Plans::Held(held), Command::Plan { .. }) = (&mut self.plans, &entry.command) {
+            *held = Some(Box::new(entry.command));
+            return;
+        }
+        let Err(error) = self.proposals.try_send(entry) else {
+            return;
+        };
+        // The queue is closed while the controller ends.
+        if !self.proposals.is_closed() {
+            tracing::warn!("too many proposals are queued");
+        }
+        let Entry { request, command, .. } = error.into_inner();
+        if let Some(request) = request {
+            let too_many = SubmitError::NotProposed("too many requests are queued".into());
+            self.submissions.answer(request, Err(too_many));
+        } else {
+            // The controller only notes that it has to propose this again.
+            let _ = self.controller.step(self.about.clock.moment(), Input::NotProposed(command));
+        }
+    }
+
+    fn submit(&mut self, command: Command, reply: Reply) {
+        if let Err(early) = self.controller.cluster().versions().permit(&command) {
+            let _ = reply.send(Err(early.into()));
+            return;
+        }
+        let request = self.submissions.add(reply, self.about.clock.elapsed());
+        let at = self.about.clock.unix_s();
+        self.propose(Entry { at, request: Some(request), command });
+    }
+
+    fn not_proposed(&mut self, entry: Entry, reason: String) -> Result<(), Ended> {
+        let Some(request) = entry.request else {
+            return self.step(Input::NotProposed(entry.command));
+        };
+        self.submissions.answer(request, Err(SubmitError::NotProposed(reason)));
+        Ok(())
+    }
+
+    /// Whether the cluster has a configuration, or is about to get one without an operator. Otherwise no plan follows.
+    pub(super) fn will_plan(&self) -> bool {
+        self.controller.cluster().is_configured()
+            || matches!(self.plans, Plans::Held(_))
+            || self.about.config.first_cib.is_some()
+    }
+
+    /// Gives a new cluster the CIB that its operator provided in a file.
+    fn give_first_cib(&mut self) {
+        if std::mem::replace(&mut self.offered_first_cib, true) {
+            return;
+        }
+        let level = self.controller.cluster().versions().level();
+        if let Some(command) = first_cib::command(&self.about, level) {
+            let at = self.about.clock.unix_s();
+            self.propose(Entry { at, request: None, command });
+        }
+    }
+
+    fn snapshot_if_due(&mut self, index: u64) {
+        if !self.snapshots.is_due(index, self.group.status().log_bytes) {
+            return;
+        }
+        let (cluster, began) = (self.controller.cluster(), thread_time());
+        let (data, level) = (cluster.snapshot(), cluster.versions().level());
+        self.snapshots.begin(index, thread_time().saturating_sub(began));
+        self.runtime.spawn(snapshots::offer(self.group.clone(), index, level, data));
+    }
+}

@@ -1,0 +1,94 @@
+//! Collects facts that are not in the log from the other controllers.
+//!
+//! The log has the state of the cluster. It does not say that the disk of a controller is full, or why the leader holds
+//! an action back. Each controller asks the others for that, so that it makes no difference which one an operator asks.
+
+use std::time::Duration;
+
+use lockstep_base::machine::free_space;
+use lockstep_model::cluster::feature::Feature;
+
+use super::board::{Findings, OFFER_PATH};
+use super::handle::CoreHandle;
+use super::proposer::Forwarder;
+use crate::analysis::assessment::OwnFacts;
+use crate::host::fabric::{Answer, Asked};
+use crate::host::security::files::Files;
+
+/// The path of the request. It is not part of the API.
+const PATH: &str = "/v1/own-facts";
+/// Time limit for the answers of other controllers.
+const ANSWER_TIME: Duration = Duration::from_millis(500);
+
+impl CoreHandle {
+    /// Lets this core ask other controllers.
+    pub(crate) fn connect(&self, others: Forwarder) {
+        // There is one per process.
+        let _ = self.others.set(others);
+    }
+
+    /// What each controller that answers in time knows about itself, this one first.
+    pub(crate) async fn facts(&self) -> Vec<OwnFacts> {
+        let level = self.ask(|view| view.cluster().versions().level()).await.unwrap_or(0);
+        let others = self.others.get().filter(|_| Feature::ControllersAsk.is_in(level));
+        let silent = self.silent();
+        let ids = self.group().members.ids().into_iter().filter(|id| !silent.contains(id));
+        let answers: Vec<_> = ids
+            .filter_map(|id| {
+                let asked = Asked { change: false, path: PATH.to_owned(), body: Vec::new() };
+                others?.question(id, asked)
+            })
+            .collect();
+        let mut facts = vec![self.own_facts().await];
+        let until = tokio::time::Instant::now() + ANSWER_TIME;
+        for answer in answers {
+            let Ok(Ok(answer)) = tokio::time::timeout_at(until, answer).await else {
+                continue;
+            };
+            facts.extend(serde_json::from_slice::<OwnFacts>(&answer.body));
+        }
+        facts
+    }
+
+    async fn own_facts(&self) -> OwnFacts {
+        let known = self.ask(|view| (view.config(), view.time().seconds, view.own_facts()));
+        let Some((config, now, of_core)) = known.await else {
+            return OwnFacts::default();
+        };
+        let read = move || {
+            let space = free_space(&config.data_dir);
+            let space = space.map(|bytes| (config.data_dir.display().to_string(), bytes));
+            (Files::of_config(&config).good_until().ok(), space)
+        };
+        let (until, free_space) = tokio::task::spawn_blocking(read).await.unwrap_or_default();
+        let until = until.filter(|until| *until > 0);
+        let Findings { remarks, link_numbers, blocked, late, .. } = self.board.borrow().clone();
+        OwnFacts {
+            disk_full: self.is_disk_full(),
+            free_space,
+            certificate_left: until.map(|until| until - now),
+            refused: self.refused_connections(),
+            links: self.link_states(),
+            link_numbers,
+            remarks: blocked
+                .into_iter()
+                .chain(late)
+                .chain(remarks)
+                .chain(of_core.remarks)
+                .collect(),
+            ..of_core
+        }
+    }
+
+    /// Answers another controller.
+    pub(crate) async fn answer_controller(&self, asked: Asked) -> Answer {
+        if asked.path == OFFER_PATH {
+            return self.answer_with_offer();
+        }
+        if asked.change || asked.path != PATH {
+            return Answer { code: 404, body: Vec::new() };
+        }
+        let body = serde_json::to_vec(&self.own_facts().await).unwrap_or_default();
+        Answer { code: 200, body }
+    }
+}

@@ -1,0 +1,151 @@
+//! Requests to the group to continue without the other controllers, by itself or for an operator.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use lockstep_consensus::group::Rejection;
+use lockstep_consensus::group::takeover::{NoTakeOver, Prepared};
+use lockstep_consensus::runtime::{Handle, ProposeError};
+use lockstep_consensus::types::NodeId;
+use lockstep_model::controller::{ByHand, Input, Outlook, TakeOverAnswer};
+
+use super::core::Core;
+use super::handle::{CoreHandle, Message};
+use super::membership::Membership;
+
+/// Time limit for a controller to take over. After that, it cannot.
+const BY_HAND_TIME: Duration = Duration::from_secs(5);
+/// How long a leader that has just died still counts as leader.
+const NEWS: Duration = Duration::from_secs(1);
+
+impl Core {
+    /// Asks the group whether this controller may take over, and which controllers must be off for
+    /// that.
+    pub(super) fn prepare_take_over(&self, by_force: bool) {
+        let group = self.group.clone();
+        self.answer_later(async move {
+            let prepared = group.prepare_take_over(by_force).await;
+            Some(prepared.map_or_else(refused, |prepared| names(&group, prepared)))
+        });
+    }
+
+    /// Confirms to the group that these controllers are off.
+    pub(super) fn take_over(&self, attempt: u64, ended: BTreeSet<NodeId>) {
+        let group = self.group.clone();
+        // If it leads now, nothing more has to be reported.
+        self.answer_later(async move { group.take_over(attempt, ended).await.err().map(refused) });
+    }
+
+    fn answer_later(&self, answer: impl Future<Output = Option<TakeOverAnswer>> + Send + 'static) {
+        let inbox = self.inbox.clone();
+        self.runtime.spawn(async move {
+            if let (Some(answer), Some(inbox)) = (answer.await, inbox.upgrade()) {
+                let input = Input::TakeOver(answer);
+                // A core that has ended needs no answer.
+                let _ = inbox.send(Message::Input(input)).await;
+            }
+        });
+    }
+}
+
+impl CoreHandle {
+    /// How this controller can get a quorum, while it has none.
+    pub(crate) async fn outlook(&self) -> Outlook {
+        // A process that has never had a leader does not know what the others did last.
+        let is_in_step = self.leadership().borrow().was_known;
+        if !is_in_step || self.group().members.voters.len() % 2 == 1 {
+            return Outlook::NeedsOthers;
+        }
+        self.ask(|view| view.outlook()).await.unwrap_or_default()
+    }
+
+    /// Accepts an operator's confirmation that a node is down. If there is no leader, this may make
+    /// this controller the leader. Returns whether it did, or an error with the reason if there
+    /// still is no leader.
+    pub(crate) async fn hear_that_it_is_down(&self, node: &str) -> Result<bool, String> {
+        if self.leadership().borrow().is_known {
+            // The confirmation becomes a command in the log.
+            return Ok(false);
+        }
+        let node = node.to_owned();
+        self.go_on(ByHand::IsDown { node }).await?;
+        Ok(self.ask(|view| view.leads()).await == Some(true))
+    }
+
+    async fn go_on(&self, said: ByHand) -> Result<(), String> {
+        self.send(Message::Input(Input::ByHand(said))).await;
+        let mut leadership = self.leadership();
+        let is_led = async {
+            let leadership = leadership.wait_for(|leadership| leadership.is_known);
+            leadership.await.is_ok()
+        };
+        if tokio::time::timeout(BY_HAND_TIME, is_led).await == Ok(true) {
+            return Ok(());
+        }
+        let why = self.ask(|view| view.no_quorum()).await.flatten();
+        Err(why.unwrap_or_else(|| "this controller is stopping".to_owned()))
+    }
+}
+
+impl Membership {
+    /// Lets this controller continue without those that it cannot reach. Without `force`, returns
+    /// what may be lost.
+    pub(crate) async fn take_over(&self, force: bool) -> Result<NodeId, NotByHand> {
+        // The group learns of it first, and the core has to know it before it can be told to
+        // continue.
+        let mut leadership = self.core.leadership();
+        let is_lost = leadership.wait_for(|leadership| !leadership.is_known);
+        let _ = tokio::time::timeout(NEWS, is_lost).await;
+        let status = self.status();
+        if let Some(leader) = status.leader {
+            return Err(NotByHand::Led(leader));
+        }
+        if !force {
+            let names = &status.members.names;
+            let missing = status.missing.keys().filter_map(|id| names.get(id));
+            let missing: Vec<&str> = missing.map(String::as_str).collect();
+            return Err(NotByHand::Unsafe(missing.join(", ")));
+        }
+        let done = self.core.go_on(ByHand::GoOn).await;
+        done.map(|()| self.me()).map_err(NotByHand::Refused)
+    }
+}
+
+/// Why this controller does not continue without the others at an operator's request.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum NotByHand {
+    /// There is a quorum.
+    #[error("controller {0} is the leader: a take-over is not necessary")]
+    Led(NodeId),
+    /// The operator did not confirm with `--force`.
+    #[error(
+        "whatever the others decided without this controller is lost. And if one of them still runs ({0}), \
+         services run twice, and their data may be destroyed. Make sure that they are off and stay off, and \
+         confirm with --force"
+    )]
+    Unsafe(String),
+    /// The group refuses.
+    #[error("this controller cannot take over: {0}")]
+    Refused(String),
+}
+
+fn names(group: &Handle, prepared: Prepared) -> TakeOverAnswer {
+    let members = group.status().members;
+    let named = |id: NodeId| (id, members.names.get(&id).cloned().unwrap_or_default());
+    TakeOverAnswer::Prepared {
+        attempt: prepared.attempt,
+        absent: prepared.absent.into_iter().map(named).collect(),
+    }
+}
+
+fn refused(error: ProposeError) -> TakeOverAnswer {
+    match error {
+        ProposeError::Rejected(Rejection::TakeOver(NoTakeOver::LeftTo { .. })) => {
+            TakeOverAnswer::LeftToAnother
+        }
+        ProposeError::Rejected(Rejection::TakeOver(NoTakeOver::Odd { .. })) => {
+            TakeOverAnswer::NoHalves
+        }
+        error => TakeOverAnswer::Refused { reason: error.to_string() },
+    }
+}

@@ -1,0 +1,313 @@
+//! Identifies the user behind a connection, and decides what they may request.
+//!
+//! Every user of the host can connect to the API. A user who can change the configuration can run programs as the
+//! executor's user, and one who can read it knows the passwords of fence devices. So every user may see the state of
+//! the cluster, and everything else is for root, `hacluster` and the user that runs this controller.
+
+use std::net::{IpAddr, TcpStream};
+use std::os::fd::{AsFd, OwnedFd};
+use std::sync::{Arc, OnceLock};
+
+use axum::extract::connect_info::{ConnectInfo, Connected};
+use axum::extract::{Extension, Request, State};
+use axum::http::header::{HOST, ORIGIN};
+use axum::http::uri::Authority;
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
+use axum::middleware::Next;
+use axum::response::Response;
+use axum::serve::IncomingStream;
+use http_body_util::{BodyExt, Limited};
+use lockstep_base::process::is_trusted;
+use lockstep_engine::parse::Document;
+use lockstep_model::acl::{self, Person};
+use tokio::net::TcpListener;
+
+use super::author::{Author, behind_sudo};
+use super::owner::owner;
+use super::server::{MAX_CIB, problem, stopping};
+use super::turns::{self, Sender};
+use super::{behalf, description, login, page, restricted};
+use crate::server::driver::CoreHandle;
+
+/// The client of a connection.
+#[derive(Clone, Debug)]
+pub(super) struct Caller {
+    /// This end, to check whether it is still connected; `None` if the system did not provide it.
+    socket: Option<Arc<TcpStream>>,
+    /// The user that owns the client's socket, once known. It cannot change during a connection.
+    uid: Arc<OnceLock<u32>>,
+}
+
+impl Connected<IncomingStream<'_, TcpListener>> for Caller {
+    fn connect_info(stream: IncomingStream<'_, TcpListener>) -> Self {
+        Self::of(stream.io())
+    }
+}
+
+impl Caller {
+    /// The client at the other end of a connection.
+    pub(super) fn of(stream: &tokio::net::TcpStream) -> Self {
+        let socket: std::io::Result<OwnedFd> = stream.as_fd().try_clone_to_owned();
+        Self { socket: socket.ok().map(|socket| Arc::new(socket.into())), uid: Arc::default() }
+    }
+
+    /// A user who has logged in from another machine. The origin of the request was checked there.
+    pub(super) fn logged_in(uid: u32) -> Self {
+        Self { socket: None, uid: Arc::new(uid.into()) }
+    }
+
+    fn is_logged_in(&self) -> bool {
+        // Without a socket, the user can never be determined.
+        self.socket.is_none() && self.uid.get().is_some()
+    }
+
+    /// The owner of the socket at the other end, if that is certain.
+    fn uid(&self) -> Option<u32> {
+        let socket = self.socket.as_deref()?;
+        let ends = (socket.peer_addr().ok()?, socket.local_addr().ok()?);
+        // A socket that is being closed briefly appears as root's. The second query then finds no
+        // owner.
+        let uid = owner(ends)?;
+        let same = owner(ends) == Some(uid);
+        // If this connection still exists, no other client can have used its address.
+        (same && socket.peer_addr().is_ok()).then_some(uid)
+    }
+
+    /// The same, determined with the first request of the connection.
+    pub(super) async fn known_uid(self) -> Option<u32> {
+        if let Some(uid) = self.uid.get() {
+            return Some(*uid);
+        }
+        let known = Arc::clone(&self.uid);
+        // The kernel's tables are long if there are many connections.
+        let uid = tokio::task::spawn_blocking(move || self.uid()).await.ok()??;
+        Some(*known.get_or_init(|| uid))
+    }
+}
+
+/// Refuses users without permission, unless the request is [open to all](description::is_open). If ACLs are enabled,
+/// they decide instead.
+pub(super) async fn admit(
+    State(core): State<Option<CoreHandle>>,
+    caller: Option<Extension<ConnectInfo<Caller>>>,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    let user = behalf::take(&mut request);
+    let caller = caller.map(|Extension(ConnectInfo(caller))| caller);
+    let is_near = !caller.as_ref().is_some_and(Caller::is_logged_in);
+    if is_near && !is_addressed_here(request.headers()) {
+        let text = "the request names another host than this machine";
+        return problem(StatusCode::FORBIDDEN, text, Some("use 127.0.0.1 or localhost"));
+    }
+    let path = request.uri().path();
+    if reads(&request) && (page::has(path) || path == description::PATH) {
+        return next.run(request).await;
+    }
+    let uid = match caller {
+        Some(caller) => caller.known_uid().await,
+        None => None,
+    };
+    let requester = Requester { uid, user, is_near };
+    if uid.is_some_and(is_trusted) {
+        return answer(core, requester, request, next).await;
+    }
+    let sender = uid.map_or(Sender::Unknown, Sender::User);
+    turns::take(sender, request, |request| answer(core, requester, request, next)).await
+}
+
+/// The sender of a request.
+struct Requester {
+    uid: Option<u32>,
+    /// The user on whose behalf it is made.
+    user: Option<String>,
+    /// Whether it comes from this machine.
+    is_near: bool,
+}
+
+async fn answer(
+    core: Option<CoreHandle>,
+    requester: Requester,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    let (Requester { uid, user, is_near }, reads) = (requester, reads(&request));
+    let rules = |cib: &Document| (acl::are_in_force(cib), acl::trusts_client_group(cib));
+    let (is_restricting, trusts_clients) = match &core {
+        Some(core) => match core.ask(move |view| rules(view.cluster().cib())).await {
+            Some(rules) => rules,
+            None => return stopping(),
+        },
+        None => (false, false),
+    };
+    if !is_restricting && reads && description::is_open(request.uri().path()) {
+        return next.run(request).await;
+    }
+    // A browser reports the page for which it sends a request. Any page can send requests to this
+    // port, without the user's consent.
+    if is_near && is_for_another_page(request.headers()) {
+        let detail = "a web page from another site can neither change the cluster nor read its configuration";
+        return problem(StatusCode::FORBIDDEN, detail, None);
+    }
+    if request.uri().path() == login::PATH && user.is_none() {
+        return next.run(request).await;
+    }
+    // ACLs grant nothing to a caller who is not known.
+    let person = match uid {
+        Some(uid) if !is_trusted(uid) => restricted::person(uid).await.unwrap_or_default(),
+        _ => Person::default(),
+    };
+    let is_client = trusts_clients && person.groups.iter().any(|group| group == acl::CLIENT_GROUP);
+    let may_do_all = uid.is_some_and(is_trusted) || person.is_privileged() || is_client;
+    if !reads {
+        let author = user.clone().or_else(|| behind_sudo(request.headers())).filter(|_| may_do_all);
+        Author::find(author, uid).await.map(|author| request.extensions_mut().insert(author));
+    }
+    match core {
+        Some(core) if may_do_all => return behalf::answer(&core, user, request, next).await,
+        Some(core) if is_restricting => {
+            return restricted::answer(&core, &person, request, next).await;
+        }
+        None if may_do_all => return next.run(request).await,
+        _ => {}
+    }
+    refuse(request, uid, is_near).await
+}
+
+fn reads(request: &Request) -> bool {
+    matches!(*request.method(), Method::GET | Method::HEAD)
+}
+
+/// Refuses a caller without permission, and says who has it.
+async fn refuse(request: Request, uid: Option<u32>, is_near: bool) -> Response {
+    let reads = reads(&request);
+    let who = match uid {
+        Some(uid) => format!("user {uid}"),
+        None => "an unidentified user".to_owned(),
+    };
+    tracing::warn!(method = %request.method(), path = request.uri().path(), "refused {who}");
+    // A client that is still sending would not read the answer.
+    let mut rest = Limited::new(request.into_body(), MAX_CIB);
+    while let Some(Ok(_)) = rest.frame().await {}
+    let what = if reads {
+        "read the configuration, which may contain passwords"
+    } else {
+        "change the cluster"
+    };
+    let how = if is_near { "use sudo" } else { "`sudo lockstep login` creates a link for root" };
+    let hint = format!("that is for root, hacluster and the user that runs the controller: {how}");
+    problem(StatusCode::FORBIDDEN, format!("{who} may not {what}"), Some(&hint))
+}
+
+/// Whether a request was meant for this machine. Another site's name may resolve to this address,
+/// and a browser then treats the answer as that site's.
+fn is_addressed_here(headers: &HeaderMap) -> bool {
+    let Some(host) = headers.get(HOST) else {
+        return true;
+    };
+    let host: Option<Authority> = host.to_str().ok().and_then(|host| host.parse().ok());
+    host.is_some_and(|host| {
+        let name = host.host();
+        let address = name.trim_start_matches('[').trim_end_matches(']');
+        name.eq_ignore_ascii_case("localhost") || address.parse::<IpAddr>().is_ok()
+    })
+}
+
+/// Whether a browser sent the request for a page of another site.
+fn is_for_another_page(headers: &HeaderMap) -> bool {
+    let Some(origin) = headers.get(ORIGIN) else {
+        return false;
+    };
+    let own = headers.get(HOST).map(HeaderValue::as_bytes);
+    own.is_none() || origin.as_bytes().strip_prefix(b"http://") != own
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::Router;
+    use axum::routing::get;
+
+    use super::*;
+    use crate::api::client::{Client, ClientError};
+
+    #[tokio::test]
+    async fn the_owner_of_a_connection_is_known_until_it_is_closed() {
+        for ip in ["127.0.0.1:0", "[::1]:0"] {
+            // There may be no IPv6 here.
+            let Ok(listener) = std::net::TcpListener::bind(ip) else {
+                continue;
+            };
+            let address = listener.local_addr().expect("it is bound");
+            let near = TcpStream::connect(address).expect("it listens");
+            let (far, _) = listener.accept().expect("it is connected");
+            let caller = Caller { socket: Some(Arc::new(far)), uid: Arc::default() };
+            let own = rustix::process::geteuid().as_raw();
+            assert_eq!(caller.uid(), Some(own));
+            drop(near);
+            // A process that another test starts has a copy until it runs its program.
+            while caller.uid().is_some() {
+                std::thread::yield_now();
+            }
+        }
+    }
+
+    #[tokio::test]
+    async fn a_page_from_elsewhere_changes_nothing() {
+        use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+        let address = listener.local_addr().expect("it is bound");
+        let routes = Router::new()
+            .route("/", axum::routing::post(async || "done"))
+            .layer(axum::middleware::from_fn_with_state(None, admit))
+            .into_make_service_with_connect_info::<Caller>();
+        let serving = tokio::spawn(async { axum::serve(listener, routes).await });
+        for (header, status) in [
+            ("Host: 127.0.0.1:4747\r\n", "200"),
+            ("Host: [::1]:4747\r\n", "200"),
+            ("Host: LocalHost\r\n", "200"),
+            ("Host: elsewhere\r\n", "403"),
+            ("Host: localhost.elsewhere:4747\r\n", "403"),
+            ("Host: localhost\r\nOrigin: http://elsewhere\r\n", "403"),
+            ("Host: localhost:81\r\nOrigin: http://localhost:80\r\n", "403"),
+            ("Host: localhost:81\r\nOrigin: null\r\n", "403"),
+            ("Origin: http://localhost\r\n", "403"),
+            // The controller's own page.
+            ("Host: localhost:81\r\nOrigin: http://localhost:81\r\n", "200"),
+        ] {
+            let connection = tokio::net::TcpStream::connect(address).await;
+            let mut connection = connection.expect("it listens");
+            let request = format!(
+                "POST / HTTP/1.1\r\n{header}Connection: close\r\nContent-Length: 0\r\n\r\n"
+            );
+            let sent = connection.write_all(request.as_bytes()).await;
+            sent.expect("it is connected");
+            let mut answer = String::new();
+            let read = connection.read_to_string(&mut answer).await;
+            read.expect("an answer");
+            assert_eq!(answer.split(' ').nth(1), Some(status), "{answer}");
+        }
+        serving.abort();
+    }
+
+    #[tokio::test]
+    async fn whoever_is_not_known_sees_how_the_cluster_is_and_no_more() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+        let client = Client::new(listener.local_addr().expect("it is bound"));
+        let routes = Router::new()
+            .route("/v1/status", get(async || "1").post(async || "2"))
+            .route("/v1/cib", get(async || "3"))
+            .layer(axum::middleware::from_fn_with_state(None, admit));
+        // Without what tells who asks.
+        let serving = tokio::spawn(async { axum::serve(listener, routes).await });
+        assert_eq!(client.get::<u8>("/v1/status?x=1").await.ok(), Some(1));
+        let change = client.post::<u8>("/v1/status", vec![0; 1 << 20]).await;
+        for refused in [change, client.get("/v1/cib").await] {
+            let Err(error @ ClientError::Refused { code: 403, .. }) = refused else {
+                panic!("{refused:?}");
+            };
+            assert!(error.to_string().contains("sudo"), "{error}");
+        }
+        serving.abort();
+    }
+}

@@ -1,0 +1,292 @@
+//! Requests that change something. Each becomes one command, and is answered when this controller
+//! has applied it. Invalid requests are refused before anything is proposed.
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::Extension;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use lockstep_model::cluster::command::{Command, TicketChange};
+use lockstep_model::cluster::feature::Feature;
+use lockstep_model::cluster::{Refusal, attributes};
+use serde::de::DeserializeOwned;
+
+use super::author::Changed;
+use super::guard::{Guarded, NotDone};
+use super::restricted;
+use super::server::{problem, stopping};
+use super::unknown::Unknown;
+use crate::analysis::drill::reserve;
+use crate::api::types::{
+    AppliedAnswer, AttributeBody, AttributeRequest, CleanupRequest, ConfirmFencedRequest,
+    DisableRequest, EventText, FailRequest, HoldRequest, LifetimeText, TicketChangeText,
+    TicketRequest, check_storable,
+};
+use crate::server::driver::{CoreHandle, SubmitError};
+
+/// Stops a resource, and keeps it stopped
+///
+/// This is much quicker than replacing a large configuration. It is refused with 412 if a fence device or a node may
+/// stop with the resource.
+#[utoipa::path(post, path = "/v1/disable", request_body = DisableRequest,
+    responses((status = 200, body = AppliedAnswer)))]
+pub(super) async fn disable(guarded: Guarded, body: Bytes) -> Response {
+    let resource = match read::<DisableRequest>(&body) {
+        Ok(DisableRequest { resource }) => resource,
+        Err(refused) => return *refused,
+    };
+    if let Err(refused) = check(&[&resource], None) {
+        return *refused;
+    }
+    let id = resource.clone();
+    match guarded.core.ask(move |view| reserve::may_depend_on(view.cluster().cib(), &id)).await {
+        Some(false) => apply(&guarded, Command::Disable { resource }).await,
+        Some(true) => {
+            let text = format!("a fence device or a node may stop together with {resource}");
+            let hint =
+                "Nothing was changed. `lockstep resource disable` checks what follows first.";
+            problem(StatusCode::PRECONDITION_FAILED, text, Some(hint))
+        }
+        None => stopping(),
+    }
+}
+
+/// Sets or removes a node attribute
+#[utoipa::path(post, path = "/v1/attribute", request_body = AttributeBody,
+    responses((status = 200, body = AppliedAnswer)))]
+pub(super) async fn attribute(
+    guarded: Guarded,
+    Extension(unknown): Extension<Unknown>,
+    body: Bytes,
+) -> Response {
+    let request = match read::<AttributeRequest>(&body) {
+        Ok(request) => request,
+        Err(refused) => return *refused,
+    };
+    let names = [request.node.as_str(), request.name.as_str()];
+    if let Err(refused) = check(&names, request.value.as_deref()) {
+        return *refused;
+    }
+    if request.value.is_none()
+        && let Err(refused) = unknown.refuse()
+    {
+        return *refused;
+    }
+    let hold = match read::<HoldRequest>(&body) {
+        Ok(hold) => hold,
+        Err(refused) => return *refused,
+    };
+    if request.lifetime == LifetimeText::Reboot && hold != HoldRequest::default() {
+        let held = Command::HoldAttribute {
+            node: request.node.clone(),
+            name: request.name.clone(),
+            value: request.value.clone(),
+            delay_ms: (!hold.private).then_some(hold.delay_ms),
+        };
+        let level = guarded.core.ask(|view| view.cluster().versions().level());
+        // As long as one controller does not support this, the attribute is set like any other.
+        if level.await.is_some_and(|level| level >= held.since()) {
+            return apply(&guarded, held).await;
+        }
+    }
+    if let Err(refused) = check_id(&guarded.core, &request).await {
+        return *refused;
+    }
+    let command = Command::SetAttribute {
+        node: request.node,
+        name: request.name,
+        value: request.value,
+        lifetime: request.lifetime.into(),
+    };
+    apply(&guarded, command).await
+}
+
+/// Refuses an attribute for which older controllers would make an invalid id. That would block other changes.
+async fn check_id(core: &CoreHandle, request: &AttributeRequest) -> Result<(), Box<Response>> {
+    if request.lifetime == LifetimeText::Reboot || request.value.is_none() {
+        return Ok(());
+    }
+    let (node, name) = (request.node.clone(), request.name.clone());
+    let is_too_early = core.ask(move |view| {
+        let cluster = view.cluster();
+        !Feature::MakesValidIds.is_in(cluster.versions().level())
+            && attributes::needs_valid_ids(cluster.cib(), &node, &name)
+    });
+    if is_too_early.await != Some(true) {
+        return Ok(());
+    }
+    let text = format!(
+        "a permanent attribute cannot be called '{}' before every controller is upgraded",
+        request.name
+    );
+    let hint = "Nothing was changed. Choose another name, with letters, digits, '-' and '_' only.";
+    Err(Box::new(problem(StatusCode::UNPROCESSABLE_ENTITY, text, Some(hint))))
+}
+
+/// Clears failures
+///
+/// The affected resources are then probed.
+#[utoipa::path(post, path = "/v1/cleanup", request_body = CleanupRequest,
+    responses((status = 200, body = AppliedAnswer)))]
+pub(super) async fn cleanup(
+    guarded: Guarded,
+    Extension(unknown): Extension<Unknown>,
+    body: Bytes,
+) -> Response {
+    let request = match read::<CleanupRequest>(&body) {
+        Ok(request) => request,
+        Err(refused) => return *refused,
+    };
+    if let Err(refused) = unknown.refuse() {
+        return *refused;
+    }
+    let names = [&request.resource, &request.node, &request.task]
+        .map(|name| name.as_deref().unwrap_or("-"));
+    if let Err(refused) = check(&names, None) {
+        return *refused;
+    }
+    apply(&guarded, Command::Cleanup { what: request.into() }).await
+}
+
+/// Treats a resource as failed on a node
+#[utoipa::path(post, path = "/v1/fail", request_body = FailRequest,
+    responses((status = 200, body = AppliedAnswer)))]
+pub(super) async fn fail(guarded: Guarded, body: Bytes) -> Response {
+    let FailRequest { resource, node } = match read::<FailRequest>(&body) {
+        Ok(request) => request,
+        Err(refused) => return *refused,
+    };
+    if let Err(refused) = check(&[&resource, &node], None) {
+        return *refused;
+    }
+    apply(&guarded, Command::Fail { node, resource }).await
+}
+
+/// Changes a ticket
+#[utoipa::path(post, path = "/v1/ticket", request_body = TicketRequest,
+    responses((status = 200, body = AppliedAnswer)))]
+pub(super) async fn ticket(
+    guarded: Guarded,
+    Extension(unknown): Extension<Unknown>,
+    body: Bytes,
+) -> Response {
+    let TicketRequest { ticket, change } = match read::<TicketRequest>(&body) {
+        Ok(request) => request,
+        Err(refused) => return *refused,
+    };
+    let (name, value) = match &change {
+        TicketChangeText::Attribute { name, value } => (name.as_str(), value.as_deref()),
+        _ => ("-", None),
+    };
+    if let Err(refused) = check(&[&ticket, name], value) {
+        return *refused;
+    }
+    if matches!(change, TicketChangeText::Attribute { value: None, .. })
+        && let Err(refused) = unknown.refuse()
+    {
+        return *refused;
+    }
+    let change = TicketChange::from(change);
+    apply(&guarded, Command::Ticket { ticket, change }).await
+}
+
+/// Confirms that a node is down
+///
+/// If it is not, its services run twice.
+#[utoipa::path(post, path = "/v1/confirm-fenced", request_body = ConfirmFencedRequest,
+    responses((status = 200, body = AppliedAnswer)))]
+pub(super) async fn confirm_fenced(guarded: Guarded, body: Bytes) -> Response {
+    let node = match read::<ConfirmFencedRequest>(&body) {
+        Ok(ConfirmFencedRequest { node }) => node,
+        Err(refused) => return *refused,
+    };
+    let core = &guarded.core;
+    match core.hear_that_it_is_down(&node).await {
+        // The group writes it to the log itself.
+        Ok(true) => {
+            Json(AppliedAnswer { index: *core.news().borrow(), events: Vec::new() }).into_response()
+        }
+        Ok(false) => apply(&guarded, Command::ConfirmFenced { node }).await,
+        Err(why) => {
+            let text = format!(
+                "the confirmation for {node} was noted here, but there is still no quorum: {why}"
+            );
+            let hint = "`lockstep cluster take-over` continues without all missing controllers.";
+            problem(StatusCode::SERVICE_UNAVAILABLE, text, Some(hint))
+        }
+    }
+}
+
+pub(super) fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Box<Response>> {
+    // A list would be read as the fields in their order, and an empty list as a request without
+    // limits.
+    if !body.trim_ascii_start().starts_with(b"{") {
+        let text = "the request must be a JSON object, for example {\"node\": \"n1\"}";
+        return Err(Box::new(problem(StatusCode::BAD_REQUEST, text, None)));
+    }
+    serde_json::from_slice(body).map_err(|error| {
+        let text = format!("invalid request: {error}");
+        Box::new(problem(StatusCode::BAD_REQUEST, text, None))
+    })
+}
+
+/// Checks that names and a value can be stored in the CIB.
+pub(super) fn check(names: &[&str], value: Option<&str>) -> Result<(), Box<Response>> {
+    check_storable(names, value)
+        .map_err(|text| Box::new(problem(StatusCode::BAD_REQUEST, text, None)))
+}
+
+pub(super) async fn apply(guarded: &Guarded, command: Command) -> Response {
+    let core = &guarded.core;
+    match guarded.submit(command).await {
+        Ok(index) => {
+            let events: Vec<_> = core.events_at(index).iter().map(EventText::from).collect();
+            let has_changed = !events.is_empty();
+            let mut answer = Json(AppliedAnswer { index, events }).into_response();
+            if has_changed {
+                answer.extensions_mut().insert(Changed(index));
+            }
+            answer
+        }
+        Err(error) => not_applied(&error, core.is_disk_full()),
+    }
+}
+
+pub(super) fn not_applied(error: &NotDone, is_disk_full: bool) -> Response {
+    let error = match error {
+        NotDone::Denied(denied) => return restricted::refused(denied),
+        NotDone::Failed(error) => error,
+    };
+    let code = match error {
+        SubmitError::Refused(Refusal::OtherEpoch { .. }) => StatusCode::CONFLICT,
+        SubmitError::Refused(
+            Refusal::UnknownNode(_) | Refusal::UnknownResource(_) | Refusal::UnknownTicket(_),
+        ) => StatusCode::NOT_FOUND,
+        SubmitError::Refused(Refusal::IsOnline(_)) => StatusCode::PRECONDITION_FAILED,
+        SubmitError::Refused(_) | SubmitError::TooEarly(_) => StatusCode::UNPROCESSABLE_ENTITY,
+        SubmitError::Slow => StatusCode::GATEWAY_TIMEOUT,
+        SubmitError::NotProposed(_) | SubmitError::Stopping => StatusCode::SERVICE_UNAVAILABLE,
+    };
+    problem(code, error.to_string(), why_slow(error, is_disk_full))
+}
+
+/// Why there was no answer in time, as far as this controller knows.
+fn why_slow(error: &SubmitError, is_disk_full: bool) -> Option<&'static str> {
+    let is_slow = matches!(error, SubmitError::Slow);
+    (is_slow && is_disk_full).then_some(
+        "the disk of this controller is full: free some space, or ask another controller (`--api`) for the result",
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn who_waits_for_a_full_disk_is_told_so() {
+        let why = why_slow(&SubmitError::Slow, true);
+        assert!(why.is_some_and(|why| why.contains("disk of this controller is full")), "{why:?}");
+        assert_eq!(why_slow(&SubmitError::Slow, false), None);
+        assert_eq!(why_slow(&SubmitError::Stopping, true), None);
+    }
+}

@@ -1,0 +1,145 @@
+//! Answers the executors that check their machines.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use lockstep_model::checks::{
+    Check, Checklist, Chore, Demand, LIST_PATH, REPORT, REPORT_PATH, REQUEST, ROLLOUT_PATH, Report,
+    WATCH_PATH,
+};
+use lockstep_model::cluster::command::{Command, RolloutStep};
+use lockstep_model::cluster::{Cluster, held};
+use serde::Serialize;
+use tokio::sync::{Mutex, watch};
+
+use super::change;
+use crate::analysis::checklist;
+use crate::host::fabric::{Answer, Asked};
+use crate::server::driver::{Asker, CoreHandle};
+
+/// Least time between two looks at the replicated state.
+const LOOK: Duration = Duration::from_millis(200);
+
+/// Time after which a watch ends without news.
+const WATCH_TIME: Duration = Duration::from_secs(600);
+
+/// Upper bound on the checks of one node.
+const MAX_CHECKS: usize = 1_000;
+
+/// The lists of all nodes, with the number of the plan for which they were made.
+type Lists = Option<(u64, BTreeMap<String, Vec<Check>>)>;
+
+/// What all connections share, so that the work does not grow with their number.
+#[derive(Clone, Default)]
+pub(crate) struct Checks {
+    demands: watch::Sender<BTreeMap<String, Demand>>,
+    lists: Arc<Mutex<Lists>>,
+}
+
+impl Checks {
+    /// Keeps the demands up to date until the core ends.
+    pub(crate) async fn follow(self, core: CoreHandle) {
+        let mut news = core.news();
+        while let Some(now) = core.ask(|view| demands(view.cluster())).await {
+            if *self.demands.borrow() != now {
+                self.demands.send_replace(now);
+            }
+            tokio::time::sleep(LOOK).await;
+            if news.changed().await.is_err() {
+                return;
+            }
+        }
+    }
+
+    /// The answer to a node's request; `None` if that is not about checks.
+    pub(crate) async fn answer(
+        &self,
+        core: &CoreHandle,
+        node: &str,
+        asked: &Asked,
+    ) -> Option<Answer> {
+        let answer = match asked.path.as_str() {
+            WATCH_PATH => self.watch(node, &asked.body).await,
+            LIST_PATH => self.list(core, node).await,
+            REPORT_PATH => record(core, node, &asked.body).await,
+            ROLLOUT_PATH => step_rollout(core, node, &asked.body).await,
+            _ => return None,
+        };
+        Some(answer.unwrap_or_else(|| Answer::problem(400, "this cannot be answered now")))
+    }
+
+    /// Answers once the demand differs from the one that the node knows.
+    async fn watch(&self, node: &str, known: &[u8]) -> Option<Answer> {
+        let known: Demand = serde_json::from_slice(known).ok()?;
+        let mut demands = self.demands.subscribe();
+        let news = demands.wait_for(|all| all.get(node).is_some_and(|demand| *demand != known));
+        let _ = tokio::time::timeout(WATCH_TIME, news).await;
+        json(self.demands.borrow().get(node).unwrap_or(&known))
+    }
+
+    async fn list(&self, core: &CoreHandle, node: &str) -> Option<Answer> {
+        if core.behind(Asker::Operator).await.is_some() {
+            return None;
+        }
+        let mut lists = self.lists.lock().await;
+        let made_for = lists.as_ref().map(|(plan, _)| *plan);
+        let newer = core.ask(move |view| {
+            let cluster = view.cluster();
+            // A change that no plan has followed yet makes the lists outdated, too.
+            let plan = cluster.wanted().map_or(cluster.planned(), |_| 0);
+            (plan == 0 || made_for != Some(plan))
+                .then(|| (plan, cluster.cib().clone(), view.time()))
+        });
+        if let Some((plan, cib, now)) = newer.await? {
+            let listed = tokio::task::spawn_blocking(move || checklist::of_all_nodes(&cib, now));
+            *lists = Some((plan, listed.await.ok()?));
+        }
+        let all = lists.as_ref()?.1.get(node).map_or(&[][..], Vec::as_slice);
+        let (checks, others) = all.split_at(all.len().min(MAX_CHECKS));
+        let now = core.ask(|view| view.now().at).await?;
+        json(&Checklist { now, checks: checks.to_vec(), left_out: others.len() })
+    }
+}
+
+fn demands(cluster: &Cluster) -> BTreeMap<String, Demand> {
+    let (cib, epoch) = (cluster.cib(), cluster.epoch().to_string());
+    let requests: BTreeMap<&str, &str> = held::of_all_nodes(cib, REQUEST).collect();
+    let reports: BTreeMap<&str, &str> = held::of_all_nodes(cib, REPORT).collect();
+    let demand = |node: &String| Demand {
+        epoch: epoch.clone(),
+        request: requests.get(node.as_str()).map(|request| (*request).to_owned()),
+        has_report: reports.contains_key(node.as_str()),
+        chore: Chore::of(cluster.rollout(), node),
+    };
+    cluster.nodes().keys().map(|node| (node.clone(), demand(node))).collect()
+}
+
+/// Replicates a node's report.
+async fn record(core: &CoreHandle, node: &str, body: &[u8]) -> Option<Answer> {
+    let text = serde_json::to_string(&serde_json::from_slice::<Report>(body).ok()?).ok()?;
+    change::check(&[], Some(&text)).ok()?;
+    let (node, name) = (node.to_owned(), REPORT.to_owned());
+    let command = Command::HoldAttribute { node, name, value: Some(text), delay_ms: None };
+    json(&core.submit(command).await.ok()?)
+}
+
+/// Confirms that a node's chore is still at this version, and takes the step that the node reports, if any.
+async fn step_rollout(core: &CoreHandle, node: &str, body: &[u8]) -> Option<Answer> {
+    change::check(&[], std::str::from_utf8(body).ok()).ok()?;
+    let (version, step): (u64, Option<RolloutStep>) = serde_json::from_slice(body).ok()?;
+    if core.behind(Asker::Operator).await.is_some() {
+        return None;
+    }
+    let node = node.to_owned();
+    let chore = core.ask(move |view| Chore::of(view.cluster().rollout(), &node)).await?;
+    let is_current = chore.is_some_and(|chore| chore.version == version);
+    if let Some(step) = step.filter(|step| is_current && *step != RolloutStep::Cancel) {
+        core.submit(Command::Rollout { version, step }).await.ok()?;
+    }
+    json(&is_current)
+}
+
+fn json(answer: &impl Serialize) -> Option<Answer> {
+    Some(Answer { code: 200, body: serde_json::to_vec(answer).ok()? })
+}

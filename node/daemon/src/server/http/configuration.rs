@@ -1,0 +1,186 @@
+//! The request that replaces the configuration.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::Extension;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use lockstep_base::clock;
+use lockstep_engine::parse::{Document, Limits};
+use lockstep_engine::places;
+use lockstep_model::cluster::command::{Command, Epoch};
+use lockstep_model::cluster::feature::Feature;
+use lockstep_model::cluster::{Refusal, as_patch, status};
+use lockstep_model::policy::{self, Admitted, NotAdmitted};
+use lockstep_model::support::{self, Missing};
+use serde::Deserialize;
+use tokio::task::spawn_blocking;
+use utoipa::IntoParams;
+
+use super::author::Changed;
+use super::change::not_applied;
+use super::guard::{Guarded, NotDone, Restriction};
+use super::query::Parameters;
+use super::restricted;
+use super::server::{problem, stopping};
+use super::unknown::Unknown;
+use crate::api::types::ConfigAnswer;
+use crate::server::driver::{CoreHandle, SubmitError};
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct Expectation {
+    /// Version of the configuration to replace, for example `0.12`; by default any.
+    expected: Option<String>,
+    /// Accepts the configuration even if ignored options can do damage.
+    #[serde(default)]
+    force: bool,
+}
+
+/// Replaces the configuration
+///
+/// The status section of the body is ignored: the cluster keeps its own.
+#[utoipa::path(post, path = "/v1/config", params(Expectation),
+    request_body(content = String, content_type = "application/xml", description = "A CIB"),
+    responses((status = 200, body = ConfigAnswer)))]
+pub(super) async fn replace(
+    guarded: Guarded,
+    Parameters(expectation): Parameters<Expectation>,
+    Extension(unknown): Extension<Unknown>,
+    body: Bytes,
+) -> Response {
+    match replaced(&guarded, expectation, &unknown, body).await {
+        Ok(answer) => (Extension(Changed(answer.index)), Json(answer)).into_response(),
+        Err(refused) => *refused,
+    }
+}
+
+async fn replaced(
+    guarded: &Guarded,
+    expectation: Expectation,
+    unknown: &Unknown,
+    mut body: Bytes,
+) -> Result<ConfigAnswer, Box<Response>> {
+    let core = &guarded.core;
+    let not_done = |error| Box::new(not_applied(&error, core.is_disk_full()));
+    let mut expected = expectation.expected.as_deref().map(parse_epoch).transpose()?;
+    if expected.is_none() {
+        unknown.refuse()?;
+    }
+    let mut hides = false;
+    if let Some(restriction) = &guarded.restriction {
+        (body, hides) = merged(Arc::clone(restriction), body).await?;
+        // The change must fail if the configuration changes before it is applied.
+        let present = status::epoch(&restriction.cib);
+        if let Some(expected) = expected.replace(present).filter(|given| *given != present) {
+            let refusal = Refusal::OtherEpoch { expected, present };
+            return Err(not_done(NotDone::Failed(refusal.into())));
+        }
+    }
+    let asked = core.ask(|view| (view.now().at, view.cluster().versions().level()));
+    let (now, level) = asked.await.ok_or_else(stopping)?;
+    let mut admitted = admit(body, now).await?;
+    if !expectation.force {
+        refuse_new_harm(core, &admitted.harmful).await?;
+    }
+    // They are about the whole configuration, and quote its values.
+    let notes = std::mem::take(&mut admitted.notes).into_iter().filter(|_| !hides);
+    let mut cib = admitted.for_level(level);
+    // The cluster keeps its own status, so that of the given CIB need not be replicated.
+    let root = cib.root();
+    places::remove_children(&mut cib, root, "status");
+    let index = submit(guarded, expected, cib, level).await.map_err(not_done)?;
+    let epoch = core.ask(|view| view.cluster().epoch().to_string()).await.ok_or_else(stopping)?;
+    Ok(ConfigAnswer { epoch, index, notes: notes.map(Into::into).collect() })
+}
+
+/// The whole configuration, if a restricted user's view of it is replaced by `body`. Also says whether that view lacks
+/// anything.
+async fn merged(
+    restriction: Arc<Restriction>,
+    body: Bytes,
+) -> Result<(Bytes, bool), Box<Response>> {
+    let merge = move || {
+        let Restriction { rights, cib } = &*restriction;
+        let given = Document::parse(&body, &Limits::default()).map_err(|error| {
+            Box::new(problem(StatusCode::BAD_REQUEST, error.to_string(), Some(error.hint())))
+        })?;
+        let merged = rights.merge(cib, &given).map_err(|denied| restricted::refused(&denied))?;
+        Ok((merged.to_xml().into(), !rights.see_all(cib)))
+    };
+    spawn_blocking(merge).await.map_err(|_| stopping())?
+}
+
+/// Checks a configuration before it is proposed, so that a refused one changes nothing.
+async fn admit(body: Bytes, now: i64) -> Result<Admitted, Box<Response>> {
+    match spawn_blocking(move || policy::admit(&body, clock::local(now))).await {
+        Ok(admitted) => admitted.map_err(|refused| Box::new(not_admitted(&refused))),
+        Err(_) => {
+            let text = "the engine failed on this CIB: please report it";
+            Err(Box::new(problem(StatusCode::UNPROCESSABLE_ENTITY, text, None)))
+        }
+    }
+}
+
+/// Harmful settings that are already in force must not prevent other changes.
+async fn refuse_new_harm(core: &CoreHandle, harmful: &[Missing]) -> Result<(), Box<Response>> {
+    if harmful.is_empty() {
+        return Ok(());
+    }
+    let present = core.ask(|view| view.shared_cib()).await.ok_or_else(stopping)?;
+    let known = spawn_blocking(move || support::missing(&present)).await.map_err(|_| stopping())?;
+    let is_new = |one: &&Missing| known.iter().all(|known| known.text != one.text);
+    let Some(harm) = harmful.iter().find(is_new) else {
+        return Ok(());
+    };
+    let hint = "Nothing was changed. `--force` (`force=true`) applies it anyway.";
+    Err(Box::new(problem(StatusCode::UNPROCESSABLE_ENTITY, harm.to_string(), Some(hint))))
+}
+
+/// Replicates a patch if there is one that is shorter than the new configuration, and otherwise all of that.
+async fn submit(
+    guarded: &Guarded,
+    expected: Option<Epoch>,
+    cib: Document,
+    level: u16,
+) -> Result<u64, NotDone> {
+    let stopping = || NotDone::Failed(SubmitError::Stopping);
+    let present = guarded.core.ask(move |view| {
+        let cluster = view.cluster();
+        let is_expected = expected.is_none_or(|expected| expected == cluster.epoch());
+        (Feature::ReplicatesChanges.is_in(level) && is_expected).then(|| cluster.cib().clone())
+    });
+    let present = present.await.ok_or_else(stopping)?;
+    let encode = move || (present.and_then(|present| as_patch(present, &cib)), cib.to_xml());
+    let (patch, whole) = spawn_blocking(encode).await.map_err(|_| stopping())?;
+    let is_shorter = |command: &Command| match command {
+        Command::PatchConfig { patch, .. } => patch.len() < whole.len(),
+        _ => false,
+    };
+    if let Some(patch) = patch.filter(is_shorter) {
+        match guarded.submit(patch).await {
+            // Another change got in first. That only matters if the client has named a version.
+            Err(NotDone::Failed(SubmitError::Refused(_))) => {}
+            done => return done,
+        }
+    }
+    guarded.submit(Command::ReplaceConfig { expected, cib: whole.into_bytes() }).await
+}
+
+fn not_admitted(refused: &NotAdmitted) -> Response {
+    let code =
+        if refused.malformed { StatusCode::BAD_REQUEST } else { StatusCode::UNPROCESSABLE_ENTITY };
+    problem(code, refused.to_string(), refused.hint.as_deref())
+}
+
+fn parse_epoch(text: &str) -> Result<Epoch, Box<Response>> {
+    let parse = |(admin, epoch): (&str, &str)| {
+        Some(Epoch { admin: admin.parse().ok()?, epoch: epoch.parse().ok()? })
+    };
+    text.split_once('.').and_then(parse).ok_or_else(|| {
+        let text = "`expected` must be ADMIN.EPOCH, for example 0.12";
+        Box::new(problem(StatusCode::BAD_REQUEST, text, None))
+    })
+}

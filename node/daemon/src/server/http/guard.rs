@@ -1,0 +1,62 @@
+//! The way of a request's command into the log, on which the rights of a restricted user are checked.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use lockstep_engine::parse::Document;
+use lockstep_model::acl::{Denied, Rights};
+use lockstep_model::cluster::command::Command;
+use tokio::task::spawn_blocking;
+
+use crate::server::driver::{CoreHandle, SubmitError};
+
+/// The rights of a request's sender, with the CIB that grants them. Requests of other senders lack this extension.
+pub(super) struct Restriction {
+    pub(super) rights: Rights,
+    pub(super) cib: Arc<Document>,
+}
+
+/// The core, as the sender of one request may use it.
+pub(super) struct Guarded {
+    pub(super) core: CoreHandle,
+    pub(super) restriction: Option<Arc<Restriction>>,
+}
+
+/// Why the command of a request had no effect.
+pub(super) enum NotDone {
+    Denied(Denied),
+    Failed(SubmitError),
+}
+
+impl FromRequestParts<CoreHandle> for Guarded {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, core: &CoreHandle) -> Result<Self, Infallible> {
+        Ok(Self { core: core.clone(), restriction: parts.extensions.get().cloned() })
+    }
+}
+
+impl Guarded {
+    /// Has a command applied, if the sender may give it. Returns its index.
+    pub(super) async fn submit(&self, mut command: Command) -> Result<u64, NotDone> {
+        // A confirmation may be what brings the quorum back.
+        if !matches!(command, Command::ConfirmFenced { .. })
+            && let Some(why) = self.core.lasting_loss_of_quorum().await
+        {
+            let why = format!("nothing was changed, because there is no quorum: {why}");
+            return Err(NotDone::Failed(SubmitError::NotProposed(why)));
+        }
+        if let Some(restriction) = self.restriction.clone() {
+            let check = move || {
+                let Restriction { rights, cib } = &*restriction;
+                rights.permit_command(cib, &command).map(|()| command)
+            };
+            let checked = spawn_blocking(check).await;
+            let checked = checked.map_err(|_| NotDone::Failed(SubmitError::Stopping))?;
+            command = checked.map_err(NotDone::Denied)?;
+        }
+        self.core.submit(command).await.map_err(NotDone::Failed)
+    }
+}

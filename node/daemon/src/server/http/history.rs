@@ -1,0 +1,203 @@
+//! Past plans and their saved inputs.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use lockstep_base::hex::hex;
+use lockstep_engine::parse::{Document, Limits};
+use lockstep_engine::time::Timestamp;
+use lockstep_model::cluster::Cluster;
+use lockstep_model::cluster::history::{Record, SavedPlan};
+use lockstep_model::cluster::transition::Progress;
+use serde::Deserialize;
+use utoipa::IntoParams;
+
+use super::query::{Number, Parameters};
+use super::server::{problem, stopping, xml};
+use super::trial::with_engine;
+use crate::api::types::{PlannedGraph, ProgressText, SavedPlanText};
+use crate::server::driver::CoreHandle;
+
+/// Selects the parts of the history.
+#[derive(Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[serde(default)]
+pub(super) struct Extent {
+    /// Number of the latest plans; by default all.
+    last: Option<usize>,
+    /// Whether to omit the progress of each action.
+    brief: bool,
+}
+
+/// List saved plans
+#[utoipa::path(get, path = "/v1/history", extensions(("x-open" = json!(true))), params(Extent),
+    responses((status = 200, body = [SavedPlanText])))]
+pub(super) async fn list(
+    State(core): State<CoreHandle>,
+    Parameters(Extent { last, brief }): Parameters<Extent>,
+) -> Response {
+    let all = core.ask(move |view| {
+        let cluster = view.cluster();
+        let latest = cluster.history().records().rev();
+        let latest = latest.take(last.unwrap_or(usize::MAX));
+        let mut plans: Vec<_> = latest.map(|plan| described(cluster, plan, brief)).collect();
+        plans.reverse();
+        plans
+    });
+    match all.await {
+        Some(all) => Json(all).into_response(),
+        None => stopping(),
+    }
+}
+
+/// Get a saved plan
+#[utoipa::path(get, path = "/v1/history/{transition}", params(("transition" = u64, Path, description = "Its number")),
+    responses((status = 200, body = SavedPlanText)))]
+pub(super) async fn one(State(core): State<CoreHandle>, Number(transition): Number) -> Response {
+    let found = core.ask(move |view| {
+        let cluster = view.cluster();
+        let plan = cluster.history().record(transition);
+        plan.map(|plan| described(cluster, plan, false))
+    });
+    match found.await {
+        Some(Some(plan)) => Json(plan).into_response(),
+        Some(None) => missing(transition),
+        None => stopping(),
+    }
+}
+
+/// Get a saved plan as a graph, computed again by the engine
+#[utoipa::path(get, path = "/v1/history/{transition}/plan", params(("transition" = u64, Path, description = "Its number")),
+    responses((status = 200, body = PlannedGraph)))]
+pub(super) async fn graph(State(core): State<CoreHandle>, Number(transition): Number) -> Response {
+    let found = core.ask(move |view| {
+        let cluster = view.cluster();
+        let plan = cluster.history().find(transition)?;
+        Some((plan.clone(), progress(cluster, transition).to_vec()))
+    });
+    let (plan, progress) = match found.await {
+        Some(Some(found)) => found,
+        Some(None) => return missing(transition),
+        None => return stopping(),
+    };
+    with_engine(move || {
+        let (cib, now) = input(&plan)?;
+        let cluster = lockstep_engine::Cluster::read(&cib, now);
+        let cluster = cluster.map_err(|error| error.to_string())?;
+        let graph = cluster.plan(&cib, now).graph;
+        Ok(Json(PlannedGraph::of(transition, &graph, &progress)).into_response())
+    })
+    .await
+}
+
+/// The input of a saved plan, with its time.
+pub(super) fn input(plan: &SavedPlan) -> Result<(Document, Timestamp), String> {
+    let cib = Document::parse(plan.cib.as_bytes(), &Limits::default());
+    let now = Timestamp { seconds: plan.now, offset: plan.utc_offset };
+    Ok((cib.map_err(|error| error.to_string())?, now))
+}
+
+/// List what was changed in the configuration before a saved plan
+///
+/// In words, in comparison with the saved plan before it. Passwords are named without their values.
+#[utoipa::path(get, path = "/v1/history/{transition}/changes", params(("transition" = u64, Path, description = "Its number")),
+    responses((status = 200, body = [String])))]
+pub(super) async fn changes(
+    State(core): State<CoreHandle>,
+    Number(transition): Number,
+) -> Response {
+    let found = core.ask(move |view| {
+        let history = view.cluster().history();
+        let previous = transition.checked_sub(1).and_then(|number| history.find(number));
+        Some((previous.cloned(), history.find(transition)?.clone()))
+    });
+    let (before, after) = match found.await {
+        Some(Some((Some(before), after))) => (before, after),
+        Some(Some((None, _))) => return Json(Vec::<String>::new()).into_response(),
+        Some(None) => return missing(transition),
+        None => return stopping(),
+    };
+    with_engine(move || {
+        let ((before, _), (after, _)) = (input(&before)?, input(&after)?);
+        Ok(Json(crate::analysis::changes::between(&before, &after).sentences).into_response())
+    })
+    .await
+}
+
+/// Get the CIB from which a saved plan was made
+#[utoipa::path(get, path = "/v1/history/{transition}/cib", params(("transition" = u64, Path, description = "Its number")),
+    responses((status = 200, body = String, content_type = "application/xml")))]
+pub(super) async fn cib(State(core): State<CoreHandle>, Number(transition): Number) -> Response {
+    let found = core.ask(move |view| {
+        let plan = view.cluster().history().find(transition);
+        plan.map(|plan| plan.cib.to_string())
+    });
+    match found.await {
+        Some(Some(cib)) => xml(cib),
+        Some(None) => missing(transition),
+        None => stopping(),
+    }
+}
+
+pub(super) fn missing(transition: u64) -> Response {
+    problem(
+        StatusCode::NOT_FOUND,
+        format!("plan {transition} is not saved"),
+        Some("`lockstep history list` shows the saved plans"),
+    )
+}
+
+/// The progress of a plan's actions.
+fn progress(cluster: &Cluster, number: u64) -> &[Progress] {
+    match (cluster.transition(), cluster.endings().find(number)) {
+        (Some(transition), _) if transition.number == number => transition.all_progress(),
+        (_, Some(ending)) => &ending.progress,
+        _ => &[],
+    }
+}
+
+/// A saved plan, and how it ended; `brief` omits the progress of each action.
+pub(crate) fn described(cluster: &Cluster, record: &Record, brief: bool) -> SavedPlanText {
+    let plan = &record.head;
+    let in_force = cluster.transition().filter(|transition| transition.number == plan.transition);
+    let ending = cluster.endings().find(plan.transition);
+    let aborted = match (in_force, ending) {
+        (Some(transition), _) => &transition.aborted,
+        (None, Some(ending)) => &ending.aborted,
+        (None, None) => &None,
+    };
+    let progress = progress(cluster, plan.transition);
+    let failed = progress.iter().filter(|at| **at == Progress::Failed);
+    let told = if brief { &[] } else { progress };
+    let state = match (aborted, in_force, plan.digest) {
+        (_, _, None) => "refused",
+        (Some(_), ..) => "abandoned",
+        (None, Some(transition), _) if !transition.is_over() => "running",
+        _ => "complete",
+    };
+    SavedPlanText {
+        transition: plan.transition,
+        index: plan.index,
+        now: plan.now,
+        utc_offset: plan.utc_offset,
+        reason: plan.told_reason().to_owned(),
+        digest: plan.digest.as_ref().map(|digest| hex(digest)),
+        bytes: record.input.len(),
+        state: state.to_owned(),
+        abandoned: aborted.clone(),
+        actions: progress.len(),
+        failed: failed.count(),
+        progress: told.iter().copied().map(Into::into).collect(),
+    }
+}
+
+impl From<Progress> for ProgressText {
+    fn from(progress: Progress) -> Self {
+        match progress {
+            Progress::Waiting => Self::Waiting,
+            Progress::Done => Self::Done,
+            Progress::Failed => Self::Failed,
+        }
+    }
+}

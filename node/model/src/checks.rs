@@ -1,0 +1,261 @@
+//! Checks of whether machines could take over: what executors are asked, and what they have found.
+//!
+//! Requests and reports are private node attributes. So every controller has them, they end with their node's
+//! membership, and the engine never sees them.
+
+use std::cell::LazyCell;
+use std::collections::BTreeMap;
+
+use lockstep_engine::parse::Document;
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::command::RolloutJob;
+use crate::cluster::rollout::{Rollout, Stage};
+use crate::cluster::{base_name, held, view};
+use crate::orders::{AgentName, Operation};
+
+/// The private attribute by which an operator asks a node for a check. Its value identifies the request.
+pub const REQUEST: &str = "lockstep-check";
+
+/// The private attribute with a node's latest [`Report`], as JSON.
+pub const REPORT: &str = "lockstep-checked";
+
+/// The requests of executors. They are not part of the API.
+pub const WATCH_PATH: &str = "/v1/checks/watch";
+pub const LIST_PATH: &str = "/v1/checks/list";
+pub const REPORT_PATH: &str = "/v1/checks/report";
+pub const ROLLOUT_PATH: &str = "/v1/checks/rollout";
+
+/// Less free space than this in a data folder is a warning, in bytes.
+pub const LITTLE_SPACE: u64 = 100 << 20;
+
+/// What makes a node's checks due.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Demand {
+    /// The version of the configuration.
+    pub epoch: String,
+    /// The latest request of an operator.
+    pub request: Option<String>,
+    /// Whether the cluster has a report of this node.
+    pub has_report: bool,
+    /// Its part in a rolling restart, while it has one.
+    #[serde(default)]
+    pub chore: Option<Chore>,
+}
+
+/// What a rolling restart wants of an executor.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Chore {
+    pub version: u64,
+    pub job: RolloutJob,
+    pub stage: Stage,
+}
+
+impl Chore {
+    pub fn of(rollout: &Rollout, node: &str) -> Option<Self> {
+        let turn =
+            rollout.turn.as_ref().filter(|turn| turn.node == node && rollout.is_under_way())?;
+        matches!(turn.stage, Stage::Preparing | Stage::Restarting { .. }).then(|| Self {
+            version: rollout.version,
+            job: rollout.job.clone(),
+            stage: turn.stage.clone(),
+        })
+    }
+}
+
+/// The checks of one node.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Checklist {
+    /// The time on the controller's machine, in seconds since the epoch.
+    pub now: i64,
+    pub checks: Vec<Check>,
+    /// Number of further checks, for which the list has no room.
+    pub left_out: usize,
+}
+
+/// A question to one agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Check {
+    pub subject: Subject,
+    pub agent: AgentName,
+    pub timeout_ms: u64,
+    pub parameters: Vec<(String, String)>,
+    /// A storage resource that the service needs, and that is not active on this node.
+    pub storage: Option<String>,
+}
+
+/// What was checked.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Subject {
+    Service {
+        resource: String,
+    },
+    Device {
+        device: String,
+        target: String,
+    },
+    /// The node's own clock and disk.
+    Machine,
+}
+
+/// The result of a check.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Verdict {
+    Works,
+    /// A start, or a fencing, would fail with this code.
+    Fails {
+        code: i32,
+        why: String,
+    },
+    /// The agent's validation fails with this code. Some agents start what they call invalid, so it only counts if the service
+    /// runs on a node that does not say the same.
+    Invalid {
+        code: i32,
+        why: String,
+    },
+    /// The agent cannot be run, so the stop after a failed start would fail, too.
+    NoAgent {
+        why: String,
+    },
+    /// The service would start, but systemd also starts its unit at boot.
+    StartsAtBoot {
+        unit: String,
+    },
+    /// The service would start, but it is promotable, and lacks the notifications that its agent takes.
+    LacksNotifications,
+    /// The fence device works, but not for this target.
+    OutOfReach,
+    /// The fence device says that its target is off, although that is online.
+    SaysOff,
+    /// The node's clock is ahead of a controller's by this time.
+    ClockDiffers {
+        seconds: i64,
+    },
+    LittleSpace {
+        folder: String,
+        bytes: u64,
+    },
+    /// It cannot be checked here and now.
+    Unchecked {
+        why: String,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Finding {
+    pub subject: Subject,
+    pub verdict: Verdict,
+}
+
+/// What a node has found.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Report {
+    /// The request that it answers.
+    pub request: Option<String>,
+    /// Number of checks that were carried out.
+    pub checked: usize,
+    /// Number of checks and findings for which there was no room.
+    pub left_out: usize,
+    /// Everything but the services that work.
+    pub findings: Vec<Finding>,
+}
+
+impl Check {
+    /// The operation that asks the agent.
+    pub fn operation(&self, task: &str) -> Operation {
+        let resource = match &self.subject {
+            Subject::Service { resource: id } | Subject::Device { device: id, .. } => id.clone(),
+            Subject::Machine => String::new(),
+        };
+        Operation {
+            resource,
+            timeout_ms: self.timeout_ms,
+            parameters: self.parameters.clone(),
+            ..Operation::alone(self.agent.clone(), task)
+        }
+    }
+}
+
+impl Verdict {
+    /// Whether an operator has to do something.
+    pub fn is_defect(&self) -> bool {
+        !matches!(self, Self::Works | Self::OutOfReach | Self::Unchecked { .. })
+    }
+}
+
+/// The reports that this version can read, each with its node.
+fn as_sent(cib: &Document) -> impl Iterator<Item = (&str, Report)> {
+    held::of_all_nodes(cib, REPORT)
+        .filter_map(|(node, text)| Some((node, serde_json::from_str(text).ok()?)))
+}
+
+/// The reports of all nodes. A failed validation becomes a failure if the service runs on a node that does not share it,
+/// and otherwise counts as not checked.
+pub fn reports(cib: &Document) -> BTreeMap<&str, Report> {
+    let sent: BTreeMap<&str, Report> = as_sent(cib).collect();
+    let resources = LazyCell::new(|| view::resources(cib));
+    let is_confirmed = |finding: &Finding| {
+        let Subject::Service { resource } = &finding.subject else { return false };
+        let named = resources.iter().filter(|one| one.id == base_name(resource));
+        let hosts = named.flat_map(|one| &one.active).filter(|active| !active.failed);
+        let mut of_hosts = hosts.filter_map(|active| sent.get(active.node.as_str()));
+        let is_shared = |other: &Finding| {
+            other.subject == finding.subject && matches!(other.verdict, Verdict::Invalid { .. })
+        };
+        of_hosts.any(|report| !report.findings.iter().any(is_shared))
+    };
+    let mut weighed = sent.clone();
+    for finding in weighed.values_mut().flat_map(|report| &mut report.findings) {
+        if let Verdict::Invalid { code, why } = finding.verdict.clone() {
+            finding.verdict = if is_confirmed(finding) {
+                Verdict::Fails { code, why }
+            } else {
+                Verdict::Unchecked {
+                    why: format!("its agent finds it valid on no node that runs it ({why})"),
+                }
+            };
+        }
+    }
+    weighed
+}
+
+/// The findings of all nodes, each with its node.
+pub fn findings(cib: &Document) -> impl Iterator<Item = (&str, Finding)> {
+    let reports = reports(cib).into_iter();
+    reports.flat_map(|(node, report)| report.findings.into_iter().map(move |one| (node, one)))
+}
+
+/// The defects of services, by node and service.
+pub fn of_services(cib: &Document) -> BTreeMap<(String, String), Verdict> {
+    let defects = findings(cib).filter_map(|(node, Finding { subject, verdict })| match subject {
+        Subject::Service { resource } => {
+            Some(((node.to_owned(), base_name(&resource).to_owned()), verdict))
+        }
+        _ => None,
+    });
+    defects.collect()
+}
+
+/// Why a device cannot fence a node, if no node that asked it had success.
+pub(crate) fn device_fault(cib: &Document, device: &str, target: &str) -> Option<String> {
+    let subject = Subject::Device { device: device.to_owned(), target: target.to_owned() };
+    let mut fault = None;
+    let findings = as_sent(cib).flat_map(|(_, report)| report.findings);
+    for finding in findings.filter(|finding| finding.subject == subject) {
+        match finding.verdict {
+            Verdict::Fails { why, .. } => fault = Some(format!("{device} fails its check: {why}")),
+            Verdict::OutOfReach => fault = Some(format!("{device} does not know {target}")),
+            _ => return None,
+        }
+    }
+    fault
+}
+
+/// Whether a device has called a node off while that was online.
+pub(crate) fn says_off(cib: &Document, device: &str, target: &str) -> bool {
+    let subject = Subject::Device { device: device.to_owned(), target: target.to_owned() };
+    let finding = Finding { subject, verdict: Verdict::SaysOff };
+    as_sent(cib).any(|(_, report)| report.findings.contains(&finding))
+}

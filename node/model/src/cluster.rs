@@ -1,0 +1,596 @@
+//! The replicated state machine.
+//!
+//! [`Cluster::apply`] takes one committed [`Command`] after another, and produces the same state on
+//! every controller, because the result depends only on the state and the entry. What only the
+//! leader knows (connections, orders under way) is in [`crate::controller`].
+
+pub mod action;
+mod additions;
+pub mod agreement;
+mod arrivals;
+pub mod changelog;
+pub mod command;
+mod configuration;
+pub mod duplicates;
+pub mod event;
+mod expiry;
+pub mod feature;
+pub mod fencing_cause;
+pub mod fencing_loops;
+pub mod fencing_requests;
+pub mod fencings;
+pub mod held;
+pub mod history;
+mod invariants;
+mod membership;
+pub(crate) mod migrations;
+mod pending;
+pub mod policy;
+mod remains;
+pub mod remote;
+pub mod removal;
+mod results;
+pub mod rollout;
+pub mod sandbox;
+pub mod self_fencing;
+mod shared_disks;
+pub mod snapshot;
+pub mod status;
+#[doc(hidden)]
+pub mod testing;
+#[cfg(test)]
+mod tests;
+pub mod transition;
+mod unasked;
+mod upkeep;
+pub mod versions;
+pub mod view;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use bincode::{Decode, Encode};
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::GraphActionKind;
+use lockstep_engine::parse::{Document, Limits, Rewriter};
+use lockstep_engine::time::Timestamp;
+
+pub use configuration::as_patch;
+pub use pending::PendingAction;
+pub use status::{attributes, failures, recurring};
+pub use upkeep::base_name;
+
+use lockstep_base::hex::hex;
+
+use crate::orders::OrderKey;
+use action::{carry_out_here, guest_that_goes_down, is_own};
+use additions::Additions;
+use agreement::Agreement;
+use command::{Command, ControllerId, Entry, Epoch};
+use event::{Event, What};
+use fencings::{FencingRecord, Fencings};
+use history::{Endings, History, SavedPlan};
+use policy::{Digest, Policy, Reached};
+use status::TransitionKey;
+use transition::Transition;
+use versions::{Earlier, Versions};
+
+/// A CIB with more unused memory than this is compacted when the next plan is made. In bytes.
+const PACK_FROM: usize = 4 << 20;
+
+/// The state of a node's executor.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct NodeRecord {
+    /// Its id in the CIB.
+    pub id: String,
+    /// The id of its executor's journal.
+    pub journal: u64,
+    /// The id of its executor's process.
+    pub incarnation: u64,
+    /// The sequence number of its last report that was applied.
+    pub applied: u64,
+    /// Whether it takes part in the cluster.
+    pub online: bool,
+}
+
+/// The leading controller and its term.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Leadership {
+    pub controller: ControllerId,
+    pub term: u64,
+}
+
+/// Why a command changed nothing.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode, thiserror::Error)]
+pub enum Refusal {
+    /// The configuration has changed in the meantime.
+    #[error(
+        "the configuration has changed (now {present}, expected {expected}): read it again and retry"
+    )]
+    OtherEpoch {
+        /// The version from which the change was made.
+        expected: Epoch,
+        /// The present version.
+        present: Epoch,
+    },
+    /// The given text is not a CIB.
+    #[error("{0}")]
+    NotACib(String),
+    /// An earlier command made this one unnecessary.
+    #[error("superseded")]
+    Superseded,
+    /// There is no such node.
+    #[error("there is no node '{0}'")]
+    UnknownNode(String),
+    /// There is no such resource.
+    #[error("there is no resource '{0}'")]
+    UnknownResource(String),
+    /// There is no such ticket.
+    #[error("there is no ticket '{0}'")]
+    UnknownTicket(String),
+    /// The node is online.
+    #[error("node '{0}' is online: it cannot be confirmed to be down")]
+    IsOnline(String),
+    /// A ticket cannot have an attribute of that name.
+    #[error(
+        "'{0}' cannot be the name of a ticket's attribute: use letters, digits, '-', '_' and '.'"
+    )]
+    NotAnAttribute(String),
+}
+
+/// The result of a command.
+#[derive(Debug)]
+pub struct Applied {
+    /// Whether it was accepted.
+    pub outcome: Result<(), Refusal>,
+    /// Events caused by the command.
+    pub events: Vec<Event>,
+}
+
+/// The replicated state. Snapshots contain every field except the last two.
+pub struct Cluster {
+    name: String,
+    voters: usize,
+    cib: Document,
+    /// Whether there has been a configuration.
+    configured: bool,
+    /// The time of the latest entry. It never goes back.
+    clock: i64,
+    /// The log index of the latest entry.
+    index: u64,
+    leadership: Option<Leadership>,
+    nodes: BTreeMap<String, NodeRecord>,
+    /// The latest plan with its progress. Snapshots lack its graph, which is computed again.
+    transition: Option<Transition>,
+    /// The plan before it, whose results may still arrive.
+    previous: Option<Transition>,
+    /// Number of plans so far, which is also the number of the latest.
+    planned: u64,
+    /// The reason for a new plan, if one is due.
+    wanted: Option<String>,
+    /// Consecutive failures of fencing, by node.
+    fencing_failures: BTreeMap<String, u32>,
+    fencings: Fencings,
+    agreement: Agreement,
+    history: History,
+    endings: Endings,
+    versions: Versions,
+    /// The levels at which earlier plans were decided.
+    earlier: Earlier,
+    /// For each node, the last plan before its executor's present process started. Results of
+    /// orders up to that plan say nothing about the node's present state.
+    lives: BTreeMap<String, u64>,
+    additions: Additions,
+    derived: Derived,
+    policy: Arc<dyn Policy>,
+}
+
+/// What follows from the replicated state. It is computed again after a snapshot is restored.
+struct Derived {
+    /// The last part of each `transition-key`. It follows from the cluster's name.
+    uuid: String,
+    /// Remote nodes and guests according to the configuration and the level.
+    remote_nodes: BTreeMap<String, Reached>,
+    /// Whether restoring a snapshot produced another graph than the one recorded in it.
+    diverged_from_snapshot: bool,
+    /// Writes the inputs of plans.
+    inputs: Rewriter,
+}
+
+impl Derived {
+    /// For a cluster whose configuration was not read yet.
+    fn new(name: &str) -> Self {
+        Self {
+            uuid: uuid_of(name),
+            remote_nodes: BTreeMap::new(),
+            diverged_from_snapshot: false,
+            inputs: Rewriter::default(),
+        }
+    }
+}
+
+impl Cluster {
+    /// An empty cluster with this name and number of voting controllers.
+    pub fn new(name: &str, voters: usize, policy: Arc<dyn Policy>) -> Self {
+        let cib = Document::parse(status::EMPTY_CIB.as_bytes(), &Limits::default());
+        Self {
+            name: name.to_owned(),
+            voters,
+            cib: cib.unwrap_or_else(|error| unreachable!("a constant: {error}")),
+            configured: false,
+            clock: 0,
+            index: 0,
+            leadership: None,
+            nodes: BTreeMap::new(),
+            transition: None,
+            previous: None,
+            planned: 0,
+            wanted: None,
+            fencing_failures: BTreeMap::new(),
+            fencings: Fencings::default(),
+            agreement: Agreement::default(),
+            history: History::default(),
+            endings: Endings::default(),
+            versions: Versions::default(),
+            earlier: Earlier::default(),
+            lives: BTreeMap::new(),
+            additions: Additions::default(),
+            derived: Derived::new(name),
+            policy,
+        }
+    }
+
+    /// The same, for a group whose first members understood commands up to that version.
+    #[must_use]
+    pub fn founded_at(mut self, level: u16) -> Self {
+        self.versions = Versions::founded_at(level);
+        self
+    }
+
+    /// Sets the voters from the entry at `index` on. That entry is not a command, but it counts as
+    /// part of the state: states at one index are equal, whatever the kind of entry.
+    pub fn set_voters(&mut self, index: u64, voters: BTreeSet<ControllerId>) -> Option<Event> {
+        self.index = index;
+        self.voters = voters.len();
+        let what = self.rise(|versions| versions.set_voters(voters))?;
+        let at = self.clock;
+        Some(Event { index, at, what })
+    }
+
+    /// Applies a change that may raise the level, and records up to which plan the old one applied.
+    fn rise(&mut self, change: impl FnOnce(&mut Versions) -> Option<u16>) -> Option<What> {
+        let former = self.versions.level();
+        let level = change(&mut self.versions)?;
+        self.earlier.leaves(former, self.planned);
+        self.find_remote_nodes();
+        // At the new level, the engine may decide differently. A new plan shows that now, and not
+        // when something happens.
+        self.wanted.get_or_insert_with(|| "all controllers are upgraded".into());
+        Some(What::Level { level })
+    }
+
+    /// Configuration and status.
+    pub fn cib(&self) -> &Document {
+        &self.cib
+    }
+
+    /// Whether there has been a configuration; before that, there is nothing to plan.
+    pub fn is_configured(&self) -> bool {
+        self.configured
+    }
+
+    /// The log index of the last change of the state: a command, or a change of the voters.
+    pub fn index(&self) -> u64 {
+        self.index
+    }
+
+    /// The latest known leader.
+    pub fn leadership(&self) -> Option<Leadership> {
+        self.leadership
+    }
+
+    /// All nodes that ever had an executor here.
+    pub fn nodes(&self) -> &BTreeMap<String, NodeRecord> {
+        &self.nodes
+    }
+
+    /// The latest transition.
+    pub fn transition(&self) -> Option<&Transition> {
+        self.transition.as_ref()
+    }
+
+    /// Number of plans so far, which is also the number of the latest.
+    pub fn planned(&self) -> u64 {
+        self.planned
+    }
+
+    /// The reason for a new plan, if one is due.
+    pub fn wanted(&self) -> Option<&str> {
+        self.wanted.as_deref()
+    }
+
+    /// The highest number of consecutive fencing failures of a node.
+    pub fn fencing_failures(&self) -> u32 {
+        self.fencing_failures.values().copied().max().unwrap_or(0)
+    }
+
+    /// The same, by node.
+    pub fn failed_fencings(&self) -> &BTreeMap<String, u32> {
+        &self.fencing_failures
+    }
+
+    /// The latest fencings and their results.
+    pub fn fencings(&self) -> &Fencings {
+        &self.fencings
+    }
+
+    /// Digests of graphs, and controllers that have diverged.
+    pub fn agreement(&self) -> &Agreement {
+        &self.agreement
+    }
+
+    /// The saved inputs of earlier plans.
+    pub fn history(&self) -> &History {
+        &self.history
+    }
+
+    /// How the transitions with saved inputs ended; the latest one is still missing.
+    pub fn endings(&self) -> &Endings {
+        &self.endings
+    }
+
+    /// The versions of commands that the controllers understand.
+    pub fn versions(&self) -> &Versions {
+        &self.versions
+    }
+
+    /// Whether this controller could not rebuild the graph of the snapshot from which it started.
+    pub fn diverged_from_snapshot(&self) -> bool {
+        self.derived.diverged_from_snapshot
+    }
+
+    /// The version of the configuration.
+    pub fn epoch(&self) -> Epoch {
+        status::epoch(&self.cib)
+    }
+
+    /// The last part of a `transition-key`, which identifies the cluster in 36 characters.
+    pub fn uuid(&self) -> &str {
+        &self.derived.uuid
+    }
+
+    /// The `transition-key` for the result of an order of this cluster.
+    fn transition_key(&self, order: OrderKey, expected: i32) -> String {
+        let cluster = &self.derived.uuid;
+        TransitionKey { order, expected, cluster }.to_string()
+    }
+
+    /// Applies the next entry of the log.
+    pub fn apply(&mut self, index: u64, entry: Entry) -> Applied {
+        self.index = index;
+        // Time never goes back, even if the clocks of two leaders differ.
+        self.clock = self.clock.max(entry.at);
+        let mut happened = Vec::new();
+        let original = self.original_for(&entry.command);
+        let outcome = self.carry_out(entry.command, &mut happened);
+        if let Some(original) = original.filter(|_| outcome.is_ok()) {
+            self.record_change(original);
+        }
+        self.complete_removals(&mut happened);
+        self.note_watchdogs();
+        let event = |what| Event { index, at: self.clock, what };
+        Applied { outcome, events: happened.into_iter().map(event).collect() }
+    }
+
+    fn carry_out(&mut self, command: Command, news: &mut Vec<What>) -> Result<(), Refusal> {
+        match command {
+            Command::Lead { controller, term } => {
+                self.leadership = Some(Leadership { controller, term });
+                let root = self.cib.root();
+                self.cib.set_attr(root, "have-quorum", "1");
+                self.cib.set_attr(root, "dc-uuid", &controller.to_string());
+                news.push(What::Leads { controller, term });
+                Ok(())
+            }
+            Command::ReplaceConfig { expected, cib } => self.replace_config(expected, &cib, news),
+            Command::PatchConfig { expected, patch } => self.patch_config(expected, &patch, news),
+            Command::Rollout { version, step } => self.step_rollout(version, step, news),
+            Command::Preset => self.preset(),
+            Command::Disable { resource } => self.disable(&resource, news),
+            Command::NodeUp { node, .. } if self.is_removed(&node) => Err(Refusal::Superseded),
+            Command::NodeUp { node, journal, incarnation, acknowledged } => {
+                self.node_up(node, journal, incarnation, acknowledged, news)
+            }
+            Command::NodeLost { node, incarnation, clean } => {
+                self.node_lost(&node, incarnation, clean, news)
+            }
+            Command::Report { node, journal, report } => self.report(&node, journal, report, news),
+            Command::GiveUp { key, reason } => self.give_up(key, &reason, news),
+            Command::SetAttribute { node, name, value, lifetime } => {
+                self.set_attribute(node, name, value, lifetime, news)
+            }
+            Command::Plan { transition, utc_offset, feature_set: _ } => {
+                self.plan(transition, utc_offset, news)
+            }
+            Command::Digest { transition, controller, incarnation, digest } => {
+                let voters = self.voters;
+                let diverged =
+                    self.agreement.report(transition, controller, incarnation, digest, voters);
+                let ours = self.transition.as_ref().filter(|t| t.number == transition);
+                let equal = ours.is_none_or(|ours| ours.digest == digest);
+                news.push(What::Computed { transition, controller, equal });
+                let diverged = diverged.into_iter();
+                news.extend(diverged.map(|controller| What::Diverged { controller, transition }));
+                Ok(())
+            }
+            Command::Cleanup { what } => self.cleanup(&what, news),
+            Command::Ticket { ticket, change } => self.change_ticket(ticket, &change, news),
+            Command::ConfirmFenced { node } => self.confirm_fenced(node, news),
+            Command::Understands { controller, version } => {
+                news.extend(self.rise(|versions| versions.says(controller, version)));
+                Ok(())
+            }
+            Command::Connection { key, outcome } => self.connection_ended(key, outcome, news),
+            Command::SwitchedOff { node, incarnation, action, by, detail } => {
+                let fencing = FencingRecord {
+                    at: self.clock,
+                    target: node,
+                    action,
+                    by: Some(by),
+                    succeeded: true,
+                    detail,
+                };
+                self.switched_off(incarnation, fencing, news)
+            }
+            Command::FencedItself { key } => self.fenced_itself(key, news),
+            Command::HoldAttribute { node, name, value, delay_ms } => {
+                self.hold_attribute(&node, &name, value.as_deref(), delay_ms)
+            }
+            Command::ReleaseAttribute { name } => self.release_attribute(&name, news),
+            Command::Fail { node, resource } => self.fail(&node, &resource, news),
+            Command::Fence { node, action } => self.request_fencing(node, action, news),
+            Command::ForgetFencings { node } => {
+                self.forget_fencings(node, news);
+                Ok(())
+            }
+            Command::RemoveNode { node } => self.remove_node(node, news),
+            Command::AdmitNode { node, key } => {
+                self.admit_node(node, key);
+                Ok(())
+            }
+            Command::Sign { index, user, node } => {
+                self.additions.changelog.sign(index, &user, &node);
+                news.push(What::Signed { index, user, node });
+                Ok(())
+            }
+        }
+    }
+
+    /// Handles an event that the present plan did not expect.
+    fn interrupt(&mut self, reason: &str, news: &mut Vec<What>) {
+        self.wanted.get_or_insert_with(|| reason.to_owned());
+        let Some(transition) = &mut self.transition else {
+            return;
+        };
+        if transition.aborted.is_none() {
+            if transition.is_over() {
+                return;
+            }
+            transition.abort(reason);
+            let transition = transition.number;
+            news.push(What::Aborted { transition, reason: reason.to_owned() });
+        }
+        // Waiting for a lost node to complete its actions would be pointless.
+        for (node, _) in self.nodes.iter().filter(|(_, record)| !record.online) {
+            transition.lose(node);
+        }
+        self.advance(news);
+    }
+
+    /// Gives up the rest of an abandoned plan on a node that was lost or has restarted.
+    fn give_up_on(&mut self, node: &str, news: &mut Vec<What>) {
+        let abandoned = self.transition.as_mut().filter(|t| t.aborted.is_some());
+        if let Some(transition) = abandoned {
+            transition.lose(node);
+            self.advance(news);
+        }
+    }
+
+    fn plan(&mut self, number: u64, utc_offset: i32, news: &mut Vec<What>) -> Result<(), Refusal> {
+        if number != self.planned + 1 {
+            return Err(Refusal::Superseded);
+        }
+        self.planned = number;
+        let reason = self.wanted.take().unwrap_or_else(|| "periodic recheck".into());
+        self.suspect_removed_arrivals();
+        self.hide_excuses_of_lost_nodes();
+        if self.cib.stale_bytes() > PACK_FROM {
+            self.cib.compact();
+        }
+        let input = self.derived.inputs.share(&self.cib);
+        let now = Timestamp { seconds: self.clock, offset: utc_offset };
+        let level = self.versions.level();
+        let planned = self.policy.plan(&self.cib, number, now, level);
+        let digest = planned.as_ref().ok().map(|planned| planned.digest);
+        let index = self.index;
+        let saved = SavedPlan {
+            transition: number,
+            index,
+            now: now.seconds,
+            utc_offset,
+            reason,
+            digest,
+            cib: Arc::default(),
+        };
+        let reason = saved.told_reason().to_owned();
+        if let Some(transition) = &self.transition {
+            self.endings.note(transition, self.clock);
+        }
+        self.history.add_record(history::Record::new(saved, input));
+        self.endings.forget_before(self.history.oldest());
+        self.previous = self.transition.take();
+        match planned {
+            Ok(planned) => {
+                let digest = planned.digest;
+                if feature::Feature::MarksDuplicates.is_in(level) {
+                    duplicates::mark(&mut self.cib, &planned.graph);
+                }
+                let transition = Transition::of_plan(number, index, now, planned, Some(&self.cib));
+                let transition = transition.at_level(level);
+                let synapses = &transition.graph.synapses;
+                let real = |kind| !matches!(kind, GraphActionKind::Pseudo);
+                let actions = synapses.iter().filter(|s| real(s.action.kind)).count();
+                news.push(What::Planned { transition: number, digest, actions, reason });
+                self.transition = Some(transition);
+                self.note_planned_fencings();
+                self.advance(news);
+            }
+            Err(error) => news.push(What::NotPlanned { transition: number, error }),
+        }
+        Ok(())
+    }
+
+    /// Completes actions that only concern this state, and detects the end of the plan.
+    fn advance(&mut self, news: &mut Vec<What>) {
+        let Some(transition) = &mut self.transition else {
+            return;
+        };
+        let (mut went_down, mut clearings) = (Vec::new(), Vec::new());
+        while let Some(synapse) = transition.next_own() {
+            let action = transition.action(synapse).clone();
+            carry_out_here(&mut self.cib, &action);
+            transition.confirm(synapse, true);
+            went_down.extend(guest_that_goes_down(&action));
+            if action.to_task() == Task::ClearFailCount {
+                clearings.push(action);
+            }
+        }
+        if transition.aborted.is_none() && transition.is_over() {
+            news.push(What::Completed { transition: transition.number });
+            self.forgive_losses();
+            self.resume_migrations();
+        }
+        for guest in went_down {
+            self.remote_is_down(&guest);
+        }
+        self.probe_unhandled(&clearings, news);
+    }
+}
+
+/// Formats a name as a UUID, because Pacemaker's keys end with 36 characters.
+fn uuid_of(name: &str) -> String {
+    let digits = hex(&digest_of(name.as_bytes())[..16]);
+    let parts = [&digits[..8], &digits[8..12], &digits[12..16], &digits[16..20], &digits[20..]];
+    parts.join("-")
+}
+
+impl Transition {
+    fn next_own(&self) -> Option<u32> {
+        self.due_elsewhere().find(|synapse| is_own(self.action(*synapse)))
+    }
+}
+
+/// The digest of an encoded graph, for tests and tools.
+pub fn digest_of(bytes: &[u8]) -> Digest {
+    *blake3::hash(bytes).as_bytes()
+}

@@ -1,0 +1,418 @@
+//! The commands that change the replicated state.
+//!
+//! Every change is one [`Entry`] of the Raft log: a [`Command`] with the time of its proposal. The
+//! state machine uses no other clock.
+
+use bincode::{Decode, Encode};
+use lockstep_base::codec;
+
+use super::feature::Feature;
+use crate::orders::{OrderKey, Outcome, Report};
+
+#[cfg(test)]
+mod tests;
+
+/// Version of the commands below. A controller that reads a higher one stops, rather than skip what
+/// the others carry out.
+///
+/// New commands are added at the end of [`Command`] and say in [`Command::since`] from which version
+/// on they are known. An entry names that version and no higher one, and nothing newer is said than
+/// what every controller understands ([`super::versions`]): a group whose controllers are upgraded one
+/// after the other works all the time. What else a version does otherwise, as the layout of a snapshot
+/// or what the engine decides, has to wait for that level as well.
+pub const VERSION: u16 = 5;
+
+/// Id of a controller in its group.
+pub type ControllerId = u64;
+
+/// The version of a configuration, as counted by the root of a CIB.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub struct Epoch {
+    /// `admin_epoch`: only set by people.
+    pub admin: u64,
+    /// `epoch`: counts changes of the configuration.
+    pub epoch: u64,
+}
+
+impl Epoch {
+    /// Reads `ADMIN.EPOCH`.
+    pub fn parse(text: &str) -> Option<Self> {
+        let (admin, epoch) = text.split_once('.')?;
+        Some(Self { admin: admin.parse().ok()?, epoch: epoch.parse().ok()? })
+    }
+}
+
+impl std::fmt::Display for Epoch {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}.{}", self.admin, self.epoch)
+    }
+}
+
+/// A change of the replicated state.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Command {
+    /// This controller is the leader, and has applied everything that was committed earlier.
+    Lead { controller: ControllerId, term: u64 },
+    /// Replace the configuration, if it is still the expected one.
+    ReplaceConfig {
+        /// The version from which the change was made; `None` replaces any version.
+        expected: Option<Epoch>,
+        /// A whole CIB; its status is ignored.
+        cib: Vec<u8>,
+    },
+    /// A node's executor is connected.
+    NodeUp {
+        node: String,
+        /// The id of its journal.
+        journal: u64,
+        /// The id of its process.
+        incarnation: u64,
+        /// The last report that it knows to be committed.
+        acknowledged: u64,
+    },
+    /// A node's executor is disconnected.
+    NodeLost {
+        node: String,
+        /// The id of the process that ended.
+        incarnation: u64,
+        /// Whether it left in order, with nothing active.
+        clean: bool,
+    },
+    /// An executor reports a result.
+    Report {
+        node: String,
+        /// The id of its journal.
+        journal: u64,
+        report: Report,
+    },
+    /// The leader stops waiting for an action.
+    GiveUp {
+        /// The order for the action.
+        key: OrderKey,
+        /// The reason, for people.
+        reason: String,
+    },
+    /// Set or remove a node attribute.
+    SetAttribute {
+        node: String,
+        /// The name of the attribute.
+        name: String,
+        /// The new value; `None` removes the attribute.
+        value: Option<String>,
+        lifetime: Lifetime,
+    },
+    /// Run the engine on the present state.
+    Plan {
+        /// The number of the transition; a second `Plan` with the same number is ignored.
+        transition: u64,
+        /// The proposer's offset from UTC in seconds: rules may ask for the hour of the day.
+        utc_offset: i32,
+        /// The feature set of the proposing controller's engine.
+        feature_set: String,
+    },
+    /// The digest of the graph that a controller computed from a `Plan`.
+    Digest {
+        transition: u64,
+        controller: ControllerId,
+        /// The id of the controller's process.
+        incarnation: u64,
+        digest: [u8; 32],
+    },
+    /// Delete the history of operations, so that the resources are probed.
+    Cleanup { what: Cleanup },
+    /// Change a ticket.
+    Ticket {
+        /// The name of the ticket.
+        ticket: String,
+        change: TicketChange,
+    },
+    /// An operator confirmed that a node is down.
+    ConfirmFenced { node: String },
+    /// A controller understands more than the group's level.
+    Understands {
+        controller: ControllerId,
+        /// The highest version of commands that it understands.
+        version: u16,
+    },
+    /// The leader started, stopped or checked the connection to a remote node or guest.
+    Connection {
+        /// The order for the action that did it.
+        key: OrderKey,
+        outcome: Outcome,
+    },
+    /// A node was switched off while there was no quorum, so that the remaining controllers can
+    /// continue without it.
+    SwitchedOff {
+        /// The node that was switched off.
+        node: String,
+        /// The id of the executor's process that ended with it.
+        incarnation: u64,
+        /// `reboot` or `off`.
+        action: String,
+        /// The node whose executor did it.
+        by: String,
+        /// The device that did it.
+        detail: String,
+    },
+    /// The leader has waited long enough for a node that resets itself.
+    FencedItself {
+        /// The order for the fencing that this completes.
+        key: OrderKey,
+    },
+    /// Set or remove a transient node attribute without showing it to the engine yet.
+    HoldAttribute {
+        /// Name of the node.
+        node: String,
+        /// Name of the attribute.
+        name: String,
+        /// The new value; `None` removes the attribute.
+        value: Option<String>,
+        /// The engine sees the value when the attribute has not been set anywhere for this time, in
+        /// milliseconds. `None`: never.
+        delay_ms: Option<u64>,
+    },
+    /// Show the engine the delayed values of an attribute.
+    ReleaseAttribute {
+        /// Name of the attribute.
+        name: String,
+    },
+    /// Treat a resource as failed, as a test.
+    Fail {
+        /// The node on which it runs.
+        node: String,
+        /// Its name in that node's history.
+        resource: String,
+    },
+    /// Name the user behind an earlier change, for the history.
+    Sign {
+        /// Log index of the change.
+        index: u64,
+        user: String,
+        /// The node on which the user was.
+        node: String,
+    },
+    /// Change parts of the configuration, if it is still the expected one.
+    PatchConfig {
+        /// The version from which the patch was made.
+        expected: Epoch,
+        /// A patch in Pacemaker's format.
+        patch: Vec<u8>,
+    },
+    /// Set the target role of a resource to `Stopped`.
+    Disable { resource: String },
+    /// Fence a node, whatever its state is.
+    Fence {
+        node: String,
+        /// `None` leaves it to the option `fencing-action`.
+        action: Option<PowerAction>,
+    },
+    /// Remove a node for good, and refuse its executors from now on.
+    RemoveNode { node: String },
+    /// A machine has joined under the name of a node that was removed, or that it replaces.
+    AdmitNode {
+        node: String,
+        /// The public key in its certificate.
+        key: [u8; 32],
+    },
+    /// Give a cluster that has no configuration yet the defaults of a new one. It still counts as not configured.
+    Preset,
+    /// Take a step of a rolling restart, if that is still at this version.
+    Rollout { version: u64, step: RolloutStep },
+    /// Delete the fencings of a node, or of all nodes, from the history.
+    ForgetFencings { node: Option<String> },
+}
+
+/// What a rolling restart does on each machine.
+#[derive(
+    Clone, Debug, Default, PartialEq, Eq, Encode, Decode, serde::Serialize, serde::Deserialize,
+)]
+pub struct RolloutJob {
+    /// Whether the machine is rebooted. Otherwise Lockstep is restarted there.
+    pub reboot: bool,
+    /// The path of a program that runs before that.
+    pub hook: Option<String>,
+}
+
+/// A step of a rolling restart. Those from `Empty` to `Finish` are taken for each machine.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode, serde::Serialize, serde::Deserialize)]
+pub enum RolloutStep {
+    /// Begin, or go on after a stop.
+    Begin {
+        job: RolloutJob,
+        nodes: Vec<String>,
+    },
+    Empty {
+        node: String,
+    },
+    Prepare,
+    /// `life` is the id of the boot or of the process that has to end.
+    Restart {
+        life: String,
+    },
+    Rejoin,
+    Finish,
+    Stop {
+        why: String,
+    },
+    Cancel,
+}
+
+impl Command {
+    /// The first [`VERSION`] with the command. [`Command::Understands`] belongs to the first
+    /// release, because a group finds out about later versions by it.
+    pub fn since(&self) -> u16 {
+        match self {
+            Self::Lead { .. }
+            | Self::ReplaceConfig { .. }
+            | Self::NodeUp { .. }
+            | Self::NodeLost { .. }
+            | Self::Report { .. }
+            | Self::GiveUp { .. }
+            | Self::SetAttribute { .. }
+            | Self::Plan { .. }
+            | Self::Digest { .. }
+            | Self::Understands { .. } => 1,
+            Self::Cleanup { .. } | Self::Ticket { .. } | Self::ConfirmFenced { .. } => 2,
+            Self::Connection { .. } => Feature::Connections.since(),
+            Self::SwitchedOff { .. } => Feature::TakesOver.since(),
+            Self::FencedItself { .. } => Feature::CountsOnWatchdogs.since(),
+            Self::HoldAttribute { .. } | Self::ReleaseAttribute { .. } => {
+                Feature::HoldsAttributes.since()
+            }
+            Self::Fail { .. } => Feature::PlaysFailures.since(),
+            Self::Sign { .. } => Feature::NamesUsers.since(),
+            Self::PatchConfig { .. } | Self::Disable { .. } => Feature::ReplicatesChanges.since(),
+            Self::RemoveNode { .. } | Self::AdmitNode { .. } => Feature::RevokesAccess.since(),
+            Self::Rollout { .. } => Feature::RollsOut.since(),
+            Self::ForgetFencings { .. } => Feature::ForgetsFencings.since(),
+            Self::Preset => Feature::HasPresets.since(),
+            Self::Fence { .. } => Feature::FencesInAnyState.since(),
+        }
+    }
+}
+
+/// What a fence device does to a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum PowerAction {
+    Off,
+    Reboot,
+}
+
+impl PowerAction {
+    /// The name of the action in the fence agent API.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Off => "off",
+            Self::Reboot => "reboot",
+        }
+    }
+}
+
+/// Selects operations whose history is deleted.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Cleanup {
+    /// Only of this resource and its members; `None` for all resources.
+    pub resource: Option<String>,
+    /// Only on this node; `None` for all nodes.
+    pub node: Option<String>,
+    /// Only if this operation failed; `None` for any operation.
+    pub operation: Option<CleanupOperation>,
+    /// Whether to include resources without a failure (a refresh).
+    pub everything: bool,
+}
+
+/// An operation of a resource.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct CleanupOperation {
+    /// `start`, `monitor`, …
+    pub task: String,
+    /// The interval in milliseconds; 0 if it is not repeated.
+    pub interval_ms: u64,
+}
+
+/// A change of a ticket.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum TicketChange {
+    /// Grant it to this site.
+    Grant,
+    /// Revoke it from this site.
+    Revoke,
+    /// Put it on standby before this site loses it (`true`), or activate it again.
+    Standby(bool),
+    /// Set an attribute of the ticket.
+    Attribute {
+        /// The name of the attribute.
+        name: String,
+        /// The new value; `None` removes the attribute.
+        value: Option<String>,
+    },
+    /// Remove the ticket.
+    Remove,
+}
+
+/// How long a node attribute is kept.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Lifetime {
+    /// Until the node leaves; kept in the status.
+    Transient,
+    /// Permanently, in the configuration.
+    Permanent,
+}
+
+/// The id of a proposal, by which the proposer recognises the result.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub struct RequestId {
+    /// The controller that proposed it.
+    pub controller: ControllerId,
+    /// A number that no other proposal of this controller has.
+    pub number: u64,
+}
+
+/// One entry of the log.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Entry {
+    /// Time of the proposal, in seconds since the epoch.
+    pub at: i64,
+    /// The id of the proposal, if its proposer waits for the result.
+    pub request: Option<RequestId>,
+    pub command: Command,
+}
+
+/// Why an entry of the log could not be decoded.
+#[derive(Debug, thiserror::Error)]
+pub enum EntryError {
+    /// The entry is from a newer version.
+    #[error(
+        "the log has a command of version {found}, this controller knows up to {VERSION}: upgrade it \
+         and start it again"
+    )]
+    Newer {
+        /// The version that the entry needs.
+        found: u16,
+    },
+    /// The entry is malformed.
+    #[error("malformed log entry: {0}")]
+    Malformed(#[from] codec::CodecError),
+    /// The entry is too short to contain a version.
+    #[error("malformed log entry: too short")]
+    Short,
+}
+
+impl Entry {
+    /// Encodes the entry, preceded by the version that it needs.
+    pub fn encode(&self) -> Vec<u8> {
+        let mut bytes = self.command.since().to_le_bytes().to_vec();
+        bytes.extend(codec::encode(self));
+        bytes
+    }
+
+    /// Decodes an entry of the log.
+    pub fn decode(bytes: &[u8]) -> Result<Self, EntryError> {
+        let (version, rest) = bytes.split_first_chunk::<2>().ok_or(EntryError::Short)?;
+        match u16::from_le_bytes(*version) {
+            0 => Err(EntryError::Short),
+            1..=VERSION => Ok(codec::decode(rest)?),
+            found => Err(EntryError::Newer { found }),
+        }
+    }
+}

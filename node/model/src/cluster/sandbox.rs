@@ -1,0 +1,203 @@
+//! A private copy of the replicated state, in which failures can be played.
+//!
+//! Losses and results go through the same code as entries of the log, so a sandbox abandons and repeats plans when the
+//! real cluster would. It saves no inputs and computes no digests.
+
+use std::sync::Arc;
+
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::Graph;
+use lockstep_engine::parse::Document;
+use lockstep_engine::time::Timestamp;
+
+use super::action::is_on_connection;
+use super::command::{Command, Lifetime, VERSION};
+use super::event::What;
+use super::policy::{Digest, Policy};
+use super::transition::Transition;
+use super::{Cluster, NodeRecord, Refusal, status};
+use crate::orders::{OrderKey, Outcome, Report};
+
+/// Plans are numbered from here, so that they count as later than those in the CIB's histories.
+const FIRST_PLAN: u64 = 1_000_000_000;
+
+/// Applies an operator's command to a CIB that belongs to no cluster, at a time in seconds since the epoch.
+pub fn carry_out(
+    cib: &mut Document,
+    command: Command,
+    at: i64,
+    policy: Arc<dyn Policy>,
+) -> Result<Vec<What>, Refusal> {
+    let mut cluster = Cluster {
+        cib: cib.clone(),
+        configured: true,
+        clock: at,
+        ..Cluster::new("sandbox", 1, policy).founded_at(VERSION)
+    };
+    let mut news = Vec::new();
+    cluster.carry_out(command, &mut news)?;
+    *cib = cluster.cib;
+    Ok(news)
+}
+
+/// A cluster that exists only in memory.
+pub struct Sandbox(Cluster);
+
+impl Sandbox {
+    /// A cluster with this CIB and number of voting controllers. `nodes` has each node's name, and whether it is online.
+    pub fn new<'n>(
+        cib: Document,
+        nodes: impl Iterator<Item = (&'n str, bool)>,
+        voters: usize,
+        policy: Arc<dyn Policy>,
+    ) -> Self {
+        let record = |(name, online): (&str, bool)| {
+            let id = status::node_id(&cib, name).unwrap_or_else(|| name.to_owned());
+            (name.to_owned(), NodeRecord { id, journal: 0, incarnation: 0, applied: 0, online })
+        };
+        let mut cluster = Cluster {
+            nodes: nodes.map(record).collect(),
+            cib,
+            configured: true,
+            planned: FIRST_PLAN,
+            wanted: Some("the sandbox is new".to_owned()),
+            ..Cluster::new("sandbox", voters, policy).founded_at(VERSION)
+        };
+        cluster.find_remote_nodes();
+        cluster.note_watchdogs();
+        Self(cluster)
+    }
+
+    /// A copy without the plan in force.
+    pub fn fork(&self) -> Self {
+        let Self(from) = self;
+        let mut cluster = Cluster {
+            nodes: from.nodes.clone(),
+            cib: from.cib.clone(),
+            configured: true,
+            clock: from.clock,
+            planned: from.planned,
+            wanted: from.wanted.clone(),
+            ..Cluster::new(&from.name, from.voters, from.policy.clone()).founded_at(VERSION)
+        };
+        cluster.derived.remote_nodes.clone_from(&from.derived.remote_nodes);
+        Self(cluster)
+    }
+
+    pub fn cluster(&self) -> &Cluster {
+        &self.0
+    }
+
+    pub fn is_online(&self, node: &str) -> bool {
+        self.0.nodes.get(node).is_some_and(|record| record.online)
+    }
+
+    /// Sets the time of what follows, in seconds since the epoch.
+    pub fn set_clock(&mut self, seconds: i64) {
+        self.0.clock = seconds;
+    }
+
+    /// Puts a plan in force.
+    pub fn begin(&mut self, graph: Graph, now: Timestamp) {
+        let Self(cluster) = self;
+        cluster.planned += 1;
+        cluster.wanted = None;
+        cluster.transition =
+            Some(Transition::new(cluster.planned, 0, now, graph, Digest::default()));
+        cluster.advance(&mut Vec::new());
+    }
+
+    /// Ends an action of the plan in force.
+    pub fn end(&mut self, synapse: u32, outcome: Outcome) {
+        let Some(transition) = &self.0.transition else {
+            return;
+        };
+        let action = transition.action(synapse).clone();
+        let key = OrderKey { transition: transition.number, action: action.id };
+        let node = action.node.as_ref().map_or("", |node| &node.name);
+        let outcome = Outcome { began_at: self.0.clock, ..outcome };
+        if is_on_connection(&action) {
+            return self.apply(Command::Connection { key, outcome });
+        }
+        self.0.result(node, synapse, &action, key, outcome, &mut Vec::new());
+        if action.to_task() == Task::Shutdown {
+            self.remove(node, true);
+        }
+    }
+
+    /// Replaces the configuration by that of another CIB.
+    pub fn configure(&mut self, new: &Document) {
+        self.apply(Command::ReplaceConfig { expected: None, cib: new.to_xml().into_bytes() });
+    }
+
+    /// Starts a node.
+    pub fn boot(&mut self, node: &str) {
+        let incarnation = self.incarnation(node) + 1;
+        self.apply(Command::NodeUp {
+            node: node.to_owned(),
+            journal: 0,
+            incarnation,
+            acknowledged: 0,
+        });
+    }
+
+    /// Takes a node away without warning.
+    pub fn lose(&mut self, node: &str) {
+        self.remove(node, false);
+    }
+
+    fn remove(&mut self, node: &str, clean: bool) {
+        let incarnation = self.incarnation(node);
+        self.apply(Command::NodeLost { node: node.to_owned(), incarnation, clean });
+        // The engine fences the leader's node last. But the leader that makes the next plan is a survivor.
+        let Cluster { cib, nodes, .. } = &mut self.0;
+        let root = cib.root();
+        let has_led =
+            nodes.get(node).is_some_and(|lost| cib.attr(root, "dc-uuid") == Some(&lost.id));
+        if has_led && let Some(survivor) = nodes.values().find(|record| record.online) {
+            cib.set_attr(root, "dc-uuid", &survivor.id);
+        }
+    }
+
+    /// Sets or removes a transient attribute.
+    pub fn set_attribute(&mut self, node: &str, name: &str, value: Option<&str>) {
+        self.apply(Command::SetAttribute {
+            node: node.to_owned(),
+            name: name.to_owned(),
+            value: value.map(str::to_owned),
+            lifetime: Lifetime::Transient,
+        });
+    }
+
+    /// The interval of the most frequent monitor that watches a resource on a node, in milliseconds.
+    pub fn monitor_interval_ms(&self, node: &str, resource: &str) -> Option<u64> {
+        let history = status::resource_history(&self.0.cib, node, resource)?;
+        status::entries(&self.0.cib, history)
+            .filter(|entry| entry.task() == "monitor" && !entry.has_failed())
+            .filter_map(|entry| entry.interval_ms().filter(|ms| *ms > 0))
+            .min()
+    }
+
+    /// Has a recurring monitor report another result.
+    pub fn observe(&mut self, node: &str, resource: &str, interval_ms: u64, outcome: Outcome) {
+        let report = Report {
+            sequence: 0,
+            key: OrderKey { transition: self.0.planned, action: 0 },
+            repeated: true,
+            resource: resource.to_owned(),
+            task: "monitor".to_owned(),
+            interval_ms,
+            outcome: Outcome { began_at: self.0.clock, ..outcome },
+        };
+        self.0.observe(node, &report, &mut Vec::new());
+    }
+
+    fn incarnation(&self, node: &str) -> u64 {
+        self.0.nodes.get(node).map_or(0, |record| record.incarnation)
+    }
+
+    fn apply(&mut self, command: Command) {
+        // A refused command changes nothing, as in the log.
+        let _ = self.0.carry_out(command, &mut Vec::new());
+    }
+}

@@ -1,0 +1,272 @@
+//! Encodes the whole state, and restores it.
+//!
+//! Graphs are not included: they are computed again from the saved inputs, and compared with the
+//! digest of the controller that made the snapshot.
+//!
+//! The layout is the latest one that all members can read ([`Versions::layout`]). Layouts since
+//! [`OLDEST`] can be read. Layout 6 is a snapshot of any other layout, [compressed](compress).
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::io::Read;
+use std::sync::Arc;
+
+use bincode::{Decode, Encode};
+use flate2::Compression;
+use flate2::bufread::{ZlibDecoder, ZlibEncoder};
+use lockstep_base::codec;
+use lockstep_engine::parse::{Document, Limits};
+use lockstep_engine::time::Timestamp;
+
+use super::additions::Additions;
+use super::agreement::Agreement;
+use super::fencings::Fencings;
+use super::history::{Endings, History};
+use super::policy::{Digest, Policy};
+use super::transition::{Progress, Transition};
+use super::versions::{Earlier, Versions};
+use super::{Cluster, Derived, Leadership, NodeRecord};
+
+#[cfg(test)]
+mod tests;
+
+/// The latest layout that this program knows.
+pub(super) const NEWEST: u16 = 7;
+const COMPRESSED: u16 = 6;
+/// The oldest supported layout. Earlier ones were never released.
+const OLDEST: u16 = 4;
+
+#[derive(Encode, Decode)]
+struct Snapshot {
+    name: String,
+    voters: u32,
+    index: u64,
+    clock: i64,
+    cib: String,
+    configured: bool,
+    leadership: Option<Leadership>,
+    nodes: BTreeMap<String, NodeRecord>,
+    transition: Option<SavedTransition>,
+    previous: Option<SavedTransition>,
+    planned: u64,
+    wanted: Option<String>,
+    fencing_failures: BTreeMap<String, u32>,
+    agreement: Agreement,
+    history: History,
+    endings: Endings,
+    fencings: Fencings,
+    versions: Versions,
+    lives: BTreeMap<String, u64>,
+}
+
+/// Layout 7. Layouts that are still written for older members are shorter: layout 5 lacks the third
+/// part, and layout 4 also the second.
+type Newest = (Snapshot, Earlier, Additions);
+
+#[derive(Encode, Decode)]
+struct SavedTransition {
+    number: u64,
+    digest: Digest,
+    progress: Vec<Progress>,
+    aborted: Option<String>,
+}
+
+/// Why a snapshot cannot be restored.
+#[derive(Debug, thiserror::Error)]
+pub enum SnapshotError {
+    /// A newer program made the snapshot.
+    #[error(
+        "the snapshot has layout {0}, and this version only knows layouts up to {NEWEST}: upgrade this controller and start it again"
+    )]
+    Newer(u16),
+    /// The snapshot is malformed.
+    #[error("the snapshot cannot be read: {0}")]
+    Malformed(String),
+    /// The snapshot belongs to another cluster.
+    #[error("the snapshot belongs to cluster '{0}'")]
+    OfAnother(String),
+}
+
+/// Compresses a snapshot, most of which is XML.
+#[must_use]
+pub fn compress(snapshot: &[u8]) -> Vec<u8> {
+    let mut bytes = COMPRESSED.to_le_bytes().to_vec();
+    match ZlibEncoder::new(snapshot, Compression::fast()).read_to_end(&mut bytes) {
+        Ok(_) => bytes,
+        Err(_) => snapshot.to_vec(),
+    }
+}
+
+/// A snapshot without its compression, if it has any.
+fn decompress(bytes: &[u8]) -> Result<Cow<'_, [u8]>, SnapshotError> {
+    let Some(compressed) = bytes.strip_prefix(&COMPRESSED.to_le_bytes()) else {
+        return Ok(Cow::Borrowed(bytes));
+    };
+    let mut whole = Vec::new();
+    // The decoder would refuse anything longer.
+    let read = ZlibDecoder::new(compressed).take(codec::MAX_BYTES as u64).read_to_end(&mut whole);
+    read.map_err(|error| SnapshotError::Malformed(error.to_string()))?;
+    Ok(Cow::Owned(whole))
+}
+
+impl Cluster {
+    /// Encodes the whole state. Equal states give equal bytes on every controller.
+    pub fn snapshot(&self) -> Vec<u8> {
+        // Names every field, so that a new one cannot be forgotten here.
+        let Self {
+            name,
+            voters,
+            cib,
+            configured,
+            clock,
+            index,
+            leadership,
+            nodes,
+            transition,
+            previous,
+            planned,
+            wanted,
+            fencing_failures,
+            fencings,
+            agreement,
+            history,
+            endings,
+            versions,
+            earlier,
+            lives,
+            additions,
+            derived: _,
+            policy: _,
+        } = self;
+        let saved = |transition: &Transition| SavedTransition {
+            number: transition.number,
+            digest: transition.digest,
+            progress: transition.all_progress().to_vec(),
+            aborted: transition.aborted.clone(),
+        };
+        let snapshot = Snapshot {
+            name: name.clone(),
+            voters: u32::try_from(*voters).unwrap_or(u32::MAX),
+            index: *index,
+            clock: *clock,
+            cib: cib.to_xml(),
+            configured: *configured,
+            leadership: *leadership,
+            nodes: nodes.clone(),
+            transition: transition.as_ref().map(saved),
+            previous: previous.as_ref().map(saved),
+            planned: *planned,
+            wanted: wanted.clone(),
+            fencing_failures: fencing_failures.clone(),
+            agreement: agreement.clone(),
+            history: history.clone(),
+            endings: endings.clone(),
+            fencings: fencings.clone(),
+            versions: versions.clone(),
+            lives: lives.clone(),
+        };
+        let layout = versions.layout();
+        let mut bytes = layout.to_le_bytes().to_vec();
+        bytes.extend(codec::encode(&snapshot));
+        if layout >= 5 {
+            bytes.extend(codec::encode(earlier));
+        }
+        if layout >= 7 {
+            bytes.extend(codec::encode(additions));
+        } else {
+            debug_assert_eq!(*additions, Additions::default(), "lost in layout {layout}");
+        }
+        bytes
+    }
+
+    /// Restores a snapshot of this cluster.
+    pub fn restore(
+        name: &str,
+        bytes: &[u8],
+        policy: Arc<dyn Policy>,
+    ) -> Result<Self, SnapshotError> {
+        let malformed = |why: String| SnapshotError::Malformed(why);
+        let bytes = decompress(bytes)?;
+        let (layout, rest) =
+            bytes.split_first_chunk::<2>().ok_or_else(|| malformed("too short".into()))?;
+        let layout = u16::from_le_bytes(*layout);
+        if layout < OLDEST || layout == COMPRESSED {
+            let why = format!("no release has written layout {layout}");
+            return Err(malformed(why));
+        }
+        if layout > NEWEST {
+            return Err(SnapshotError::Newer(layout));
+        }
+        let mut whole = rest.to_vec();
+        if layout < 5 {
+            whole.extend(codec::encode(&Earlier::default()));
+        }
+        if layout < 7 {
+            whole.extend(codec::encode(&Additions::default()));
+        }
+        let (snapshot, earlier, additions): Newest =
+            codec::decode(&whole).map_err(|error| malformed(error.to_string()))?;
+        if snapshot.name != name {
+            return Err(SnapshotError::OfAnother(snapshot.name));
+        }
+        let parse = |xml: &str| {
+            Document::parse(xml.as_bytes(), &Limits::default())
+                .map_err(|error| malformed(error.to_string()))
+        };
+        let mut cluster = Self {
+            voters: snapshot.voters as usize,
+            cib: parse(&snapshot.cib)?,
+            configured: snapshot.configured,
+            clock: snapshot.clock,
+            index: snapshot.index,
+            leadership: snapshot.leadership,
+            nodes: snapshot.nodes,
+            transition: None,
+            previous: None,
+            planned: snapshot.planned,
+            wanted: snapshot.wanted,
+            fencing_failures: snapshot.fencing_failures,
+            agreement: snapshot.agreement,
+            history: snapshot.history,
+            endings: snapshot.endings,
+            fencings: snapshot.fencings,
+            versions: snapshot.versions,
+            lives: snapshot.lives,
+            earlier,
+            additions,
+            derived: Derived::new(name),
+            name: snapshot.name,
+            policy,
+        };
+        cluster.derived.remote_nodes = cluster.remote_nodes_in_force();
+        cluster.previous = cluster.recompute(snapshot.previous)?;
+        cluster.transition = cluster.recompute(snapshot.transition)?;
+        Ok(cluster)
+    }
+
+    /// Computes a saved transition's graph again.
+    fn recompute(
+        &mut self,
+        saved: Option<SavedTransition>,
+    ) -> Result<Option<Transition>, SnapshotError> {
+        let Some(saved) = saved else { return Ok(None) };
+        let malformed = |why: String| SnapshotError::Malformed(why);
+        let Some(plan) = self.history.find(saved.number) else {
+            return Err(malformed(format!("the input of plan {} is missing", saved.number)));
+        };
+        let cib = Document::parse(plan.cib.as_bytes(), &Limits::default())
+            .map_err(|error| malformed(error.to_string()))?;
+        let now = Timestamp { seconds: plan.now, offset: plan.utc_offset };
+        let level = self.earlier.level_of(saved.number, self.versions.level());
+        let planned = self.policy.plan(&cib, saved.number, now, level).map_err(malformed)?;
+        let mut transition =
+            Transition::of_plan(saved.number, plan.index, now, planned, Some(&cib)).at_level(level);
+        let same =
+            transition.digest == saved.digest && transition.restore_progress(&saved.progress);
+        self.derived.diverged_from_snapshot |= !same;
+        if let Some(reason) = saved.aborted {
+            transition.abort(reason);
+        }
+        Ok(Some(transition))
+    }
+}

@@ -1,0 +1,61 @@
+//! Reads and edits the `status` section of the CIB.
+//!
+//! No other module knows the structure of its elements. Results of planned actions are written by
+//! the engine ([`super::policy::Policy::record`]), and read here.
+
+pub mod attributes;
+mod configured;
+pub mod failures;
+pub(crate) mod fencing_request;
+mod history;
+mod node;
+pub mod recurring;
+pub mod ticket;
+mod transition_key;
+
+use lockstep_engine::parse::Document;
+
+use super::command::Epoch;
+pub use lockstep_engine::places::child_or_new;
+
+pub use configured::{ensure_node, interval_ms, node_id, node_names, option, recheck_interval_ms};
+pub(super) use configured::{ensure_remote_node, listed};
+pub use configured::{spelled, spelled_among};
+pub(super) use history::{
+    Entry, entries, histories, is_role_known, is_trace, last_change_failed, leave_trace, role_in,
+    suspect,
+};
+pub use history::{forget_resource, has_result, resource_history};
+pub use node::has_left_in_order;
+pub(super) use node::{
+    connection_begins, connection_ends, forget_node, forget_unlisted, is_member, mark_departure,
+    member_is_remote, remote_is_fenced, states,
+};
+pub use node::{
+    find_state, has_history, is_expected, member_since, members, node_is_expected_down,
+    node_is_gone, node_joined, node_left, renumber_states,
+};
+pub(super) use transition_key::TransitionKey;
+
+/// The CIB with which a cluster starts.
+pub const EMPTY_CIB: &str = r#"<cib crm_feature_set="3.20.5" validate-with="pacemaker-4.0" admin_epoch="0" epoch="0" num_updates="0" have-quorum="1">
+  <configuration><crm_config/><nodes/><resources/><constraints/></configuration>
+  <status/>
+</cib>"#;
+
+/// Adds to one of the root's counters.
+pub fn bump(cib: &mut Document, counter: &str) {
+    let root = cib.root();
+    let value = number(cib, counter) + 1;
+    cib.set_attr(root, counter, &value.to_string());
+}
+
+/// The version of a CIB's configuration.
+pub fn epoch(cib: &Document) -> Epoch {
+    Epoch { admin: number(cib, "admin_epoch"), epoch: number(cib, "epoch") }
+}
+
+/// One of the root's counters.
+pub fn number(cib: &Document, counter: &str) -> u64 {
+    cib.attr(cib.root(), counter).and_then(|text| text.parse().ok()).unwrap_or(0)
+}

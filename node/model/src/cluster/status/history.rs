@@ -1,0 +1,212 @@
+//! The history of resources on nodes.
+//!
+//! It has one `lrm_resource` for each resource that was active or probed on a node, and in it one
+//! `lrm_rsc_op` for each [`Entry`].
+
+use lockstep_engine::config::Role;
+use lockstep_engine::graph::GraphPrimitive;
+use lockstep_engine::parse::{Document, ElementId};
+use lockstep_engine::places;
+
+use super::{TransitionKey, find_state};
+use crate::cluster::feature::Feature;
+use crate::orders::{OrderKey, ResultCode};
+
+/// The latest result of an operation.
+#[derive(Clone, Copy)]
+pub(in crate::cluster) struct Entry<'c> {
+    cib: &'c Document,
+    /// The element `lrm_rsc_op`.
+    pub(in crate::cluster) element: ElementId,
+}
+
+impl<'c> Entry<'c> {
+    fn text(self, name: &str) -> &'c str {
+        self.cib.attr(self.element, name).unwrap_or_default()
+    }
+
+    pub(in crate::cluster) fn task(self) -> &'c str {
+        self.text("operation")
+    }
+
+    /// The interval in milliseconds; 0 if the operation is not repeated.
+    pub(in crate::cluster) fn interval_ms(self) -> Option<u64> {
+        self.text("interval").parse().ok()
+    }
+
+    pub(in crate::cluster) fn is_of(self, task: &str, interval_ms: u64) -> bool {
+        self.task() == task && self.interval_ms() == Some(interval_ms)
+    }
+
+    /// The key of the operation: resource, task and interval.
+    pub(in crate::cluster) fn operation_key(self) -> Option<&'c str> {
+        self.cib.attr(self.element, "operation_key")
+    }
+
+    /// The agent's exit code.
+    pub(in crate::cluster) fn code(self) -> Option<i32> {
+        self.text("rc-code").parse().ok()
+    }
+
+    /// Whether the operation has ended. A pending entry has no result.
+    pub(in crate::cluster) fn has_ended(self) -> bool {
+        self.text("op-status") != "-1"
+    }
+
+    /// The order that had this result, and the expected result.
+    pub(in crate::cluster) fn key(self) -> Option<TransitionKey<'c>> {
+        TransitionKey::parse(self.cib.attr(self.element, "transition-key")?)
+    }
+
+    /// The transition in which it was ordered.
+    pub(in crate::cluster) fn transition(self) -> Option<u64> {
+        self.key().map(|key| key.order.transition)
+    }
+
+    /// The result code that the plan expected.
+    pub(in crate::cluster) fn expected_code(self) -> i32 {
+        self.key().map_or(0, |key| key.expected)
+    }
+
+    /// Its position in the sequence of a node's operations.
+    pub(in crate::cluster) fn call(self) -> Option<i64> {
+        self.text("call-id").parse().ok()
+    }
+
+    /// The target, if this is a migration.
+    pub(in crate::cluster) fn sent_to(self) -> Option<&'c str> {
+        let target = self.cib.attr(self.element, "migrate_target");
+        target.filter(|_| self.task() == "migrate_to")
+    }
+
+    /// The source, if this is a migration.
+    pub(in crate::cluster) fn came_from(self) -> Option<&'c str> {
+        let source = self.cib.attr(self.element, "migrate_source");
+        source.filter(|_| self.task() == "migrate_from")
+    }
+
+    /// Whether the result was not the expected one.
+    pub(in crate::cluster) fn has_failed(self) -> bool {
+        let is_done = matches!(self.text("op-status"), "" | "0" | "-1");
+        // A probe may find a resource in any state; 193 stands for a result that is not known yet.
+        let is_probe = self.is_of("monitor", 0);
+        let is_as_expected = match self.code() {
+            Some(193) => true,
+            Some(0 | 7 | 8) if is_probe => true,
+            code => code == Some(self.expected_code()),
+        };
+        !(is_done && is_as_expected)
+    }
+}
+
+/// The histories of all resources in a `node_state`, each with the resource's name on that node.
+pub(in crate::cluster) fn histories(
+    cib: &Document,
+    state: ElementId,
+) -> impl Iterator<Item = (&str, ElementId)> {
+    places::histories(cib, state).filter_map(|history| Some((cib.id(history)?, history)))
+}
+
+/// Whether a history has no entries. It then only marks a resource that may be running and has not
+/// been probed.
+pub(in crate::cluster) fn is_trace(cib: &Document, history: ElementId) -> bool {
+    cib.children(history).next().is_none()
+}
+
+fn history_or_trace(cib: &Document, node: &str, resource: &str) -> Option<ElementId> {
+    let mut all = histories(cib, find_state(cib, node)?);
+    let found = all.find(|(name, _)| *name == resource);
+    found.map(|(_, history)| history)
+}
+
+/// The history of one resource on one node.
+pub fn resource_history(cib: &Document, node: &str, resource: &str) -> Option<ElementId> {
+    history_or_trace(cib, node, resource).filter(|history| !is_trace(cib, *history))
+}
+
+/// The entries of a resource's history.
+pub(in crate::cluster) fn entries(
+    cib: &Document,
+    history: ElementId,
+) -> impl Iterator<Item = Entry<'_>> {
+    let all = cib.children_named(history, "lrm_rsc_op");
+    all.map(move |element| Entry { cib, element })
+}
+
+/// The entry with that id.
+pub(super) fn entry_by_id<'c>(
+    cib: &'c Document,
+    history: ElementId,
+    id: &str,
+) -> Option<Entry<'c>> {
+    entries(cib, history).find(|entry| cib.id(entry.element) == Some(id))
+}
+
+/// Whether the status contains the result of an order for a node. Pending entries do not count.
+pub fn has_result(cib: &Document, node: &str, order: OrderKey) -> bool {
+    let is_result =
+        |entry: Entry<'_>| entry.has_ended() && entry.key().is_some_and(|key| key.order == order);
+    find_state(cib, node).is_some_and(|state| {
+        histories(cib, state).any(|(_, history)| entries(cib, history).any(is_result))
+    })
+}
+
+/// Deletes the history of a resource on a node, so that it is probed.
+pub fn forget_resource(cib: &mut Document, node: &str, resource: &str) {
+    if let Some(history) = history_or_trace(cib, node, resource) {
+        cib.remove(history);
+    }
+}
+
+/// Deletes the entries of a resource's history, but keeps the mark that it may be running there.
+pub(in crate::cluster) fn leave_trace(cib: &mut Document, history: ElementId) {
+    let known: Vec<_> = entries(cib, history).map(|entry| entry.element).collect();
+    for entry in known {
+        cib.remove(entry);
+    }
+}
+
+/// Replaces what is known about a resource on a node by the mark that it may be running there.
+pub(in crate::cluster) fn suspect(cib: &mut Document, node: &str, primitive: &GraphPrimitive) {
+    let Some(state) = find_state(cib, node) else {
+        return;
+    };
+    let histories = places::histories_or_new(cib, state);
+    let trace = places::child_with_or_new(cib, histories, "lrm_resource", ("id", &primitive.id));
+    let provider = primitive.provider.as_deref().map(|provider| ("provider", provider));
+    let agent = [("class", &*primitive.class), ("type", &*primitive.agent)];
+    for (name, value) in agent.into_iter().chain(provider) {
+        cib.set_attr(trace, name, value);
+    }
+    leave_trace(cib, trace);
+}
+
+/// Whether anything is known about a resource on a node except notifications.
+pub(in crate::cluster) fn is_role_known(cib: &Document, node: &str, resource: &str) -> bool {
+    let history = resource_history(cib, node, resource);
+    history.is_some_and(|history| entries(cib, history).any(|entry| entry.task() != "notify"))
+}
+
+/// Whether the latest operation that changes the state of a resource on a node has failed.
+pub(in crate::cluster) fn last_change_failed(cib: &Document, node: &str, resource: &str) -> bool {
+    let all =
+        resource_history(cib, node, resource).into_iter().flat_map(|history| entries(cib, history));
+    let changes = all.filter(|entry| {
+        entry.interval_ms() == Some(0) && !matches!(entry.task(), "monitor" | "notify")
+    });
+    changes.max_by_key(|entry| entry.call()).is_some_and(Entry::has_failed)
+}
+
+/// The role in which the results of one history leave a resource, one after the other, as a group of this level
+/// understands them. Where a resource is takes more than that: [`super::super::view`].
+pub(in crate::cluster) fn role_in(cib: &Document, history: ElementId, level: u16) -> Role {
+    let mut entries: Vec<_> = entries(cib, history).collect();
+    entries.sort_by_key(|entry| entry.call().unwrap_or(0));
+    let meaning = |entry: &Entry<'_>| Some(Feature::meaning(ResultCode(entry.code()?), level).0);
+    entries.into_iter().fold(Role::Stopped, |role, entry| match (entry.task(), meaning(&entry)) {
+        ("start" | "migrate_from" | "demote" | "monitor", Some(0)) => Role::Started,
+        ("promote", Some(0)) | ("monitor", Some(8)) => Role::Promoted,
+        ("stop" | "migrate_to", Some(0)) | ("monitor", Some(7)) => Role::Stopped,
+        _ => role,
+    })
+}

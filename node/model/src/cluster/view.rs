@@ -1,0 +1,194 @@
+//! The placement of all resources, and the state of all nodes.
+//!
+//! The engine answers this, as before each plan. So a resource on a lost node counts as running
+//! there until the node is fenced, and resources on remote nodes and guests are found, too.
+
+use std::collections::BTreeMap;
+
+use lockstep_engine::config::{self, NodeKind};
+use lockstep_engine::parse::{Document, ElementId};
+use lockstep_engine::state::State;
+use lockstep_engine::time::Timestamp;
+
+use super::policy::guarded;
+use crate::edit::{self, meta};
+
+#[cfg(test)]
+mod tests;
+
+/// The role of a resource on a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Role {
+    /// It is not running.
+    Stopped,
+    /// It is running, unpromoted or without a role.
+    Started,
+    /// It is running and promoted.
+    Promoted,
+}
+
+impl From<config::Role> for Role {
+    fn from(role: config::Role) -> Self {
+        match role {
+            config::Role::Unknown | config::Role::Stopped => Self::Stopped,
+            config::Role::Started | config::Role::Unpromoted => Self::Started,
+            config::Role::Promoted => Self::Promoted,
+        }
+    }
+}
+
+/// A resource on one node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Activity {
+    pub node: String,
+    pub role: Role,
+    /// Whether it has failed there, and will be recovered.
+    pub failed: bool,
+}
+
+/// A configured primitive, with the nodes on which it is active.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Resource {
+    pub id: String,
+    /// Its agent, as `class:provider:type`.
+    pub agent: String,
+    /// Nodes on which it is active or failed.
+    pub active: Vec<Activity>,
+    /// The groups, clones and bundles around it, the outermost first.
+    pub parents: Vec<Parent>,
+    /// Whether an operator keeps it stopped.
+    pub disabled: bool,
+    /// Whether the cluster leaves it alone, because an operator asked for that.
+    pub unmanaged: bool,
+}
+
+/// A group, clone or bundle around a resource.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Parent {
+    pub id: String,
+    /// `group`, `clone` or `bundle`.
+    pub kind: &'static str,
+}
+
+/// A node of the cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Node {
+    pub name: String,
+    pub kind: NodeKind,
+    /// Whether it takes part, or its connection is established.
+    pub online: bool,
+    /// Additional states: `unclean`, `pending`, `standby`, `maintenance`.
+    pub states: Vec<&'static str>,
+}
+
+/// All configured primitives, in document order. Failures do not expire.
+pub fn resources(cib: &Document) -> Vec<Resource> {
+    resources_at(cib, Timestamp::utc(0))
+}
+
+/// The same for a given time: failures may expire, and rules may depend on the date.
+pub fn resources_at(cib: &Document, now: Timestamp) -> Vec<Resource> {
+    present(cib, now).0
+}
+
+/// The same, with all nodes, sorted by name.
+pub fn present(cib: &Document, now: Timestamp) -> (Vec<Resource>, Vec<Node>) {
+    // If the engine cannot read the CIB, no resource is known to run.
+    let read = || Some(lockstep_engine::Cluster::read(cib, now).ok()?.state);
+    let seen = guarded(|| read().map(|state| (activities(&state), nodes(&state))));
+    let (activities, nodes) = seen.flatten().unwrap_or_default();
+    (resources_with(cib, activities), nodes)
+}
+
+/// All nodes, by name.
+fn nodes(state: &State) -> Vec<Node> {
+    let described = state.nodes_by_name.iter().map(|&id| {
+        let (node, seen) = (&state.nodes[id], &state.node_states[id]);
+        let states = [
+            (seen.unclean, "unclean"),
+            (seen.pending, "pending"),
+            (seen.standby || seen.standby_on_fail, "standby"),
+            (seen.maintenance, "maintenance"),
+        ];
+        let states = states.into_iter().filter(|(holds, _)| *holds);
+        Node {
+            name: node.name.clone(),
+            kind: node.kind,
+            online: seen.online,
+            states: states.map(|(_, state)| state).collect(),
+        }
+    });
+    described.collect()
+}
+
+fn resources_with(cib: &Document, mut activities: Activities) -> Vec<Resource> {
+    let configuration = cib.child(cib.root(), "configuration");
+    let resources = configuration.and_then(|configuration| cib.child(configuration, "resources"));
+    let elements = resources.into_iter().flat_map(|e| cib.descendants(e));
+    let primitives = elements.filter(|e| cib.name(*e) == "primitive");
+    // Looking up the option of a group passes all of its members.
+    let mut options = BTreeMap::new();
+    let described = primitives.filter_map(|primitive| {
+        let id = cib.id(primitive)?.to_owned();
+        let with_parents = std::iter::successors(Some(primitive), |e| edit::parent(cib, *e));
+        let with_parents: Vec<_> = with_parents.collect();
+        let mut option = |name| {
+            let of_parent = |e: &ElementId| {
+                *options.entry((*e, name)).or_insert_with(|| meta::get(cib, *e, name))
+            };
+            meta::get(cib, primitive, name).or_else(|| with_parents[1..].iter().find_map(of_parent))
+        };
+        Some(Resource {
+            agent: agent(cib, primitive),
+            active: activities.remove(&id).unwrap_or_default(),
+            parents: with_parents[1..].iter().rev().filter_map(|e| parent(cib, *e)).collect(),
+            disabled: option("target-role")
+                .is_some_and(|role| role.eq_ignore_ascii_case("stopped")),
+            unmanaged: option("is-managed").is_some_and(|text| !edit::is_true(text)),
+            id,
+        })
+    });
+    described.collect()
+}
+
+fn parent(cib: &Document, element: ElementId) -> Option<Parent> {
+    let kind = match cib.name(element) {
+        "group" => "group",
+        "bundle" => "bundle",
+        _ => "clone",
+    };
+    Some(Parent { id: cib.id(element)?.to_owned(), kind })
+}
+
+/// Where resources run, by the ids of primitives; instances of a clone are combined.
+pub type Activities = BTreeMap<String, Vec<Activity>>;
+
+fn activities(state: &State) -> Activities {
+    let mut found = Activities::new();
+    for &node in &state.nodes_by_name {
+        for &resource in &state.node_states[node].running {
+            let observed = &state.resource_states[resource];
+            let id = &state.resources[resource].config_id;
+            found.entry(id.clone()).or_default().push(Activity {
+                node: state.nodes[node].name.clone(),
+                role: observed.role.into(),
+                failed: observed.failed,
+            });
+        }
+    }
+    found
+}
+
+/// The agent of a primitive, which may come from its template.
+fn agent(cib: &Document, primitive: ElementId) -> String {
+    let template = cib.attr(primitive, "template");
+    let template = template.and_then(|id| {
+        let resources = cib.child(cib.child(cib.root(), "configuration")?, "resources")?;
+        let mut templates = cib.children_named(resources, "template");
+        templates.find(|e| cib.id(*e) == Some(id))
+    });
+    let described = template.unwrap_or(primitive);
+    let parts = ["class", "provider", "type"];
+    let parts = parts.iter().filter_map(|part| cib.attr(described, part));
+    parts.collect::<Vec<_>>().join(":")
+}

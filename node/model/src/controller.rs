@@ -1,0 +1,582 @@
+//! The controller: a state machine without I/O.
+//!
+//! [`Controller::step`] takes an input with the time, and returns effects. Every controller applies the log and reports
+//! the digests of the graphs that it computed. The leader also
+//!
+//! - announces itself to every executor, and learns which orders are under way there;
+//! - proposes what it observes: nodes that come and go, results, actions without a result;
+//! - dispatches ready actions with its term. The graph and its progress are replicated, so a new leader sends all ready
+//!   and unconfirmed actions of the *same* graph again, and executors answer with the results of those that they have
+//!   already done;
+//! - proposes the next plan when one is due and nothing of the last one is under way.
+
+mod absence;
+mod announcements;
+pub mod assignment;
+mod boot_grace;
+#[cfg(test)]
+mod changed_agent_tests;
+mod connections;
+mod delays;
+mod departure;
+mod disk_guard;
+mod dispatch;
+mod duplicates;
+#[cfg(test)]
+mod engine_tests;
+pub mod fencing;
+pub mod forecast;
+mod guard;
+mod invariants;
+mod leading;
+mod limits;
+mod open_orders;
+mod own_fencing;
+mod quorum_lost;
+mod repeats;
+mod round;
+mod suspension;
+mod take_over;
+#[doc(hidden)]
+pub mod testing;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use crate::cluster::command::{Command, ControllerId, Entry, EntryError, RequestId, VERSION};
+use crate::cluster::event::Event;
+use crate::cluster::policy::Policy;
+use crate::cluster::snapshot::SnapshotError;
+use crate::cluster::{self, Cluster, status};
+use crate::orders::{Capacity, FromExecutor, OrderKey, ToExecutor};
+use absence::Absence;
+use boot_grace::FollowedTerms;
+use departure::Leaving;
+use duplicates::Duplicate;
+use leading::Leading;
+use round::Cause;
+
+pub use absence::PowerQuery;
+pub use departure::{Awaited, Departure};
+pub use disk_guard::{DiskAct, DiskGuard, Promise};
+pub use dispatch::Wait;
+pub use fencing::halves;
+pub use guard::{Guard, GuardAct};
+pub use own_fencing::Reaction;
+use quorum_lost::QuorumLost;
+pub use quorum_lost::{Changed, Patience, WithoutQuorum};
+pub use repeats::Repeated;
+pub use take_over::Outlook;
+pub use take_over::{ByHand, TakeOverAnswer};
+
+// Released paths of these types.
+pub use crate::orders::ConnectionId;
+pub use lockstep_base::moment::Moment;
+
+/// The released path of [`assignment`].
+pub mod duty {
+    pub use super::assignment::{Assignment as Duty, executor_of, of, patience_ms};
+}
+
+/// Pause before a digest or a version is reported again if it is not in the log yet, in
+/// milliseconds.
+const REPORT_AGAIN_MS: u64 = 300;
+
+/// The settings of a controller.
+#[derive(Clone, Debug)]
+pub struct Settings {
+    /// Name of the cluster.
+    pub cluster: String,
+    /// The id of this controller.
+    pub id: ControllerId,
+    /// The id of this process, which changes with each start.
+    pub incarnation: u64,
+    /// Number of voters, until [`Input::Members`] changes it.
+    pub voters: usize,
+    /// Time after which a disconnected executor counts as lost, in milliseconds.
+    pub node_lost_ms: u64,
+    /// Time that a starting cluster waits for known nodes that have not connected yet, in
+    /// milliseconds.
+    pub join_wait_ms: u64,
+    /// Time that the leader waits for a result beyond the action's own timeout, in
+    /// milliseconds.
+    pub patience_ms: u64,
+}
+
+/// The identity of a connected executor.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Joined {
+    /// Name of its node.
+    pub node: String,
+    /// The id of its journal.
+    pub journal: u64,
+    /// The id of its process.
+    pub incarnation: u64,
+    /// The last report that it knows to be committed.
+    pub acknowledged: u64,
+}
+
+/// Inputs of a controller.
+#[derive(Debug)]
+pub enum Input {
+    /// This controller became the leader, or no longer is.
+    Role {
+        /// Whether it leads.
+        leads: bool,
+        term: u64,
+    },
+    /// Whether there is a quorum, as far as this controller can tell: whether a leader is known.
+    Quorum { has: bool },
+    /// The next entry of the log.
+    Committed {
+        index: u64,
+        /// The encoded entry.
+        data: Vec<u8>,
+    },
+    /// The voters change from this entry of the log on.
+    Members {
+        /// The index of that entry.
+        index: u64,
+        voters: BTreeSet<ControllerId>,
+    },
+    /// The nodes whose controllers vote have changed. With this input, the shell undertakes to take the vote from
+    /// [`Controller::voter_to_be_fenced`].
+    VotingNodes { nodes: BTreeSet<String> },
+    /// A snapshot that replaces the state.
+    Restore {
+        /// The encoded state.
+        data: Vec<u8>,
+    },
+    /// An executor connected.
+    Joined { connection: ConnectionId, executor: Joined },
+    /// An executor sent a message.
+    Heard { connection: ConnectionId, message: FromExecutor },
+    /// An executor reports the capacity of its machine.
+    Capacity { node: String, capacity: Capacity },
+    /// An executor's connection ended.
+    Closed(ConnectionId),
+    /// A proposal was not added to the log.
+    NotProposed(Command),
+    /// The group's answer to [`Effect::PrepareTakeOver`], or its refusal of [`Effect::TakeOver`].
+    TakeOver(TakeOverAnswer),
+    /// An operator's confirmation while there is no quorum.
+    ByHand(ByHand),
+    /// Time has passed.
+    Tick,
+}
+
+/// What the shell has to do.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Effect {
+    /// Propose this entry, through the leader if necessary.
+    Propose(Entry),
+    /// Send a message to an executor.
+    Tell { connection: ConnectionId, message: ToExecutor },
+    /// Whether this controller may lead.
+    Eligible(bool),
+    /// Report an event.
+    Event(Event),
+    /// An order was sent.
+    Dispatched {
+        order: OrderKey,
+        /// Its operation key.
+        key: String,
+        /// The node whose executor got it.
+        node: String,
+    },
+    /// No device can fence a node: wait until its own watchdog must have reset it.
+    AwaitsReset {
+        node: String,
+        /// The time to wait, in milliseconds.
+        wait_ms: u64,
+    },
+    /// Two machines claim to be the same node; the later one gets no orders.
+    TwoMachines { node: String },
+    /// The progress of `no-quorum-policy` on this node has changed.
+    WithoutQuorum(WithoutQuorum),
+    /// Ask the group whether this controller may continue without those that it cannot reach.
+    PrepareTakeOver {
+        /// Whether to continue even if that may lose something.
+        by_force: bool,
+    },
+    /// These nodes are being switched off, to continue without them.
+    FencesToTakeOver { nodes: Vec<String> },
+    /// Confirm to the group that these controllers are off, so that it can continue without them.
+    TakeOver {
+        /// The id of the attempt from [`TakeOverAnswer::Prepared`].
+        attempt: u64,
+        /// The controllers that were switched off.
+        ended: BTreeSet<ControllerId>,
+    },
+    /// This controller does not continue without the others for now.
+    NotTakenOver { reason: String },
+    /// A proposal was applied.
+    Answered {
+        request: RequestId,
+        /// The index of its entry in the log.
+        index: u64,
+        outcome: Result<(), cluster::Refusal>,
+    },
+}
+
+/// Why a controller has to stop.
+#[derive(Debug, thiserror::Error)]
+pub enum ControllerError {
+    /// An entry of the log cannot be applied.
+    #[error(transparent)]
+    Entry(#[from] EntryError),
+    /// A snapshot cannot be restored.
+    #[error(transparent)]
+    Snapshot(#[from] SnapshotError),
+    /// The other controllers use commands that this version does not understand.
+    #[error(
+        "the controllers are at version {level} of their commands, this one knows them up to {knows}: \
+         upgrade it and start it again"
+    )]
+    TooOld {
+        /// The version that the others understand.
+        level: u16,
+        /// The version that this controller understands.
+        knows: u16,
+    },
+}
+
+/// An executor's connection.
+#[derive(Clone, Debug)]
+struct Peer {
+    connection: ConnectionId,
+    executor: Joined,
+}
+
+/// The state machine of one controller.
+pub struct Controller {
+    settings: Settings,
+    policy: Arc<dyn Policy>,
+    cluster: Cluster,
+    /// Time of its first step.
+    started_ms: Option<u64>,
+    last_step_ms: Option<u64>,
+    term: u64,
+    leading: Option<Leading>,
+    /// Connected executors, by node.
+    peers: BTreeMap<String, Peer>,
+    nodes_by_connection: BTreeMap<ConnectionId, String>,
+    /// The last reported capacities of machines.
+    capacities: limits::Capacities,
+    /// Additional machines that claim to be one of these nodes.
+    duplicates: Vec<Duplicate>,
+    /// The executors whose connections have ended, by node.
+    absences: BTreeMap<String, Absence>,
+    /// Whether the cluster was running while this process was.
+    followed: FollowedTerms,
+    /// Whether it may lead.
+    eligible: bool,
+    /// When the digest of the latest graph was last proposed.
+    digest_reported_ms: Option<u64>,
+    /// The highest version of commands that it understands.
+    version: u16,
+    /// When that version was last proposed.
+    version_reported_ms: Option<u64>,
+    /// This controller's own node, if the controller manages it without a quorum.
+    own_node: Option<String>,
+    /// The process of that node's executor that was connected last.
+    own_incarnation: Option<u64>,
+    patience: Patience,
+    /// Whether this process has ever known a leader.
+    has_had_quorum: bool,
+    /// Its state while there is no quorum.
+    quorum_lost: Option<QuorumLost>,
+    /// Its state while its node leaves.
+    leaving: Option<Leaving>,
+    /// Commands about nodes that were switched off without a quorum. They are proposed once this
+    /// controller leads.
+    switched_off: Vec<Command>,
+    /// The nodes whose controllers vote, if the shell has named them.
+    voting_nodes: BTreeSet<String>,
+    inspections: u64,
+}
+
+impl Controller {
+    /// A controller with an empty state, before it has read the log.
+    pub fn new(settings: Settings, policy: Arc<dyn Policy>) -> Self {
+        let cluster = Cluster::new(&settings.cluster, settings.voters, Arc::clone(&policy));
+        Self {
+            settings,
+            policy,
+            cluster,
+            started_ms: None,
+            last_step_ms: None,
+            term: 0,
+            leading: None,
+            peers: BTreeMap::new(),
+            nodes_by_connection: BTreeMap::new(),
+            capacities: limits::Capacities::default(),
+            duplicates: Vec::new(),
+            absences: BTreeMap::new(),
+            followed: FollowedTerms::default(),
+            eligible: true,
+            digest_reported_ms: None,
+            version: VERSION,
+            version_reported_ms: None,
+            own_node: None,
+            own_incarnation: None,
+            patience: Patience::default(),
+            has_had_quorum: false,
+            quorum_lost: None,
+            leaving: None,
+            switched_off: Vec::new(),
+            voting_nodes: BTreeSet::new(),
+            inspections: 0,
+        }
+    }
+
+    /// Enables `no-quorum-policy` for the controller's own node.
+    #[must_use]
+    pub fn on_node(mut self, node: &str, patience: Patience) -> Self {
+        self.own_node = Some(node.to_owned());
+        self.patience = patience;
+        self
+    }
+
+    /// Records the limit for concurrent actions that a node has set for itself.
+    pub fn set_action_limit(&mut self, node: String, limit: Option<std::num::NonZeroU32>) {
+        self.capacities.own_limits.insert(node, limit);
+    }
+
+    /// Changes the times after which a node, and the quorum, count as lost.
+    pub fn set_timeouts(&mut self, node_lost_ms: u64, quorum_lost_ms: u64) {
+        self.settings.node_lost_ms = node_lost_ms;
+        self.patience.lost_ms = quorum_lost_ms;
+    }
+
+    /// Makes it behave like a program that understands commands up to version `knows`, in a group
+    /// whose founders understood them up to `founded`.
+    #[must_use]
+    pub fn of_versions(mut self, founded: u16, knows: u16) -> Self {
+        self.version = knows;
+        self.cluster = self.cluster.founded_at(founded);
+        self
+    }
+
+    /// The replicated state.
+    pub fn cluster(&self) -> &Cluster {
+        &self.cluster
+    }
+
+    /// Whether it leads, and has applied everything committed earlier.
+    pub fn is_in_charge(&self) -> bool {
+        self.leading.as_ref().is_some_and(|leading| leading.in_charge)
+    }
+
+    /// Orders without a result.
+    pub fn under_way(&self) -> impl Iterator<Item = (OrderKey, &str)> {
+        let open_orders = self.leading.iter().flat_map(|leading| &leading.open_orders);
+        open_orders.map(|(key, order)| (*key, order.node.as_str()))
+    }
+
+    /// Whether a node's executor is connected.
+    pub fn is_connected(&self, node: &str) -> bool {
+        self.peers.contains_key(node)
+    }
+
+    /// The nodes whose executors are connected.
+    pub fn connected(&self) -> impl Iterator<Item = &str> {
+        self.peers.keys().map(String::as_str)
+    }
+
+    /// How often it has looked at a node, an open order or an action as leader. This measures its work without a clock.
+    pub fn inspections(&self) -> u64 {
+        self.inspections
+    }
+
+    /// Handles one input.
+    pub fn step(&mut self, now: Moment, input: Input) -> Result<Vec<Effect>, ControllerError> {
+        self.started_ms.get_or_insert(now.monotonic_ms);
+        self.wake(now);
+        let mut out = Vec::new();
+        let mut cause = Cause::Other;
+        match input {
+            Input::Role { leads, term } => self.take_role(now, leads, term, &mut out),
+            Input::Quorum { has } => {
+                if has && self.leading.is_none() {
+                    self.followed.follows(self.term);
+                }
+                if has {
+                    // The earlier reports did not reach the log.
+                    self.digest_reported_ms = None;
+                    self.version_reported_ms = None;
+                }
+                self.quorum(now, has, &mut out);
+            }
+            Input::Committed { index, data } => cause = self.apply(now, index, &data, &mut out)?,
+            Input::Members { index, voters } => {
+                let event = self.cluster.set_voters(index, voters);
+                out.extend(event.map(Effect::Event));
+                if let Some(leading) = &mut self.leading {
+                    leading.announced.clear();
+                }
+            }
+            Input::VotingNodes { nodes } => self.voting_nodes = nodes,
+            Input::Restore { data } => {
+                let name = &self.settings.cluster;
+                self.cluster = Cluster::restore(name, &data, Arc::clone(&self.policy))?;
+            }
+            Input::Joined { connection, executor } => {
+                self.joined(now, connection, executor, &mut out)
+            }
+            Input::Closed(connection) => self.closed(now, connection),
+            Input::Capacity { node, capacity } => {
+                self.capacities.measured.insert(node, capacity);
+            }
+            Input::Heard { connection, message } => {
+                match message {
+                    FromExecutor::Report(_) => cause = Cause::Report,
+                    FromExecutor::Leaving => self.executor_leaves(connection),
+                    _ => {}
+                }
+                self.heard(now, connection, message, &mut out);
+            }
+            Input::NotProposed(command) => {
+                if let Some(leading) = &mut self.leading {
+                    leading.not_proposed(&command, now.monotonic_ms);
+                }
+                // Wait for the next tick: whatever refused it needs time.
+                return Ok(out);
+            }
+            Input::TakeOver(answer) => self.hear_of_take_over(now, answer, &mut out),
+            Input::ByHand(said) => self.hear_operator(now, said, &mut out),
+            Input::Tick => {
+                self.depart(now, &mut out);
+                self.dismiss_without_plan(&mut out);
+            }
+        }
+        self.understands(self.cluster.versions().level())?;
+        self.fill_places(now, &mut out);
+        self.check_eligible(&mut out);
+        self.report_digest(now, &mut out);
+        self.announce_version(now, &mut out);
+        self.lead(now, cause, &mut out);
+        self.act_without_quorum(now, &mut out);
+        Ok(out)
+    }
+
+    fn take_role(&mut self, now: Moment, leads: bool, term: u64, out: &mut Vec<Effect>) {
+        let led = self.leading.is_some() && self.term == term;
+        self.term = term;
+        if !leads {
+            self.leading = None;
+        } else if !led {
+            self.leading = Some(Leading::new(now.monotonic_ms));
+            for peer in self.peers.values() {
+                out.push(tell(peer.connection, ToExecutor::Lead { term }));
+            }
+            self.propose_switched_off(now, out);
+        }
+    }
+
+    fn apply(
+        &mut self,
+        now: Moment,
+        index: u64,
+        data: &[u8],
+        out: &mut Vec<Effect>,
+    ) -> Result<Cause, ControllerError> {
+        let entry = Entry::decode(data)?;
+        self.understands(entry.command.since())?;
+        let request = entry.request;
+        let command = entry.command.clone();
+        let planned = self.cluster.planned();
+        let applied = self.cluster.apply(index, entry);
+        let accepted = applied.outcome.is_ok();
+        self.followed.applied(&command);
+        if let Some(leading) = &mut self.leading {
+            leading.repeats.applied(&command, &applied.events, &self.cluster, now.monotonic_ms);
+        }
+        out.extend(applied.events.into_iter().map(Effect::Event));
+        if let Some(request) = request {
+            out.push(Effect::Answered { request, index, outcome: applied.outcome });
+        }
+        if self.cluster.planned() != planned {
+            self.digest_reported_ms = None;
+        }
+        let mut cause = Cause::Other;
+        if let Some(leading) = &mut self.leading {
+            let now_ms = now.monotonic_ms;
+            leading.applied(&command, self.settings.id, self.term, now_ms);
+            leading.retries.applied(&command, &self.cluster, now_ms);
+            if let Command::Report { node, report, .. } = &command {
+                if accepted {
+                    cause = leading.ended(report);
+                }
+                self.acknowledge(node, out);
+            }
+        }
+        Ok(cause)
+    }
+
+    /// Time for messages to and from an executor, in milliseconds: the option `cluster-delay`.
+    fn patience_ms(&self) -> u64 {
+        let said_ms = status::interval_ms(self.cluster.cib(), "cluster-delay");
+        said_ms.filter(|ms| *ms > 0).unwrap_or(self.settings.patience_ms)
+    }
+
+    fn acknowledge(&self, node: &str, out: &mut Vec<Effect>) {
+        let (Some(peer), Some(record)) = (self.peers.get(node), self.cluster.nodes().get(node))
+        else {
+            return;
+        };
+        if record.journal == peer.executor.journal {
+            let upto = record.applied;
+            out.push(tell(peer.connection, ToExecutor::Acknowledge { upto }));
+        }
+    }
+
+    /// A controller that has diverged from the majority must not lead.
+    fn check_eligible(&mut self, out: &mut Vec<Effect>) {
+        let diverged = self.cluster.agreement().diverged().get(&self.settings.id);
+        // An earlier process of this controller may have diverged; the present one has to report
+        // its own digests first.
+        let eligible = diverged.is_none() && !self.cluster.diverged_from_snapshot();
+        if eligible != self.eligible {
+            self.eligible = eligible;
+            out.push(Effect::Eligible(eligible));
+        }
+    }
+
+    /// Reports the digest of the latest graph until it is in the log.
+    fn report_digest(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let Some(transition) = self.cluster.transition() else {
+            return;
+        };
+        let Settings { id, incarnation, .. } = self.settings;
+        let number = transition.number;
+        if self.cluster.agreement().has_reported(number, id, incarnation) {
+            return;
+        }
+        if !is_report_due(&mut self.digest_reported_ms, now) {
+            return;
+        }
+        let digest = transition.digest;
+        let command = Command::Digest { transition: number, controller: id, incarnation, digest };
+        out.push(propose(now, command));
+    }
+}
+
+/// Whether a report that is not in the log yet is due again. If so, `last` becomes now.
+fn is_report_due(last: &mut Option<u64>, now: Moment) -> bool {
+    let due = last.is_none_or(|last| now.monotonic_ms.saturating_sub(last) >= REPORT_AGAIN_MS);
+    if due {
+        *last = Some(now.monotonic_ms);
+    }
+    due
+}
+
+fn tell(connection: ConnectionId, message: ToExecutor) -> Effect {
+    Effect::Tell { connection, message }
+}
+
+fn propose(now: Moment, command: Command) -> Effect {
+    Effect::Propose(Entry { at: now.at, request: None, command })
+}

@@ -1,0 +1,45 @@
+//! Announces the version of commands that this controller understands, and decides from the announcements of learners
+//! which of them may vote.
+//!
+//! The group's [level](crate::cluster::versions) only counts voters. A learner with an older program may therefore be
+//! below it. As a voter it would stop at the next newer command, and a cluster of two would lose its quorum.
+
+use lockstep_base::moment::Moment;
+
+use super::{Controller, ControllerError, Effect, is_report_due, propose};
+use crate::cluster::command::{Command, ControllerId};
+
+impl Controller {
+    /// Whether this leader may make a learner a voter: it has announced at least the leader's own version. The present
+    /// level would not be enough, because it may rise to that version before the learner votes.
+    ///
+    /// A single voter stays alone while an online node is to be fenced: that node may just have lost its vote.
+    pub fn may_promote(&self, learner: ControllerId) -> bool {
+        let announced = self.leading.as_ref().and_then(|leading| leading.announced.get(&learner));
+        announced.is_some_and(|version| *version >= self.version) && !self.is_alone_and_fencing()
+    }
+
+    fn is_alone_and_fencing(&self) -> bool {
+        let mut online = self.cluster.nodes().iter().filter(|(_, record)| record.online);
+        self.cluster.voter_count() == 1
+            && online.any(|(node, _)| self.cluster.is_to_be_fenced(node))
+    }
+
+    /// Checks that this controller understands the commands of a version.
+    pub(super) fn understands(&self, level: u16) -> Result<(), ControllerError> {
+        if level > self.version {
+            return Err(ControllerError::TooOld { level, knows: self.version });
+        }
+        Ok(())
+    }
+
+    /// Announces this controller's version: as a voter until the state has recorded it, as a learner until it votes.
+    pub(super) fn announce_version(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let (id, versions) = (self.settings.id, self.cluster.versions());
+        let is_needed = versions.awaits(id, self.version) || versions.is_learner(id);
+        if is_needed && is_report_due(&mut self.version_reported_ms, now) {
+            let command = Command::Understands { controller: id, version: self.version };
+            out.push(propose(now, command));
+        }
+    }
+}

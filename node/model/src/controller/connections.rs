@@ -1,0 +1,155 @@
+//! Carries out the plan's actions on connections to remote nodes and guests.
+//!
+//! `ocf:pacemaker:remote` is not a program that can run. The executor on the other machine connects
+//! by itself, so the leader only waits for it, and writes the result to the log.
+
+use std::collections::BTreeMap;
+
+use lockstep_base::moment::Moment;
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::{GraphAction, GraphActionKind};
+
+use super::{Controller, Effect, propose, tell};
+use crate::cluster::Cluster;
+use crate::cluster::action::{interval_ms, is_on_connection, meta};
+use crate::cluster::command::Command;
+use crate::cluster::feature::Feature;
+use crate::cluster::remote::outcome_of;
+use crate::orders::{OrderKey, Outcome, ResultCode, Status, ToExecutor};
+
+#[cfg(test)]
+mod tests;
+
+/// An action on a connection whose result is not in the log yet.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Pending {
+    since_ms: u64,
+    /// Whether the remote executor has been asked for a sign of life since.
+    asked: bool,
+    /// Whether the result has been proposed.
+    pub(super) proposed: bool,
+}
+
+impl Pending {
+    fn since(since_ms: u64) -> Self {
+        Self { since_ms, asked: false, proposed: false }
+    }
+}
+
+/// Whether an action concerns a connection, and not an agent.
+pub(super) fn is_about_one(action: &GraphAction, cluster: &Cluster) -> bool {
+    let for_agent = !matches!(action.to_task(), Task::Cancel | Task::Delete | Task::LrmDelete);
+    is_on_connection(action)
+        && action.kind == GraphActionKind::Resource
+        && for_agent
+        && Feature::Connections.is_in(cluster.versions().level())
+}
+
+impl Controller {
+    /// Carries out the plan's actions on connections, and reports lost connections.
+    pub(super) fn watch_connections(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let Some(leading) = &self.leading else {
+            return;
+        };
+        let known = |key| leading.connections.get(&key).copied();
+        let mut connections = BTreeMap::new();
+        let mut asked = Vec::new();
+        for (key, action, node) in self.actions_on_connections() {
+            let mut pending = known(key).unwrap_or(Pending::since(now.monotonic_ms));
+            if !pending.asked
+                && let Some(peer) = self.peers.get(node)
+            {
+                // The connected executor may have started before the machine's last restart, so it
+                // is queried.
+                pending.asked = true;
+                asked.push(node.to_owned());
+                out.push(tell(peer.connection, ToExecutor::Lead { term: self.term }));
+            } else if !pending.proposed
+                && let Some(outcome) = self.outcome(now, action, node, pending)
+            {
+                pending.proposed = true;
+                out.push(propose(now, Command::Connection { key, outcome }));
+            }
+            connections.insert(key, pending);
+        }
+        for (node, (key, interval_ms)) in self.cluster.lost_connections() {
+            let since_ms = self.absences.get(node).map(|absence| absence.since_ms);
+            let since_ms = since_ms.or(self.started_ms).unwrap_or_default();
+            let mut pending = known(key).unwrap_or(Pending::since(since_ms));
+            if !pending.proposed && now.monotonic_ms.saturating_sub(since_ms) >= interval_ms {
+                pending.proposed = true;
+                let outcome = outcome_of(false);
+                out.push(propose(now, Command::Connection { key, outcome }));
+            }
+            connections.insert(key, pending);
+        }
+        if let Some(leading) = &mut self.leading {
+            leading.connections = connections;
+            for node in asked {
+                leading.awaits_standing(&node);
+            }
+        }
+    }
+
+    /// Ready actions on connections: order, action, and the remote node.
+    fn actions_on_connections(&self) -> impl Iterator<Item = (OrderKey, &GraphAction, &str)> {
+        let transition = self.cluster.transition();
+        transition.into_iter().flat_map(|transition| {
+            let actions = transition.due_elsewhere().map(|synapse| transition.action(synapse));
+            let about = actions.filter(|action| is_about_one(action, &self.cluster));
+            about.filter_map(|action| {
+                let key = OrderKey { transition: transition.number, action: action.id };
+                Some((key, action, action.primitive.as_ref()?.id.as_str()))
+            })
+        })
+    }
+
+    /// The result of an action on a connection; `None` if it is still pending.
+    fn outcome(
+        &self,
+        now: Moment,
+        action: &GraphAction,
+        node: &str,
+        pending: Pending,
+    ) -> Option<Outcome> {
+        let limit_ms = meta(action, "timeout").and_then(|text| text.parse().ok());
+        let waited_ms = now.monotonic_ms.saturating_sub(pending.since_ms);
+        let in_time = limit_ms.is_none_or(|limit_ms: u64| waited_ms < limit_ms);
+        let is_there = self.has_answered(node);
+        match action.to_task() {
+            Task::Start | Task::MigrateFrom if is_there => Some(outcome_of(true)),
+            Task::Start | Task::MigrateFrom if in_time => None,
+            Task::Start | Task::MigrateFrom => {
+                let reason = format!("no executor of {node} connected in time");
+                let code = ResultCode::UNKNOWN_ERROR;
+                Some(Outcome::new(code, Status::Timeout, reason))
+            }
+            Task::Monitor if !is_there && self.is_connected(node) && in_time => None,
+            Task::Monitor if interval_ms(action) > 0 => Some(outcome_of(is_there)),
+            Task::Monitor => {
+                let connection = self.cluster.connection(node);
+                let host = connection.map(|connection| connection.host);
+                let asked = action.node.as_ref().map(|node| &node.name);
+                Some(outcome_of(is_there && host.as_ref() == asked))
+            }
+            // The remote executor continues, whichever node holds the connection.
+            Task::Stop | Task::MigrateTo | Task::Reload | Task::ReloadAgent => {
+                Some(outcome_of(true))
+            }
+            task => {
+                let reason = format!("a connection to a remote node has no task '{}'", task.name());
+                Some(Outcome::not_supported(reason))
+            }
+        }
+    }
+
+    /// Whether a node's executor follows this leader, and the log contains its arrival.
+    fn has_answered(&self, node: &str) -> bool {
+        let record = self.cluster.nodes().get(node).filter(|node| node.online);
+        let peer = self.peers.get(node);
+        let is_known = record.is_some_and(|record| {
+            peer.is_some_and(|peer| peer.executor.incarnation == record.incarnation)
+        });
+        is_known && self.leading.as_ref().is_some_and(|leading| leading.stands(node))
+    }
+}

@@ -1,0 +1,254 @@
+//! Tests remote nodes and guests, with the real engine.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use lockstep_engine::parse::Document;
+use lockstep_engine::places;
+
+use crate::cluster::event::What;
+use crate::cluster::policy::Policy;
+use crate::cluster::{attributes, status};
+use crate::controller::testing::Sim;
+use crate::executor::Record;
+use crate::policy::Engine;
+
+/// A service that prefers `n4`, and how `n4` is reached.
+fn cib(n4: &str, options: &str) -> String {
+    format!(
+        r#"<cib validate-with="pacemaker-4.0"><configuration>
+        <crm_config><cluster_property_set id="options">{options}</cluster_property_set></crm_config>
+        <nodes/>
+        <resources>{n4}
+          <primitive id="db" class="ocf" provider="lockstep" type="Dummy">
+            <operations><op id="db-monitor" name="monitor" interval="2s"/></operations></primitive>
+        </resources>
+        <constraints><rsc_location id="db-n4" rsc="db" node="n4" score="10"/>
+          <rsc_location id="n4-n1" rsc="n4" node="n1" score="10"/></constraints>
+        </configuration><status/></cib>"#
+    )
+}
+
+const REMOTE: &str = r#"
+    <primitive id="power" class="stonith" type="fence_story"/>
+    <primitive id="n4" class="ocf" provider="pacemaker" type="remote">
+      <operations><op id="n4-monitor" name="monitor" interval="5s"/></operations></primitive>"#;
+
+fn cluster(cib: &str) -> Sim {
+    let mut sim = Sim::with(vec![Arc::new(Engine) as Arc<dyn Policy>; 3]);
+    sim.elect(0);
+    sim.upgrade();
+    for node in ["n1", "n2", "n3"] {
+        sim.boot(node, 1);
+    }
+    sim.configure_as(cib);
+    sim
+}
+
+fn with_remote_node() -> Sim {
+    let mut sim = cluster(&cib(REMOTE, ""));
+    sim.boot("n4", 1);
+    sim.play();
+    sim
+}
+
+fn runs(sim: &Sim, node: &str, resource: &str) -> bool {
+    sim.services.contains(&(node.into(), resource.into()))
+}
+
+fn state(sim: &Sim) -> &Document {
+    sim.leading().cluster().cib()
+}
+
+fn failed(sim: &Sim, wanted: &str) -> bool {
+    let observed = |what: &What| matches!(what, What::Observed { key, .. } if key == wanted);
+    sim.events.iter().any(observed)
+}
+
+/// Until there is a configuration, every machine that connects is taken for a member.
+#[test]
+fn a_machine_may_join_before_the_configuration_says_that_it_is_a_remote_node() {
+    let mut sim = Sim::with(vec![Arc::new(Engine) as Arc<dyn Policy>; 3]);
+    sim.elect(0);
+    sim.upgrade();
+    for node in ["n4", "n1", "n2", "n3"] {
+        sim.boot(node, 1);
+    }
+    sim.configure_as(&cib(REMOTE, ""));
+    sim.play();
+    assert!(runs(&sim, "n4", "db"), "{:?}", sim.services);
+    let ids: BTreeSet<_> =
+        places::node_states(state(&sim)).filter_map(|node| state(&sim).id(node)).collect();
+    assert_eq!(ids.len(), 4, "{ids:?}");
+    assert!(ids.contains("n4"), "{ids:?}");
+}
+
+#[test]
+fn a_remote_node_runs_services_and_no_agent_is_run_for_its_connection() {
+    let sim = with_remote_node();
+    assert!(runs(&sim, "n4", "db"), "{:?}", sim.services);
+    assert!(!sim.services.iter().any(|(_, resource)| resource == "n4"));
+    let connection = sim.leading().cluster().connection("n4").unwrap();
+    assert_eq!(connection.host, "n1");
+    assert_eq!(status::node_id(state(&sim), "n4").as_deref(), Some("n4"));
+    sim.assert_equal_states();
+}
+
+#[test]
+fn a_connection_is_awaited_until_its_start_is_over_time() {
+    let mut sim = cluster(&cib(REMOTE, ""));
+    sim.play();
+    sim.pass_time(10_000);
+    assert!(sim.leading().cluster().connection("n4").is_none());
+    assert!(!sim.leading().cluster().transition().unwrap().is_over());
+    sim.boot("n4", 1);
+    sim.play();
+    assert!(runs(&sim, "n4", "db"));
+    let mut sim = cluster(&cib(REMOTE, ""));
+    sim.play();
+    sim.pass_time(61_000);
+    sim.play();
+    assert!(sim.leading().cluster().connection("n4").is_none());
+    assert!(!runs(&sim, "n4", "db"));
+    let failures = attributes::transient(state(&sim), "n1", "fail-count-n4#start_0");
+    assert!(failures.is_some(), "the start failed on n1");
+}
+
+#[test]
+fn a_lost_remote_node_is_fenced_before_its_service_runs_elsewhere() {
+    let mut sim = with_remote_node();
+    sim.power_off("n4");
+    sim.pass_time(900);
+    sim.play();
+    assert!(!failed(&sim, "n4_monitor_5000"), "it may come back");
+    sim.pass_time(200);
+    assert!(failed(&sim, "n4_monitor_5000"));
+    assert!(!sim.services.iter().any(|(on, what)| on != "n4" && what == "db"));
+    sim.play();
+    let elsewhere = sim.services.iter().any(|(on, what)| on != "n4" && what == "db");
+    assert!(elsewhere && !runs(&sim, "n4", "db"), "{:?}", sim.services);
+    sim.assert_equal_states();
+}
+
+#[test]
+fn the_host_of_a_connection_is_lost_and_what_runs_at_its_other_end_runs_on() {
+    let mut sim = with_remote_node();
+    let before = sim.ran().len();
+    sim.power_off("n1");
+    sim.pass_time(1_100);
+    sim.play();
+    assert_eq!(sim.leading().cluster().connection("n4").unwrap().host, "n2");
+    assert!(runs(&sim, "n4", "db"));
+    let since: Vec<_> = sim.ran().into_iter().skip(before).collect();
+    assert!(since.len() < 6, "nothing was started again: {since:?}");
+}
+
+#[test]
+fn what_runs_in_a_guest_is_started_again_with_it() {
+    let guest = r#"<primitive id="vm" class="ocf" provider="lockstep" type="Dummy">
+        <meta_attributes id="vm-meta"><nvpair id="vm-node" name="remote-node" value="n4"/></meta_attributes>
+        <operations><op id="vm-monitor" name="monitor" interval="2s"/></operations></primitive>"#;
+    let without = r#"<nvpair id="o1" name="stonith-enabled" value="false"/>"#;
+    let cib = cib(guest, without).replace(r#"rsc="n4" node="n1""#, r#"rsc="vm" node="n1""#);
+    let mut sim = cluster(&cib);
+    sim.play();
+    assert!(runs(&sim, "n1", "vm"));
+    sim.boot("n4", 1);
+    sim.play();
+    assert!(runs(&sim, "n4", "db"), "{:?}", sim.services);
+    // The machine dies, and with it what runs inside; its monitor sees that before the leader misses the guest.
+    sim.power_off("n4");
+    sim.services.retain(|(node, resource)| node != "n4" && resource != "vm");
+    sim.pass_time(2_500);
+    sim.play();
+    assert!(!failed(&sim, "n4_monitor_30000"));
+    assert!(runs(&sim, "n1", "vm"), "{:?}", sim.services);
+    sim.boot("n4", 2);
+    sim.play();
+    assert!(runs(&sim, "n4", "db"), "{:?}", sim.services);
+    sim.assert_equal_states();
+}
+
+/// A bundle of two replicas on n1 and n2, with this in it.
+fn bundle(inside: &str) -> Sim {
+    cluster(&format!(
+        r#"<cib validate-with="pacemaker-4.0"><configuration>
+        <crm_config><cluster_property_set id="options">
+          <nvpair id="o1" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>
+        <nodes/>
+        <resources><bundle id="web"><podman image="shop" replicas="2"/>
+          <network ip-range-start="10.0.0.8"/>{inside}</bundle></resources>
+        <constraints><rsc_location id="not-n3" rsc="web" node="n3" score="-INFINITY"/></constraints>
+        </configuration><status/></cib>"#
+    ))
+}
+
+const IN_BUNDLE: &str = r#"<primitive id="srv" class="ocf" provider="lockstep" type="Dummy">
+    <operations><op id="srv-monitor" name="monitor" interval="2s"/></operations></primitive>"#;
+
+/// Plays on; returns which containers were let in meanwhile: host, container, and the node in it.
+fn let_in(sim: &mut Sim) -> BTreeSet<[String; 3]> {
+    let mut all = BTreeSet::new();
+    loop {
+        for host in ["n1", "n2", "n3", "web-0"] {
+            for container in ["web-podman-0", "web-podman-1", "web-ip-10.0.0.8"] {
+                let node = sim.leading().cluster().guest_to_begin(container, host);
+                all.extend(node.map(|node| [host.to_owned(), container.to_owned(), node]));
+            }
+        }
+        if !sim.play_one() {
+            return all;
+        }
+    }
+}
+
+fn hosts(sim: &Sim, resource: &str) -> Vec<String> {
+    let all = sim.services.iter().filter(|(_, what)| what == resource);
+    all.map(|(node, _)| node.clone()).collect()
+}
+
+#[test]
+fn what_is_in_a_bundle_runs_on_the_nodes_in_its_containers() {
+    let mut sim = bundle(IN_BUNDLE);
+    let begun = let_in(&mut sim);
+    let [first, second] = ["web-podman-0", "web-podman-1"].map(|id| hosts(&sim, id).join(" "));
+    assert_ne!(first, second);
+    let expected = [
+        [&first, "web-podman-0", "web-0"].map(str::to_owned),
+        [&second, "web-podman-1", "web-1"].map(str::to_owned),
+    ];
+    assert_eq!(begun, BTreeSet::from(expected), "only the host that starts it");
+    for node in ["web-0", "web-1"] {
+        sim.boot(node, 1);
+        sim.play();
+    }
+    assert_eq!(hosts(&sim, "srv"), ["web-0", "web-1"]);
+    let before = sim.ran();
+    let inside = sim.journal("web-0").iter().filter_map(|record| match record {
+        Record::Began(order) => Some(order.work.resource()),
+        _ => None,
+    });
+    assert_eq!(BTreeSet::from_iter(inside), BTreeSet::from(["srv"]));
+    // It ends, with everything in it.
+    sim.power_off("web-0");
+    sim.services.retain(|(node, resource)| node != "web-0" && resource != "web-podman-0");
+    sim.pass_time(1_100);
+    assert!(failed(&sim, "web-0_monitor_30000"), "without waiting for its check");
+    assert_eq!(let_in(&mut sim).len(), 1, "{:?}", sim.services);
+    sim.boot("web-0", 2);
+    sim.play();
+    assert_eq!(hosts(&sim, "srv"), ["web-0", "web-1"]);
+    let since = sim.ran().len() - before.len();
+    assert!(since < 12, "the other replica is left alone: {since}");
+    sim.assert_equal_states();
+}
+
+#[test]
+fn a_bundle_may_be_containers_and_nothing_in_them() {
+    let mut sim = bundle("");
+    assert_eq!(let_in(&mut sim), BTreeSet::new(), "no container is a node");
+    for container in ["web-podman-0", "web-podman-1"] {
+        assert_eq!(hosts(&sim, container).len(), 1, "{container}");
+    }
+    assert!(sim.leading().cluster().transition().unwrap().is_over());
+}

@@ -1,0 +1,349 @@
+//! Sends a plan's actions to executors.
+//!
+//! `Dispatch::decide` says what to do with an action that is due, or why it has to wait. It changes nothing, so the
+//! status can ask the same question.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_base::moment::Moment;
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::{GraphAction, GraphActionKind};
+
+use super::assignment::{self, Assignment};
+use super::fencing::{
+    self,
+    resets::{self, Reset},
+};
+use super::leading::Leading;
+use super::limits::{Bounds, Jobs, Limits};
+use super::open_orders::OpenOrder;
+use super::round::Round;
+use super::{Controller, Effect, Peer, connections, propose, tell};
+use crate::cluster::Cluster;
+use crate::cluster::action::{ends_service, is_own, resource};
+use crate::cluster::command::Command;
+use crate::cluster::transition::{Progress, Transition};
+use crate::orders::{ConnectionId, Order, OrderKey, ToExecutor, Work};
+
+/// Time for which a fencing waits until its target has lost its vote, in milliseconds.
+const VOTE_TAKEN_WITHIN_MS: u64 = 3_000;
+
+/// What to do with an action that is due.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Next {
+    /// An executor carries it out.
+    Send { node: String, connection: ConnectionId, work: Work },
+    /// No device can fence the node, but its own watchdog will reset it within that time.
+    AwaitReset { node: String, wait_ms: u64 },
+    /// No executor can carry it out, for this reason.
+    GiveUp(String),
+    /// It is under way, or the leader carries it out itself.
+    Nothing,
+    /// It has to wait.
+    Wait(Wait),
+}
+
+/// Why an action that is due has to wait.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Wait {
+    /// A probe may show that it is unnecessary.
+    Probes,
+    /// The load of this node exceeds `load-threshold`.
+    Load { node: String },
+    /// `batch-limit` actions are under way.
+    BatchLimit,
+    /// `node-action-limit` actions, or twice as many as processors, are under way on this node.
+    NodeLimit { node: String },
+    /// `migration-limit` migrations from or to this node are under way.
+    MigrationLimit { node: String },
+    /// The resource has to stop before its history is deleted.
+    Stop,
+    /// Fencing has just failed, or the device is in use.
+    FenceDevice,
+    /// The node still has something to do before it leaves.
+    NodeIsBusy { node: String },
+    /// The executor of this node is not connected.
+    Disconnected { node: String },
+    /// Earlier plans contained it, too, and did not get further.
+    Repeated,
+    /// The target of a fencing is about to join.
+    Arrival { node: String },
+    /// The target of a fencing is one of two voters, and is about to lose its vote.
+    Vote { node: String },
+}
+
+impl std::fmt::Display for Wait {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Probes => write!(f, "the state of some resources is being checked"),
+            Self::Load { node } => write!(f, "the load of {node} exceeds load-threshold"),
+            Self::BatchLimit => write!(f, "batch-limit allows no more actions at once"),
+            Self::NodeLimit { node } => {
+                write!(f, "{node} carries out no more actions at once (node-action-limit)")
+            }
+            Self::MigrationLimit { node } => {
+                write!(f, "migration-limit allows no more migrations from or to {node}")
+            }
+            Self::Stop => write!(f, "the resource has to stop first"),
+            Self::FenceDevice => write!(f, "the fence device is in use, or has just failed"),
+            Self::NodeIsBusy { node } => write!(f, "{node} has other actions to carry out first"),
+            Self::Disconnected { node } => write!(f, "the executor of {node} is not connected"),
+            Self::Repeated => write!(f, "it was tried several times, so a pause comes first"),
+            Self::Arrival { node } => write!(f, "{node} is about to join"),
+            Self::Vote { node } => write!(f, "the controller of {node} gives up its vote first"),
+        }
+    }
+}
+
+/// A plan in force, and what decides when its actions are sent.
+struct Dispatch<'a> {
+    cluster: &'a Cluster,
+    peers: &'a BTreeMap<String, Peer>,
+    voting_nodes: &'a BTreeSet<String>,
+    limits: Limits<'a>,
+}
+
+impl Dispatch<'_> {
+    fn key(&self, action: &GraphAction) -> OrderKey {
+        OrderKey { transition: self.limits.transition.number, action: action.id }
+    }
+
+    /// Decides about an action that is due, while these jobs are under way.
+    fn decide(&self, synapse: u32, leading: &Leading, jobs: &Jobs, now: Moment) -> Next {
+        let Self { cluster, limits: Limits { transition, .. }, .. } = *self;
+        let action = transition.action(synapse);
+        let key = self.key(action);
+        if is_own(action)
+            || connections::is_about_one(action, cluster)
+            || leading.open_orders.contains_key(&key)
+            || leading.resets.contains_key(&key)
+        {
+            return Next::Nothing;
+        }
+        // The probes may show that this is unnecessary, or that another instance is promoted:
+        // after a restart of its executor, a node counts as empty until it is probed.
+        if transition.is_probing() && (ends_service(action) || action.to_task() == Task::Promote) {
+            return Next::Wait(Wait::Probes);
+        }
+        if let Some(wait) = self.limits.hold(action, jobs, &leading.open_orders) {
+            return Next::Wait(wait);
+        }
+        if forgets_too_early(transition, synapse) {
+            return Next::Wait(Wait::Stop);
+        }
+        // The next plan waits for the rest of an abandoned one.
+        if transition.aborted.is_none() && leading.repeats.is_pausing(action, now.monotonic_ms) {
+            return Next::Wait(Wait::Repeated);
+        }
+        if let Some(node) = action.node.as_ref().filter(|_| action.to_task() == Task::Fence) {
+            if let Some(wait) = self.wait_for_target(&node.name, leading, now) {
+                return Next::Wait(wait);
+            }
+            if !self.may_fence(action, leading, now) {
+                return Next::Wait(Wait::FenceDevice);
+            }
+            let lacks_device = leading.retries.lacks_device(&node.name);
+            if let Some(wait_ms) = resets::wait_ms(action, cluster, lacks_device) {
+                return Next::AwaitReset { node: node.name.clone(), wait_ms };
+            }
+        }
+        let is_allowed = |node: &str| leading.retries.allow(action, node);
+        let available = |node: &str| self.peers.contains_key(node) && is_allowed(node);
+        let assignment = match assignment::of(action, cluster, available) {
+            // A node that is online may not have connected to a new leader yet. It may even be carrying this out.
+            Assignment::Impossible(_) => assignment::of(action, cluster, is_allowed),
+            assignment => assignment,
+        };
+        match assignment {
+            Assignment::Impossible(reason) => Next::GiveUp(reason),
+            // For example, a pending probe may find a reason for the node to stay.
+            Assignment::Executor { node, work: Work::Leave }
+                if has_more_to_do(transition, synapse, &node) =>
+            {
+                Next::Wait(Wait::NodeIsBusy { node })
+            }
+            Assignment::Executor { node, work } => {
+                // A disconnected node is asked when it returns, or it is lost. A restarted one is
+                // reported first.
+                let record = cluster.nodes().get(&node);
+                let same = |peer: &&Peer| {
+                    record.is_some_and(|r| r.incarnation == peer.executor.incarnation)
+                };
+                match self.peers.get(&node).filter(same) {
+                    Some(peer) => Next::Send { node, connection: peer.connection, work },
+                    None => Next::Wait(Wait::Disconnected { node }),
+                }
+            }
+        }
+    }
+
+    /// Waits that keep one incident from leading to two fencings.
+    fn wait_for_target(&self, node: &str, leading: &Leading, now: Moment) -> Option<Wait> {
+        if self.peers.contains_key(node) && leading.is_changing(node) {
+            return Some(Wait::Arrival { node: node.to_owned() });
+        }
+        let is_in_time =
+            now.monotonic_ms.saturating_sub(leading.planned_at_ms) < VOTE_TAKEN_WITHIN_MS;
+        (is_in_time && voter_to_be_fenced(self.voting_nodes, self.cluster) == Some(node))
+            .then(|| Wait::Vote { node: node.to_owned() })
+    }
+
+    /// Whether a node may be fenced now: not right after a failure, and not while a device that it
+    /// shares with another node is in use.
+    fn may_fence(&self, action: &GraphAction, leading: &Leading, now: Moment) -> bool {
+        let node = action.node.as_ref().map_or("", |node| node.name.as_str());
+        let under_way = self.limits.under_way(&leading.open_orders);
+        !leading.retries.is_pausing(node, now.monotonic_ms)
+            && !fencing::has_to_wait(action, self.cluster, under_way)
+    }
+}
+
+impl Controller {
+    /// Looks at every action that is due.
+    pub(super) fn dispatch_all(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let (Some(leading), Some(transition)) = (&self.leading, running(&self.cluster)) else {
+            return;
+        };
+        let capacities = &self.capacities;
+        let bounds = Bounds::of(transition, &self.cluster);
+        let jobs = Limits { transition, capacities, bounds: &bounds }.jobs(&leading.open_orders);
+        let round = Round::begin(now, transition, bounds, jobs, self.patience_ms());
+        self.dispatch(now, round, None, out);
+    }
+
+    /// Carries out what is decided about the actions that are due: about all, or about those that an order's result
+    /// concerns.
+    pub(super) fn dispatch(
+        &mut self,
+        now: Moment,
+        mut round: Round,
+        ended: Option<OrderKey>,
+        out: &mut Vec<Effect>,
+    ) {
+        let (Some(leading), Some(transition)) = (&mut self.leading, running(&self.cluster)) else {
+            return;
+        };
+        let mut candidates =
+            ended.map_or_else(|| transition.candidates(), |key| round.after(key, transition));
+        let limits = Limits { transition, capacities: &self.capacities, bounds: &round.bounds };
+        let dispatch = Dispatch {
+            cluster: &self.cluster,
+            peers: &self.peers,
+            voting_nodes: &self.voting_nodes,
+            limits,
+        };
+        while let Some(synapse) =
+            candidates.next_with_room(|node| limits.has_room(node, &round.jobs))
+        {
+            let action = transition.action(synapse);
+            // Fencings come first, so all that follow would have to wait, too. There can be thousands.
+            if !limits.batch_admits(action, &leading.open_orders) {
+                round.is_held = true;
+                break;
+            }
+            self.inspections += 1;
+            let key = dispatch.key(action);
+            match dispatch.decide(synapse, leading, &round.jobs, now) {
+                Next::Nothing | Next::Wait(_) => {}
+                Next::AwaitReset { node, wait_ms } => {
+                    leading.resets.insert(key, Reset::within(wait_ms, now));
+                    out.push(Effect::AwaitsReset { node, wait_ms });
+                }
+                Next::GiveUp(reason) => {
+                    leading.open_orders.insert(key, OpenOrder::impossible(now));
+                    out.push(propose(now, Command::GiveUp { key, reason }));
+                }
+                Next::Send { node, connection, mut work } => {
+                    leading.add_origin(&mut work, &node, transition.number, &self.cluster);
+                    let patience_ms = assignment::patience_ms(&work, round.cluster_delay_ms);
+                    let order = OpenOrder::sent(node.clone(), now, patience_ms);
+                    leading.open_orders.insert(key, order);
+                    round.jobs.add(action);
+                    let order = Order { key, work };
+                    out.push(tell(connection, ToExecutor::Order { term: self.term, order }));
+                    let name = action.key.clone();
+                    out.push(Effect::Dispatched { order: key, key: name, node });
+                }
+            }
+        }
+        leading.round = Some(round);
+    }
+
+    /// The actions that are due and have to wait, each with the reason. Only the leader knows.
+    pub fn waiting(&self, now: Moment) -> BTreeMap<OrderKey, Wait> {
+        let leading = self.leading.as_ref().filter(|leading| leading.in_charge);
+        let (Some(leading), Some(transition)) = (leading, running(&self.cluster)) else {
+            return BTreeMap::new();
+        };
+        let bounds = Bounds::of(transition, &self.cluster);
+        let limits = Limits { transition, capacities: &self.capacities, bounds: &bounds };
+        let dispatch = Dispatch {
+            cluster: &self.cluster,
+            peers: &self.peers,
+            voting_nodes: &self.voting_nodes,
+            limits,
+        };
+        let jobs = limits.jobs(&leading.open_orders);
+        let due = transition.due().filter_map(|synapse| {
+            let key = dispatch.key(transition.action(synapse));
+            match dispatch.decide(synapse, leading, &jobs, now) {
+                Next::Wait(wait) => Some((key, wait)),
+                _ => None,
+            }
+        });
+        due.collect()
+    }
+
+    /// The one of two voting nodes that the latest plan fences. With its vote, the fencing would cost the quorum.
+    pub fn voter_to_be_fenced(&self) -> Option<&str> {
+        voter_to_be_fenced(&self.voting_nodes, &self.cluster)
+    }
+}
+
+fn voter_to_be_fenced<'n>(
+    voting_nodes: &'n BTreeSet<String>,
+    cluster: &Cluster,
+) -> Option<&'n str> {
+    if voting_nodes.len() != 2 {
+        return None;
+    }
+    let mut targets = voting_nodes.iter().filter(|node| cluster.is_to_be_fenced(node));
+    targets.next().filter(|_| targets.next().is_none()).map(String::as_str)
+}
+
+/// The plan that is being carried out, if any.
+fn running(cluster: &Cluster) -> Option<&Transition> {
+    cluster.transition().filter(|transition| !transition.is_over())
+}
+
+/// Whether an action deletes a resource's history on a node before the resource is stopped there.
+/// Plans do that after a change of the agent. If the next plan came before the stop, it would have
+/// to find out again what is running. If that happened on two nodes at the same time, it would
+/// never end.
+fn forgets_too_early(transition: &Transition, deletion: u32) -> bool {
+    let action = transition.action(deletion);
+    if !matches!(action.to_task(), Task::Delete | Task::LrmDelete) {
+        return false;
+    }
+    let node = |action: &GraphAction| action.node.as_ref().map(|node| node.name.clone());
+    let place = (resource(action), node(action));
+    let synapses = (0u32..).zip(&transition.graph.synapses);
+    let mut stops = synapses.filter(|(synapse, other)| {
+        other.action.to_task() == Task::Stop
+            && transition.progress(*synapse) == Progress::Waiting
+            && (resource(&other.action), node(&other.action)) == place
+    });
+    stops.any(|(stop, _)| !transition.comes_before(deletion, stop))
+}
+
+/// Whether a plan contains other actions for a node than leaving.
+fn has_more_to_do(transition: &Transition, leaving: u32, node: &str) -> bool {
+    let synapses = (0u32..).zip(&transition.graph.synapses);
+    let mut others = synapses.filter(|(synapse, _)| *synapse != leaving);
+    others.any(|(synapse, other)| {
+        let action = &other.action;
+        action.kind == GraphActionKind::Resource
+            && assignment::executor_of(action) == Some(node)
+            && transition.progress(synapse) == Progress::Waiting
+    })
+}

@@ -1,0 +1,129 @@
+//! Classifies well-known fence agents by their effect on a machine.
+//!
+//! Half of the controllers may only take over from the other half once nothing runs there any more. So an agent counts
+//! for that only if it is listed here, or an operator says that it cuts the power ([`CUTS_POWER`](crate::orders::CUTS_POWER)).
+
+use lockstep_engine::value::boolean;
+
+/// Agents that end everything that runs on their target: they cut its power, reset it, or stop the virtual machine.
+const POWER_AGENTS: &[&str] = &[
+    "external/drac5",
+    "external/ec2",
+    "external/hmchttp",
+    "external/ibmrsa",
+    "external/ipmi",
+    "external/libvirt",
+    "external/rackpdu",
+    "external/riloe",
+    "external/sbd",
+    "external/vcenter",
+    "fence_aliyun",
+    "fence_alom",
+    "fence_amt",
+    "fence_amt_ws",
+    "fence_apc",
+    "fence_apc_snmp",
+    "fence_aws",
+    "fence_azure_arm",
+    "fence_bladecenter",
+    "fence_cdu",
+    "fence_cisco_ucs",
+    "fence_cyberpower_ssh",
+    "fence_docker",
+    "fence_drac",
+    "fence_drac5",
+    "fence_eaton_snmp",
+    "fence_eaton_ssh",
+    "fence_ecloud",
+    "fence_emerson",
+    "fence_eps",
+    "fence_epsr2",
+    "fence_gce",
+    "fence_hds_cb",
+    "fence_hetzner_cloud",
+    "fence_hpblade",
+    "fence_ibm_powervs",
+    "fence_ibm_vpc",
+    "fence_ibmblade",
+    "fence_ibmz",
+    "fence_idrac",
+    "fence_ilo",
+    "fence_ilo2",
+    "fence_ilo3",
+    "fence_ilo3_ssh",
+    "fence_ilo4",
+    "fence_ilo4_ssh",
+    "fence_ilo5",
+    "fence_ilo5_ssh",
+    "fence_ilo_moonshot",
+    "fence_ilo_mp",
+    "fence_ilo_ssh",
+    "fence_imm",
+    "fence_intelmodular",
+    "fence_ipdu",
+    "fence_ipmilan",
+    "fence_ipmilanplus",
+    "fence_ironic",
+    "fence_kdump",
+    "fence_kubevirt",
+    "fence_ldom",
+    "fence_lindypdu",
+    "fence_lockstep",
+    "fence_lpar",
+    "fence_netio",
+    "fence_nutanix_ahv",
+    "fence_openstack",
+    "fence_ovh",
+    "fence_ovm",
+    "fence_powerman",
+    "fence_pve",
+    "fence_raritan",
+    "fence_raritan_px3",
+    "fence_rcd_serial",
+    "fence_redfish",
+    "fence_rhevm",
+    "fence_rsa",
+    "fence_rsb",
+    "fence_sbd",
+    "fence_shelly_gen2",
+    "fence_skalar",
+    "fence_tripplite_snmp",
+    "fence_vbox",
+    "fence_virsh",
+    "fence_virt",
+    "fence_vmware",
+    "fence_vmware_rest",
+    "fence_vmware_soap",
+    "fence_vmware_vcloud",
+    "fence_wti",
+    "fence_xenapi",
+    "fence_xvm",
+    "fence_zvm",
+    "fence_zvmip",
+];
+
+/// Agents that cut a machine off its disks or its network, and have to let it in again before it may run anything.
+const ACCESS_AGENTS: &[&str] = &[
+    "fence_brocade",
+    "fence_cisco_mds",
+    "fence_compute",
+    "fence_ifmib",
+    "fence_mpath",
+    "fence_sanbox2",
+    "fence_scsi",
+];
+
+/// Whether an agent with these parameters ends everything that runs on its target.
+pub(super) fn cuts_power(kind: &str, parameters: &[(String, String)]) -> bool {
+    // `fence_azure_arm` succeeds as soon as the network is cut, and cuts the power later.
+    let cuts_network = parameters.iter().any(|(name, value)| {
+        ["network_fencing", "network-fencing"].contains(&name.as_str())
+            && boolean(value) != Some(false)
+    });
+    POWER_AGENTS.contains(&kind) && !cuts_network
+}
+
+/// Whether an agent has to let its targets in before they may run anything.
+pub fn controls_access(kind: &str) -> bool {
+    ACCESS_AGENTS.contains(&kind)
+}

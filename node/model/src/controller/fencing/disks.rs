@@ -1,0 +1,58 @@
+//! Fence devices that use shared disks.
+
+use lockstep_engine::parse::Document;
+
+use super::{can_fence, devices, planned_for};
+use crate::cluster::{Cluster, attributes};
+use crate::controller::Controller;
+use crate::orders::{Device, Operation};
+use crate::sbd::{self, Announcement};
+
+/// The disks that a node has to watch.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(in crate::controller) struct DiskSet {
+    pub(in crate::controller) paths: Vec<String>,
+    /// The name in the node's slots.
+    pub(in crate::controller) name: String,
+}
+
+/// The disks of the first such device that may fence a node.
+pub(in crate::controller) fn configured_for(cluster: &Cluster, node: &str) -> Option<DiskSet> {
+    if !cluster.has_shared_disks() {
+        return None;
+    }
+    let devices = devices(cluster.cib(), planned_for(cluster));
+    let device = devices.iter().find(|device| device.uses_disks() && can_fence(device, node))?;
+    let device = Device::new(&device.parameters);
+    Some(DiskSet { paths: sbd::configured_paths(device), name: device.plug(node).into_owned() })
+}
+
+/// Adds the target's announcement to an order. The time that the target needs comes on top of the timeout.
+pub(super) fn complete_order(operation: &mut Operation, cib: &Document, target: &str) {
+    let announced = attributes::of_last_life(cib, target, Announcement::ATTRIBUTE);
+    let wait_ms = announced.and_then(Announcement::watch_in).map_or(0, |watch| watch.off_within_ms);
+    operation.agent.kind = sbd::BUILT_IN.to_owned();
+    operation.timeout_ms = operation.timeout_ms.saturating_add(wait_ms);
+    operation.parameters.push((sbd::ANNOUNCED.into(), announced.unwrap_or_default().into()));
+}
+
+impl Controller {
+    /// Whether the log contains the present process of a node's executor.
+    pub fn has_joined(&self, node: &str) -> bool {
+        let known = self.peers.get(node).zip(self.cluster.nodes().get(node));
+        known.is_some_and(|(peer, record)| peer.executor.incarnation == record.incarnation)
+    }
+
+    /// Refuses a take-over while the other controller may rely on an announcement of this node's earlier life. That
+    /// controller would count this node as fenced, and both would continue.
+    ///
+    /// A node announces only after its arrival was committed. So a controller that stored the announcement knows
+    /// about the arrival.
+    pub(in crate::controller) fn check_own_announcement(&self, own: &str) -> Result<(), String> {
+        let is_current = self.has_joined(own) && self.cluster.disk_announcement(own).is_some();
+        if is_current || configured_for(&self.cluster, own).is_none() {
+            return Ok(());
+        }
+        Err(format!("{own} has not announced since its start whether it watches the shared disks"))
+    }
+}

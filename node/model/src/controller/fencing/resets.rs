@@ -1,0 +1,105 @@
+//! Decides when a node counts as fenced that has no device.
+//!
+//! When its own watchdog has surely reset it. The leader waits for that itself, from when it has
+//! applied the plan that wants the node fenced; a new leader waits from the beginning.
+//! [`super::super::guard`] says why the time is enough.
+
+use std::collections::BTreeMap;
+
+use lockstep_base::moment::Moment;
+use lockstep_engine::graph::GraphAction;
+
+use super::{devices, levels, planned_for, topology};
+use crate::cluster::Cluster;
+use crate::cluster::action::parameter;
+use crate::cluster::command::Command;
+use crate::cluster::self_fencing::is_switching_off;
+use crate::cluster::transition::Progress;
+use crate::controller::{Controller, Effect, propose};
+use crate::orders::OrderKey;
+
+/// The id of the device that stands for nodes' own watchdogs.
+const WATCHDOG: &str = "watchdog";
+
+/// A node that is waited for.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::controller) struct Reset {
+    until_ms: u64,
+    /// Whether it is proposed that it is over.
+    pub(in crate::controller) proposed: bool,
+}
+
+impl Reset {
+    pub(in crate::controller) fn within(wait_ms: u64, now: Moment) -> Self {
+        Self { until_ms: now.monotonic_ms.saturating_add(wait_ms), proposed: false }
+    }
+}
+
+/// Time to wait for the reset of an action's target, in milliseconds; `None` if it is not sure to
+/// be reset, or there is a device that can fence it. `lacks_device`: those that were asked said
+/// that they cannot.
+pub(in crate::controller) fn wait_ms(
+    action: &GraphAction,
+    cluster: &Cluster,
+    lacks_device: bool,
+) -> Option<u64> {
+    let target = &action.node.as_ref()?.name;
+    let least_ms = cluster.counts_on_watchdogs()?;
+    let off_within_ms = cluster.off_within_ms(target)?;
+    if !is_switching_off(action) {
+        return None;
+    }
+    let cib = cluster.cib();
+    let devices = devices(cib, planned_for(cluster));
+    // It may say which nodes have a watchdog to count on.
+    let watchdog = devices.iter().find(|device| device.is_watchdog());
+    if watchdog.is_some_and(|watchdog| !super::can_fence(watchdog, target)) {
+        return None;
+    }
+    let wanted = parameter(action, "stonith_action").unwrap_or("reboot");
+    let has_device = !levels(cib, &devices, target, wanted).is_empty();
+    let counts = match topology(cib, target) {
+        // After the other levels, which come first in any order.
+        Some(levels) => {
+            let is_named = levels.values().any(|level| *level == [WATCHDOG]);
+            let has_failed = cluster.failed_fencings().contains_key(target);
+            is_named && (!has_device || has_failed)
+        }
+        None => !has_device || lacks_device,
+    };
+    counts.then(|| least_ms.max(off_within_ms))
+}
+
+impl Controller {
+    /// Says in the log which nodes were waited for long enough, and forgets those that need not be
+    /// any more.
+    pub(in crate::controller) fn watch_resets(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let Some(leading) = &mut self.leading else {
+            return;
+        };
+        let cluster = &self.cluster;
+        let resets: &mut BTreeMap<OrderKey, Reset> = &mut leading.resets;
+        resets.retain(|key, _| {
+            let transition = cluster.transition();
+            let Some(transition) = transition.filter(|t| t.number == key.transition) else {
+                return false;
+            };
+            let awaited = transition.synapse_of(key.action);
+            let Some(awaited) =
+                awaited.filter(|synapse| transition.progress(*synapse) == Progress::Waiting)
+            else {
+                return false;
+            };
+            // One that returned in time stays, unless its fencing is still wanted.
+            let node = transition.action(awaited).node.as_ref();
+            let node = node.and_then(|node| cluster.nodes().get(&node.name));
+            transition.aborted.is_none() || node.is_some_and(|node| !node.online)
+        });
+        for (key, reset) in resets {
+            if !reset.proposed && now.monotonic_ms >= reset.until_ms {
+                reset.proposed = true;
+                out.push(propose(now, Command::FencedItself { key: *key }));
+            }
+        }
+    }
+}

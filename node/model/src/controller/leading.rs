@@ -1,0 +1,657 @@
+//! The state and the work of a leader.
+//!
+//! This state is lost with the leadership, and the next leader does not need it: it queries the
+//! executors, and the log contains the rest.
+
+mod arrivals;
+
+use std::collections::BTreeMap;
+
+use lockstep_base::moment::Moment;
+use lockstep_engine::config::FEATURE_SET;
+
+use self::arrivals::Arrivals;
+use super::connections::Pending;
+use super::delays::Delays;
+use super::fencing::resets::Reset;
+use super::fencing::retry::Retries;
+use super::open_orders::OpenOrder;
+use super::repeats::Repeats;
+use super::round::{Cause, Round};
+use super::{Controller, Effect, Joined, Peer, Settings, propose, tell};
+use crate::cluster::command::{Command, ControllerId};
+use crate::cluster::migrations::{self, Origins};
+use crate::cluster::transition::Transition;
+use crate::cluster::{Cluster, NodeRecord, status};
+use crate::orders::{
+    ConnectionId, FromExecutor, OrderKey, OrderRefusal, Remains, Report, SENT_FROM, ToExecutor,
+    Work,
+};
+
+/// Time after which a report that was not applied counts as lost on its way to the log, in
+/// milliseconds.
+const REPORT_LOST_MS: u64 = 2_000;
+
+/// Pause before a refused proposal is repeated, in milliseconds. Without it, every executor would
+/// send all of its reports, all of them would be refused, and each refusal would cause another
+/// query.
+const REFUSED_PAUSE_MS: u64 = 100;
+
+/// Time that a fenced node may stay connected, in milliseconds: it may be about to lose its power,
+/// and it ends by itself when it learns of the fencing. If it is still connected after that, it
+/// takes part again.
+const GOES_WITHIN_MS: u64 = 2_000;
+
+/// An executor connects to a restarted controller within this time, in milliseconds: it tries at
+/// least every 2.5 seconds, and gets two attempts.
+const RECONNECTS_WITHIN_MS: u64 = 5_000;
+
+/// What the leader knows about an executor.
+#[derive(Clone, Debug, Default)]
+struct Following {
+    /// Whether the executor has reported its orders under way.
+    standing: bool,
+    /// The highest report that it sent.
+    seen: u64,
+    /// The highest proposed report.
+    proposed: u64,
+    /// Since when the log has been refusing reports.
+    refused_ms: Option<u64>,
+    /// Set while there are reports that have not been applied.
+    behind: Option<Behind>,
+    /// Whether it announced that it leaves in order.
+    leaving: bool,
+    /// Whether its arrival or loss has been proposed but not applied.
+    proposed_change: bool,
+    /// Since when the node has been connected although it was fenced.
+    survives_since_ms: Option<u64>,
+}
+
+/// Reports that are missing in the log although the executor sent later ones.
+#[derive(Clone, Copy, Debug)]
+struct Behind {
+    /// The highest applied report.
+    applied: u64,
+    /// When that one was applied.
+    since_ms: u64,
+}
+
+/// A leader's state during one term.
+#[derive(Debug)]
+pub(super) struct Leading {
+    since_ms: u64,
+    /// Whether everything committed in earlier terms has been applied.
+    pub(super) in_charge: bool,
+    proposed_lead: bool,
+    /// Whether the next plan has been proposed but not applied.
+    proposed_plan: bool,
+    nodes: BTreeMap<String, Following>,
+    pub(super) open_orders: BTreeMap<OrderKey, OpenOrder>,
+    /// Actions on connections to remote nodes that are under way.
+    pub(super) connections: BTreeMap<OrderKey, Pending>,
+    /// Nodes without a fence device that are expected to reset themselves.
+    pub(super) resets: BTreeMap<OrderKey, Reset>,
+    /// Nodes from which resources were migrated before the transition with this number, and that
+    /// have not reported anything newer.
+    origins: Option<(u64, Origins)>,
+    /// When the last plan was made, or this leadership began.
+    pub(super) planned_at_ms: u64,
+    /// When something last happened that may affect the plan.
+    changed_at_ms: u64,
+    /// Failed fencings that will be repeated.
+    pub(super) retries: Retries,
+    pub(super) repeats: Repeats,
+    arrivals: Arrivals,
+    pub(super) delays: Delays,
+    /// Set while a plan is being carried out.
+    pub(super) round: Option<Round>,
+    /// The versions that controllers have announced since the members last changed.
+    pub(super) announced: BTreeMap<ControllerId, u16>,
+}
+
+impl Following {
+    /// Requests all unacknowledged reports again, after a pause.
+    fn request_reports_again(&mut self, now_ms: u64) {
+        self.standing = false;
+        self.refused_ms.get_or_insert(now_ms);
+    }
+
+    /// Whether reports were lost on their way to the log, so that all unacknowledged ones have to
+    /// be requested again.
+    fn is_behind(&mut self, applied: u64, now_ms: u64) -> bool {
+        let lost = match self.refused_ms {
+            // Also if a refused report got into the log in another way: it only counts once the
+            // executor has answered.
+            Some(refused_ms) => now_ms.saturating_sub(refused_ms) >= REFUSED_PAUSE_MS,
+            None => self.is_stuck(applied, now_ms),
+        };
+        if lost {
+            self.refused_ms = None;
+            self.proposed = 0;
+            self.behind = Some(Behind { applied, since_ms: now_ms });
+        }
+        lost
+    }
+
+    /// Whether higher reports exist, but none has been applied for a long time.
+    fn is_stuck(&mut self, applied: u64, now_ms: u64) -> bool {
+        if self.seen <= applied {
+            self.behind = None;
+            return false;
+        }
+        let now = Behind { applied, since_ms: now_ms };
+        let behind = self.behind.get_or_insert(now);
+        if behind.applied != applied {
+            *behind = now;
+        }
+        now_ms.saturating_sub(behind.since_ms) >= REPORT_LOST_MS
+    }
+}
+
+impl Leading {
+    pub(super) fn new(now_ms: u64) -> Self {
+        Self {
+            since_ms: now_ms,
+            in_charge: false,
+            proposed_lead: false,
+            proposed_plan: false,
+            nodes: BTreeMap::new(),
+            open_orders: BTreeMap::new(),
+            connections: BTreeMap::new(),
+            resets: BTreeMap::new(),
+            origins: None,
+            planned_at_ms: now_ms,
+            changed_at_ms: now_ms,
+            retries: Retries::default(),
+            repeats: Repeats::default(),
+            arrivals: Arrivals::default(),
+            delays: Delays::default(),
+            round: None,
+            announced: BTreeMap::new(),
+        }
+    }
+
+    /// A probe at the possible target of a migration names the source: agent or parameters may have
+    /// changed since, and the configured agent would not find the resource.
+    pub(super) fn add_origin(
+        &mut self,
+        work: &mut Work,
+        node: &str,
+        transition: u64,
+        cluster: &Cluster,
+    ) {
+        let Work::Operate(operation) = work else {
+            return;
+        };
+        if operation.task != "monitor" || operation.interval_ms > 0 {
+            return;
+        }
+        let known = self.origins.take_if(|known| known.0 == transition);
+        let known = known.unwrap_or_else(|| (transition, migrations::origins(cluster.cib())));
+        let place = (operation.resource.clone(), node.to_owned());
+        if let Some(source) = known.1.get(&place) {
+            let origin = (SENT_FROM.to_owned(), source.clone());
+            operation.parameters.push(origin);
+        }
+        self.origins = Some(known);
+    }
+
+    /// Extends all time limits by `pause_ms`, during which this controller was suspended: the
+    /// others were not silent.
+    pub(super) fn grant(&mut self, pause_ms: u64) {
+        self.since_ms = self.since_ms.saturating_add(pause_ms);
+        for order in self.open_orders.values_mut() {
+            order.grant(pause_ms);
+        }
+    }
+
+    /// Discards the state of an executor whose connection began or ended.
+    pub(super) fn executor_changed(&mut self, node: &str) {
+        self.nodes.remove(node);
+        self.arrivals.forget(node);
+        self.open_orders.retain(|_, order| order.node != node);
+    }
+
+    /// Records another query for the orders under way.
+    pub(super) fn awaits_standing(&mut self, node: &str) {
+        self.nodes.entry(node.to_owned()).or_default().standing = false;
+    }
+
+    /// Whether an executor has reported its orders under way.
+    pub(super) fn stands(&self, node: &str) -> bool {
+        self.nodes.get(node).is_some_and(|following| following.standing)
+    }
+
+    /// Whether the arrival or loss of a node has been proposed but not applied.
+    pub(super) fn is_changing(&self, node: &str) -> bool {
+        self.nodes.get(node).is_some_and(|following| following.proposed_change)
+    }
+
+    /// A command was applied that this leader may have proposed.
+    pub(super) fn applied(
+        &mut self,
+        command: &Command,
+        me: ControllerId,
+        own_term: u64,
+        now_ms: u64,
+    ) {
+        let is_news = !matches!(
+            command,
+            Command::Plan { .. }
+                | Command::Digest { .. }
+                | Command::Understands { .. }
+                | Command::HoldAttribute { .. }
+        );
+        if is_news {
+            self.changed_at_ms = now_ms;
+        }
+        self.delays.applied(command, now_ms);
+        match command {
+            Command::Lead { controller, term } if *controller == me && *term == own_term => {
+                self.in_charge = true;
+                self.since_ms = now_ms;
+            }
+            Command::Plan { .. } => {
+                self.proposed_plan = false;
+                self.planned_at_ms = now_ms;
+            }
+            Command::Understands { controller, version } => {
+                self.announced.insert(*controller, *version);
+            }
+            Command::NodeUp { node, .. } | Command::NodeLost { node, .. } => {
+                if let Some(following) = self.nodes.get_mut(node) {
+                    following.proposed_change = false;
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// A proposal of this leader did not get into the log.
+    pub(super) fn not_proposed(&mut self, command: &Command, now_ms: u64) {
+        match command {
+            Command::Lead { .. } => self.proposed_lead = false,
+            Command::Plan { .. } => self.proposed_plan = false,
+            Command::NodeUp { node, .. } | Command::NodeLost { node, .. } => {
+                if let Some(following) = self.nodes.get_mut(node) {
+                    following.proposed_change = false;
+                }
+            }
+            Command::Report { node, .. } => {
+                if let Some(following) = self.nodes.get_mut(node) {
+                    following.request_reports_again(now_ms);
+                }
+            }
+            Command::GiveUp { key, .. } => {
+                if let Some(order) = self.open_orders.get_mut(key) {
+                    order.not_given_up();
+                }
+            }
+            Command::Connection { key, .. } => {
+                if let Some(pending) = self.connections.get_mut(key) {
+                    pending.proposed = false;
+                }
+            }
+            Command::FencedItself { key } => {
+                if let Some(reset) = self.resets.get_mut(key) {
+                    reset.proposed = false;
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Controller {
+    /// Handles a message from an executor.
+    pub(super) fn heard(
+        &mut self,
+        now: Moment,
+        connection: ConnectionId,
+        message: FromExecutor,
+        out: &mut Vec<Effect>,
+    ) {
+        if self.heard_of_fencing(now, &message, out) || self.heard_without_quorum(&message) {
+            return;
+        }
+        let peer = self.nodes_by_connection.get(&connection).and_then(|node| self.peers.get(node));
+        let (Some(leading), Some(peer)) = (&mut self.leading, peer) else {
+            return;
+        };
+        let node = peer.executor.node.clone();
+        if leading.arrivals.intercepts(&node, &message) {
+            return;
+        }
+        let following = leading.nodes.entry(node.clone()).or_default();
+        match message {
+            // It follows a later leader, which Raft will report. Or the answer is for an earlier term of this
+            // controller, and lacks the orders that were sent in that term afterwards.
+            FromExecutor::Standing { term, .. } if term != self.term => {}
+            FromExecutor::Standing { under_way, reports, .. } => {
+                following.standing = true;
+                for key in under_way {
+                    let order = || OpenOrder::found(node.clone(), now);
+                    leading.open_orders.entry(key).or_insert_with(order);
+                }
+                for report in reports {
+                    self.pass_on(now, &node, report, out);
+                }
+            }
+            FromExecutor::Report(report) => self.pass_on(now, &node, report, out),
+            FromExecutor::Refused { key, refusal } => match refusal {
+                OrderRefusal::LowerTerm { .. } | OrderRefusal::NotAlone => {}
+                OrderRefusal::NotFollowed => {
+                    following.standing = false;
+                    leading.open_orders.remove(&key);
+                    out.push(tell(connection, ToExecutor::Lead { term: self.term }));
+                }
+                // The next tick tries again.
+                OrderRefusal::Full => drop(leading.open_orders.remove(&key)),
+                OrderRefusal::Superseded { newest } => {
+                    let reason = format!("{node} already saw orders of transition {newest}");
+                    out.push(propose(now, Command::GiveUp { key, reason }));
+                }
+            },
+            FromExecutor::Leaving => following.leaving = true,
+        }
+    }
+
+    /// Proposes a report, unless it is already in the log or proposed.
+    fn pass_on(&mut self, now: Moment, node: &str, report: Report, out: &mut Vec<Effect>) {
+        let Some(peer) = self.peers.get(node) else {
+            return;
+        };
+        let Some(following) = self.leading.as_mut().and_then(|l| l.nodes.get_mut(node)) else {
+            return;
+        };
+        // When an executor restarts, the history of its node is deleted. A report from before the
+        // log contains the new process would be deleted with it.
+        if Remains::of(&report).is_some() && !knows(&self.cluster, &peer.executor) {
+            following.request_reports_again(now.monotonic_ms);
+            return;
+        }
+        let journal = peer.executor.journal;
+        let record = self.cluster.nodes().get(node).filter(|record| record.journal == journal);
+        let applied = record.map_or(peer.executor.acknowledged, |record| record.applied);
+        following.seen = following.seen.max(report.sequence);
+        if report.sequence <= applied {
+            // It was repeated because an acknowledgement was lost.
+            let message = ToExecutor::Acknowledge { upto: applied };
+            out.push(tell(peer.connection, message));
+        } else if report.sequence > following.proposed {
+            following.proposed = report.sequence;
+            let command = Command::Report { node: node.to_owned(), journal, report };
+            out.push(propose(now, command));
+        }
+    }
+
+    /// Does everything that a leader can do now.
+    pub(super) fn lead(&mut self, now: Moment, cause: Cause, out: &mut Vec<Effect>) {
+        let Some(leading) = &mut self.leading else {
+            return;
+        };
+        let transition = self.cluster.transition();
+        let round = leading.round.take();
+        let round = round.filter(|round| transition.is_some_and(|t| round.survives(cause, now, t)));
+        if !leading.proposed_lead {
+            leading.proposed_lead = true;
+            let command = Command::Lead { controller: self.settings.id, term: self.term };
+            out.push(propose(now, command));
+        }
+        if !leading.in_charge || !self.eligible {
+            return;
+        }
+        match (round, cause) {
+            (Some(round), Cause::Result(key)) => {
+                self.watch_connections(now, out);
+                self.dispatch(now, round, Some(key), out);
+            }
+            (Some(round), _) => leading.round = Some(round),
+            (None, _) => self.full_round(now, out),
+        }
+    }
+
+    fn full_round(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        self.inspections += self.cluster.nodes().len() as u64;
+        self.watch_arrivals(out);
+        self.watch_present_nodes(now, out);
+        self.watch_absent_nodes(now, out);
+        self.watch_open_orders(now, out);
+        self.watch_connections(now, out);
+        self.watch_resets(now, out);
+        self.watch_delays(now, out);
+        self.dispatch_all(now, out);
+        self.plan_if_due(now, out);
+    }
+
+    /// Lets connected nodes join, and those that want to leave leave.
+    fn watch_present_nodes(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let Some(leading) = &mut self.leading else {
+            return;
+        };
+        for (node, peer) in &self.peers {
+            if leading.arrivals.is_waiting(node) {
+                continue;
+            }
+            // Avoid cloning the name: this runs for every node on every tick.
+            let following = match leading.nodes.get_mut(node) {
+                Some(following) => following,
+                None => leading.nodes.entry(node.clone()).or_default(),
+            };
+            let Peer { executor, connection } = peer;
+            let record = self.cluster.nodes().get(node);
+            let known = record.is_some_and(|record| is_of(record, executor));
+            let applied = record.map_or(executor.acknowledged, |record| record.applied);
+            if following.is_behind(applied, now.monotonic_ms) {
+                out.push(tell(*connection, ToExecutor::Lead { term: self.term }));
+            }
+            if following.proposed_change {
+                continue;
+            }
+            if following.leaving {
+                if known {
+                    following.proposed_change = true;
+                    out.push(propose(now, lost(node, executor.incarnation, true)));
+                }
+            } else if !known && !self.cluster.is_removed(node) {
+                let is_fenced = record
+                    .is_some_and(|record| record.incarnation == executor.incarnation)
+                    && !status::is_expected(self.cluster.cib(), node);
+                if is_fenced {
+                    let since_ms = *following.survives_since_ms.get_or_insert(now.monotonic_ms);
+                    if now.monotonic_ms < since_ms.saturating_add(GOES_WITHIN_MS) {
+                        continue;
+                    }
+                }
+                following.proposed_change = true;
+                let command = Command::NodeUp {
+                    node: node.clone(),
+                    journal: executor.journal,
+                    incarnation: executor.incarnation,
+                    acknowledged: executor.acknowledged,
+                };
+                out.push(propose(now, command));
+            }
+        }
+    }
+
+    /// The online nodes whose executors are not connected to this leader, each with the time at which it counts as lost.
+    fn absent_nodes(&self) -> Vec<(String, u64)> {
+        let Some(leading) = &self.leading else {
+            return Vec::new();
+        };
+        let appears_within_ms =
+            appears_within_ms(self.followed.saw_cluster_at_work(), &self.settings);
+        let appears_until_ms =
+            (self.started_ms.unwrap_or_default()).saturating_add(appears_within_ms);
+        let patience_ms = self.settings.node_lost_ms;
+        // While another controller was leader, an absence here did no harm, and there was no need to reconnect.
+        let reconnects_until_ms = leading.since_ms.saturating_add(patience_ms / 2);
+        let lost_at_ms = |node: &str| {
+            if self.peers.contains_key(node) {
+                // An executor that may not join is not the process with which its node is online.
+                return leading.arrivals.is_barred(node).then_some(0);
+            }
+            Some(match self.absences.get(node) {
+                Some(absence) if absence.is_off() => absence.since_ms,
+                Some(absence) => absence.lost_at_ms(patience_ms).max(reconnects_until_ms),
+                None => appears_until_ms.max(reconnects_until_ms),
+            })
+        };
+        let online = self.cluster.nodes().iter().filter(|(_, record)| record.online);
+        online.filter_map(|(node, _)| lost_at_ms(node).map(|at_ms| (node.clone(), at_ms))).collect()
+    }
+
+    /// The nodes without which this leader makes no plan, each with the seconds until it counts as lost.
+    pub fn awaited_nodes(&self, now: Moment) -> BTreeMap<String, u64> {
+        let left_s = |at_ms: u64| at_ms.saturating_sub(now.monotonic_ms).div_ceil(1_000);
+        self.absent_nodes().into_iter().map(|(node, at_ms)| (node, left_s(at_ms))).collect()
+    }
+
+    /// The online members whose executors have not been connected to this controller for some time.
+    pub fn unconnected_nodes(&self, now: Moment) -> Vec<String> {
+        const PATIENCE_MS: u64 = 10_000;
+        let is_unconnected = |node: &&String| {
+            let since_ms = self.absent_since_ms(node).or(self.started_ms);
+            let joined_at = status::member_since(self.cluster.cib(), node);
+            !self.peers.contains_key(*node)
+                && !self.cluster.is_remote(node)
+                && since_ms.is_some_and(|ms| now.monotonic_ms.saturating_sub(ms) >= PATIENCE_MS)
+                && joined_at.is_some_and(|at| {
+                    now.at.saturating_sub(at).saturating_mul(1_000) >= PATIENCE_MS as i64
+                })
+        };
+        self.cluster.nodes().keys().filter(is_unconnected).cloned().collect()
+    }
+
+    /// Declares nodes lost that have been absent for too long.
+    fn watch_absent_nodes(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let absent = self.absent_nodes();
+        let Some(leading) = &mut self.leading else {
+            return;
+        };
+        for (node, lost_at_ms) in absent {
+            let incarnation = self.cluster.nodes()[&node].incarnation;
+            let following = leading.nodes.entry(node.clone()).or_default();
+            if now.monotonic_ms >= lost_at_ms && !following.proposed_change {
+                following.proposed_change = true;
+                out.push(propose(now, lost(&node, incarnation, false)));
+            }
+        }
+    }
+
+    /// Proposes the next plan if one is due, and nothing under way can still change its input.
+    fn plan_if_due(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let over = self.cluster.transition().is_none_or(Transition::is_over);
+        let is_wanted = || self.cluster.wanted().is_some() || self.is_recheck_due(now);
+        let is_due = over && self.cluster.is_configured() && is_wanted();
+        if !is_due || !self.is_quiet() || self.is_joining(now) {
+            return;
+        }
+        let Some(leading) = &mut self.leading else {
+            return;
+        };
+        // More events that belong to this one may follow within that time.
+        let delay_ms = status::interval_ms(self.cluster.cib(), "transition-delay").unwrap_or(0);
+        if now.monotonic_ms < leading.changed_at_ms.saturating_add(delay_ms) {
+            return;
+        }
+        if !leading.proposed_plan {
+            leading.proposed_plan = true;
+            let transition = self.cluster.planned() + 1;
+            let feature_set = FEATURE_SET.to_owned();
+            out.push(propose(
+                now,
+                Command::Plan { transition, utc_offset: now.utc_offset, feature_set },
+            ));
+        }
+    }
+
+    /// Whether it is time for a new plan without an event: at the time given by the engine, or
+    /// after the recheck interval. The interval covers what the engine does not foresee, for
+    /// example an expired failure without a failed operation.
+    fn is_recheck_due(&self, now: Moment) -> bool {
+        let transition = self.cluster.transition();
+        let foreseen = transition.and_then(|t| {
+            let by = t.graph.attributes.recheck_by;
+            by.filter(|by| *by > t.now.seconds)
+        });
+        if foreseen.is_some_and(|by| now.at >= by) {
+            return true;
+        }
+        let every_ms = status::recheck_interval_ms(self.cluster.cib());
+        let planned_at_ms = self.leading.as_ref().map(|leading| leading.planned_at_ms);
+        let since_ms = planned_at_ms.map_or(0, |at| now.monotonic_ms.saturating_sub(at));
+        every_ms > 0 && since_ms >= every_ms
+    }
+
+    /// Whether every active node has reported its orders under way, there are none, and all of its
+    /// reports have been applied. Then the state is complete.
+    fn is_quiet(&self) -> bool {
+        let Some(leading) = &self.leading else {
+            return false;
+        };
+        if !leading.is_nothing_under_way() {
+            return false;
+        }
+        let mut online = self.cluster.nodes().iter().filter(|(_, record)| record.online);
+        online.all(|(node, record)| {
+            let peer = self.peers.get(node);
+            let following = leading.nodes.get(node);
+            peer.is_some_and(|peer| peer.executor.incarnation == record.incarnation)
+                && following.is_some_and(|f| f.standing && f.seen <= record.applied)
+        })
+    }
+
+    /// Whether a new cluster is still waiting for its nodes before the first plan.
+    fn is_joining(&self, now: Moment) -> bool {
+        let Some(leading) = &self.leading else {
+            return true;
+        };
+        let in_time =
+            now.monotonic_ms < leading.since_ms.saturating_add(self.settings.join_wait_ms);
+        if self.cluster.planned() > 0 || !in_time {
+            return false;
+        }
+        let up = |name: &String| self.cluster.nodes().get(name).is_some_and(|node| node.online);
+        let names = status::node_names(self.cluster.cib());
+        names.is_empty() || !names.iter().all(up)
+    }
+}
+
+/// Whether the log contains the arrival of an executor's present process.
+fn knows(cluster: &Cluster, executor: &Joined) -> bool {
+    cluster.nodes().get(&executor.node).is_some_and(|record| is_of(record, executor))
+}
+
+/// Whether a node takes part with this process of its executor.
+fn is_of(record: &NodeRecord, executor: &Joined) -> bool {
+    record.online && record.incarnation == executor.incarnation
+}
+
+fn lost(node: &str, incarnation: u64, clean: bool) -> Command {
+    Command::NodeLost { node: node.to_owned(), incarnation, clean }
+}
+
+/// Time that a node has to connect to a controller that has started and never saw it. While the cluster is at work
+/// all machines have started, so only the connection is missing. But a machine may also pause at that moment.
+fn appears_within_ms(is_cluster_at_work: bool, settings: &Settings) -> u64 {
+    let connects_ms = if is_cluster_at_work { RECONNECTS_WITHIN_MS } else { u64::MAX };
+    connects_ms.min(settings.join_wait_ms).max(settings.node_lost_ms)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::controller::testing::settings;
+
+    #[test]
+    fn a_machine_may_pause_while_a_controller_starts() {
+        let quick = settings(1);
+        assert_eq!(appears_within_ms(true, &quick), RECONNECTS_WITHIN_MS);
+        assert_eq!(appears_within_ms(false, &quick), quick.join_wait_ms);
+        let patient = Settings { node_lost_ms: 30_000, ..quick };
+        assert_eq!(appears_within_ms(true, &patient), 30_000);
+        assert_eq!(appears_within_ms(false, &patient), 30_000);
+    }
+}

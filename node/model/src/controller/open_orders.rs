@@ -1,0 +1,146 @@
+//! Orders that may be under way, and how long to wait for them.
+//!
+//! No plan is made while an order is under way anywhere, because the state lacks its effect. This
+//! applies to orders of the present plan and of all earlier ones: a lost node that returns with its
+//! executor still running may be about to start something for an abandoned plan.
+
+use lockstep_base::moment::Moment;
+use lockstep_engine::graph::GraphActionKind;
+use lockstep_engine::parse::Document;
+
+use super::assignment::{self, Assignment};
+use super::leading::Leading;
+use super::round::Cause;
+use super::{Controller, Effect, propose};
+use crate::cluster::command::Command;
+use crate::cluster::status;
+use crate::cluster::transition::{Progress, Transition};
+use crate::orders::{OrderKey, Report};
+
+/// Time to wait for the actions of an abandoned plan, in milliseconds: longer than any sensible
+/// timeout. Executors end agents after their timeouts, but a process that the kernel cannot end
+/// must not block the cluster forever.
+const ABANDONED_MS: u64 = 3_600_000;
+
+/// An order without a result.
+#[derive(Clone, Debug)]
+pub(super) struct OpenOrder {
+    /// The node whose executor has the order; empty if no node can carry it out.
+    pub(super) node: String,
+    since_ms: u64,
+    /// Until when to wait for a result; `None` while the order's plan is unknown.
+    given_up_at_ms: Option<u64>,
+    given_up: bool,
+}
+
+impl OpenOrder {
+    /// An order that is sent now.
+    pub(super) fn sent(node: String, now: Moment, patience_ms: u64) -> Self {
+        Self {
+            given_up_at_ms: Some(now.monotonic_ms.saturating_add(patience_ms)),
+            ..Self::found(node, now)
+        }
+    }
+
+    /// An order that an executor reports as under way, possibly given by an earlier leader.
+    pub(super) fn found(node: String, now: Moment) -> Self {
+        Self { node, since_ms: now.monotonic_ms, given_up_at_ms: None, given_up: false }
+    }
+
+    /// An order that no node can carry out.
+    pub(super) fn impossible(now: Moment) -> Self {
+        Self { given_up: true, ..Self::sent(String::new(), now, 0) }
+    }
+
+    /// The command that gave the order up was not added to the log, so it has to be given up again.
+    pub(super) fn not_given_up(&mut self) {
+        self.given_up = false;
+    }
+
+    /// Extends the time limit by `pause_ms`, during which this controller was suspended.
+    pub(super) fn grant(&mut self, pause_ms: u64) {
+        self.since_ms = self.since_ms.saturating_add(pause_ms);
+        if let Some(at) = &mut self.given_up_at_ms {
+            *at = at.saturating_add(pause_ms);
+        }
+    }
+
+    /// Whether an order of an earlier plan may still change something that the state does not
+    /// contain. If it was given up, the state says so, and later plans take it into account.
+    fn is_left_over(&self, key: OrderKey, cib: &Document, now: Moment) -> bool {
+        let in_time = now.monotonic_ms < self.since_ms.saturating_add(ABANDONED_MS);
+        let somewhere = !self.node.is_empty();
+        somewhere && in_time && !status::has_result(cib, &self.node, key)
+    }
+}
+
+impl Leading {
+    /// A report is in the log: its order is no longer under way.
+    pub(super) fn ended(&mut self, report: &Report) -> Cause {
+        let was_open = !report.repeated && self.open_orders.remove(&report.key).is_some();
+        if was_open { Cause::Result(report.key) } else { Cause::Other }
+    }
+
+    /// Whether no order can be under way.
+    pub(super) fn is_nothing_under_way(&self) -> bool {
+        let mut open_orders = self.open_orders.values();
+        self.resets.is_empty() && open_orders.all(|order| order.node.is_empty())
+    }
+}
+
+impl Controller {
+    /// Removes orders that ended, and gives up those that take too long.
+    pub(super) fn watch_open_orders(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let cluster_delay_ms = self.patience_ms();
+        let Some(leading) = &mut self.leading else {
+            return;
+        };
+        self.inspections += leading.open_orders.len() as u64;
+        let cluster = &self.cluster;
+        let in_force = |key: OrderKey| {
+            let transition = cluster.transition();
+            transition.filter(|transition| transition.number == key.transition)
+        };
+        leading.open_orders.retain(|key, order| match in_force(*key) {
+            Some(transition) if is_waiting(transition, *key) => true,
+            // Its node was lost, and has returned with the agent still running.
+            Some(transition) if !is_of_agent(transition, *key) => false,
+            _ => order.is_left_over(*key, cluster.cib(), now),
+        });
+        for (key, order) in &mut leading.open_orders {
+            let Some(transition) = in_force(*key) else {
+                continue;
+            };
+            let since_ms = order.since_ms;
+            let given_up_at_ms = *order.given_up_at_ms.get_or_insert_with(|| {
+                let action = transition.synapse_of(key.action);
+                let assignment = action.map(|synapse| {
+                    let available = |node: &str| self.peers.contains_key(node);
+                    assignment::of(transition.action(synapse), cluster, available)
+                });
+                let patience_ms = match assignment {
+                    Some(Assignment::Executor { work, .. }) => {
+                        assignment::patience_ms(&work, cluster_delay_ms)
+                    }
+                    _ => cluster_delay_ms,
+                };
+                since_ms.saturating_add(patience_ms)
+            });
+            if now.monotonic_ms >= given_up_at_ms && !order.given_up {
+                order.given_up = true;
+                let reason = format!("no result came from {} in time", order.node);
+                out.push(propose(now, Command::GiveUp { key: *key, reason }));
+            }
+        }
+    }
+}
+
+fn is_of_agent(transition: &Transition, key: OrderKey) -> bool {
+    let synapse = transition.synapse_of(key.action);
+    synapse.is_some_and(|synapse| transition.action(synapse).kind == GraphActionKind::Resource)
+}
+
+fn is_waiting(transition: &Transition, key: OrderKey) -> bool {
+    let synapse = transition.synapse_of(key.action);
+    synapse.is_some_and(|synapse| transition.progress(synapse) == Progress::Waiting)
+}

@@ -1,0 +1,220 @@
+//! Plans what a node without a quorum stops or demotes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_base::moment::Moment;
+use lockstep_engine::action::Task;
+use lockstep_engine::config::{Agent, Variant};
+use lockstep_engine::graph::{Graph, GraphAction};
+use lockstep_engine::parse::Document;
+use lockstep_engine::places;
+use lockstep_engine::time::Timestamp;
+
+use super::Goal;
+use super::steps::{Attempt, Steps};
+use crate::cluster::action::{is_on, resource};
+use crate::cluster::attributes::{self, SHUTDOWN};
+use crate::cluster::policy::{Policy, guarded};
+use crate::cluster::{Cluster, status};
+use crate::edit::{nvpairs, option};
+use crate::orders::{AgentName, Inventory, Remains};
+
+/// What a controller without a quorum knows about its node.
+pub(super) struct Situation<'a> {
+    pub(super) cluster: &'a Cluster,
+    pub(super) node: &'a str,
+    /// The executor's answer, if it gave one.
+    pub(super) inventory: Option<&'a Inventory>,
+    /// Whether resources may have stopped without the log's knowledge, for example by a boot.
+    pub(super) is_log_outdated: bool,
+}
+
+impl Situation<'_> {
+    /// The steps that the engine wants on this node. An error is the reason why the node has to be fenced.
+    pub(super) fn plan(
+        &self,
+        policy: &dyn Policy,
+        goal: Goal,
+        attempt: Attempt,
+        now: Moment,
+    ) -> Result<Steps, String> {
+        let Self { cluster, node, inventory, is_log_outdated } = *self;
+        // A controller may have missed the first configuration, under which its executor has started services.
+        let runs_nothing = inventory.is_none_or(|inventory| inventory.running.is_empty());
+        if !cluster.is_configured() && runs_nothing && goal == Goal::Leave
+            || lets_services_run_on(cluster.cib()) && goal == Goal::Policy
+        {
+            return Ok(Steps::none(attempt));
+        }
+        let mut cib = seen_from(cluster, node, now);
+        let time = Timestamp { seconds: now.at, offset: now.utc_offset };
+        let mut may_have_arrived = BTreeMap::new();
+        if goal == Goal::Leave {
+            // A plan that this controller has missed may have sent them here, without an order for this executor.
+            may_have_arrived = migratable(&cib, node, time, is_log_outdated);
+            may_have_arrived
+                .retain(|name, _| inventory.is_none_or(|all| !all.running.contains_key(name)));
+            may_have_arrived.keys().for_each(|name| status::forget_resource(&mut cib, node, name));
+            // First, because the state may not know this node yet.
+            shut_down_as_last_node(&mut cib, cluster, node, now);
+        }
+        let running = inventory.iter().flat_map(|inventory| &inventory.running);
+        for (resource, remains) in running.chain(&may_have_arrived) {
+            cluster.assume_running(&mut cib, node, resource, remains);
+        }
+        if goal == Goal::Policy {
+            cib.set_attr(cib.root(), "have-quorum", "0");
+            forget_lost_nodes(&mut cib, cluster);
+        }
+        let graph = policy.plan(&cib, cluster.planned(), time, cluster.versions().level())?.graph;
+        let has = |task| {
+            let mut actions = graph.synapses.iter().map(|synapse| &synapse.action);
+            actions.any(|action| action.to_task() == task && is_on(action, node))
+        };
+        // The executor knows better than an outdated log.
+        let trusted = inventory.filter(|_| is_log_outdated);
+        // A reset for a failure from before the boot would repeat itself after each boot.
+        let is_idle = trusted.is_some_and(|inventory| inventory.running.is_empty());
+        if has(Task::Fence) && !is_idle {
+            return Err("a failure on this node can only be recovered by fencing".into());
+        }
+        let again = Again::of(&graph);
+        let mut steps = Steps::of(&graph, attempt, node, |action| again.is_less(action));
+        steps.probe_first(|resource| {
+            trusted.is_some_and(|inventory| !inventory.running.contains_key(resource))
+                || may_have_arrived.contains_key(resource)
+        });
+        steps.may_have_arrived = may_have_arrived.into_keys().collect();
+        // A service that is unmanaged here may be managed for the others. They would count on this node's watchdog.
+        let leaves_unknown_service = inventory.is_some_and(|inventory| {
+            inventory.newest_transition > cluster.planned()
+                && inventory.running.keys().any(|resource| !steps.has_stop_of(resource))
+        });
+        steps.is_blocked =
+            goal == Goal::Leave && (!has(Task::Shutdown) && !is_idle || leaves_unknown_service);
+        Ok(steps)
+    }
+}
+
+/// Configuration and status with this node online. The others may have declared it lost, but it is
+/// running, and so are its resources.
+pub(super) fn seen_from(cluster: &Cluster, node: &str, now: Moment) -> Document {
+    let mut cib = cluster.cib().clone();
+    let record = cluster.nodes().get(node);
+    if let Some(record) = record.filter(|record| !record.online) {
+        status::node_joined(&mut cib, &record.id, node, now.at, false);
+    }
+    cluster.assume_arrived(&mut cib, node);
+    cib
+}
+
+/// The services that a plan could migrate to this node. Their state elsewhere says nothing, because it may be old. Nor
+/// does their state here, if the log is outdated.
+fn migratable(
+    cib: &Document,
+    node: &str,
+    now: Timestamp,
+    is_log_outdated: bool,
+) -> BTreeMap<String, Remains> {
+    let Some(Ok(read)) = guarded(|| lockstep_engine::Cluster::read(cib, now)) else {
+        return BTreeMap::new();
+    };
+    let state = &read.state;
+    let (mut here, mut movable) = (BTreeSet::new(), BTreeMap::new());
+    for (id, resource) in state.resources.enumerate() {
+        let mut active_on = state.resource_states[id].active_on.iter();
+        if !is_log_outdated && active_on.any(|on| state.nodes[*on].name == node) {
+            here.insert(&resource.config_id);
+        }
+        let may_migrate = resource.meta.allow_migrate && resource.connection_to.is_none();
+        if let Variant::Primitive(agent) = &resource.variant
+            && may_migrate
+            && resource.meta.managed
+        {
+            let Agent { class, provider, agent: kind } = agent.clone();
+            let agent = AgentName { class, provider, kind };
+            let remains = Remains { task: "start".to_owned(), agent, parameters: Vec::new() };
+            movable.insert(resource.config_id.clone(), remains);
+        }
+    }
+    movable.retain(|name, _| !here.contains(name));
+    movable
+}
+
+/// Without a quorum, a lost node cannot be fenced. The stops of its resources would never happen, and would hold back
+/// those that are ordered after them here.
+fn forget_lost_nodes(cib: &mut Document, cluster: &Cluster) {
+    for (name, record) in cluster.nodes() {
+        let is_lost = status::member_since(cib, name).is_none() && status::is_expected(cib, name);
+        if is_lost && !cluster.is_remote(name) {
+            status::node_left(cib, &record.id, name, true);
+        }
+    }
+}
+
+/// Makes `node` the last node of its cluster, and asks it to shut down. Its stops then depend neither on other nodes
+/// nor on `no-quorum-policy`.
+fn shut_down_as_last_node(cib: &mut Document, cluster: &Cluster, node: &str, now: Moment) {
+    if !cluster.is_configured() {
+        // The engine manages nothing in a cluster that lacks a fence device.
+        option::set(cib, "fencing-enabled", "false");
+    }
+    let (id, _) = status::ensure_node(cib, node);
+    status::node_joined(cib, &id, node, now.at, false);
+    attributes::set_transient(cib, node, SHUTDOWN, Some(&now.at.max(1).to_string()));
+    for other in status::node_names(cib) {
+        let id = status::node_id(cib, &other);
+        if let Some(id) = id.filter(|_| other != node && !cluster.is_remote(&other)) {
+            status::node_left(cib, &id, &other, true);
+        }
+    }
+}
+
+/// Whether `no-quorum-policy` certainly lets services run. If rules or several values are involved,
+/// the engine decides.
+fn lets_services_run_on(cib: &Document) -> bool {
+    let mut said = false;
+    for set in places::option_sets(cib) {
+        let policies = nvpairs::in_set(cib, set)
+            .filter(|pair| cib.attr(*pair, "name") == Some("no-quorum-policy"));
+        for pair in policies {
+            let runs_on = matches!(cib.attr(pair, "value"), Some("freeze" | "ignore"));
+            if !runs_on || cib.child(set, "rule").is_some() {
+                return false;
+            }
+            said = true;
+        }
+    }
+    said
+}
+
+/// Resources that a graph starts or promotes anywhere. Stopping or demoting them first would be the
+/// first half of a move or restart, and without a quorum the second half never happens.
+struct Again<'a> {
+    started: BTreeSet<&'a str>,
+    promoted: BTreeSet<&'a str>,
+}
+
+impl<'a> Again<'a> {
+    fn of(graph: &'a Graph) -> Self {
+        let with = |tasks: &[Task]| {
+            let actions = graph.synapses.iter().map(|synapse| &synapse.action);
+            let up = actions.filter(|action| tasks.contains(&action.to_task()));
+            up.filter_map(resource).collect()
+        };
+        Self {
+            started: with(&[Task::Start, Task::MigrateTo, Task::MigrateFrom]),
+            promoted: with(&[Task::Promote]),
+        }
+    }
+
+    /// Whether an action stops or demotes something permanently.
+    fn is_less(&self, action: &GraphAction) -> bool {
+        let again = match action.to_task() {
+            Task::Stop => &self.started,
+            Task::Demote => &self.promoted,
+            _ => return false,
+        };
+        resource(action).is_some_and(|resource| !again.contains(resource))
+    }
+}

@@ -1,0 +1,210 @@
+//! Slows down actions that one plan after another contains, without the cluster ever settling.
+//!
+//! Only the action waits. It is not under way meanwhile, so any event replaces its plan at once, and actions that do
+//! not depend on it go on. Changes by operators, and nodes that come or go, end all pauses.
+
+use std::collections::BTreeMap;
+
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::GraphAction;
+use serde::{Deserialize, Serialize};
+
+use super::Controller;
+use crate::cluster::action::{interval_ms, is_probe, resource};
+use crate::cluster::attributes::{SHUTDOWN, TERMINATE};
+use crate::cluster::command::Command;
+use crate::cluster::event::{Event, What, describe};
+use crate::cluster::transition::{Progress, Transition};
+use crate::cluster::{Cluster, base_name};
+use crate::orders::OrderKey;
+
+/// Number of failures of an action after which it waits.
+const FREE_FAILURES: u32 = 3;
+/// The same for an action that succeeds. Abandoned plans repeat some actions for good reasons.
+const FREE_SUCCESSES: u32 = 10;
+/// The first pause, in milliseconds. It doubles each time.
+const PAUSE_MS: u64 = 1_000;
+/// The longest pause.
+const PAUSE_MAX_MS: u64 = 60_000;
+/// A result later than this after the previous one, in milliseconds, is not a repetition.
+const FORGOTTEN_MS: u64 = 10 * PAUSE_MAX_MS;
+
+/// The results of actions since the cluster last settled.
+#[derive(Debug, Default)]
+pub(super) struct Repeats {
+    failures: ByResource,
+    /// Only since the latest failure: the steps that recover from a failure must not wait.
+    successes: ByResource,
+}
+
+#[derive(Debug, Default)]
+struct ByResource(BTreeMap<String, Vec<Series>>);
+
+/// Consecutive results of one action.
+#[derive(Debug)]
+struct Series {
+    node: String,
+    task: String,
+    interval_ms: u64,
+    count: u32,
+    latest_ms: u64,
+    /// The latest result in words, if it was a failure.
+    failure: Option<String>,
+}
+
+/// An action that is repeated with pauses.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Repeated {
+    pub resource: String,
+    pub node: String,
+    pub task: String,
+    pub count: u32,
+    /// The length of the present pause, in seconds.
+    pub pause_s: u64,
+    /// The latest result in words, if it was a failure.
+    pub failure: Option<String>,
+}
+
+impl Series {
+    fn is_of(&self, action: &GraphAction) -> bool {
+        action.node.as_ref().is_some_and(|node| node.name == self.node)
+            && action.task == self.task
+            && interval_ms(action) == self.interval_ms
+    }
+
+    fn pause_ms(&self) -> Option<u64> {
+        let free = if self.failure.is_some() { FREE_FAILURES } else { FREE_SUCCESSES };
+        let doublings = self.count.checked_sub(free)?;
+        Some(PAUSE_MS.saturating_mul(2_u64.saturating_pow(doublings)).min(PAUSE_MAX_MS))
+    }
+}
+
+impl ByResource {
+    fn find(&self, action: &GraphAction) -> Option<&Series> {
+        self.0.get(resource(action)?)?.iter().find(|series| series.is_of(action))
+    }
+
+    fn remove(&mut self, action: &GraphAction) -> Option<Series> {
+        let all = self.0.get_mut(resource(action)?)?;
+        let at = all.iter().position(|series| series.is_of(action))?;
+        Some(all.swap_remove(at))
+    }
+
+    fn add(&mut self, action: &GraphAction, failure: Option<String>, now_ms: u64) {
+        let (Some(resource), Some(node)) = (resource(action), &action.node) else {
+            return;
+        };
+        let is_recent = |series: &Series| now_ms.saturating_sub(series.latest_ms) < FORGOTTEN_MS;
+        let before = self.remove(action).filter(is_recent).map_or(0, |series| series.count);
+        self.0.entry(resource.to_owned()).or_default().push(Series {
+            node: node.name.clone(),
+            task: action.task.clone(),
+            interval_ms: interval_ms(action),
+            count: before.saturating_add(1),
+            latest_ms: now_ms,
+            failure,
+        });
+    }
+}
+
+impl Repeats {
+    /// A command was applied, and caused these events.
+    pub(super) fn applied(
+        &mut self,
+        command: &Command,
+        events: &[Event],
+        cluster: &Cluster,
+        now_ms: u64,
+    ) {
+        for event in events {
+            if let What::Done { order, outcome, expected, .. } = &event.what
+                && let Some(action) = action_of(*order, cluster).filter(|action| may_wait(action))
+            {
+                if *expected {
+                    self.failures.remove(action);
+                    self.successes.add(action, None, now_ms);
+                } else {
+                    self.successes.0.clear();
+                    self.failures.add(action, Some(describe(outcome)), now_ms);
+                }
+            }
+        }
+        if let Command::Report { report, .. } = command
+            && report.repeated
+        {
+            // A monitor has noticed a change, so the actions before it had their effect.
+            self.successes.0.remove(base_name(&report.resource));
+        }
+        let is_settled =
+            cluster.wanted().is_none() && cluster.transition().is_none_or(Transition::is_over);
+        if is_settled || !events.is_empty() && is_urgent(command) {
+            *self = Self::default();
+        }
+    }
+
+    /// Whether an action has to wait before it is repeated.
+    pub(super) fn is_pausing(&self, action: &GraphAction, now_ms: u64) -> bool {
+        let pause = self.pause_of(action);
+        pause.is_some_and(|(series, pause_ms)| now_ms < series.latest_ms.saturating_add(pause_ms))
+    }
+
+    fn pause_of(&self, action: &GraphAction) -> Option<(&Series, u64)> {
+        let series = self.failures.find(action).or_else(|| self.successes.find(action))?;
+        Some((series, series.pause_ms()?))
+    }
+}
+
+impl Controller {
+    /// The open actions of the latest plan that are repeated with pauses. Only the leader knows.
+    pub fn repeated(&self) -> Vec<Repeated> {
+        let (Some(leading), Some(plan)) = (&self.leading, self.cluster.transition()) else {
+            return Vec::new();
+        };
+        let synapses = plan.all_progress().iter().zip(&plan.graph.synapses);
+        let open = synapses.filter(|(progress, _)| **progress != Progress::Done);
+        let repeated = open.filter_map(|(_, synapse)| {
+            let (series, pause_ms) = leading.repeats.pause_of(&synapse.action)?;
+            Some(Repeated {
+                resource: resource(&synapse.action)?.to_owned(),
+                node: series.node.clone(),
+                task: series.task.clone(),
+                count: series.count,
+                pause_s: pause_ms / 1_000,
+                failure: series.failure.clone(),
+            })
+        });
+        repeated.collect()
+    }
+}
+
+fn action_of(order: OrderKey, cluster: &Cluster) -> Option<&GraphAction> {
+    let plan = cluster.transition().filter(|plan| plan.number == order.transition)?;
+    Some(plan.action(plan.synapse_of(order.action)?))
+}
+
+/// All stops and promotions wait for probes, and the next plan waits for notifications. Fencing has pauses of its own.
+fn may_wait(action: &GraphAction) -> bool {
+    action.primitive.is_some() && !is_probe(action) && action.to_task() != Task::Notify
+}
+
+/// Whether a command may have removed the cause of a loop, or asks for something that must not wait.
+fn is_urgent(command: &Command) -> bool {
+    match command {
+        // A failing agent may set other attributes each time.
+        Command::SetAttribute { name, .. } => {
+            [SHUTDOWN, TERMINATE, "standby", "maintenance"].contains(&name.as_str())
+        }
+        Command::ReplaceConfig { .. }
+        | Command::PatchConfig { .. }
+        | Command::Disable { .. }
+        | Command::Cleanup { .. }
+        | Command::Ticket { .. }
+        | Command::Fail { .. }
+        | Command::Fence { .. }
+        | Command::NodeUp { .. }
+        | Command::NodeLost { .. }
+        | Command::SwitchedOff { .. }
+        | Command::ConfirmFenced { .. } => true,
+        _ => false,
+    }
+}

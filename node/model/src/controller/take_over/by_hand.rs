@@ -1,0 +1,87 @@
+//! Operators' confirmations while there is no quorum.
+//!
+//! - A machine is down: this counts like a fence device's confirmation.
+//! - This controller shall continue without all missing ones, whatever that loses. The group then requires neither half
+//!   of the controllers, nor that this one knows everything that was committed.
+
+use std::collections::BTreeSet;
+
+use lockstep_base::moment::Moment;
+
+use super::{Feature, Stage};
+use crate::controller::{Controller, Effect};
+
+/// Time for which an order to continue by force is valid, in milliseconds: after that, the command
+/// has stopped waiting.
+const FORCE_MS: u64 = 5_000;
+
+/// A confirmation that missing machines are off, and will stay off until there is a quorum.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ByHand {
+    /// This machine is down.
+    IsDown { node: String },
+    /// All of them are down, and this controller shall continue without them, whatever that loses.
+    GoOn,
+}
+
+/// The confirmations since quorum was lost.
+#[derive(Debug, Default)]
+pub(super) struct Said {
+    down: BTreeSet<String>,
+    force_until_ms: u64,
+}
+
+impl Said {
+    pub(super) fn is_forced(&self, now: Moment) -> bool {
+        now.monotonic_ms < self.force_until_ms
+    }
+
+    pub(super) fn is_down(&self, node: &str) -> bool {
+        self.down.contains(node)
+    }
+}
+
+impl Controller {
+    /// Handles a confirmation. With a quorum, it becomes a command in the log instead.
+    pub(in crate::controller) fn hear_operator(
+        &mut self,
+        now: Moment,
+        said: ByHand,
+        out: &mut Vec<Effect>,
+    ) {
+        let level = self.cluster.versions().level();
+        let Some(lost) = &mut self.quorum_lost else {
+            return;
+        };
+        let take_over = &mut lost.take_over;
+        if !Feature::TakesOver.is_in(level) {
+            let reason =
+                "not all controllers were upgraded before: older ones do not support this".into();
+            return take_over.failed(now, reason, out);
+        }
+        match said {
+            ByHand::IsDown { node } => {
+                if let Stage::Fences(fences) = &mut take_over.stage {
+                    let own = self.own_node.as_deref().unwrap_or_default();
+                    let open = fences.targets.iter_mut().filter(|target| !target.is_off);
+                    for target in open.filter(|target| target.node == node) {
+                        self.switched_off.extend(target.ended(own, CONFIRMED));
+                    }
+                }
+                take_over.said.down.insert(node);
+            }
+            ByHand::GoOn => {
+                take_over.said.force_until_ms = now.monotonic_ms.saturating_add(FORCE_MS);
+                // The group's answer to an attempt without force no longer counts.
+                if !matches!(take_over.stage, Stage::Confirmed) {
+                    take_over.stage = Stage::Waits;
+                }
+            }
+        }
+        take_over.again_at_ms = now.monotonic_ms;
+        take_over.end_fencing(out);
+    }
+}
+
+/// The detail in the history of fencings for a node that an operator confirmed as down.
+pub(super) const CONFIRMED: &str = "confirmed by an operator";

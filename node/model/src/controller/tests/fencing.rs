@@ -1,0 +1,139 @@
+//! Fencing when the controller that ordered it or the node that carries it out is lost, and unfencing.
+
+use super::*;
+use crate::policy::Engine;
+
+pub(super) const CIB: &str = r#"<cib><configuration><crm_config/><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/>
+    <node id="3" uname="n3"/></nodes><resources><primitive id="power" class="stonith" type="fence_x">
+    <instance_attributes id="i"><nvpair id="l" name="pcmk_host_list" value="n1 n2 n3"/></instance_attributes></primitive>
+    </resources><constraints/></configuration><status/></cib>"#;
+
+/// n3 is lost, and n1 is told to fence it.
+fn fencing() -> Sim {
+    let fence = [cluster_step("stonith", "n3", &[]), step("a_start_0", "n2", &[0])];
+    let then = [step("a_start_0", "n2", &[])];
+    let mut sim = Sim::new(&[&[], &fence, &then, &[]]);
+    sim.elect(2);
+    sim.configure_as(CIB);
+    for node in ["n1", "n2", "n3"] {
+        sim.boot(node, 1);
+    }
+    sim.power_off("n3");
+    sim.pass_time(1_100);
+    assert_eq!(sim.running_orders(), ["2:1"]);
+    sim
+}
+
+#[test]
+fn the_next_leader_waits_for_whoever_fences_and_believes_him() {
+    let mut sim = fencing();
+    sim.kill_controller(2);
+    sim.elect(1);
+    sim.pass_time(5_000);
+    assert_eq!(sim.running_orders(), ["2:1"], "not twice");
+    sim.end("n1", "2:1", 0);
+    assert_eq!(sim.running_orders(), ["2:2"]);
+    assert_eq!(sim.leading().cluster().fencings().iter().count(), 1);
+}
+
+/// Of two machines, the one that was just reset may be the next leader.
+#[test]
+fn a_new_leader_waits_for_the_only_node_that_can_fence_to_connect() {
+    let mut sim = Sim::new(&[&[cluster_step("stonith", "n3", &[])], &[]]);
+    sim.elect(0);
+    sim.configure_as(&CIB.replace(r#"<node id="2" uname="n2"/>"#, ""));
+    ["n1", "n3"].iter().for_each(|node| sim.boot(node, 1));
+    sim.disconnect(|controller, node| controller == 2 && node == "n1");
+    sim.elect(2);
+    assert_eq!(Vec::from_iter(sim.reasons_to_wait()), ["the executor of n1 is not connected"]);
+    sim.connect(2, "n1");
+    sim.end("n1", "1:1", 0);
+    let fencings = sim.leading().cluster().fencings().iter();
+    assert_eq!(Vec::from_iter(fencings.map(|fencing| fencing.succeeded)), [true]);
+}
+
+#[test]
+fn a_fencing_that_fails_after_its_target_has_restarted_is_not_held_against_it() {
+    let mut sim = fencing();
+    sim.boot("n3", 2);
+    sim.end("n1", "2:1", 1);
+    assert_eq!(sim.leading().cluster().failed_fencings().len(), 0);
+}
+
+/// The device's action is unknown then. So it is ordered again, and nothing is recovered before.
+#[test]
+fn fencing_that_was_lost_track_of_is_not_taken_for_done() {
+    let mut sim = fencing();
+    sim.kill_controller(2);
+    sim.power_off("n1");
+    sim.elect(1);
+    sim.pass_time(5_000);
+    assert!(sim.runs("fence") && !sim.runs("start"));
+    sim.end("n2", "2:1", 0);
+    assert!(sim.runs("start"));
+    sim.assert_equal_states();
+}
+
+/// One that is cut off its disks only hears of it, and ends.
+#[test]
+fn a_node_that_survives_its_fencing_has_a_moment_to_go() {
+    let fence = [cluster_step("stonith", "n3", &[])];
+    let mut sim = Sim::new(&[&fence, &[]]);
+    sim.elect(0);
+    sim.configure_as(CIB);
+    for node in ["n1", "n2", "n3"] {
+        sim.boot(node, 1);
+    }
+    sim.end("n1", "1:1", 0);
+    let is_online = |sim: &Sim| sim.leading().cluster().nodes()["n3"].online;
+    sim.pass_time(1_900);
+    assert!(!is_online(&sim));
+    sim.pass_time(200);
+    assert!(is_online(&sim), "it got no orders");
+}
+
+/// Another node would register itself with the disk, and the target would run without it.
+#[test]
+fn a_node_that_only_itself_can_unfence_is_asked_again() {
+    let cib = CIB.replace(
+        "<instance_attributes",
+        r#"<meta_attributes id="m"><nvpair id="p" name="provides" value="unfencing"/></meta_attributes>
+        <instance_attributes"#,
+    );
+    let mut sim = Sim::with(vec![Arc::new(Engine) as Arc<dyn Policy>; 3]);
+    sim.elect(0);
+    sim.configure_as(&cib);
+    sim.upgrade();
+    for node in ["n1", "n2", "n3"] {
+        sim.boot(node, 1);
+    }
+    let fails = |sim: &mut Sim, outcome: Outcome| {
+        while sim.play_one_but("n2") {}
+        let (by, order) = sim.fencing_of("n2").expect("it is unfenced");
+        sim.end_with(&by, &order, outcome);
+        while sim.play_one_but("n2") {}
+        by
+    };
+    let no_disk = || Outcome::new(ResultCode(1), Status::Done, "no disk");
+    assert_eq!(fails(&mut sim, no_disk()), "n2");
+    sim.pass_time(1_100);
+    let refused = Outcome::not_supported("only n2 itself can do that");
+    assert_ne!(fails(&mut sim, refused), "n2", "the agent may work from there");
+    for _ in 0..5 {
+        assert_eq!(fails(&mut sim, no_disk()), "n2");
+        sim.pass_time(60_000);
+    }
+    assert_eq!(fails(&mut sim, Outcome::new(ResultCode::OK, Status::Done, "")), "n2");
+    assert_eq!(sim.leading().cluster().failed_fencings().len(), 0);
+}
+
+#[test]
+fn no_limit_holds_back_a_fencing() {
+    let mut plan = graph(&["n2", "n3"].map(|node| cluster_step("stonith", node, &[])));
+    plan.attributes.batch_limit = "1".into();
+    let mut sim = Sim::with(vec![Scripted::new(vec![plan]) as Arc<dyn Policy>; 3]);
+    sim.elect(0);
+    sim.configure_as(CIB);
+    ["n1", "n2", "n3"].iter().for_each(|node| sim.boot(node, 1));
+    assert_eq!(sim.leading().under_way().count(), 2);
+}

@@ -1,0 +1,168 @@
+//! Loops end: actions that keep failing, and nodes that are fenced whenever they return.
+
+use super::*;
+use crate::controller::testing::loops::*;
+use crate::policy::Engine;
+
+#[test]
+fn an_action_that_keeps_failing_is_repeated_with_growing_pauses() {
+    let mut sim = started(CIB);
+    assert_eq!(fail_starts(&mut sim, 1), 3);
+    assert_eq!(fail_starts(&mut sim, 63), 6, "after 1, 2, 4, 8, 16 and 32 s");
+    assert_eq!(fail_starts(&mut sim, 600), 10, "once a minute");
+    assert!(sim.planned() < 25, "{} plans", sim.planned());
+    assert_eq!(runs_on(&sim, "web"), ["n3"]);
+    assert_eq!(Vec::from_iter(sim.leading().repeated().iter().map(|one| one.count)), [19]);
+    sim.pass_time(60_000);
+    sim.play();
+    assert_eq!(runs_on(&sim, "db"), ["n1"]);
+    assert_eq!(sim.leading().repeated(), []);
+}
+
+#[test]
+fn urgent_work_does_not_wait_for_a_pause() {
+    let pausing = || {
+        let mut sim = started(CIB);
+        fail_starts(&mut sim, 65);
+        assert!(!sim.runs("start"));
+        sim
+    };
+    let mut sim = pausing();
+    sim.power_off("n3");
+    sim.pass_time(1_100);
+    assert!(sim.runs("fence"), "a lost node");
+
+    let mut sim = pausing();
+    sim.propose(cleanup(Some("db"), None));
+    sim.play();
+    assert_eq!(runs_on(&sim, "db"), ["n1"], "a repair");
+
+    let mut sim = pausing();
+    sim.propose(Command::Disable { resource: "web".into() });
+    fail_starts(&mut sim, 1);
+    assert_eq!(runs_on(&sim, "web"), [""; 0], "a change");
+}
+
+#[test]
+fn plans_that_succeed_and_never_get_anywhere_are_slowed_down() {
+    let again = [step("db_start_0", "n1", &[])];
+    let mut sim = Sim::running(&[again.as_slice(); 20]);
+    let mut starts = 0;
+    while sim.runs("start") {
+        starts += 1;
+        // The agent sets an attribute, which calls for the next plan.
+        let (node, name, value) = ("n1".into(), "score".into(), Some(format!("{starts}")));
+        sim.propose(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
+        sim.play_one();
+    }
+    assert_eq!(starts, 10);
+    sim.pass_time(1_000);
+    assert!(sim.runs("start"));
+}
+
+#[test]
+fn after_the_third_fencing_for_one_cause_a_node_stays_up_and_idle() {
+    let mut sim = held();
+    let before = (sim.ran(), sim.planned());
+    for incarnation in 5..7 {
+        boot_broken(&mut sim, incarnation);
+        sim.pass_time(5_000);
+        // The next leader has only the log.
+        sim.elect(1);
+        sim.pass_time(5_000);
+    }
+    assert_eq!((sim.ran(), sim.planned()), before);
+    assert!(!is_online(&sim, "n2"));
+    assert_eq!(runs_on(&sim, "db"), ["n1"]);
+    let saved = sim.leading().cluster().snapshot();
+    assert!(Cluster::restore("test", &saved, Arc::new(Engine)).unwrap().is_held("n2"));
+    sim.assert_equal_states();
+}
+
+#[test]
+fn only_a_cleanup_of_a_held_node_lets_it_in() {
+    for (resource, node, admits) in CLEANUPS {
+        let mut sim = held();
+        sim.boot("n2", 5);
+        sim.propose(cleanup(resource, node));
+        sim.play();
+        assert_eq!(is_online(&sim, "n2"), admits, "{resource:?} on {node:?}");
+    }
+}
+
+#[test]
+fn losses_hold_a_node_only_if_it_never_got_back_to_work() {
+    for recovers in [true, false] {
+        let mut sim = settled();
+        for incarnation in 2..5 {
+            sim.power_off("n2");
+            sim.pass_time(1_100);
+            sim.play();
+            sim.boot("n2", incarnation);
+            if recovers {
+                sim.play();
+            }
+        }
+        assert_eq!(fencings(&sim), 3);
+        assert_eq!(is_online(&sim, "n2"), recovers);
+    }
+}
+
+#[test]
+fn a_node_that_comes_up_while_it_is_being_fenced_is_fenced_once() {
+    let mut sim = settled();
+    sim.power_off("n3");
+    sim.pass_time(1_100);
+    sim.boot("n3", 2);
+    // The device cuts the power, and reports that.
+    sim.power_off("n3");
+    sim.play();
+    assert_eq!(runs_on(&sim, "web").len(), 1, "its services do not wait");
+    sim.pass_time(5_000);
+    sim.play();
+    assert_eq!(fencings(&sim), 1);
+}
+
+#[test]
+fn a_node_that_restarts_during_its_fencing_does_not_stay_online_while_it_waits() {
+    let mut sim = settled();
+    sim.propose(Command::Fence { node: "n3".into(), action: None });
+    sim.power_off("n3");
+    sim.boot("n3", 2);
+    sim.pass_time(500);
+    assert!(sim.fencing_of("n3").is_some(), "the device is still at work");
+    assert!(!is_online(&sim, "n3"));
+    sim.play();
+    assert_eq!((is_online(&sim, "n3"), fencings(&sim)), (true, 1));
+}
+
+#[test]
+fn a_node_that_is_back_before_the_result_of_its_fencing_joins_after_it() {
+    let mut sim = settled();
+    sim.power_off("n3");
+    sim.pass_time(1_100);
+    sim.boot("n3", 2);
+    assert!(!is_online(&sim, "n3"));
+    sim.play();
+    assert_eq!((runs_on(&sim, "web"), fencings(&sim)), (vec!["n3".to_owned()], 1));
+}
+
+#[test]
+fn one_of_two_voters_is_fenced_when_it_has_lost_its_vote_or_that_takes_too_long() {
+    let voting =
+        |nodes: &[&str]| Input::VotingNodes { nodes: nodes.iter().map(|&n| n.into()).collect() };
+    for loses_vote in [true, false] {
+        let mut sim = settled();
+        sim.deliver(0, voting(&["n1", "n2"]));
+        sim.propose(Command::Fence { node: "n2".into(), action: None });
+        sim.pass_time(2_000);
+        assert!(!sim.runs("fence"));
+        assert_eq!(sim.leading().voter_to_be_fenced(), Some("n2"));
+        if loses_vote {
+            sim.deliver(0, voting(&["n1"]));
+        } else {
+            sim.pass_time(1_000);
+        }
+        assert!(sim.runs("fence"));
+    }
+}

@@ -1,0 +1,48 @@
+//! Finds and sets the defaults of resource options. Sets with rules apply only to some resources, and are left alone.
+
+use lockstep_engine::parse::{Document, ElementId};
+
+use super::id::new_id;
+use super::nvpairs::{self, add_pair};
+use super::{section, section_or_new};
+
+const SECTION: &str = "rsc_defaults";
+
+fn plain_sets(cib: &Document) -> impl Iterator<Item = ElementId> {
+    let sets = section(cib, SECTION)
+        .into_iter()
+        .flat_map(|all| cib.children_named(all, "meta_attributes"));
+    sets.filter(|set| cib.child(*set, "rule").is_none() && cib.attr(*set, "id-ref").is_none())
+}
+
+/// The defaults with their values.
+pub fn all(cib: &Document) -> impl Iterator<Item = (&str, &str)> {
+    let pairs = plain_sets(cib).flat_map(|set| nvpairs::in_set(cib, set));
+    pairs.filter_map(|pair| nvpairs::name_and_value(cib, pair))
+}
+
+/// Sets a default. An empty value removes it.
+pub fn set(cib: &mut Document, name: &str, value: &str) {
+    let found: Vec<_> = plain_sets(cib).filter_map(|set| nvpairs::find(cib, set, name)).collect();
+    if found.is_empty() && !value.is_empty() {
+        let first = plain_sets(cib).next();
+        let set = first.unwrap_or_else(|| new_set(cib));
+        let id = new_id(cib, &format!("{}-{name}", cib.id(set).unwrap_or_default()));
+        add_pair(cib, set, &id, name, value);
+    }
+    for pair in found {
+        if value.is_empty() {
+            cib.remove(pair);
+        } else {
+            cib.set_attr(pair, "value", value);
+        }
+    }
+}
+
+/// Adds a set with the id that crmsh writes to.
+fn new_set(cib: &mut Document) -> ElementId {
+    let (id, section) = (new_id(cib, "rsc-options"), section_or_new(cib, SECTION));
+    let set = cib.append(section, "meta_attributes");
+    cib.set_attr(set, "id", &id);
+    set
+}

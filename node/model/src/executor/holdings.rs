@@ -1,0 +1,334 @@
+//! Remembers by which agent, and with which parameters, each resource was started.
+//!
+//! A running service is watched, demoted and stopped by the agent and with the parameters that it
+//! was started with, not by what is configured today: another agent would say that nothing runs,
+//! and an address that was changed is still to be taken down as the old one. Pacemaker's
+//! executor knows that as long as it lives. This one knows it as long as its journal: a resource is
+//! held from the order that started it, or found it running, until it was stopped.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::orders::{
+    AgentName, FENCE, Operation, Order, OrderKey, Outcome, REMAINS, Remains, Report, ResultCode,
+    SENT_AS, SENT_FROM, Status, Work,
+};
+
+/// The agents and parameters by which resources were started here, by resource.
+#[derive(Debug, Default)]
+pub(super) struct Holdings {
+    held: BTreeMap<String, Holding>,
+    /// The latest agent that reported a resource as not running. If a migration brings the resource
+    /// here without an order, it belongs to that agent.
+    absent: BTreeMap<String, Holding>,
+    /// Resources that an earlier executor had started and that no agent was asked about since.
+    unseen: BTreeSet<String>,
+    /// Whether the machine was restarted since that executor.
+    booted: bool,
+}
+
+/// The agent that gets an operation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Recipient {
+    /// The agent whose result answers the order.
+    Final,
+    /// The agent that started the resource, which is not the configured one. It is asked first whether the
+    /// resource still runs. If not, the configured agent is asked.
+    Holder,
+    /// None: the resource cannot be migrated, because the configured agent would not find it at its target.
+    Nobody,
+}
+
+/// What the agent that started a resource says about it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Answer {
+    /// The resource still runs, or may.
+    MayRun,
+    /// The resource has stopped.
+    IsGone,
+}
+
+impl Answer {
+    fn of(runs: bool) -> Self {
+        if runs { Self::MayRun } else { Self::IsGone }
+    }
+}
+
+/// The evidence for the agent by which a resource runs.
+#[derive(Debug)]
+pub(super) struct Holding {
+    /// The order that started it, or found it running.
+    pub(super) order: Order,
+    /// The result of that order.
+    pub(super) report: Report,
+}
+
+impl Holding {
+    fn operation(&self) -> Option<&Operation> {
+        match &self.order.work {
+            Work::Operate(operation) => Some(operation),
+            _ => None,
+        }
+    }
+}
+
+impl Holdings {
+    /// All resources that were started here, with their agents.
+    pub(super) fn all(&self) -> impl Iterator<Item = &Holding> {
+        self.held.values()
+    }
+
+    /// Whether a resource is held.
+    pub(super) fn holds(&self, resource: &str) -> bool {
+        self.held.contains_key(resource)
+    }
+
+    /// Takes in how a resource was migrated here, if a new order says so.
+    pub(super) fn expect_arrival(&mut self, order: &Order) {
+        let Work::Operate(operation) = &order.work else {
+            return;
+        };
+        let Some(sent) = Remains::sent_for(operation).filter(|_| !self.holds(&operation.resource))
+        else {
+            return;
+        };
+        let mut arrived = operation.clone();
+        hand_over(
+            &mut arrived,
+            sent.agent,
+            sent.parameters.into_iter().filter(|(name, _)| is_own(name)).collect(),
+        );
+        // The sequence number follows when the order ends.
+        let report = Report {
+            sequence: 0,
+            key: order.key,
+            repeated: false,
+            resource: operation.resource.clone(),
+            task: operation.task.clone(),
+            interval_ms: 0,
+            outcome: Outcome::new(ResultCode::NOT_RUNNING, Status::Done, ""),
+        };
+        let order = Order { key: order.key, work: Work::Operate(arrived) };
+        self.absent.insert(operation.resource.clone(), Holding { order, report });
+    }
+
+    /// An order ended, in whatever way: also half a start has to be stopped.
+    pub(super) fn note(&mut self, order: &Order, report: &Report) {
+        // Whatever else is ordered changes nothing that runs: a plan has the history of an instance deleted
+        // beside its stop, which must still go to the executor that started it.
+        let Work::Operate(operation) = &order.work else {
+            return;
+        };
+        let resource = order.work.resource();
+        let known = self.held.get_mut(resource).or(self.absent.get_mut(resource));
+        if let Some(arrived) = known.filter(|known| known.order.key == order.key) {
+            arrived.report.sequence = report.sequence;
+        }
+        // After an order of a controller without quorum, the cluster still does not know what runs.
+        if order.key.is_planned() {
+            self.unseen.remove(resource);
+        }
+        let Some(holds) = after(operation, &report.outcome) else {
+            return;
+        };
+        let this = || Holding { order: order.clone(), report: report.clone() };
+        let absent = self.absent.remove(resource);
+        if !holds {
+            self.unseen.remove(resource);
+            // Only a probe asks who is configured now.
+            let stopped = || absent.filter(|_| operation.task == "stop");
+            let last = self.held.remove(resource).or_else(stopped);
+            let last = last.unwrap_or_else(this);
+            self.absent.insert(resource.to_owned(), last);
+            return;
+        }
+        let is_known = self.held.contains_key(resource);
+        // The agent that finds it running need not have started it. One that fails to take over a migrated service
+        // may have been given other parameters than those with which it arrived.
+        let has_missed =
+            operation.task == "migrate_from" && report.outcome.code.effective() != ResultCode::OK;
+        if is_known && (operation.task == "monitor" || has_missed) {
+            return;
+        }
+        self.held.insert(resource.to_owned(), this());
+    }
+
+    /// Takes in a report of an earlier executor that belongs to no order: it may have asked about a
+    /// resource that it held.
+    pub(super) fn note_repeated(&mut self, report: &Report) {
+        if report.task == REMAINS && says_stopped(&report.outcome) {
+            self.held.remove(&report.resource);
+        }
+        // The order that found it running may have been for another agent.
+        let (Some(remains), Some(holding)) =
+            (Remains::of(report), self.held.get_mut(&report.resource))
+        else {
+            return;
+        };
+        if let Work::Operate(operation) = &mut holding.order.work {
+            let (agent, own) = (remains.agent, remains.parameters);
+            hand_over(operation, agent, own);
+        }
+    }
+
+    /// Takes in what the agent that started a resource answered to a monitor.
+    pub(super) fn look(&mut self, resource: &str, outcome: &Outcome) -> Answer {
+        if let Some(mut arrived) = self.absent.remove(resource) {
+            let runs = says_running(outcome);
+            if runs {
+                arrived.report.outcome = outcome.clone();
+                self.held.insert(resource.to_owned(), arrived);
+            }
+            return Answer::of(runs);
+        }
+        // After a boot something runs only if the machine itself started it. An agent that cannot say
+        // (its disk is not mounted yet) must not have it stopped, which may fail, and the node fenced
+        // for that, again and again.
+        let unseen = self.unseen.remove(resource);
+        let runs =
+            if unseen && self.booted { says_running(outcome) } else { !says_stopped(outcome) };
+        if !runs {
+            self.held.remove(resource);
+        }
+        Answer::of(runs)
+    }
+
+    /// Gives an operation to the agent that has to do it.
+    pub(super) fn assign(&self, operation: &mut Operation) -> Recipient {
+        let task = operation.task.as_str();
+        // The configured device fences, whatever was started under its name. Its parameters include the target.
+        if task == FENCE {
+            return Recipient::Final;
+        }
+        let held = self.held.get(&operation.resource);
+        let is_probe = task == "monitor" && operation.interval_ms == 0;
+        let may_have_come = || {
+            let ends = matches!(task, "stop" | "demote" | "migrate_to");
+            let was_sent = is_probe
+                && [SENT_FROM, SENT_AS].iter().any(|name| operation.parameter(name).is_some());
+            let absent = self.absent.get(&operation.resource);
+            absent.filter(|_| ends || was_sent)
+        };
+        let held = held.or_else(may_have_come);
+        let Some(held) = held.and_then(Holding::operation) else {
+            return Recipient::Final;
+        };
+        let is_other = held.agent != operation.agent;
+        if is_other && task == "migrate_to" {
+            return Recipient::Nobody;
+        }
+        let begins = matches!(task, "start" | "migrate_from");
+        // By other parameters it would be another service, and a deleted resource has none at all.
+        let is_about_running = matches!(task, "stop" | "demote" | "notify");
+        if begins || !(is_other || is_probe || is_about_running) {
+            return Recipient::Final;
+        }
+        let asked = is_probe && (is_other || !own(held).eq(own(operation)));
+        let own = own(held).cloned().collect();
+        hand_over(operation, held.agent.clone(), own);
+        if asked { Recipient::Holder } else { Recipient::Final }
+    }
+
+    /// The monitor operation that asks the agent which started a resource whether it still runs.
+    pub(super) fn question(&self, resource: &str) -> Option<Operation> {
+        let mut operation = self.held.get(resource)?.operation()?.clone();
+        operation.task = "monitor".to_owned();
+        (operation.interval_ms, operation.start_delay_ms) = (0, 0);
+        Some(operation)
+    }
+
+    /// The agent and parameters of a resource that was started here, as told to the cluster, and
+    /// the order that started it.
+    pub(super) fn remains(&self, resource: &str) -> Option<(OrderKey, Remains)> {
+        let holding = self.held.get(resource)?;
+        Some((holding.order.key, started_by(holding.operation()?)))
+    }
+
+    /// All resources that are known to run here, as told to the cluster. A boot has ended the earlier ones.
+    pub(super) fn running(&self) -> impl Iterator<Item = (String, Remains)> {
+        let held =
+            self.held.iter().filter(|(name, _)| !(self.booted && self.unseen.contains(*name)));
+        held.filter_map(|(resource, holding)| {
+            Some((resource.clone(), started_by(holding.operation()?)))
+        })
+    }
+
+    /// Takes over from an earlier executor.
+    pub(super) fn take_over(&mut self) {
+        self.unseen = self.held.keys().cloned().collect();
+    }
+
+    /// The machine was started since.
+    pub(super) fn booted(&mut self) {
+        self.booted = true;
+    }
+
+    /// Whether there is a resource that no order was about since this executor started.
+    pub(super) fn has_unseen(&self) -> bool {
+        !self.unseen.is_empty()
+    }
+
+    /// Resources that no agent was asked about since this executor started.
+    pub(super) fn unseen(&self) -> Vec<String> {
+        self.unseen.iter().cloned().collect()
+    }
+}
+
+/// The resource that an operation starts, if it does.
+pub(super) fn starting(operation: &Operation) -> Option<(String, Remains)> {
+    let starts = matches!(operation.task.as_str(), "start" | "migrate_from");
+    starts.then(|| (operation.resource.clone(), started_by(operation)))
+}
+
+fn started_by(operation: &Operation) -> Remains {
+    Remains {
+        task: operation.task.clone(),
+        agent: operation.agent.clone(),
+        parameters: own(operation).cloned().collect(),
+    }
+}
+
+/// Whether a resource runs after an operation; `None` if that says nothing new.
+fn after(operation: &Operation, outcome: &Outcome) -> Option<bool> {
+    // There is no such agent: it cannot have done anything.
+    if matches!(outcome.status, Status::NotInstalled | Status::NotSupported) {
+        return None;
+    }
+    let succeeded = outcome.code.effective() == ResultCode::OK;
+    match operation.task.as_str() {
+        "start" | "migrate_from" => Some(true),
+        "reload" | "reload-agent" if succeeded => Some(true),
+        "stop" if succeeded => Some(false),
+        "monitor" if says_running(outcome) => Some(true),
+        "monitor" if operation.interval_ms == 0 && says_stopped(outcome) => Some(false),
+        _ => None,
+    }
+}
+
+fn says_running(outcome: &Outcome) -> bool {
+    const RUNNING: [ResultCode; 3] =
+        [ResultCode::OK, ResultCode::RUNNING_PROMOTED, ResultCode::FAILED_PROMOTED];
+    outcome.status == Status::Done && RUNNING.contains(&outcome.code.effective())
+}
+
+fn says_stopped(outcome: &Outcome) -> bool {
+    const STOPPED: [ResultCode; 2] = [ResultCode::NOT_RUNNING, ResultCode::NOT_INSTALLED];
+    STOPPED.contains(&outcome.code)
+        || matches!(outcome.status, Status::NotInstalled | Status::NotSupported)
+}
+
+/// Has an operation done by another agent, with the resource's own parameters as that one knows them.
+fn hand_over(operation: &mut Operation, agent: AgentName, own: Vec<(String, String)>) {
+    operation.agent = agent;
+    operation.parameters.retain(|(name, _)| !is_own(name));
+    operation.parameters.extend(own);
+}
+
+/// The parameters of a resource itself, without what the cluster says about the operation.
+fn own(operation: &Operation) -> impl Iterator<Item = &(String, String)> {
+    let all = operation.parameters.iter();
+    all.filter(|(name, _)| is_own(name))
+}
+
+fn is_own(name: &str) -> bool {
+    !name.starts_with("CRM_meta_") && name != "crm_feature_set"
+}

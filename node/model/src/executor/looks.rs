@@ -1,0 +1,132 @@
+//! Finds out whether resources of an earlier configuration still run, and reports them.
+//!
+//! A probe is for the agent that is configured. Where another one may have left something running, that
+//! one is asked first: what it says is the answer, and the cluster learns whose service it is. What no
+//! probe asks about, because it is not configured any more, a restarted executor asks
+//! about by itself.
+
+use super::holdings::{self, Recipient};
+use super::{Effects, Executor, Job, JobKind, LOOK_AFTER_MS};
+use crate::orders::{
+    Inventory, Order, OrderKey, Outcome, REMAINS, Remains, Report, ResultCode, Status, Work,
+};
+
+impl Executor {
+    /// Plans to ask about the resources that no plan will have asked about by then. Called when
+    /// there is a leader.
+    pub(super) fn plan_looks(&mut self, now_ms: u64) {
+        if self.holdings.has_unseen() {
+            let at = now_ms.saturating_add(LOOK_AFTER_MS);
+            self.look_at_ms.get_or_insert(at);
+        }
+    }
+
+    pub(super) fn queue_due_looks(&mut self, now_ms: u64) {
+        if self.look_at_ms.is_none_or(|at| at > now_ms) {
+            return;
+        }
+        self.look_at_ms = None;
+        for resource in self.holdings.unseen() {
+            let look = Job {
+                what: JobKind::Look(resource.clone()),
+                queued_at_ms: now_ms,
+                not_before_ms: now_ms,
+            };
+            self.enqueue(resource, look);
+        }
+    }
+
+    /// Brings the planned questions forward.
+    pub(super) fn look_now(&mut self, now_ms: u64, out: &mut Effects) {
+        self.look_at_ms = self.look_at_ms.map(|_| now_ms);
+        self.queue_due_looks(now_ms);
+        for resource in self.holdings.unseen() {
+            self.advance(now_ms, &resource, out);
+        }
+    }
+
+    /// Whether an agent has yet to say if a resource of an earlier executor still runs.
+    pub(super) fn is_looking(&self) -> bool {
+        self.jobs().any(|job| matches!(job.what, JobKind::Look(_)))
+    }
+
+    /// Whether a resource runs here that the leader did not know of when it gave this order.
+    pub(super) fn has_news_for(&self, order: &Job) -> bool {
+        self.found_ms.is_some_and(|found_ms| found_ms >= order.queued_at_ms)
+            || self.outbox.values().any(|report| Remains::of(report).is_some())
+    }
+
+    /// All jobs that run or wait.
+    pub(super) fn jobs(&self) -> impl Iterator<Item = &Job> {
+        let waiting = self.lanes.values().flat_map(|lane| &lane.waiting);
+        self.running.values().map(|running| &running.job).chain(waiting)
+    }
+
+    /// The agent that gets the operation of an order.
+    pub(super) fn recipient(&self, order: &Order) -> Recipient {
+        match &order.work {
+            Work::Operate(operation) => self.holdings.assign(&mut operation.clone()),
+            _ => Recipient::Final,
+        }
+    }
+
+    /// The result of a probe that the holder of the resource answered. That the service of another agent
+    /// runs is an error, also to a controller that does not understand more: it has that stopped.
+    pub(super) fn answer(&self, order: &Order, outcome: &Outcome) -> Outcome {
+        let mut answer = outcome.clone();
+        let (Work::Operate(operation), Some((_, held))) =
+            (&order.work, self.holdings.remains(order.work.resource()))
+        else {
+            return answer;
+        };
+        let code = match outcome.code.effective() {
+            _ if held.agent == operation.agent => return answer,
+            ResultCode::OK => ResultCode::UNKNOWN_ERROR,
+            ResultCode::RUNNING_PROMOTED => ResultCode::FAILED_PROMOTED,
+            _ => return answer,
+        };
+        let reason = format!("it is still running under its previous agent, {}", held.agent);
+        let told = Outcome::new(code, outcome.status, reason);
+        (answer.code, answer.reason) = (told.code, told.reason);
+        answer
+    }
+
+    /// Tells by whom a resource runs, or may run.
+    pub(super) fn report_remains(&mut self, resource: &str, outcome: Outcome, out: &mut Effects) {
+        if let Some((held_by, remains)) = self.holdings.remains(resource) {
+            let what = (resource.to_owned(), REMAINS.to_owned(), 0);
+            self.report(held_by, true, what, remains.told_with(outcome), out);
+        }
+    }
+
+    /// Lists what runs here, or is about to, for a controller without quorum.
+    pub(super) fn inventory(&self, question: OrderKey) -> Report {
+        let starting = self.jobs().filter_map(|job| match &job.what {
+            JobKind::Order(Order { work: Work::Operate(operation), .. }) => {
+                holdings::starting(operation)
+            }
+            _ => None,
+        });
+        let inventory = Inventory {
+            newest_transition: self.newest_transition,
+            running: self.holdings.running().chain(starting).collect(),
+        };
+        Report {
+            sequence: 0,
+            key: question,
+            repeated: false,
+            resource: String::new(),
+            task: REMAINS.to_owned(),
+            interval_ms: 0,
+            outcome: inventory.told(),
+        }
+    }
+
+    /// Notes that nothing runs any more of what was held: an executor that is started next must know.
+    pub(super) fn report_gone(&mut self, resource: &str, out: &mut Effects) {
+        let outcome = Outcome::new(ResultCode::NOT_RUNNING, Status::Done, "");
+        let what = (resource.to_owned(), REMAINS.to_owned(), 0);
+        let key = OrderKey { transition: 0, action: 0 };
+        self.report(key, true, what, outcome, out);
+    }
+}

@@ -1,0 +1,243 @@
+//! Runs the jobs of each resource one after the other, and reports their results.
+
+use super::holdings::{Answer, Recipient};
+use super::{
+    Effects, Executor, Job, JobKind, KnownOrder, Record, RepeatKey, RunId, Running, StartRun,
+};
+use crate::orders::{
+    Fencing, FromExecutor, Operation, Order, OrderKey, Outcome, Report, ResultCode, Status, Work,
+};
+
+/// Pause after which a job that has to wait gets another turn, in milliseconds.
+const LATER_MS: u64 = 100;
+
+/// What a job needs when its turn comes.
+enum Turn {
+    /// Run an agent.
+    Run {
+        /// The order's key; empty if this run does not answer an order.
+        order: String,
+        operation: Operation,
+        /// All devices to try, if a node is to be fenced.
+        fencing: Option<Fencing>,
+    },
+    /// End the order with this outcome. It needs no agent.
+    Finish(Outcome),
+    /// Leave the cluster.
+    Leave,
+    /// Wait for jobs of other resources.
+    Later,
+    /// Drop the job. It became pointless while it waited.
+    Drop,
+}
+
+impl Turn {
+    /// A run that answers no order.
+    fn unordered(operation: Operation) -> Self {
+        Self::Run { order: String::new(), operation, fencing: None }
+    }
+}
+
+impl Executor {
+    pub(super) fn enqueue(&mut self, resource: String, job: Job) {
+        self.waiting += 1;
+        self.lanes.entry(resource).or_default().waiting.push_back(job);
+    }
+
+    /// Starts the next run of a lane, if it can start.
+    pub(super) fn advance(&mut self, now_ms: u64, resource: &str, out: &mut Effects) {
+        loop {
+            let Some(lane) = self.lanes.get_mut(resource) else {
+                return;
+            };
+            if lane.running.is_some() {
+                return;
+            }
+            match lane.waiting.front() {
+                None => {
+                    self.lanes.remove(resource);
+                    return;
+                }
+                Some(job) if job.not_before_ms > now_ms => return,
+                Some(_) => {}
+            }
+            let Some(job) = lane.waiting.pop_front() else {
+                return;
+            };
+            self.waiting -= 1;
+            self.begin(now_ms, resource, job, out);
+        }
+    }
+
+    /// Does what a job needs.
+    fn begin(&mut self, now_ms: u64, resource: &str, job: Job, out: &mut Effects) {
+        match (self.turn(&job), &job.what) {
+            (Turn::Run { order, operation, fencing }, _) => {
+                let run = RunId(self.next_run);
+                self.next_run += 1;
+                self.lanes.entry(resource.to_owned()).or_default().running = Some(run);
+                let running = Running {
+                    job,
+                    resource: resource.to_owned(),
+                    started_at_ms: now_ms,
+                    process: None,
+                    is_cancelled: false,
+                    is_fence_agent: operation.agent.class == "stonith",
+                };
+                self.running.insert(run, running);
+                out.runs.push(StartRun { run, order, operation, fencing });
+            }
+            (Turn::Finish(outcome), JobKind::Order(order)) => self.finish(order, outcome, out),
+            (Turn::Leave, JobKind::Order(order)) => {
+                self.finish(order, done(), out);
+                // The node's own controller has to tell this from a crash, also if the leader ends before the log does.
+                let others = self.connections.iter().copied().filter(|to| Some(*to) != self.leader);
+                let all = self.leader.into_iter().chain(others);
+                out.messages.extend(all.map(|to| (to, FromExecutor::Leaving)));
+                out.leave = true;
+            }
+            (Turn::Later, _) => {
+                let not_before_ms = now_ms.saturating_add(LATER_MS);
+                self.enqueue(resource.to_owned(), Job { not_before_ms, ..job });
+            }
+            (Turn::Drop | Turn::Finish(_) | Turn::Leave, _) => {}
+        }
+    }
+
+    /// Decides what a job needs now.
+    fn turn(&self, job: &Job) -> Turn {
+        let order = match &job.what {
+            JobKind::Repeat(key) => {
+                let Some(repeat) = self.repeats.get(key) else { return Turn::Drop };
+                let mut operation = repeat.operation.clone();
+                self.holdings.assign(&mut operation);
+                return Turn::unordered(operation);
+            }
+            JobKind::Look(resource) => {
+                return self.holdings.question(resource).map_or(Turn::Drop, Turn::unordered);
+            }
+            JobKind::Order(order) => order,
+        };
+        match &order.work {
+            Work::Operate(operation) => {
+                let mut operation = operation.clone();
+                match self.holdings.assign(&mut operation) {
+                    Recipient::Holder => Turn::unordered(operation),
+                    Recipient::Final => {
+                        Turn::Run { order: order.key.to_string(), operation, fencing: None }
+                    }
+                    Recipient::Nobody => Turn::Finish(Outcome::error(
+                        "its agent was changed since it was started: it has to be restarted",
+                    )),
+                }
+            }
+            // What they end was ended when they came.
+            Work::Cancel { .. } | Work::Forget { .. } => Turn::Finish(done()),
+            Work::Leave if self.has_news_for(job) => {
+                Turn::Finish(Outcome::error("a service runs here that the plan did not know of"))
+            }
+            Work::Leave if self.is_looking() => Turn::Later,
+            Work::Leave => Turn::Leave,
+            Work::Fence(fencing) => match fencing.attempts().next() {
+                Some(first) => Turn::Run {
+                    order: order.key.to_string(),
+                    operation: first.operation.clone(),
+                    fencing: Some(fencing.clone()),
+                },
+                None => Turn::Finish(Outcome::error("there is nothing to try")),
+            },
+        }
+    }
+
+    /// Takes in the outcome of a run, and starts the next one.
+    pub(super) fn end_run(
+        &mut self,
+        now_ms: u64,
+        run: RunId,
+        mut outcome: Outcome,
+        out: &mut Effects,
+    ) {
+        let Some(running) = self.running.remove(&run) else {
+            return;
+        };
+        let Running { job, resource, started_at_ms, is_cancelled, .. } = running;
+        if let Some(lane) = self.lanes.get_mut(&resource) {
+            lane.running = None;
+        }
+        outcome.exec_ms = now_ms.saturating_sub(started_at_ms);
+        outcome.queue_ms = started_at_ms.saturating_sub(job.queued_at_ms);
+        match &job.what {
+            _ if is_cancelled => self.end_cancelled(&job, out),
+            JobKind::Order(order) => match self.recipient(order) {
+                Recipient::Final | Recipient::Nobody => {
+                    self.repeat(now_ms, order, &outcome);
+                    self.finish(order, outcome, out);
+                }
+                Recipient::Holder => self.end_question(&resource, job, outcome, out),
+            },
+            JobKind::Repeat(key) => self.end_repeat(now_ms, key, outcome, out),
+            JobKind::Look(_) => match self.holdings.look(&resource, &outcome) {
+                Answer::MayRun => {
+                    self.found_ms = Some(now_ms);
+                    self.report_remains(&resource, outcome, out);
+                }
+                Answer::IsGone => self.report_gone(&resource, out),
+            },
+        }
+        self.advance(now_ms, &resource, out);
+    }
+
+    /// Takes in what the agent that once started a resource answered to a probe.
+    fn end_question(&mut self, resource: &str, job: Job, outcome: Outcome, out: &mut Effects) {
+        let was_held = self.holdings.holds(resource);
+        match (self.holdings.look(resource, &outcome), &job.what) {
+            (Answer::MayRun, JobKind::Order(order)) => {
+                self.finish(order, self.answer(order, &outcome), out);
+                self.report_remains(resource, outcome, out);
+            }
+            // The earlier service is gone. Now the configured agent is asked.
+            _ => {
+                if was_held {
+                    self.report_gone(resource, out);
+                }
+                self.waiting += 1;
+                self.lanes.entry(resource.to_owned()).or_default().waiting.push_front(job);
+            }
+        }
+    }
+
+    /// Records that an order ended.
+    pub(super) fn finish(&mut self, order: &Order, outcome: Outcome, out: &mut Effects) {
+        let interval_ms = match &order.work {
+            Work::Operate(operation) => operation.interval_ms,
+            _ => 0,
+        };
+        let what = (order.work.resource().to_owned(), order.work.task().to_owned(), interval_ms);
+        let report = self.report(order.key, false, what, outcome, out);
+        self.holdings.note(order, &report);
+        self.ledger.insert(order.key, KnownOrder::Done(report));
+    }
+
+    /// Journals a result and sends it to the leader.
+    pub(super) fn report(
+        &mut self,
+        key: OrderKey,
+        repeated: bool,
+        (resource, task, interval_ms): RepeatKey,
+        outcome: Outcome,
+        out: &mut Effects,
+    ) -> Report {
+        let sequence = self.next_sequence;
+        self.next_sequence += 1;
+        let report = Report { sequence, key, repeated, resource, task, interval_ms, outcome };
+        self.outbox.insert(sequence, report.clone());
+        out.records.push(Record::Ended(report.clone()));
+        let message = FromExecutor::Report(report.clone());
+        out.messages.extend(self.leader.map(|leader| (leader, message)));
+        report
+    }
+}
+
+fn done() -> Outcome {
+    Outcome::new(ResultCode::OK, Status::Done, "")
+}

@@ -1,0 +1,17 @@
+//! The replicated state, and the decisions that controllers and executors take from it.
+//!
+//! Nothing here does I/O or reads a clock: times, messages and results are inputs.
+//!
+//! This crate is a part of the program `lockstep`. Its interface may change in any release.
+
+pub mod acl;
+pub mod checks;
+pub mod cluster;
+pub mod controller;
+pub mod edit;
+pub mod executor;
+pub mod metadata;
+pub mod orders;
+pub mod policy;
+pub mod sbd;
+pub mod support;

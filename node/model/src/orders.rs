@@ -1,0 +1,25 @@
+//! Orders from controllers to executors, and reports of their results.
+//!
+//! A controller gives an [`Order`] for an action of a plan. The executor carries it out and answers
+//! with a [`Report`]. `docs/internals/protocol.md` describes the sequence, and which messages may be lost or
+//! repeated.
+
+mod capacity;
+pub mod device;
+mod fencing;
+mod message;
+mod operation;
+mod order;
+mod outcome;
+mod remains;
+
+pub use capacity::Capacity;
+pub use device::{Ask, Device, Reach, lists};
+pub use fencing::{Attempt, FENCE, Fencing, TARGET, WATCHDOG_AGENT};
+pub use fencing::{CUTS_POWER, fencing_device, fencing_report};
+pub use message::{ConnectionId, FromExecutor, OrderRefusal, ToExecutor};
+pub use operation::SECRET;
+pub use operation::{AgentName, NoAgentName, Operation};
+pub use order::{Order, OrderKey, Report, Work};
+pub use outcome::{Outcome, ResultCode, Status};
+pub use remains::{Inventory, REMAINS, Remains, SENT_AS, SENT_FROM};

@@ -1,0 +1,63 @@
+//! Adds the fencing that an operator asked for where the engine leaves it out.
+//!
+//! Like Pacemaker's scheduler, the engine fences no node while there is nothing to manage, for example in maintenance mode.
+//! Under Pacemaker, that does not stop an operator, because `stonith_admin` asks the fencer itself. Here, all fencing is
+//! part of a plan.
+
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::{Graph, GraphAction, Synapse};
+use lockstep_engine::parse::Document;
+use lockstep_engine::value::boolean;
+
+use crate::cluster::action::{fencing, is_on};
+use crate::cluster::fencing_requests::UNFORESEEN;
+use crate::cluster::self_fencing::is_switching_off;
+use crate::cluster::status::{self, attributes, fencing_request};
+
+/// The attribute of a fencing that says what the device does.
+const ACTION: &str = "CRM_meta_stonith_action";
+
+/// Adds an action for each node that is up and to be fenced by request, unless the plan has one.
+pub(super) fn add_fencing(graph: &mut Graph, cib: &Document) {
+    if status::option(cib, "fencing-enabled").and_then(boolean) == Some(false) {
+        return;
+    }
+    for node in status::members(cib) {
+        let is_fenced = |synapse: &Synapse| {
+            let action = &synapse.action;
+            action.to_task() == Task::Fence && is_on(action, node)
+        };
+        if !attributes::is_fencing_asked(cib, node) || graph.synapses.iter().any(is_fenced) {
+            continue;
+        }
+        append(graph, fencing(cib, node));
+    }
+}
+
+/// Makes sure that the plan fences the target of each pending request, with the requested action.
+pub(super) fn add_pending_requests(graph: &mut Graph, cib: &Document) {
+    for request in fencing_request::all(cib) {
+        let fences_it =
+            |action: &GraphAction| is_switching_off(action) && is_on(action, request.node);
+        if !graph.synapses.iter().any(|synapse| fences_it(&synapse.action)) {
+            let mut action = fencing(cib, request.node);
+            action.attributes.push((format!("CRM_meta_{UNFORESEEN}"), "true".to_owned()));
+            append(graph, action);
+        }
+        let Some(wanted) = request.action else { continue };
+        let actions = graph.synapses.iter_mut().map(|synapse| &mut synapse.action);
+        for action in actions.filter(|action| fences_it(action)) {
+            action.key = format!("stonith-{}-{wanted}", request.node);
+            action.attributes.retain(|(name, _)| name != ACTION);
+            action.attributes.push((ACTION.to_owned(), wanted.to_owned()));
+        }
+    }
+}
+
+/// Adds an action that waits for no other one.
+fn append(graph: &mut Graph, mut action: GraphAction) {
+    let last = graph.synapses.iter().map(|synapse| synapse.action.id).max();
+    action.id = last.unwrap_or_default() + 1;
+    let (inputs, missing_inputs) = (Vec::new(), Vec::new());
+    graph.synapses.push(Synapse { priority: 0, action, inputs, missing_inputs });
+}
