@@ -29,13 +29,12 @@ fn commands(page: &str) -> Vec<&str> {
 
 #[test]
 fn commands_of_the_guide_are_commands() {
-    let pages = [
-        include_str!("../../../docs/start/tutorial.md"),
-        include_str!("../../../docs/operate/everyday.md"),
-        include_str!("../../../docs/operate/fencing.md"),
-        include_str!("../../../docs/operate/troubleshooting.md"),
-    ];
-    let found: Vec<&str> = pages.into_iter().flat_map(commands).collect();
+    let pages =
+        ["start/tutorial", "operate/everyday", "operate/fencing", "operate/troubleshooting"];
+    let read =
+        |page| std::fs::read_to_string(format!("{}/../docs/{page}.md", env!("CARGO_MANIFEST_DIR")));
+    let pages = pages.map(|page| read(page).unwrap());
+    let found: Vec<&str> = pages.iter().flat_map(|page| commands(page)).collect();
     assert!(found.len() > 50, "{found:?}");
     for command in found {
         // If an option wants a value that only the reader knows, the guide names the option.

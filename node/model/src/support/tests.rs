@@ -5,7 +5,7 @@ use lockstep_engine::parse::Limits;
 
 use super::*;
 
-const PAGE: &str = include_str!("../../../../docs/reference/options.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/options.md");
 const GRAMMAR: &str = include_str!("../../../../engine/src/cib/schema/grammar/cib.grammar");
 
 /// The lists as the page shows them.
@@ -65,11 +65,11 @@ fn values(spec: &OptionSpec, name: &str, fate: Fate) -> String {
     reason = "the developer who runs the test wants the page written"
 )]
 fn the_page_shows_the_lists() {
-    let (introduction, shown) = PAGE.split_at(PAGE.find("\n## ").expect("a list"));
+    let page = std::fs::read_to_string(PAGE).expect("the page");
+    let (introduction, shown) = page.split_at(page.find("\n## ").expect("a list"));
     let tables = tables();
     if std::env::var_os("LOCKSTEP_UPDATE").is_some() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/options.md");
-        std::fs::write(path, format!("{introduction}{tables}")).expect("the page");
+        std::fs::write(PAGE, format!("{introduction}{tables}")).expect("the page");
         return;
     }
     let differs = tables.lines().zip(shown.lines()).find(|(is, was)| is != was);

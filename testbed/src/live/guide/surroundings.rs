@@ -14,7 +14,7 @@ asked=$(sed 's/^ip=10\.77\.1\./plug=n/')
 case "$asked" in
 *action=metadata*)
     echo '<resource-agent name="fence_ipmilan"><parameters>'
-    for name in ip username password lanplus; do echo "<parameter name=\"$name\"/>"; done
+    for name in ip username password lanplus disable_timeout; do echo "<parameter name=\"$name\"/>"; done
     echo '</parameters><actions><action name="monitor"/><action name="reboot"/></actions></resource-agent>'
     ;;
 *) echo "$asked" | /testbed/bin/lockstep-testbed power-agent ;;

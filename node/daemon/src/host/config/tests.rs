@@ -91,7 +91,8 @@ fn keys(config: &Config) -> BTreeMap<String, String> {
 
 #[test]
 fn the_reference_has_every_key_with_its_default() {
-    let page = include_str!("../../../../../docs/reference/configuration.md");
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/configuration.md");
+    let page = std::fs::read_to_string(page).unwrap();
     let rows = page.lines().filter_map(|line| {
         let mut cells = line.strip_prefix("| `")?.split(" | ");
         let key = cells.next()?.strip_suffix('`')?;

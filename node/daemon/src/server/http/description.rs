@@ -149,4 +149,17 @@ mod tests {
             "docs/openapi.json is not what the code says: LOCKSTEP_UPDATE=1 cargo test -p lockstep-daemon --lib description"
         );
     }
+
+    #[test]
+    fn every_request_is_in_the_reference() {
+        let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/api.md");
+        let page = std::fs::read_to_string(page).unwrap();
+        let described: serde_json::Value = serde_json::from_str(&written()).unwrap();
+        for (path, methods) in described["paths"].as_object().unwrap() {
+            for method in methods.as_object().unwrap().keys() {
+                let request = format!("`{} {path}`", method.to_uppercase());
+                assert!(page.contains(&request), "docs/reference/api.md has no {request}");
+            }
+        }
+    }
 }

@@ -114,8 +114,8 @@ fn each_layer_has_its_module() {
 
 /// The workspace's root.
 fn root() -> &'static Path {
-    let testbed = Path::new(env!("CARGO_MANIFEST_DIR"));
-    testbed.parent().expect("the testbed is in the workspace")
+    let tidy = Path::new(env!("CARGO_MANIFEST_DIR"));
+    tidy.ancestors().nth(2).expect("this package is in the workspace")
 }
 
 /// All files below a folder with this ending.
@@ -168,13 +168,13 @@ impl Crate {
         let Some(own) = self.layer(module) else {
             let module = module.join("/");
             return Some(format!(
-                "{module} is in no layer: put it into the table of testbed/tests/layers"
+                "{module} is in no layer: put it into the table of testbed/tidy/tests/layers"
             ));
         };
         let Some(other) = self.layer(&used.path) else {
             return Some(format!(
                 "crate::{path} is in no layer: name things where they are defined, not where lib.rs hands \
-                 them on; a new module goes into the table of testbed/tests/layers"
+                 them on; a new module goes into the table of testbed/tidy/tests/layers"
             ));
         };
         let ((own_name, own_about), (other_name, other_about)) =

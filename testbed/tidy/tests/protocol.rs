@@ -1,5 +1,4 @@
-//! The references name all that there is: each request of the API is in `docs/reference/api.md`, each message
-//! between controllers and executors in `docs/internals/protocol.md`.
+//! Checks that `docs/internals/protocol.md` names each message between controllers and executors.
 
 use std::fs;
 use std::path::Path;
@@ -18,24 +17,6 @@ fn sources(folder: &Path) -> String {
     text
 }
 
-fn all_sources() -> String {
-    sources(Path::new(env!("CARGO_MANIFEST_DIR")))
-}
-
-#[test]
-fn every_request_is_in_the_reference_of_the_api() {
-    let page = include_str!("../../docs/reference/api.md");
-    // Made from the code, which a test of the API sees to.
-    let described = include_str!("../../docs/openapi.json");
-    let described: serde_json::Value = serde_json::from_str(described).unwrap();
-    for (path, methods) in described["paths"].as_object().unwrap() {
-        for method in methods.as_object().unwrap().keys() {
-            let request = format!("`{} {path}`", method.to_uppercase());
-            assert!(page.contains(&request), "docs/reference/api.md has no {request}");
-        }
-    }
-}
-
 /// The names of an enum's variants.
 fn variants<'a>(code: &'a str, name: &str) -> Vec<&'a str> {
     let begin = format!("pub enum {name} {{\n");
@@ -52,8 +33,9 @@ fn variants<'a>(code: &'a str, name: &str) -> Vec<&'a str> {
 
 #[test]
 fn every_message_is_in_the_reference_of_the_protocol() {
-    let page = include_str!("../../docs/internals/protocol.md");
-    let code = all_sources();
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let page = fs::read_to_string(root.join("docs/internals/protocol.md")).unwrap();
+    let code = sources(&root.join("node"));
     let enums = ["ToExecutor", "FromExecutor", "OrderRefusal", "ToController", "FromController"];
     for name in enums {
         for message in variants(&code, name) {

@@ -33,7 +33,7 @@ const AFTER_IS_NO: [&str; 21] = [
 ];
 
 fn root() -> &'static Path {
-    Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
+    Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."))
 }
 
 /// Source files and pages that git knows; none in a package without git.
