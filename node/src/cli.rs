@@ -55,7 +55,7 @@ use lockstep_base::text::is_in_xml;
 use lockstep_daemon::api::client::{Client, ClientError};
 use lockstep_daemon::host::address;
 use lockstep_daemon::server::enrolment::EnrolError;
-use lockstep_model::cluster::policy::Policy;
+use lockstep_model::cluster::plans::policy::Policy;
 use lockstep_model::policy::Replanner;
 
 use crate::cli::local_cluster::LocalClusterError;

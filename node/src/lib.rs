@@ -8,7 +8,18 @@ pub use lockstep_base::{clock, codec, exit, hex, lock, moment, process};
 pub use lockstep_daemon::analysis::{assessment, decisions, drill, incident, problems};
 pub use lockstep_daemon::host::{agent, config, executor, fabric, founding, security};
 pub use lockstep_daemon::server::daemon;
-pub use lockstep_model::{acl, checks, cluster, controller, edit, orders, policy, sbd, support};
+pub use lockstep_model::{acl, checks, controller, edit, orders, policy, sbd, support};
+
+/// The replicated state, with its modules outside of their folders.
+pub mod cluster {
+    pub use lockstep_model::cluster::fencing::{
+        cause as fencing_cause, records as fencings, requests as fencing_requests, self_fencing,
+    };
+    pub use lockstep_model::cluster::levels::{feature, versions};
+    pub use lockstep_model::cluster::nodes::{hidden_attributes as held, remote, removal};
+    pub use lockstep_model::cluster::plans::{action, agreement, history, policy, transition};
+    pub use lockstep_model::cluster::*;
+}
 
 /// The HTTP API of a controller: its types, a client and the server.
 pub mod http {

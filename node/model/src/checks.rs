@@ -10,8 +10,9 @@ use lockstep_engine::parse::Document;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::command::RolloutJob;
-use crate::cluster::rollout::{Rollout, Stage};
-use crate::cluster::{base_name, held, view};
+use crate::cluster::nodes::hidden_attributes;
+use crate::cluster::nodes::rollout::{Rollout, Stage};
+use crate::cluster::{base_name, view};
 use crate::orders::{AgentName, Operation};
 
 /// The private attribute by which an operator asks a node for a check. Its value identifies the request.
@@ -187,7 +188,7 @@ impl Verdict {
 
 /// The reports that this version can read, each with its node.
 fn as_sent(cib: &Document) -> impl Iterator<Item = (&str, Report)> {
-    held::of_all_nodes(cib, REPORT)
+    hidden_attributes::of_all_nodes(cib, REPORT)
         .filter_map(|(node, text)| Some((node, serde_json::from_str(text).ok()?)))
 }
 

@@ -4,46 +4,24 @@
 //! every controller, because the result depends only on the state and the entry. What only the
 //! leader knows (connections, orders under way) is in [`crate::controller`].
 
-pub mod action;
-mod additions;
-pub mod agreement;
-mod arrivals;
 pub mod changelog;
 pub mod command;
 mod configuration;
-pub mod duplicates;
 pub mod event;
-mod expiry;
-pub mod feature;
-pub mod fencing_cause;
-pub mod fencing_loops;
-pub mod fencing_requests;
-pub mod fencings;
-pub mod held;
-pub mod history;
+pub mod fencing;
 mod invariants;
-mod membership;
-pub(crate) mod migrations;
-mod pending;
-pub mod policy;
-mod remains;
-pub mod remote;
-pub mod removal;
-mod results;
-pub mod rollout;
+pub mod levels;
+pub mod nodes;
+pub mod plans;
+pub mod probes;
 pub mod sandbox;
-pub mod self_fencing;
-mod shared_disks;
 pub mod snapshot;
 pub mod status;
 #[doc(hidden)]
 pub mod testing;
 #[cfg(test)]
 mod tests;
-pub mod transition;
-mod unasked;
 mod upkeep;
-pub mod versions;
 pub mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,24 +34,24 @@ use lockstep_engine::parse::{Document, Limits, Rewriter};
 use lockstep_engine::time::Timestamp;
 
 pub use configuration::as_patch;
-pub use pending::PendingAction;
+pub use plans::pending::PendingAction;
 pub use status::{attributes, failures, recurring};
 pub use upkeep::base_name;
 
 use lockstep_base::hex::hex;
 
 use crate::orders::OrderKey;
-use action::{carry_out_here, guest_that_goes_down, is_own};
-use additions::Additions;
-use agreement::Agreement;
 use command::{Command, ControllerId, Entry, Epoch};
 use event::{Event, What};
-use fencings::{FencingRecord, Fencings};
-use history::{Endings, History, SavedPlan};
-use policy::{Digest, Policy, Reached};
+use fencing::records::{FencingRecord, Fencings};
+use levels::additions::Additions;
+use levels::versions::{Earlier, Versions};
+use plans::action::{carry_out_here, guest_that_goes_down, is_own};
+use plans::agreement::Agreement;
+use plans::history::{Endings, History, SavedPlan};
+use plans::policy::{Digest, Policy, Reached};
+use plans::transition::Transition;
 use status::TransitionKey;
-use transition::Transition;
-use versions::{Earlier, Versions};
 
 /// A CIB with more unused memory than this is compacted when the next plan is made. In bytes.
 const PACK_FROM: usize = 4 << 20;
@@ -526,14 +504,14 @@ impl Cluster {
         if let Some(transition) = &self.transition {
             self.endings.note(transition, self.clock);
         }
-        self.history.add_record(history::Record::new(saved, input));
+        self.history.add_record(plans::history::Record::new(saved, input));
         self.endings.forget_before(self.history.oldest());
         self.previous = self.transition.take();
         match planned {
             Ok(planned) => {
                 let digest = planned.digest;
-                if feature::Feature::MarksDuplicates.is_in(level) {
-                    duplicates::mark(&mut self.cib, &planned.graph);
+                if levels::feature::Feature::MarksDuplicates.is_in(level) {
+                    probes::duplicates::mark(&mut self.cib, &planned.graph);
                 }
                 let transition = Transition::of_plan(number, index, now, planned, Some(&self.cib));
                 let transition = transition.at_level(level);

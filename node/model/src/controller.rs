@@ -21,7 +21,6 @@ mod delays;
 mod departure;
 mod disk_guard;
 mod dispatch;
-mod duplicates;
 #[cfg(test)]
 mod engine_tests;
 pub mod fencing;
@@ -30,6 +29,7 @@ mod guard;
 mod invariants;
 mod leading;
 mod limits;
+mod namesakes;
 mod open_orders;
 mod own_fencing;
 mod quorum_lost;
@@ -47,15 +47,15 @@ use std::sync::Arc;
 
 use crate::cluster::command::{Command, ControllerId, Entry, EntryError, RequestId, VERSION};
 use crate::cluster::event::Event;
-use crate::cluster::policy::Policy;
+use crate::cluster::plans::policy::Policy;
 use crate::cluster::snapshot::SnapshotError;
 use crate::cluster::{self, Cluster, status};
 use crate::orders::{Capacity, FromExecutor, OrderKey, ToExecutor};
 use absence::Absence;
 use boot_grace::FollowedTerms;
 use departure::Leaving;
-use duplicates::Duplicate;
 use leading::Leading;
+use namesakes::Namesake;
 use round::Cause;
 
 pub use absence::PowerQuery;
@@ -266,7 +266,7 @@ pub struct Controller {
     /// The last reported capacities of machines.
     capacities: limits::Capacities,
     /// Additional machines that claim to be one of these nodes.
-    duplicates: Vec<Duplicate>,
+    namesakes: Vec<Namesake>,
     /// The executors whose connections have ended, by node.
     absences: BTreeMap<String, Absence>,
     /// Whether the cluster was running while this process was.
@@ -313,7 +313,7 @@ impl Controller {
             peers: BTreeMap::new(),
             nodes_by_connection: BTreeMap::new(),
             capacities: limits::Capacities::default(),
-            duplicates: Vec::new(),
+            namesakes: Vec::new(),
             absences: BTreeMap::new(),
             followed: FollowedTerms::default(),
             eligible: true,

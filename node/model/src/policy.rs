@@ -17,8 +17,8 @@ use lockstep_engine::record::{OperationResult, record_fencing, record_operation}
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Input, Planner, encode, plan};
 
-use crate::cluster::feature::Feature;
-use crate::cluster::policy::{ActionResult, Planned, Policy, Reached, guarded};
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::plans::policy::{ActionResult, Planned, Policy, Reached, guarded};
 use crate::cluster::status;
 
 pub use admission::outside_own_schema;

@@ -79,7 +79,9 @@ fn wait_for_reports(
     let clock = Clock::start();
     loop {
         let cib = live.cib()?;
-        let request = |node| lockstep_model::cluster::held::latest(&cib, node, checks::REQUEST);
+        let request = |node| {
+            lockstep_model::cluster::nodes::hidden_attributes::latest(&cib, node, checks::REQUEST)
+        };
         let reports: BTreeMap<String, Report> = checks::reports(&cib)
             .into_iter()
             .filter(|(node, report)| {

@@ -14,7 +14,7 @@ use std::sync::Arc;
 pub(super) use run::{daemon_runtime, exit_with_stdin, signals};
 
 use lockstep_daemon::api::types::{AttributeRequest, LifetimeText};
-use lockstep_model::cluster::policy::Policy;
+use lockstep_model::cluster::plans::policy::Policy;
 
 use super::goal::Goal;
 use super::live::Waiting;

@@ -32,7 +32,7 @@ pub use scenario::Scenario;
 pub use scenario::{AgentFailure, Fault, TimedFault};
 
 use lockstep_model::checks;
-use lockstep_model::cluster::policy::guarded;
+use lockstep_model::cluster::plans::policy::guarded;
 use lockstep_model::cluster::sandbox::Sandbox;
 use lockstep_model::cluster::status;
 use lockstep_model::controller::forecast::obstacle_to_fencing;

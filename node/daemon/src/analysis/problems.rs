@@ -24,8 +24,8 @@ use lockstep_engine::explain::Explainer;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Decided, Severity};
-use lockstep_model::cluster::fencings::FencingRecord;
-use lockstep_model::cluster::policy::guarded;
+use lockstep_model::cluster::fencing::records::FencingRecord;
+use lockstep_model::cluster::plans::policy::guarded;
 
 use crate::api::types::{TroubleText, severity_text};
 

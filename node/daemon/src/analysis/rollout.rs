@@ -4,7 +4,7 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::value::{Score, duration_ms};
 use lockstep_model::cluster::attributes;
 use lockstep_model::cluster::command::RolloutStep;
-use lockstep_model::cluster::rollout::{Rollout, Stage};
+use lockstep_model::cluster::nodes::rollout::{Rollout, Stage};
 use lockstep_model::edit;
 
 use crate::api::types::{ResourceStatus, Status};

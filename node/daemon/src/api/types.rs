@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bincode::{Decode, Encode};
-use lockstep_model::cluster::fencings::FencingRecord;
+use lockstep_model::cluster::fencing::records::FencingRecord;
 use lockstep_model::cluster::view;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

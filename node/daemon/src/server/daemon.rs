@@ -28,7 +28,7 @@ use lockstep_consensus::runtime::{self, RuntimeConfig};
 use lockstep_consensus::tls::port::{Connections, Entrance, Port};
 use lockstep_consensus::tls::{Credentials, PEERS};
 use lockstep_consensus::transport::{Peering, RejectedConnections};
-use lockstep_model::cluster::policy::Policy;
+use lockstep_model::cluster::plans::policy::Policy;
 use lockstep_model::controller::{Controller, Patience, Reaction, Settings};
 use tokio::net::TcpListener;
 use tokio::sync::{oneshot, watch};

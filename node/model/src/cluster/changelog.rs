@@ -11,7 +11,7 @@ use lockstep_engine::parse::{Document, ElementId};
 
 use super::Cluster;
 use super::command::{Command, Epoch, Lifetime};
-use super::feature::Feature;
+use super::levels::feature::Feature;
 use crate::edit;
 use crate::edit::difference::{self, DRBD_CONSTRAINT, Difference, Objects, is_promotion_score};
 use crate::edit::meta::BEFORE_DELETION;

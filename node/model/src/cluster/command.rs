@@ -6,7 +6,7 @@
 use bincode::{Decode, Encode};
 use lockstep_base::codec;
 
-use super::feature::Feature;
+use super::levels::feature::Feature;
 use crate::orders::{OrderKey, Outcome, Report};
 
 #[cfg(test)]
@@ -17,7 +17,7 @@ mod tests;
 ///
 /// New commands are added at the end of [`Command`] and say in [`Command::since`] from which version
 /// on they are known. An entry names that version and no higher one, and nothing newer is said than
-/// what every controller understands ([`super::versions`]): a group whose controllers are upgraded one
+/// what every controller understands ([`super::levels::versions`]): a group whose controllers are upgraded one
 /// after the other works all the time. What else a version does otherwise, as the layout of a snapshot
 /// or what the engine decides, has to wait for that level as well.
 pub const VERSION: u16 = 5;

@@ -5,7 +5,7 @@ use lockstep_engine::{patch, places};
 
 use super::command::{Command, Epoch};
 use super::event::What;
-use super::feature::Feature;
+use super::levels::feature::Feature;
 use super::{Cluster, Refusal, status};
 use crate::edit::{self, meta};
 

@@ -5,7 +5,7 @@
 use lockstep_base::hex::hex;
 
 use super::command::ControllerId;
-use super::policy::Digest;
+use super::plans::policy::Digest;
 use crate::orders::{OrderKey, Outcome, Status};
 
 /// Maximum length of an attribute's value in an event, in characters.

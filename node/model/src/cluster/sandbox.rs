@@ -10,11 +10,11 @@ use lockstep_engine::graph::Graph;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
-use super::action::is_on_connection;
 use super::command::{Command, Lifetime, VERSION};
 use super::event::What;
-use super::policy::{Digest, Policy};
-use super::transition::Transition;
+use super::plans::action::is_on_connection;
+use super::plans::policy::{Digest, Policy};
+use super::plans::transition::Transition;
 use super::{Cluster, NodeRecord, Refusal, status};
 use crate::orders::{OrderKey, Outcome, Report};
 

@@ -18,13 +18,13 @@ use lockstep_base::codec;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 
-use super::additions::Additions;
-use super::agreement::Agreement;
-use super::fencings::Fencings;
-use super::history::{Endings, History};
-use super::policy::{Digest, Policy};
-use super::transition::{Progress, Transition};
-use super::versions::{Earlier, Versions};
+use super::fencing::records::Fencings;
+use super::levels::additions::Additions;
+use super::levels::versions::{Earlier, Versions};
+use super::plans::agreement::Agreement;
+use super::plans::history::{Endings, History};
+use super::plans::policy::{Digest, Policy};
+use super::plans::transition::{Progress, Transition};
 use super::{Cluster, Derived, Leadership, NodeRecord};
 
 #[cfg(test)]

@@ -13,8 +13,8 @@ use lockstep_engine::time::Timestamp;
 
 use super::command::{Command, Entry, VERSION};
 use super::event::What;
-use super::policy::{ActionResult, Digest, Planned, Policy};
-use super::transition::Transition;
+use super::plans::policy::{ActionResult, Digest, Planned, Policy};
+use super::plans::transition::Transition;
 use super::{Cluster, Refusal, digest_of, status};
 use crate::orders::{OrderKey, Outcome, Report, ResultCode, Status};
 
@@ -171,7 +171,7 @@ impl Policy for Scripted {
             cib.set_attr(entry, name, &value);
         }
         for name in ["migrate_source", "migrate_target"] {
-            if let Some(node) = super::action::meta(action, name) {
+            if let Some(node) = super::plans::action::meta(action, name) {
                 cib.set_attr(entry, name, node);
             }
         }

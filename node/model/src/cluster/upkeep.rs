@@ -9,16 +9,17 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::parse::{Document, is_attribute_name};
 
-use super::action::is_on;
 use super::command::{Cleanup, CleanupOperation, TicketChange};
 use super::event::What;
 use super::failures::Failure;
-use super::feature::Feature;
-use super::fencings::FencingRecord;
-use super::policy::ActionResult;
+use super::fencing::records::FencingRecord;
+use super::levels::feature::Feature;
+use super::plans::action::is_on;
+use super::plans::policy::ActionResult;
+use super::plans::transition::Progress;
+use super::probes::{migrations, unasked};
 use super::status::{Entry, ticket};
-use super::transition::Progress;
-use super::{Cluster, Refusal, attributes, failures, migrations, status, unasked};
+use super::{Cluster, Refusal, attributes, failures, status};
 use crate::edit;
 use crate::orders::{AgentName, OrderKey, Outcome, Remains, ResultCode};
 
@@ -72,7 +73,7 @@ impl Cluster {
             // Counts use the name in the history, or the one that all instances share.
             let mut counted = failures::clear(&mut self.cib, &node, &resource, operation);
             counted |= failures::clear(&mut self.cib, &node, base, operation);
-            counted |= super::duplicates::clear(&mut self.cib, &node, &resource);
+            counted |= super::probes::duplicates::clear(&mut self.cib, &node, &resource);
             let failed = has_failed(&self.cib, &node, &resource, what.operation.as_ref());
             let history = status::resource_history(&self.cib, &node, &resource).is_some();
             // A resource that was removed from the configuration is not probed. The engine stops

@@ -10,7 +10,7 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::state::State;
 use lockstep_engine::time::Timestamp;
 
-use super::policy::guarded;
+use super::plans::policy::guarded;
 use crate::edit::{self, meta};
 
 #[cfg(test)]

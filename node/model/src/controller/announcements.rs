@@ -1,7 +1,7 @@
 //! Announces the version of commands that this controller understands, and decides from the announcements of learners
 //! which of them may vote.
 //!
-//! The group's [level](crate::cluster::versions) only counts voters. A learner with an older program may therefore be
+//! The group's [level](crate::cluster::levels::versions) only counts voters. A learner with an older program may therefore be
 //! below it. As a voter it would stop at the next newer command, and a cluster of two would lose its quorum.
 
 use lockstep_base::moment::Moment;

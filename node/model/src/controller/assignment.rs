@@ -5,7 +5,7 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 
 use super::fencing;
 use crate::cluster::Cluster;
-use crate::cluster::action::{interval_ms, meta};
+use crate::cluster::plans::action::{interval_ms, meta};
 use crate::orders::{AgentName, FENCE, Operation, SENT_AS, Work};
 
 #[cfg(test)]

@@ -11,10 +11,10 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 
 use super::{Controller, Effect, propose, tell};
 use crate::cluster::Cluster;
-use crate::cluster::action::{interval_ms, is_on_connection, meta};
 use crate::cluster::command::Command;
-use crate::cluster::feature::Feature;
-use crate::cluster::remote::outcome_of;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::nodes::remote::outcome_of;
+use crate::cluster::plans::action::{interval_ms, is_on_connection, meta};
 use crate::orders::{OrderKey, Outcome, ResultCode, Status, ToExecutor};
 
 #[cfg(test)]

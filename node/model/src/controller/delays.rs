@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 use lockstep_base::moment::Moment;
 
 use super::{Controller, Effect, propose};
+use crate::cluster::Cluster;
 use crate::cluster::command::Command;
-use crate::cluster::{Cluster, held};
+use crate::cluster::nodes::hidden_attributes;
 
 /// Time after which a release is proposed again if it was not added to the log, in milliseconds.
 const AGAIN_MS: u64 = 1_000;
@@ -38,7 +39,7 @@ impl Delays {
         if std::mem::replace(&mut self.are_complete, true) {
             return;
         }
-        for (name, delay_ms) in held::delayed(cluster.cib()) {
+        for (name, delay_ms) in hidden_attributes::delayed(cluster.cib()) {
             let until_ms = self.until_ms.entry(name.to_owned()).or_default();
             *until_ms = (*until_ms).max(now_ms.saturating_add(delay_ms));
         }

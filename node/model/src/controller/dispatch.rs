@@ -20,9 +20,9 @@ use super::open_orders::OpenOrder;
 use super::round::Round;
 use super::{Controller, Effect, Peer, connections, propose, tell};
 use crate::cluster::Cluster;
-use crate::cluster::action::{ends_service, is_own, resource};
 use crate::cluster::command::Command;
-use crate::cluster::transition::{Progress, Transition};
+use crate::cluster::plans::action::{ends_service, is_own, resource};
+use crate::cluster::plans::transition::{Progress, Transition};
 use crate::orders::{ConnectionId, Order, OrderKey, ToExecutor, Work};
 
 /// Time for which a fencing waits until its target has lost its vote, in milliseconds.
@@ -238,7 +238,7 @@ impl Controller {
             let action = transition.action(synapse);
             // Fencings come first, so all that follow would have to wait, too. There can be thousands.
             if !limits.batch_admits(action, &leading.open_orders) {
-                round.is_held = true;
+                round.is_throttled = true;
                 break;
             }
             self.inspections += 1;

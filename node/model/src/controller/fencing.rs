@@ -27,7 +27,7 @@ use lockstep_engine::value::{boolean, duration_ms};
 use regex::Regex;
 
 use super::assignment::Assignment;
-use crate::cluster::action::parameter;
+use crate::cluster::plans::action::parameter;
 use crate::cluster::{Cluster, attributes, status};
 use crate::orders::{Attempt, Device, FENCE, Fencing, Operation, Reach, TARGET, Work};
 use crate::{edit, sbd};
@@ -63,7 +63,7 @@ pub fn possible_calls(
     let devices = devices(cluster.cib(), planned_for(cluster));
     let mut calls = Vec::new();
     for target in targets {
-        let fencing = crate::cluster::action::fencing(cluster.cib(), target);
+        let fencing = crate::cluster::plans::action::fencing(cluster.cib(), target);
         let mut chosen: Vec<String> = Vec::new();
         while chosen.len() < most {
             let is_free = |node: &str| chosen.iter().all(|other| other != node);

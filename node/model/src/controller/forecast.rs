@@ -8,7 +8,8 @@ pub use super::fencing::{agents::controls_access, possible_calls};
 use lockstep_base::text::listed;
 
 use crate::checks;
-use crate::cluster::{Cluster, action, attributes, status, view};
+use crate::cluster::plans::action;
+use crate::cluster::{Cluster, attributes, status, view};
 use crate::orders::{Attempt, Device, Operation, TARGET, Work};
 use crate::sbd::{self, Pill, Trouble};
 

@@ -28,7 +28,7 @@
 use super::Controller;
 use crate::cluster::Cluster;
 use crate::cluster::command::{Command, Lifetime};
-use crate::cluster::self_fencing::OFF_WITHIN;
+use crate::cluster::fencing::self_fencing::OFF_WITHIN;
 
 #[cfg(test)]
 mod tests;

@@ -1,13 +1,13 @@
 //! Invariants of a controller between two inputs. The simulator checks them after each input.
 
-use super::{Controller, Duplicate};
+use super::{Controller, Namesake};
 
 impl Controller {
     /// A violated invariant, if there is one.
     pub fn contradiction(&self) -> Option<&'static str> {
-        // There are few duplicates and absent nodes, and this is called very often.
+        // There are few namesakes and absent nodes, and this is called very often.
         let has_place =
-            |waiting: &Duplicate| self.nodes_by_connection.contains_key(&waiting.connection());
+            |waiting: &Namesake| self.nodes_by_connection.contains_key(&waiting.connection());
         let is_connected = |node: &String| self.peers.contains_key(node);
         let rules = [
             (
@@ -15,7 +15,7 @@ impl Controller {
                 "each executor has one connection",
             ),
             (
-                !self.duplicates.iter().any(has_place),
+                !self.namesakes.iter().any(has_place),
                 "who waits for a node's place does not have it",
             ),
             (!self.absences.keys().any(is_connected), "an executor is either connected or absent"),

@@ -20,8 +20,8 @@ use super::repeats::Repeats;
 use super::round::{Cause, Round};
 use super::{Controller, Effect, Joined, Peer, Settings, propose, tell};
 use crate::cluster::command::{Command, ControllerId};
-use crate::cluster::migrations::{self, Origins};
-use crate::cluster::transition::Transition;
+use crate::cluster::plans::transition::Transition;
+use crate::cluster::probes::migrations::{self, Origins};
 use crate::cluster::{Cluster, NodeRecord, status};
 use crate::orders::{
     ConnectionId, FromExecutor, OrderKey, OrderRefusal, Remains, Report, SENT_FROM, ToExecutor,

@@ -11,8 +11,8 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 
 use super::dispatch::Wait;
 use super::open_orders::OpenOrder;
-use crate::cluster::action::meta;
-use crate::cluster::transition::Transition;
+use crate::cluster::plans::action::meta;
+use crate::cluster::plans::transition::Transition;
 use crate::cluster::{Cluster, status};
 use crate::orders::{Capacity, OrderKey};
 

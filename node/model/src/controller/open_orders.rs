@@ -13,8 +13,8 @@ use super::leading::Leading;
 use super::round::Cause;
 use super::{Controller, Effect, propose};
 use crate::cluster::command::Command;
+use crate::cluster::plans::transition::{Progress, Transition};
 use crate::cluster::status;
-use crate::cluster::transition::{Progress, Transition};
 use crate::orders::{OrderKey, Report};
 
 /// Time to wait for the actions of an abandoned plan, in milliseconds: longer than any sensible

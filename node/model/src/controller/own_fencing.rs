@@ -6,7 +6,7 @@
 
 use super::Controller;
 use crate::cluster::event::What;
-use crate::cluster::self_fencing::is_switching_off;
+use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::status;
 
 /// The values of the option `fencing-reaction`.

@@ -87,7 +87,7 @@ pub(super) struct QuorumLost {
     failure: Option<String>,
     pub(super) take_over: TakeOver,
     /// Until when the policy waited for the take-over.
-    held_until_ms: u64,
+    deferred_until_ms: u64,
     /// Whether other nodes' executors were released, if that was necessary.
     has_released: bool,
 }
@@ -184,7 +184,7 @@ impl Controller {
         if self.quorum_lost.is_none() {
             return;
         }
-        let is_held = self.may_take_over() && self.act_for_all(now, out);
+        let is_deferred = self.may_take_over() && self.act_for_all(now, out);
         let (goal, is_alone) = (self.goal(), self.is_alone(now));
         let (Some(node), Some(lost)) = (&self.own_node, &mut self.quorum_lost) else {
             return;
@@ -192,8 +192,8 @@ impl Controller {
         let executor = self.peers.get(node).map(|peer| peer.connection);
         let is_due = match goal {
             Goal::Leave => is_alone && executor.is_some(),
-            Goal::Policy if is_held && lost.work.is_none() => {
-                lost.held_until_ms = now.monotonic_ms;
+            Goal::Policy if is_deferred && lost.work.is_none() => {
+                lost.deferred_until_ms = now.monotonic_ms;
                 false
             }
             // Nothing has been started here before the first plan.
@@ -393,7 +393,7 @@ impl QuorumLost {
             has_ended: false,
             failure: None,
             take_over: TakeOver::default(),
-            held_until_ms: 0,
+            deferred_until_ms: 0,
             has_released: false,
         }
     }
@@ -466,7 +466,7 @@ impl QuorumLost {
     /// How long the policy has waited. If it waited for a take-over, its full time begins after
     /// that.
     fn for_ms(&self, now: Moment, patience: Patience) -> u64 {
-        let since_ms = self.held_until_ms.saturating_sub(patience.lost_ms);
+        let since_ms = self.deferred_until_ms.saturating_sub(patience.lost_ms);
         now.monotonic_ms.saturating_sub(since_ms.max(self.since_ms))
     }
 }

@@ -10,11 +10,11 @@ use lockstep_engine::graph::GraphAction;
 use serde::{Deserialize, Serialize};
 
 use super::Controller;
-use crate::cluster::action::{interval_ms, is_probe, resource};
 use crate::cluster::attributes::{SHUTDOWN, TERMINATE};
 use crate::cluster::command::Command;
 use crate::cluster::event::{Event, What, describe};
-use crate::cluster::transition::{Progress, Transition};
+use crate::cluster::plans::action::{interval_ms, is_probe, resource};
+use crate::cluster::plans::transition::{Progress, Transition};
 use crate::cluster::{Cluster, base_name};
 use crate::orders::OrderKey;
 

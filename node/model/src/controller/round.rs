@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use lockstep_base::moment::Moment;
 
 use super::limits::{self, Bounds, Jobs};
-use crate::cluster::transition::{Candidates, Transition};
+use crate::cluster::plans::transition::{Candidates, Transition};
 use crate::orders::OrderKey;
 
 /// Upper bound on the time between two full rounds, in milliseconds. They notice timeouts, and a busy controller
@@ -37,7 +37,7 @@ pub(super) struct Round {
     /// The option `cluster-delay`.
     pub(super) cluster_delay_ms: u64,
     /// Whether the limit for the whole cluster kept the leader from looking at all candidates.
-    pub(super) is_held: bool,
+    pub(super) is_throttled: bool,
     was_probing: bool,
     /// The number of released synapses that the leader has looked at.
     released: usize,
@@ -57,7 +57,7 @@ impl Round {
             bounds,
             jobs,
             cluster_delay_ms,
-            is_held: false,
+            is_throttled: false,
             was_probing: transition.is_probing(),
             released: transition.released().len(),
         }
@@ -91,7 +91,7 @@ impl Round {
         }
         let has_probed = self.was_probing && !transition.is_probing();
         self.was_probing = transition.is_probing();
-        if std::mem::take(&mut self.is_held) || has_probed {
+        if std::mem::take(&mut self.is_throttled) || has_probed {
             return transition.candidates();
         }
         let concerned = ended.iter().chain(released).map(|synapse| transition.action(*synapse));

@@ -27,8 +27,8 @@ impl Controller {
         for absence in self.absences.values_mut() {
             absence.since_ms = (absence.since_ms + pause_ms).max(at_least).min(now.monotonic_ms);
         }
-        for duplicate in &mut self.duplicates {
-            duplicate.since_ms += pause_ms;
+        for namesake in &mut self.namesakes {
+            namesake.since_ms += pause_ms;
         }
         if let Some(started_ms) = &mut self.started_ms {
             *started_ms += pause_ms;

@@ -18,9 +18,9 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::time::Timestamp;
 
 use super::{Controller, Effect, assignment, fencing, propose, tell};
-use crate::cluster::action::{self, is_on, parameter};
 use crate::cluster::command::{Command, ControllerId};
-use crate::cluster::feature::Feature;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::plans::action::{self, is_on, parameter};
 use crate::cluster::{digest_of, status};
 use crate::orders::{FromExecutor, Order, OrderKey, Report, ToExecutor, Work};
 

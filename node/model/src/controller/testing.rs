@@ -11,7 +11,7 @@ use lockstep_base::moment::Moment;
 use super::{Controller, Effect, Input, Joined, Settings};
 use crate::cluster::command::{Command, Entry, VERSION};
 use crate::cluster::event::What;
-use crate::cluster::policy::Policy;
+use crate::cluster::plans::policy::Policy;
 use crate::cluster::testing::{Scripted, Step, graph};
 use crate::executor::{Executor, Identity, Input as ExecutorInput, Record, StartRun};
 use crate::orders::{AgentName, ConnectionId, OrderKey, Outcome, ResultCode, Status, TARGET};

@@ -3,12 +3,12 @@
 
 mod absence;
 mod delays;
-mod duplicates;
 mod fencing;
 mod fencing_requests;
 mod growth;
 mod leaders;
 mod loops;
+mod namesakes;
 mod nodes;
 mod orders;
 mod proposals;

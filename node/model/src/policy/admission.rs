@@ -11,8 +11,8 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Diagnostic, Severity, Subject, places, verify};
 
 use super::FAILED;
-use crate::cluster::feature::Feature;
-use crate::cluster::policy::guarded;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::plans::policy::guarded;
 use crate::cluster::status;
 use crate::edit;
 use crate::support::{self, Missing};

@@ -9,9 +9,9 @@ use lockstep_engine::graph::{Graph, GraphAction, Synapse};
 use lockstep_engine::parse::Document;
 use lockstep_engine::value::boolean;
 
-use crate::cluster::action::{fencing, is_on};
-use crate::cluster::fencing_requests::UNFORESEEN;
-use crate::cluster::self_fencing::is_switching_off;
+use crate::cluster::fencing::requests::UNFORESEEN;
+use crate::cluster::fencing::self_fencing::is_switching_off;
+use crate::cluster::plans::action::{fencing, is_on};
 use crate::cluster::status::{self, attributes, fencing_request};
 
 /// The attribute of a fencing that says what the device does.

@@ -13,7 +13,7 @@ use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::parse::Document;
 use lockstep_engine::{Cluster, Input, plan};
 use lockstep_model::acl;
-use lockstep_model::cluster::policy::{Policy, Reached};
+use lockstep_model::cluster::plans::policy::{Policy, Reached};
 use lockstep_model::cluster::view::{self, Role};
 use lockstep_model::edit::option;
 use lockstep_model::policy::{self, Engine};

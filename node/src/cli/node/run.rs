@@ -10,7 +10,7 @@ use lockstep_daemon::host::founding::admission::Elsewhere;
 use lockstep_daemon::host::priority::{self, Duty};
 use lockstep_daemon::server::daemon::{self, DaemonError, ExecutorProgram};
 use lockstep_daemon::server::enrolment::corosync;
-use lockstep_model::cluster::policy::Policy;
+use lockstep_model::cluster::plans::policy::Policy;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 

@@ -9,7 +9,7 @@ use lockstep_daemon::analysis::problems::Past;
 use lockstep_daemon::api::types::{Reserve, ResourceStatus, Status};
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
-use lockstep_model::cluster::fencings::FencingRecord;
+use lockstep_model::cluster::fencing::records::FencingRecord;
 use lockstep_model::cluster::view;
 use serde_json::json;
 

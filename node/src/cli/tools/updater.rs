@@ -4,7 +4,8 @@ use clap::Parser;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::api::types::{HoldRequest, LifetimeText};
 use lockstep_engine::value::duration_ms;
-use lockstep_model::cluster::{attributes, held, status};
+use lockstep_model::cluster::nodes::hidden_attributes;
+use lockstep_model::cluster::{attributes, status};
 use lockstep_model::edit::sum::expand;
 use regex::Regex;
 
@@ -134,7 +135,7 @@ pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
         let mut found = Vec::new();
         for name in &names {
             for node in &nodes {
-                let value = held::latest(&cib, node, name);
+                let value = hidden_attributes::latest(&cib, node, name);
                 found.extend(
                     value.map(|value| [("name", name.as_str()), ("value", value), ("host", node)]),
                 );
@@ -156,7 +157,7 @@ pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
     }
     let hold = arguments.hold()?;
     names.iter().try_for_each(|name| {
-        let before = held::latest(&cib, &node, name);
+        let before = hidden_attributes::latest(&cib, &node, name);
         let value = value.map(|value| expand(before, name, value));
         store.hold_attribute(&node, name, value.as_deref(), LifetimeText::Reboot, hold)
     })

@@ -62,6 +62,27 @@ fn every_link_leads_somewhere() {
     assert!(dead.is_empty(), "these lead nowhere:\n{}", dead.join("\n"));
 }
 
+/// Pages name source files by the end of their path.
+#[test]
+fn every_named_source_file_exists() {
+    let folders = ["engine", "consensus", "node", "testbed", "fuzz/src", "fuzz/fuzz_targets"];
+    let sources =
+        Vec::from_iter(folders.iter().flat_map(|folder| files(&root().join(folder), "rs")));
+    let mut gone = Vec::new();
+    for page in pages() {
+        for (number, line) in prose(&page) {
+            let is_path = |text: &&str| {
+                text.chars().all(|c| c.is_ascii_lowercase() || "_/.0123456789".contains(c))
+            };
+            let named = line.split('`').filter(|text| text.ends_with(".rs")).filter(is_path);
+            for name in named.filter(|name| !sources.iter().any(|source| source.ends_with(name))) {
+                gone.push(format!("{}:{number}: {name}", page.display()));
+            }
+        }
+    }
+    assert!(gone.is_empty(), "these files do not exist:\n{}", gone.join("\n"));
+}
+
 /// A page says what holds today; what held at some commit is in the history.
 #[test]
 fn no_page_names_a_commit() {

@@ -94,7 +94,7 @@ const MODEL: Layers = &[
     ("executor", "which order an executor runs, and when"),
     ("sbd", "shared disks for fencing"),
     ("edit", "changes of configurations"),
-    ("cluster/feature", "what each level of a group brings"),
+    ("cluster/levels/feature", "what each level of a group brings"),
     ("cluster/command", "what can change the replicated state"),
     ("cluster/status", "the CIB's status section"),
     ("cluster", "the replicated state"),

@@ -6,7 +6,7 @@ use std::fmt;
 use lockstep_base::moment::Moment;
 use lockstep_base::text::counted;
 use lockstep_model::checks::LITTLE_SPACE;
-use lockstep_model::cluster::rollout::Rollout;
+use lockstep_model::cluster::nodes::rollout::Rollout;
 use lockstep_model::controller::{Controller, Repeated};
 use serde::{Deserialize, Serialize};
 

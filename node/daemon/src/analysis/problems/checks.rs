@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_engine::Severity;
 use lockstep_engine::explain::quoted;
 use lockstep_model::checks::{self, Finding, Subject, Verdict};
-use lockstep_model::cluster::{base_name, duplicates, status};
+use lockstep_model::cluster::probes::duplicates;
+use lockstep_model::cluster::{base_name, status};
 use lockstep_model::edit;
 
 use super::{Overview, Problem, Seen, listed};

@@ -5,7 +5,7 @@ mod tests;
 
 use lockstep_engine::Severity;
 use lockstep_engine::explain::quoted;
-use lockstep_model::cluster::fencing_cause::FencingCause;
+use lockstep_model::cluster::fencing::cause::FencingCause;
 use lockstep_model::cluster::status;
 use lockstep_model::controller::Repeated;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use lockstep_engine::Severity;
 use lockstep_engine::config::Role;
 use lockstep_engine::explain::{NodeExplanation, NodeFact, Why, quoted};
-use lockstep_model::cluster::fencing_cause::FencingCause;
+use lockstep_model::cluster::fencing::cause::FencingCause;
 use lockstep_model::cluster::status;
 
 use super::{Overview, Past, Problem, Seen, failed, loops};

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::event::{Event, What};
-use lockstep_model::cluster::fencing_cause::{BeforeFencing, FencingCause};
-use lockstep_model::cluster::fencing_loops::STREAK_GAP_S;
-use lockstep_model::cluster::fencings::FencingRecord;
+use lockstep_model::cluster::fencing::cause::{BeforeFencing, FencingCause};
+use lockstep_model::cluster::fencing::loops::STREAK_GAP_S;
+use lockstep_model::cluster::fencing::records::FencingRecord;
 
 /// Earlier events that explain the present state.
 #[derive(Clone, Debug, Default)]

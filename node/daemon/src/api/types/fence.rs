@@ -1,7 +1,7 @@
 //! Requests to fence a node, and their results.
 
 use lockstep_model::cluster::command::PowerAction;
-use lockstep_model::cluster::fencing_requests::RequestResult;
+use lockstep_model::cluster::fencing::requests::RequestResult;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
-use lockstep_model::cluster::policy::{ActionResult, Planned, Policy, Reached};
+use lockstep_model::cluster::plans::policy::{ActionResult, Planned, Policy, Reached};
 
 use crate::host::priority::without_real_time;
 

@@ -127,7 +127,7 @@ pub(crate) fn start(
         cached: Cached::default(),
         snapshots: Schedule::default(),
         offered_first_cib: false,
-        plans: Plans::Held(None),
+        plans: Plans::Deferred(None),
         alerts,
         inbox: inbox.downgrade(),
     };
@@ -159,7 +159,7 @@ pub(super) struct Milestones {
 /// Whether this controller may propose plans.
 enum Plans {
     /// Not before [`Message::ReleasePlans`]. The controller may have asked for one already.
-    Held(Option<Box<Command>>),
+    Deferred(Option<Box<Command>>),
     Released,
 }
 
@@ -239,7 +239,7 @@ impl Core {
                 }
                 Message::ActionLimit(node, limit) => self.controller.set_action_limit(node, limit),
                 Message::ReleasePlans => {
-                    if let Plans::Held(Some(plan)) =
+                    if let Plans::Deferred(Some(plan)) =
                         std::mem::replace(&mut self.plans, Plans::Released)
                     {
                         self.step(Input::NotProposed(*plan))?;
@@ -447,8 +447,8 @@ impl Core {
     }
 
     fn propose(&mut self, entry: Entry) {
-        if let (Plans::Held(held), Command::Plan { .. }) = (&mut self.plans, &entry.command) {
-            *held = Some(Box::new(entry.command));
+        if let (Plans::Deferred(plan), Command::Plan { .. }) = (&mut self.plans, &entry.command) {
+            *plan = Some(Box::new(entry.command));
             return;
         }
         let Err(error) = self.proposals.try_send(entry) else {
@@ -489,7 +489,7 @@ impl Core {
     /// Whether the cluster has a configuration, or is about to get one without an operator. Otherwise no plan follows.
     pub(super) fn will_plan(&self) -> bool {
         self.controller.cluster().is_configured()
-            || matches!(self.plans, Plans::Held(_))
+            || matches!(self.plans, Plans::Deferred(_))
             || self.about.config.first_cib.is_some()
     }
 

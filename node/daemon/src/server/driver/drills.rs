@@ -14,7 +14,8 @@ use std::time::Duration;
 use lockstep_base::clock::{Clock, thread_time};
 use lockstep_model::checks::REPORT;
 use lockstep_model::cluster::command::Epoch;
-use lockstep_model::cluster::{held, status};
+use lockstep_model::cluster::nodes::hidden_attributes;
+use lockstep_model::cluster::status;
 use tokio::sync::oneshot;
 
 use super::{CoreHandle, View};
@@ -54,7 +55,8 @@ impl Version {
     fn of(view: &View<'_>, voters: Voters) -> Self {
         let cluster = view.cluster();
         let mut findings = DefaultHasher::new();
-        held::of_all_nodes(cluster.cib(), REPORT).for_each(|report| report.hash(&mut findings));
+        hidden_attributes::of_all_nodes(cluster.cib(), REPORT)
+            .for_each(|report| report.hash(&mut findings));
         Self {
             findings: findings.finish(),
             epoch: cluster.epoch(),

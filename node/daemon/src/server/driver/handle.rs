@@ -7,7 +7,7 @@ use lockstep_consensus::runtime::{Event as GroupEvent, GroupStatus};
 use lockstep_model::cluster::Refusal;
 use lockstep_model::cluster::command::{Command, Entry};
 use lockstep_model::cluster::event::Event;
-use lockstep_model::cluster::versions::TooEarly;
+use lockstep_model::cluster::levels::versions::TooEarly;
 use lockstep_model::controller::{Departure, Input, Joined, PowerQuery};
 use lockstep_model::orders::ConnectionId;
 use tokio::sync::{mpsc, oneshot, watch};

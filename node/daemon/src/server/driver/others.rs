@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use lockstep_base::machine::free_space;
-use lockstep_model::cluster::feature::Feature;
+use lockstep_model::cluster::levels::feature::Feature;
 
 use super::board::{Findings, OFFER_PATH};
 use super::handle::CoreHandle;

@@ -10,7 +10,7 @@ use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::event::short;
-use lockstep_model::cluster::transition::{Progress, Transition};
+use lockstep_model::cluster::plans::transition::{Progress, Transition};
 use lockstep_model::cluster::{Cluster, digest_of};
 use lockstep_model::controller::{Outlook, halves};
 use lockstep_model::orders::OrderKey;
@@ -296,7 +296,7 @@ impl<'c> View<'c> {
     }
 
     /// The actions that the leader holds back, by their orders, with the reasons; on other controllers, none.
-    fn held(&self) -> BTreeMap<String, String> {
+    fn waiting(&self) -> BTreeMap<String, String> {
         let waiting = self.core.controller.waiting(self.now()).into_iter();
         waiting.map(|(order, why)| (order.to_string(), why.to_string())).collect()
     }
@@ -306,7 +306,7 @@ impl<'c> View<'c> {
         let begun = self.begun(transition);
         let sent: BTreeSet<OrderKey> =
             self.core.controller.under_way().map(|(key, _)| key).collect();
-        let held = self.held();
+        let waiting = self.waiting();
         let synapses = (0u32..).zip(&transition.graph.synapses);
         let real = synapses.filter(|(_, s)| s.action.kind != GraphActionKind::Pseudo);
         let described = real.map(|(at, synapse)| {
@@ -319,7 +319,7 @@ impl<'c> View<'c> {
                 Progress::Waiting => "waiting",
             };
             let order = order.to_string();
-            let held = held.get(&order).cloned();
+            let held = waiting.get(&order).cloned();
             ActionStatus {
                 order,
                 key: synapse.action.key.clone(),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use lockstep_model::cluster::command::Command;
-use lockstep_model::cluster::rollout::Rollout;
+use lockstep_model::cluster::nodes::rollout::Rollout;
 
 use super::{CoreHandle, Remedies, assessed};
 use crate::analysis::rollout::{Next, Situation, in_order};

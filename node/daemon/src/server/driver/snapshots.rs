@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use lockstep_consensus::runtime::Handle;
-use lockstep_model::cluster::feature::Feature;
+use lockstep_model::cluster::levels::feature::Feature;
 use lockstep_model::cluster::snapshot;
 
 /// Number of entries after which a snapshot of a small cluster is made.

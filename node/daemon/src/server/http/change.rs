@@ -7,7 +7,7 @@ use axum::extract::Extension;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use lockstep_model::cluster::command::{Command, TicketChange};
-use lockstep_model::cluster::feature::Feature;
+use lockstep_model::cluster::levels::feature::Feature;
 use lockstep_model::cluster::{Refusal, attributes};
 use serde::de::DeserializeOwned;
 

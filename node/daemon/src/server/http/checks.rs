@@ -8,8 +8,9 @@ use lockstep_model::checks::{
     Check, Checklist, Chore, Demand, LIST_PATH, REPORT, REPORT_PATH, REQUEST, ROLLOUT_PATH, Report,
     WATCH_PATH,
 };
+use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::{Command, RolloutStep};
-use lockstep_model::cluster::{Cluster, held};
+use lockstep_model::cluster::nodes::hidden_attributes;
 use serde::Serialize;
 use tokio::sync::{Mutex, watch};
 
@@ -104,8 +105,8 @@ impl Checks {
 
 fn demands(cluster: &Cluster) -> BTreeMap<String, Demand> {
     let (cib, epoch) = (cluster.cib(), cluster.epoch().to_string());
-    let requests: BTreeMap<&str, &str> = held::of_all_nodes(cib, REQUEST).collect();
-    let reports: BTreeMap<&str, &str> = held::of_all_nodes(cib, REPORT).collect();
+    let requests: BTreeMap<&str, &str> = hidden_attributes::of_all_nodes(cib, REQUEST).collect();
+    let reports: BTreeMap<&str, &str> = hidden_attributes::of_all_nodes(cib, REPORT).collect();
     let demand = |node: &String| Demand {
         epoch: epoch.clone(),
         request: requests.get(node.as_str()).map(|request| (*request).to_owned()),

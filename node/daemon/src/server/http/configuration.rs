@@ -11,7 +11,7 @@ use lockstep_base::clock;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
 use lockstep_model::cluster::command::{Command, Epoch};
-use lockstep_model::cluster::feature::Feature;
+use lockstep_model::cluster::levels::feature::Feature;
 use lockstep_model::cluster::{Refusal, as_patch, status};
 use lockstep_model::policy::{self, Admitted, NotAdmitted};
 use lockstep_model::support::{self, Missing};

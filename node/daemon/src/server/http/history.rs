@@ -8,8 +8,8 @@ use lockstep_base::hex::hex;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::Cluster;
-use lockstep_model::cluster::history::{Record, SavedPlan};
-use lockstep_model::cluster::transition::Progress;
+use lockstep_model::cluster::plans::history::{Record, SavedPlan};
+use lockstep_model::cluster::plans::transition::Progress;
 use serde::Deserialize;
 use utoipa::IntoParams;
 

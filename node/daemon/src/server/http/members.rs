@@ -8,7 +8,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use lockstep_consensus::runtime::{GroupStatus, PeerStatus};
 use lockstep_consensus::types::{Members, NodeId};
-use lockstep_model::cluster::removal::Obstacle;
+use lockstep_model::cluster::nodes::removal::Obstacle;
 use serde::Deserialize;
 use utoipa::IntoParams;
 use utoipa_axum::router::OpenApiRouter;

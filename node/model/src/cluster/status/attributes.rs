@@ -191,7 +191,7 @@ pub fn set_permanent(cib: &mut Document, node: &str, name: &str, value: Option<&
 }
 
 /// Whether setting a permanent attribute would make the configuration invalid in a group without
-/// [`Feature::MakesValidIds`](crate::cluster::feature::Feature::MakesValidIds).
+/// [`Feature::MakesValidIds`](crate::cluster::levels::feature::Feature::MakesValidIds).
 pub fn needs_valid_ids(cib: &Document, node: &str, name: &str) -> bool {
     let Some(node_id) = node_id(cib, node).filter(|_| permanent(cib, node, name).is_none()) else {
         return false;

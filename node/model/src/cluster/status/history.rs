@@ -9,7 +9,7 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
 
 use super::{TransitionKey, find_state};
-use crate::cluster::feature::Feature;
+use crate::cluster::levels::feature::Feature;
 use crate::orders::{OrderKey, ResultCode};
 
 /// The latest result of an operation.

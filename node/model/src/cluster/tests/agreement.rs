@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use crate::cluster::Cluster;
-use crate::cluster::agreement::Agreement;
 use crate::cluster::command::Command;
+use crate::cluster::plans::agreement::Agreement;
 use crate::cluster::testing::{Rig, Scripted, graph, probe, step};
 
 #[test]

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::cluster::action::{expected_code, is_probe};
 use crate::cluster::command::{Command, VERSION};
+use crate::cluster::plans::action::{expected_code, is_probe};
 use crate::cluster::testing::Rig;
 use crate::cluster::{Cluster, status};
 use crate::policy::Engine;

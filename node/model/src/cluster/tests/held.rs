@@ -3,8 +3,9 @@
 use super::results::upgraded;
 use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::event::What;
+use crate::cluster::nodes::hidden_attributes;
 use crate::cluster::testing::{Rig, graph, node_up};
-use crate::cluster::{Refusal, attributes, held};
+use crate::cluster::{Refusal, attributes};
 
 fn hold(node: &str, name: &str, value: Option<&str>, delay_ms: Option<u64>) -> Command {
     Command::HoldAttribute {
@@ -26,7 +27,7 @@ fn idle() -> Rig {
 fn values<'r>(rig: &'r Rig, node: &str, name: &str) -> (Option<&'r str>, Option<&'r str>) {
     let cib = rig.cluster().cib();
     let seen = attributes::transient(cib, node, name);
-    (held::latest(cib, node, name), seen)
+    (hidden_attributes::latest(cib, node, name), seen)
 }
 
 #[test]
@@ -51,7 +52,7 @@ fn what_waits_on_several_nodes_makes_one_plan() {
         assert_eq!(values(&rig, node, "pingd"), (Some("0"), None));
     }
     assert_eq!(rig.cluster().wanted(), None);
-    let waiting: Vec<_> = held::delayed(rig.cluster().cib()).collect();
+    let waiting: Vec<_> = hidden_attributes::delayed(rig.cluster().cib()).collect();
     assert_eq!(waiting, [("pingd", 5_000), ("pingd", 5_000)]);
     let released = Command::ReleaseAttribute { name: "pingd".into() };
     rig.apply(released).unwrap();
@@ -79,7 +80,7 @@ fn what_goes_back_in_time_or_is_set_at_once_does_not_wait_any_more() {
     rig.apply(set("100")).unwrap();
     rig.apply(hold("n1", "pingd", Some("0"), Some(5_000))).unwrap();
     rig.apply(hold("n1", "pingd", Some("100"), Some(5_000))).unwrap();
-    assert_eq!(held::delayed(rig.cluster().cib()).count(), 0);
+    assert_eq!(hidden_attributes::delayed(rig.cluster().cib()).count(), 0);
     rig.apply(hold("n1", "pingd", None, Some(5_000))).unwrap();
     assert_eq!(values(&rig, "n1", "pingd"), (None, Some("100")));
     rig.apply(set("7")).unwrap();

@@ -3,10 +3,10 @@
 use lockstep_engine::graph::{Graph, GraphActionKind};
 
 use crate::cluster::command::{Cleanup, Command, VERSION};
+use crate::cluster::plans::transition::Progress;
 use crate::cluster::testing::{
     CIB, Rig, Scripted, cluster_step, graph, monitor_report, node_up, probe, step,
 };
-use crate::cluster::transition::Progress;
 use crate::cluster::{Cluster, Refusal, attributes, status};
 use crate::orders::{OrderKey, REMAINS};
 

@@ -1,7 +1,7 @@
 //! Nodes that no device fences.
 
 use crate::cluster::command::{Command, Lifetime};
-use crate::cluster::self_fencing::OFF_WITHIN;
+use crate::cluster::fencing::self_fencing::OFF_WITHIN;
 use crate::cluster::testing::{CIB, Rig, Scripted, cluster_step, graph, node_up};
 use crate::cluster::{Refusal, status};
 use crate::orders::OrderKey;

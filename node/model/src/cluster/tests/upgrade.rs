@@ -5,9 +5,9 @@ use std::sync::Arc;
 use crate::cluster::Cluster;
 use crate::cluster::command::{Command, VERSION};
 use crate::cluster::event::What;
-use crate::cluster::policy::Digest;
+use crate::cluster::levels::versions::Versions;
+use crate::cluster::plans::policy::Digest;
 use crate::cluster::testing::{Rig, Scripted, graph, step};
-use crate::cluster::versions::Versions;
 
 const OLD: u16 = VERSION - 1;
 

@@ -7,7 +7,7 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::places;
 
 use crate::cluster::event::What;
-use crate::cluster::policy::Policy;
+use crate::cluster::plans::policy::Policy;
 use crate::cluster::{attributes, status};
 use crate::controller::testing::Sim;
 use crate::executor::Record;

@@ -12,7 +12,7 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::{Score, boolean};
 
 use super::agents;
-use crate::cluster::policy;
+use crate::cluster::plans::policy;
 use crate::orders::{AgentName, CUTS_POWER, Device, WATCHDOG_AGENT};
 use crate::sbd;
 

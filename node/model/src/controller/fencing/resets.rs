@@ -11,10 +11,10 @@ use lockstep_engine::graph::GraphAction;
 
 use super::{devices, levels, planned_for, topology};
 use crate::cluster::Cluster;
-use crate::cluster::action::parameter;
 use crate::cluster::command::Command;
-use crate::cluster::self_fencing::is_switching_off;
-use crate::cluster::transition::Progress;
+use crate::cluster::fencing::self_fencing::is_switching_off;
+use crate::cluster::plans::action::parameter;
+use crate::cluster::plans::transition::Progress;
 use crate::controller::{Controller, Effect, propose};
 use crate::orders::OrderKey;
 

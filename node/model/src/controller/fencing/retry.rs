@@ -10,7 +10,7 @@ use lockstep_engine::graph::GraphAction;
 
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
-use crate::cluster::self_fencing::is_switching_off;
+use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::orders::{FENCE, OrderKey, Status};
 
 /// Pause after the first failure, in milliseconds. It doubles after each further one.

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 
 use super::{Leading, knows};
 use crate::cluster::Cluster;
-use crate::cluster::action::is_on;
-use crate::cluster::self_fencing::is_switching_off;
+use crate::cluster::fencing::self_fencing::is_switching_off;
+use crate::cluster::plans::action::is_on;
 use crate::controller::{Controller, Effect, Joined, tell};
 use crate::orders::{FromExecutor, OrderKey, ToExecutor};
 

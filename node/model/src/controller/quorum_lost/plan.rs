@@ -12,9 +12,9 @@ use lockstep_engine::time::Timestamp;
 
 use super::Goal;
 use super::steps::{Attempt, Steps};
-use crate::cluster::action::{is_on, resource};
 use crate::cluster::attributes::{self, SHUTDOWN};
-use crate::cluster::policy::{Policy, guarded};
+use crate::cluster::plans::action::{is_on, resource};
+use crate::cluster::plans::policy::{Policy, guarded};
 use crate::cluster::{Cluster, status};
 use crate::edit::{nvpairs, option};
 use crate::orders::{AgentName, Inventory, Remains};

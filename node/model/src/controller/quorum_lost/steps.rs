@@ -6,7 +6,7 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
 
 use super::Changed;
-use crate::cluster::action::{interval_ms, is_on, resource};
+use crate::cluster::plans::action::{interval_ms, is_on, resource};
 use crate::cluster::{Cluster, PendingAction, digest_of};
 use crate::controller::assignment::{self, Assignment};
 use crate::orders::{Order, OrderKey, ResultCode, SENT_AS, Work};

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use super::plan::seen_from;
 use super::*;
-use crate::cluster::action::expected_code;
 use crate::cluster::command::{Command, Entry, Lifetime};
-use crate::cluster::policy::Policy;
+use crate::cluster::plans::action::expected_code;
+use crate::cluster::plans::policy::Policy;
 use crate::cluster::testing::{Scripted, Step as Written, cluster_step, graph, pseudo, step};
 use crate::cluster::{NodeRecord, status};
 use crate::controller::{Input, Joined, Settings};

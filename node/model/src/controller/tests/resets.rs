@@ -1,7 +1,7 @@
 //! Nodes that no device fences, and that their own watchdog has to reset.
 
 use super::*;
-use crate::cluster::self_fencing::OFF_WITHIN;
+use crate::cluster::fencing::self_fencing::OFF_WITHIN;
 
 const WAIT: &str = r#"<nvpair id="w" name="fencing-watchdog-timeout" value="12s"/>"#;
 

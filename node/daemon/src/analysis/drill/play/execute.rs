@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_model::checks::Verdict;
-use lockstep_model::cluster::action::{
+use lockstep_model::cluster::fencing::self_fencing::is_switching_off;
+use lockstep_model::cluster::plans::action::{
     expected_code, interval_ms, is_on_connection, is_probe, meta, resource,
 };
-use lockstep_model::cluster::self_fencing::is_switching_off;
 use lockstep_model::cluster::view::Role;
 use lockstep_model::cluster::{base_name, status};
 use lockstep_model::controller::forecast::fence_method;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use lockstep_consensus::tls::PublicKey;
-use lockstep_model::cluster::removal::Restriction;
+use lockstep_model::cluster::nodes::removal::Restriction;
 use tokio::sync::watch;
 
 use crate::host::fabric::Welcome;

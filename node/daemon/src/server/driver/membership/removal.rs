@@ -2,7 +2,7 @@
 
 use lockstep_consensus::types::NodeId;
 use lockstep_model::cluster::command::Command;
-use lockstep_model::cluster::removal::Obstacle;
+use lockstep_model::cluster::nodes::removal::Obstacle;
 
 use super::Membership;
 use crate::server::driver::{Asker, CoreHandle, SubmitError};

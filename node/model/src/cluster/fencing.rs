@@ -1,0 +1,8 @@
+//! The replicated state's part in fencing: requests, results, causes and loops.
+
+pub mod cause;
+pub mod loops;
+pub mod records;
+pub mod requests;
+pub mod self_fencing;
+pub(super) mod shared_disks;

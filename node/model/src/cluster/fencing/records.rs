@@ -1,0 +1,176 @@
+//! The latest fencings, and their results.
+
+use std::collections::VecDeque;
+
+use bincode::{Decode, Encode};
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::GraphAction;
+
+use crate::cluster::event::What;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::plans::action::parameter;
+use crate::cluster::{Cluster, Refusal, attributes, status};
+use crate::orders::fencing_device;
+
+/// Number of fencings to keep.
+const KEPT: usize = 100;
+/// Default of `fencing-max-attempts`.
+const MAX_ATTEMPTS: u32 = 10;
+
+/// A fencing that succeeded or failed.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct FencingRecord {
+    /// Time in seconds since the epoch, by the log's time.
+    pub at: i64,
+    /// The target.
+    pub target: String,
+    /// `reboot`, `off` or `on`.
+    pub action: String,
+    /// The node whose executor did it; `None` if none did.
+    pub by: Option<String>,
+    /// Whether it succeeded.
+    pub succeeded: bool,
+    /// The executor's report, or the reason for the failure.
+    pub detail: String,
+}
+
+impl FencingRecord {
+    /// Whether the target was switched off, if only for a moment.
+    pub fn is_off(&self) -> bool {
+        self.succeeded && !self.action.eq_ignore_ascii_case("on")
+    }
+
+    /// The device that did it, if one did.
+    pub fn device(&self) -> Option<&str> {
+        fencing_device(&self.detail, &self.target)
+    }
+}
+
+/// The latest fencings, oldest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Fencings(VecDeque<FencingRecord>);
+
+impl Fencings {
+    /// Adds a record, and drops the oldest if there are too many.
+    pub(in crate::cluster) fn add(&mut self, record: FencingRecord) {
+        self.0.push_back(record);
+        while self.0.len() > KEPT {
+            self.0.pop_front();
+        }
+    }
+
+    /// All recorded fencings, oldest first.
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = &FencingRecord> {
+        self.0.iter()
+    }
+}
+
+impl Cluster {
+    /// Deletes the records of a node, or all. A node that is held out or still has to be fenced stays so.
+    pub(in crate::cluster) fn forget_fencings(
+        &mut self,
+        node: Option<String>,
+        news: &mut Vec<What>,
+    ) {
+        let records = &mut self.fencings.0;
+        let before = records.len();
+        records
+            .retain(|one| node.as_ref().is_some_and(|node| !one.target.eq_ignore_ascii_case(node)));
+        if records.len() < before {
+            news.push(What::FencingsForgotten { node });
+        }
+    }
+
+    /// A node was switched off while there was no quorum: it is lost, and already fenced.
+    pub(in crate::cluster) fn switched_off(
+        &mut self,
+        incarnation: u64,
+        fencing: FencingRecord,
+        news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        let node = fencing.target.clone();
+        let Some(record) = self.nodes.get(&node) else {
+            return Err(Refusal::UnknownNode(node));
+        };
+        if record.incarnation != incarnation {
+            // It has returned.
+            return Err(Refusal::Superseded);
+        }
+        if record.online {
+            self.node_lost(&node, incarnation, false, news)?;
+        }
+        self.note_take_over(&node);
+        news.push(What::SwitchedOff {
+            node: node.clone(),
+            action: fencing.action.clone(),
+            by: fencing.by.clone().unwrap_or_default(),
+        });
+        self.fencing_failures.remove(&node);
+        self.is_fenced(&node, &fencing.action, news);
+        self.count_fencing(&node, news);
+        self.fulfil_request(&node, &fencing.action, &fencing.detail);
+        self.fencings.add(fencing);
+        status::bump(&mut self.cib, "num_updates");
+        self.interrupt(&format!("{node} was switched off"), news);
+        Ok(())
+    }
+
+    /// Records that devices unfenced a node, with the parameters that they had. The engine reads
+    /// this. Returns whether the group's level supports it.
+    pub(in crate::cluster) fn is_let_in(&mut self, node: &str, action: &GraphAction) -> bool {
+        if !Feature::LetsNodesIn.is_in(self.versions.level()) {
+            return false;
+        }
+        let at = self.clock.to_string();
+        let digests = ["digests-all", "digests-secure"];
+        let digests = digests.map(|name| (format!("#{name}"), parameter(action, name)));
+        for (name, value) in digests {
+            attributes::set_transient(&mut self.cib, node, &name, value);
+        }
+        attributes::set_transient(&mut self.cib, node, "#node-unfenced", Some(&at));
+        true
+    }
+
+    /// Ends an operator's request for fencing that was given up: the node keeps running, and would not be expected to be fenced
+    /// some time later.
+    pub(in crate::cluster) fn withdraw_request(&mut self, action: &GraphAction) {
+        let Some(target) = action.node.as_ref().map(|node| node.name.as_str()) else {
+            return;
+        };
+        let is_online = self.nodes.get(target).is_some_and(|record| record.online);
+        if Feature::FencesOnRequest.is_in(self.versions.level())
+            && is_online
+            && attributes::transient(&self.cib, target, attributes::TERMINATE).is_some()
+        {
+            attributes::set_transient(&mut self.cib, target, attributes::TERMINATE, None);
+            self.fencing_failures.remove(target);
+        }
+    }
+
+    /// Whether fencing of a node failed so often that it does not cause another plan any more. It is tried
+    /// again with the next plan that there is another reason for.
+    pub(in crate::cluster) fn gives_up_fencing(&self, action: &GraphAction) -> bool {
+        let Some(target) = action.node.as_ref().filter(|_| action.to_task() == Task::Fence) else {
+            return false;
+        };
+        let attempts = status::option(&self.cib, "fencing-max-attempts");
+        let attempts = attempts.and_then(|text| match text {
+            "INFINITY" => Some(u32::MAX),
+            text => text.parse().ok(),
+        });
+        let attempts = attempts.filter(|attempts| *attempts > 0);
+        // Pacemaker counts one attempt per capable node; here each attempt has a plan of its own.
+        let operators = self.possible_operators(&target.name);
+        let most = attempts.unwrap_or(MAX_ATTEMPTS).saturating_mul(operators);
+        let failures = self.fencing_failures.get(&target.name);
+        Feature::GivesUpFencing.is_in(self.versions.level())
+            && failures.is_some_and(|failures| *failures >= most)
+    }
+
+    /// Number of nodes that may take turns to fence a target; at least 1.
+    pub(in crate::cluster) fn possible_operators(&self, target: &str) -> u32 {
+        let is_other = |name: &str| name != target && !self.is_remote(name);
+        let others = self.nodes.iter().filter(|(name, record)| record.online && is_other(name));
+        u32::try_from(others.count()).unwrap_or(u32::MAX).max(1)
+    }
+}

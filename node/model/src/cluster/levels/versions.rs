@@ -1,0 +1,160 @@
+//! The group's level, which lets controllers of different versions work together.
+//!
+//! A group is upgraded one controller at a time, and each controller must understand every entry of
+//! the log. The level is the highest version of commands that all voters are known to understand.
+//! A controller that understands more announces it in an entry. When the last one has done so, the
+//! level rises, for all controllers at the same index. It never falls, because the log and snapshots
+//! then contain entries of that level; an older controller can no longer take part. Learners do not
+//! count, so a leader gives no vote to a learner that is older than itself.
+//!
+//! Everything on which controllers must agree depends on the level, not on the program:
+//!
+//! - which commands are proposed: [`Command::since`];
+//! - changes in the behaviour of the replicated state: [`Feature`](super::feature::Feature) lists them;
+//! - the layout of snapshots, so that a member that lags behind can read them: [`Versions::layout`];
+//! - the engine's decisions: [`crate::cluster::plans::policy::Policy::plan`] is given the level. If a version changes the engine's
+//!   decisions, the change applies from a new level on. So all controllers make the same plan at each index, also when
+//!   they read the log or a snapshot later. The old behaviour can be removed in a release to which no group upgrades
+//!   from below that level.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bincode::{Decode, Encode};
+
+use crate::cluster::command::{Command, ControllerId};
+
+/// The level of a new group: the commands of the first release, with which its log also began. It
+/// rises when the first member has announced its version.
+pub const FIRST: u16 = 2;
+
+/// The versions of commands that the voters understand.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Versions {
+    level: u16,
+    voters: BTreeSet<ControllerId>,
+    /// Announced versions above the level, by controller.
+    said: BTreeMap<ControllerId, u16>,
+}
+
+impl Default for Versions {
+    fn default() -> Self {
+        Self::founded_at(FIRST)
+    }
+}
+
+/// A command that not every controller understands yet.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "not before every controller is upgraded: this needs version {needed} of the commands, and \
+     up to version {level} only is known to {behind}"
+)]
+pub struct TooEarly {
+    /// The version that the command needs.
+    pub needed: u16,
+    /// The version that all controllers understand.
+    pub level: u16,
+    /// The controllers that have not announced a higher version.
+    pub behind: String,
+}
+
+impl Versions {
+    /// For a group whose first members all understood commands up to this version.
+    pub fn founded_at(level: u16) -> Self {
+        Self { level, voters: BTreeSet::new(), said: BTreeMap::new() }
+    }
+
+    /// The version up to which all voters understand commands.
+    pub fn level(&self) -> u16 {
+        self.level
+    }
+
+    /// The latest layout of snapshots that all members can read. A new layout belongs to a new
+    /// level; the previous one is written as long as the level requires it.
+    pub fn layout(&self) -> u16 {
+        match self.level {
+            0 | 1 => 4,
+            2..=4 => 5,
+            // Layout 6 stands for compression.
+            _ => 7,
+        }
+    }
+
+    /// The highest announced version of a controller.
+    pub fn of(&self, controller: ControllerId) -> u16 {
+        let said = self.said.get(&controller).copied();
+        said.unwrap_or_default().max(self.level)
+    }
+
+    /// Whether a voter that understands this version has not announced it yet.
+    pub fn awaits(&self, controller: ControllerId, knows: u16) -> bool {
+        self.voters.contains(&controller) && self.of(controller) != knows
+    }
+
+    /// Whether the group has voters, and this controller is not one of them.
+    pub(crate) fn is_learner(&self, controller: ControllerId) -> bool {
+        !self.voters.is_empty() && !self.voters.contains(&controller)
+    }
+
+    /// Checks that all controllers understand this command.
+    ///
+    /// # Errors
+    /// Names the controllers that may not.
+    pub fn permit(&self, command: &Command) -> Result<(), TooEarly> {
+        let needed = command.since();
+        if needed <= self.level {
+            return Ok(());
+        }
+        let behind = self.voters.iter().filter(|id| self.of(**id) < needed);
+        let behind: Vec<String> = behind.map(|id| format!("controller {id}")).collect();
+        Err(TooEarly { needed, level: self.level, behind: behind.join(" and ") })
+    }
+
+    /// Records an announcement. Returns the new level, if it rises.
+    pub(in crate::cluster) fn says(
+        &mut self,
+        controller: ControllerId,
+        version: u16,
+    ) -> Option<u16> {
+        self.said.insert(controller, version);
+        self.rise()
+    }
+
+    /// Changes the voters. Returns the new level, if it rises.
+    pub(in crate::cluster) fn set_voters(&mut self, voters: BTreeSet<ControllerId>) -> Option<u16> {
+        self.voters = voters;
+        self.rise()
+    }
+
+    fn rise(&mut self) -> Option<u16> {
+        let least = self.voters.iter().map(|id| self.of(*id)).min()?;
+        let rises = least > self.level;
+        self.level = least;
+        let (level, voters) = (self.level, &self.voters);
+        self.said.retain(|id, version| *version > level && voters.contains(id));
+        rises.then_some(least)
+    }
+}
+
+/// The levels at which earlier plans were decided. A repeated plan must have the same result.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Earlier {
+    /// The last plan at each level.
+    last: BTreeMap<u16, u64>,
+}
+
+impl Earlier {
+    /// Ends the present level.
+    pub(in crate::cluster) fn leaves(&mut self, level: u16, planned: u64) {
+        self.last.insert(level, planned);
+    }
+
+    /// The level at which a plan was decided, in a group whose level is now `present`.
+    pub fn level_of(&self, plan: u64, present: u16) -> u16 {
+        let mut levels = self.last.iter();
+        let earlier = levels.find(|(_, last)| plan <= **last);
+        earlier.map_or(present, |(level, _)| *level)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,195 @@
+//! Remote nodes and guests.
+//!
+//! Such a node is not a member. It takes part while its connection is started, which is a resource
+//! like any other (`ocf:pacemaker:remote`, or an implicit one of a virtual machine or container).
+//! The executor there connects to all controllers by itself, so no agent runs for the connection:
+//! the leader writes to the log what it observes
+//! ([`Command::Connection`](crate::cluster::command::Command::Connection)).
+//!
+//! The state of its services is known as long as its executor lives and the connection is not
+//! stopped. After that, they are probed.
+
+use std::collections::BTreeMap;
+
+use lockstep_engine::action::Task;
+use lockstep_engine::config::Role;
+use lockstep_engine::graph::GraphAction;
+use lockstep_engine::parse::{Document, ElementId};
+
+use crate::cluster::event::What;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::plans::action::{expected_code, is_on, meta};
+use crate::cluster::plans::policy::Reached;
+use crate::cluster::plans::transition::Progress;
+use crate::cluster::{Cluster, Refusal, status};
+use crate::orders::{OrderKey, Outcome, Report, ResultCode, Status};
+
+/// The host of a connection, and the connection's recurring monitor.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Connection {
+    /// The cluster node that holds the connection.
+    pub host: String,
+    /// The order that began the recurring monitor, and the interval in milliseconds.
+    pub monitor: Option<(OrderKey, u64)>,
+}
+
+impl Cluster {
+    /// Whether a node is reached through a connection that the cluster starts and stops.
+    pub fn is_remote(&self, node: &str) -> bool {
+        self.derived.remote_nodes.contains_key(node)
+    }
+
+    /// The connection to a remote node or guest, if it is started.
+    pub fn connection(&self, node: &str) -> Option<Connection> {
+        let cib = &self.cib;
+        let mut members = status::states(cib).filter(|(_, state)| status::is_member(cib, *state));
+        members.find_map(|(host, _)| {
+            let history = status::resource_history(cib, host, node)?;
+            (status::role_in(cib, history, self.versions.level()) != Role::Stopped).then(|| {
+                Connection { host: host.to_owned(), monitor: recurring_monitor(cib, history) }
+            })
+        })
+    }
+
+    /// The node in a container that the present plan starts on this host, if there is one: the plan
+    /// also connects to that node.
+    pub fn guest_to_begin(&self, container: &str, host: &str) -> Option<String> {
+        let transition = self.transition.as_ref()?;
+        let mut ready = transition.ready().map(|ready| transition.action(ready));
+        ready.find(|action| {
+            let primitive = action.primitive.as_ref();
+            is_on(action, host)
+                && action.task == "start"
+                && primitive.is_some_and(|it| it.id == container)
+        })?;
+        let all = transition.graph.synapses.iter();
+        let launched = all.filter(|synapse| meta(&synapse.action, "container") == Some(container));
+        let mut launched = launched.filter_map(|synapse| synapse.action.primitive.as_ref());
+        let connection = launched.find(|launched| self.is_remote(&launched.id))?;
+        Some(connection.id.clone())
+    }
+
+    /// Determines the remote nodes of the configuration, and marks their entries.
+    pub(in crate::cluster) fn find_remote_nodes(&mut self) {
+        self.derived.remote_nodes = self.remote_nodes_in_force();
+        for node in self.derived.remote_nodes.keys() {
+            if status::listed(&self.cib, node).is_some() {
+                status::ensure_remote_node(&mut self.cib, node);
+            }
+        }
+    }
+
+    /// The remote nodes of the configuration, according to the group's level.
+    pub(in crate::cluster) fn remote_nodes_in_force(&self) -> BTreeMap<String, Reached> {
+        if Feature::Connections.is_in(self.versions.level()) {
+            self.policy.remote_nodes(&self.cib)
+        } else {
+            BTreeMap::new()
+        }
+    }
+
+    /// A connection was started, stopped or checked by the leader.
+    pub(in crate::cluster) fn connection_ended(
+        &mut self,
+        key: OrderKey,
+        mut outcome: Outcome,
+        news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        let Some((synapse, action)) = self.awaited(key) else {
+            return self.check_failed(key, news);
+        };
+        let (Some(host), Some(connection)) = (&action.node, &action.primitive) else {
+            return Err(Refusal::Superseded);
+        };
+        outcome.began_at = self.clock;
+        let node = connection.id.clone();
+        let succeeded = self.meaning(outcome.code).0 == expected_code(&action);
+        let looks_again = match action.to_task() {
+            Task::Start if succeeded => status::connection_begins(&mut self.cib, &node, self.clock),
+            Task::Stop if succeeded => {
+                status::connection_ends(&mut self.cib, &node);
+                false
+            }
+            _ => false,
+        };
+        let host = host.name.clone();
+        self.result(&host, synapse, &action, key, outcome, news);
+        if looks_again {
+            // Before anything is started there, the next plan probes the node.
+            self.interrupt(&format!("the connection to {node} is a new one"), news);
+        }
+        Ok(())
+    }
+
+    /// A recurring check of a connection failed; `order` began it.
+    fn check_failed(&mut self, key: OrderKey, news: &mut Vec<What>) -> Result<(), Refusal> {
+        let mut lost = self.lost_connections();
+        let found = lost.find(|(_, monitor)| monitor.0 == key);
+        let node = found.map(|(node, _)| node.to_owned());
+        drop(lost);
+        self.connection_lost(&node.ok_or(Refusal::Superseded)?, news);
+        Ok(())
+    }
+
+    /// Remote nodes with a started connection but without an executor, with the connection's
+    /// monitor: its order, and the interval in milliseconds.
+    pub fn lost_connections(&self) -> impl Iterator<Item = (&str, (OrderKey, u64))> {
+        let nodes = self.derived.remote_nodes.keys();
+        let lost = nodes.filter(|node| !self.nodes.get(*node).is_none_or(|known| known.online));
+        lost.filter_map(|node| Some((node.as_str(), self.connection(node)?.monitor?)))
+    }
+
+    /// The synapse and action of an order of the present transition that has no result yet.
+    pub(in crate::cluster) fn awaited(&self, key: OrderKey) -> Option<(u32, GraphAction)> {
+        let transition = self.transition.as_ref()?;
+        let synapse = transition.synapse_of(key.action)?;
+        let waits = transition.number == key.transition
+            && transition.progress(synapse) == Progress::Waiting;
+        waits.then(|| (synapse, transition.action(synapse).clone()))
+    }
+
+    /// The executor of a remote node is disconnected: its connection has failed, and the engine
+    /// decides what follows.
+    pub(in crate::cluster) fn connection_lost(&mut self, node: &str, news: &mut Vec<What>) {
+        let Some(Connection { host, monitor: Some((key, interval_ms)) }) = self.connection(node)
+        else {
+            return;
+        };
+        let mut outcome = Outcome::error("Lost connection to remote executor");
+        outcome.began_at = self.clock;
+        let failure = Report {
+            sequence: 0,
+            key,
+            repeated: true,
+            resource: node.to_owned(),
+            task: "monitor".into(),
+            interval_ms,
+            outcome,
+        };
+        self.observe(&host, &failure, news);
+    }
+
+    /// A remote node was fenced, or a guest ended with its host resource.
+    pub(in crate::cluster) fn remote_is_down(&mut self, node: &str) {
+        if self.is_remote(node) {
+            status::remote_is_fenced(&mut self.cib, node, self.clock);
+        }
+    }
+}
+
+/// The outcome of checking or awaiting a connection.
+pub fn outcome_of(connected: bool) -> Outcome {
+    if connected {
+        Outcome::new(ResultCode::OK, Status::Done, "")
+    } else {
+        Outcome::new(ResultCode::NOT_RUNNING, Status::Done, "Remote connection inactive")
+    }
+}
+
+fn recurring_monitor(cib: &Document, history: ElementId) -> Option<(OrderKey, u64)> {
+    status::entries(cib, history).find_map(|entry| {
+        let (interval_ms, key) = (entry.interval_ms()?, entry.key()?);
+        let repeats = interval_ms > 0 && entry.task() == "monitor";
+        repeats.then_some((key.order, interval_ms))
+    })
+}

@@ -1,0 +1,122 @@
+//! Queries about one action of a graph.
+
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::{GraphAction, GraphActionKind, NodeRef};
+use lockstep_engine::parse::Document;
+
+use crate::cluster::{failures, status};
+
+/// Whether an action only changes this state, without an agent.
+pub fn is_own(action: &GraphAction) -> bool {
+    match action.kind {
+        GraphActionKind::Pseudo => true,
+        GraphActionKind::Cluster => match action.to_task() {
+            Task::ClearFailCount | Task::MaintenanceNodes => true,
+            Task::LrmDelete => action.mode_cib,
+            _ => false,
+        },
+        GraphActionKind::Resource => false,
+    }
+}
+
+/// Whether an action is for this node. A fencing is for its target.
+pub(crate) fn is_on(action: &GraphAction, node: &str) -> bool {
+    action.node.as_ref().is_some_and(|on| on.name == node)
+}
+
+/// Whether an action is about a connection to a remote node.
+pub fn is_on_connection(action: &GraphAction) -> bool {
+    action.primitive.as_ref().is_some_and(|primitive| {
+        let provider = primitive.provider.as_deref();
+        (primitive.class.as_str(), provider, &*primitive.agent)
+            == ("ocf", Some("pacemaker"), "remote")
+    })
+}
+
+/// The resource of an action, without the number of a clone's instance: it makes no difference
+/// which instance runs where.
+pub fn resource(action: &GraphAction) -> Option<&str> {
+    let id = action.primitive.as_ref()?.id.as_str();
+    Some(id.split_once(':').map_or(id, |(id, _)| id))
+}
+
+/// Whether it is a probe.
+pub fn is_probe(action: &GraphAction) -> bool {
+    action.kind == GraphActionKind::Resource
+        && action.to_task() == Task::Monitor
+        && interval_ms(action) == 0
+}
+
+/// Whether it stops or demotes a resource that is running.
+pub fn ends_service(action: &GraphAction) -> bool {
+    let does_less = matches!(action.to_task(), Task::Stop | Task::Demote | Task::MigrateTo);
+    action.kind == GraphActionKind::Resource && does_less
+}
+
+/// The fencing of a node, as the engine would order it without further reasons.
+pub(crate) fn fencing(cib: &Document, node: &str) -> GraphAction {
+    let wanted = status::option(cib, "fencing-action").unwrap_or("reboot");
+    let uuid = status::node_id(cib, node).unwrap_or_default();
+    GraphAction {
+        id: 0,
+        kind: GraphActionKind::Cluster,
+        mode_cib: false,
+        task: "stonith".to_owned(),
+        key: format!("stonith-{node}-{wanted}"),
+        internal_key: None,
+        node: Some(NodeRef { name: node.to_owned(), uuid: uuid.clone() }),
+        router: None,
+        shutdown_lock: None,
+        primitive: None,
+        attributes: vec![("CRM_meta_stonith_action".to_owned(), wanted.to_owned())],
+        params: Vec::new(),
+        downed: vec![uuid],
+        maintenance: Vec::new(),
+    }
+}
+
+pub(in crate::cluster) fn carry_out_here(cib: &mut Document, action: &GraphAction) {
+    let (Some(node), Some(primitive)) = (&action.node, &action.primitive) else {
+        return;
+    };
+    match action.to_task() {
+        Task::ClearFailCount => {
+            let operation = meta(action, "operation");
+            let operation = operation.map(|task| (task, interval_ms(action)));
+            failures::clear(cib, &node.name, &primitive.id, operation);
+            // Otherwise the engine would count it as a failure that has to be cleared, forever.
+            failures::forget_last(cib, &node.name, &primitive.id, operation);
+        }
+        Task::LrmDelete => status::forget_resource(cib, &node.name, &primitive.id),
+        _ => {}
+    }
+}
+
+/// A guest that ended for good together with its host resource: its fencing needs no device.
+pub(in crate::cluster) fn guest_that_goes_down(action: &GraphAction) -> Option<String> {
+    let is_fencing = action.kind == GraphActionKind::Pseudo && action.to_task() == Task::Fence;
+    let guest = action.node.as_ref().filter(|_| is_fencing)?;
+    Some(guest.name.clone())
+}
+
+/// A meta attribute of an action, by its name with underscores.
+pub fn meta<'a>(action: &'a GraphAction, name: &str) -> Option<&'a str> {
+    let named = |key: &str| key.strip_prefix("CRM_meta_") == Some(name);
+    action.attributes.iter().find(|(key, _)| named(key)).map(|(_, value)| value.as_str())
+}
+
+/// A parameter of an action, with or without the prefix of meta attributes.
+pub fn parameter<'a>(action: &'a GraphAction, name: &str) -> Option<&'a str> {
+    let plain = action.attributes.iter().find(|(key, _)| key == name);
+    meta(action, name).or(plain.map(|(_, value)| value.as_str()))
+}
+
+/// The result code that the graph expects from an action.
+pub fn expected_code(action: &GraphAction) -> i32 {
+    meta(action, "op_target_rc").and_then(|text| text.parse().ok()).unwrap_or(0)
+}
+
+/// The interval of an action in milliseconds; 0 if it is not repeated.
+pub fn interval_ms(action: &GraphAction) -> u64 {
+    meta(action, "interval").and_then(|text| text.parse().ok()).unwrap_or(0)
+}

@@ -1,0 +1,189 @@
+//! The inputs of past plans.
+//!
+//! With them, any controller can explain what happened by running the engine again. Their number
+//! and size are limited, but the two latest are always kept, because the state itself is rebuilt
+//! from them.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::{Arc, OnceLock};
+
+use bincode::de::Decoder;
+use bincode::enc::Encoder;
+use bincode::error::{DecodeError, EncodeError};
+use bincode::{Decode, Encode};
+use lockstep_engine::parse::SharedText;
+
+use super::policy::Digest;
+use super::transition::{Progress, Transition};
+
+/// Maximum number of saved plans.
+const MAX_PLANS: usize = 1000;
+/// Maximum total size of their CIBs, in bytes.
+const MAX_BYTES: usize = 32 << 20;
+
+/// The input of a plan, with its result.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct SavedPlan {
+    /// Number of the transition.
+    pub transition: u64,
+    /// Log index of the `Plan`.
+    pub index: u64,
+    /// The time for the engine, in seconds since the epoch.
+    pub now: i64,
+    /// The offset from UTC, in seconds.
+    pub utc_offset: i32,
+    /// The reason for the plan.
+    pub reason: String,
+    /// Digest of the graph as computed here; `None` if the engine refused the CIB.
+    pub digest: Option<Digest>,
+    /// The whole CIB.
+    pub cib: Arc<str>,
+}
+
+impl SavedPlan {
+    /// The reason for the plan, for people. The first plan of a cluster has its own: the state, which is the same on
+    /// controllers of all versions, names the last event before it.
+    pub fn told_reason(&self) -> &str {
+        if self.transition == 1 { "the cluster is new" } else { &self.reason }
+    }
+}
+
+/// A saved plan whose input is only put together for a reader. In a large cluster, that takes longer than planning.
+#[derive(Clone, Debug)]
+pub struct Record {
+    /// The plan, with an empty CIB.
+    pub head: SavedPlan,
+    pub input: SharedText,
+    whole: OnceLock<SavedPlan>,
+}
+
+impl Record {
+    pub(in crate::cluster) fn new(head: SavedPlan, input: SharedText) -> Self {
+        Self { head, input, whole: OnceLock::new() }
+    }
+
+    fn joined(&self) -> SavedPlan {
+        SavedPlan { cib: self.input.joined(), ..self.head.clone() }
+    }
+
+    fn whole(&self) -> &SavedPlan {
+        self.whole.get_or_init(|| self.joined())
+    }
+}
+
+impl From<SavedPlan> for Record {
+    fn from(mut plan: SavedPlan) -> Self {
+        let input = std::mem::take(&mut plan.cib).into();
+        Self::new(plan, input)
+    }
+}
+
+impl PartialEq for Record {
+    fn eq(&self, other: &Self) -> bool {
+        self.head == other.head && self.input == other.input
+    }
+}
+
+impl Eq for Record {}
+
+impl Encode for Record {
+    fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
+        self.joined().encode(encoder)
+    }
+}
+
+impl<Context> Decode<Context> for Record {
+    fn decode<D: Decoder<Context = Context>>(decoder: &mut D) -> Result<Self, DecodeError> {
+        SavedPlan::decode(decoder).map(Self::from)
+    }
+}
+
+bincode::impl_borrow_decode!(Record);
+
+/// Saved plans, oldest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct History {
+    plans: VecDeque<Record>,
+    bytes: u64,
+}
+
+impl History {
+    /// Adds the latest plan, and drops the oldest ones if there are too many.
+    pub fn add(&mut self, plan: SavedPlan) {
+        self.add_record(plan.into());
+    }
+
+    pub(in crate::cluster) fn add_record(&mut self, plan: Record) {
+        self.bytes += plan.input.len() as u64;
+        self.plans.push_back(plan);
+        while self.plans.len() > 2
+            && (self.plans.len() > MAX_PLANS || self.bytes > MAX_BYTES as u64)
+        {
+            if let Some(oldest) = self.plans.pop_front() {
+                self.bytes -= oldest.input.len() as u64;
+            }
+        }
+    }
+
+    /// Number of the oldest saved transition; 0 if there is none.
+    pub fn oldest(&self) -> u64 {
+        self.plans.front().map_or(0, |plan| plan.head.transition)
+    }
+
+    /// The saved plan of a transition.
+    pub fn find(&self, transition: u64) -> Option<&SavedPlan> {
+        self.record(transition).map(Record::whole)
+    }
+
+    pub fn record(&self, transition: u64) -> Option<&Record> {
+        self.plans.iter().rev().find(|plan| plan.head.transition == transition)
+    }
+
+    /// All saved plans, oldest first.
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = &SavedPlan> {
+        self.records().map(Record::whole)
+    }
+
+    pub fn records(&self) -> impl DoubleEndedIterator<Item = &Record> {
+        self.plans.iter()
+    }
+}
+
+/// How a transition ended.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Ending {
+    /// When the next one replaced it, in seconds since the epoch.
+    pub at: i64,
+    /// Why it was abandoned, if it was.
+    pub aborted: Option<String>,
+    /// The progress of each synapse, in the order of the graph.
+    pub progress: Vec<Progress>,
+}
+
+/// The ends of transitions, by number.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Endings {
+    all: BTreeMap<u64, Ending>,
+}
+
+impl Endings {
+    /// Records how far a transition got.
+    pub fn note(&mut self, transition: &Transition, at: i64) {
+        let ending = Ending {
+            at,
+            aborted: transition.aborted.clone(),
+            progress: transition.all_progress().to_vec(),
+        };
+        self.all.insert(transition.number, ending);
+    }
+
+    /// Deletes records that are older than the oldest saved input.
+    pub fn forget_before(&mut self, oldest: u64) {
+        self.all = self.all.split_off(&oldest);
+    }
+
+    /// How a transition ended, unless it is the latest one or no longer saved.
+    pub fn find(&self, transition: u64) -> Option<&Ending> {
+        self.all.get(&transition)
+    }
+}

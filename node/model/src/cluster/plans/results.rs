@@ -1,0 +1,337 @@
+//! Effects of results on the status, on the present plan, and on the next one.
+
+use std::borrow::Cow;
+
+use lockstep_engine::action::Task;
+use lockstep_engine::config::Role;
+use lockstep_engine::graph::{GraphAction, GraphActionKind};
+
+use super::action::{expected_code, interval_ms, meta, parameter};
+use super::policy::ActionResult;
+use super::transition::Transition;
+use crate::cluster::event::What;
+use crate::cluster::failures::{self, Failure};
+use crate::cluster::fencing::records::FencingRecord;
+use crate::cluster::fencing::requests::UNFORESEEN;
+use crate::cluster::fencing::self_fencing::is_switching_off;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::probes::migrations;
+use crate::cluster::{Cluster, Refusal, attributes, event, recurring, status};
+use crate::orders::{FENCE, OrderKey, Outcome, Report, ResultCode};
+
+impl Cluster {
+    pub(in crate::cluster) fn report(
+        &mut self,
+        node: &str,
+        journal: u64,
+        mut report: Report,
+        news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        if self.is_held(node) {
+            // Its executor sends the report again when it joins.
+            return Err(Refusal::Superseded);
+        }
+        let Some(record) = self.nodes.get_mut(node) else {
+            return Err(Refusal::UnknownNode(node.to_owned()));
+        };
+        if record.journal != journal || report.sequence != record.applied + 1 {
+            return Err(Refusal::Superseded);
+        }
+        record.applied = report.sequence;
+        self.discount_late_pill(&mut report);
+        // The time of the log, at which the cluster could react. Otherwise a failure might count as
+        // expired, because a node's clock is behind or there was no leader.
+        report.outcome.began_at = self.clock;
+        status::bump(&mut self.cib, "num_updates");
+        if report.repeated {
+            self.observe(node, &report, news);
+            return Ok(());
+        }
+        let number = report.key.transition;
+        let synapse_in = |transition: &Option<Transition>| {
+            let transition = transition.as_ref().filter(|t| t.number == number)?;
+            let synapse = transition.synapse_of(report.key.action)?;
+            Some((synapse, transition.action(synapse).clone()))
+        };
+        if let Some((synapse, action)) = synapse_in(&self.transition) {
+            self.result(node, synapse, &action, report.key, report.outcome, news);
+        } else if let Some((_, action)) = synapse_in(&self.previous) {
+            // The leader stopped waiting for it, but the result still describes the present state.
+            self.record(node, &action, report.key, &report.outcome, news);
+            self.interrupt(&format!("{} ended late", action.key), news);
+        } else if report.task == FENCE && Feature::TakesOver.is_in(self.versions.level()) {
+            // For example the fencing for a take-over, which is reported separately. It did not
+            // change the device.
+        } else {
+            // Its graph is no longer saved, so its effect is unknown: the resource has to be
+            // probed.
+            self.forget_for_probe(node, &report.resource, news);
+            self.interrupt(&format!("{} of {} ended late", report.task, report.resource), news);
+        }
+        Ok(())
+    }
+
+    /// The exit code that decides what a result means, as this group's level understands it.
+    pub(in crate::cluster) fn meaning(&self, code: ResultCode) -> ResultCode {
+        Feature::meaning(code, self.versions.level())
+    }
+
+    /// A result of an action of the transition in force.
+    pub(in crate::cluster) fn result(
+        &mut self,
+        node: &str,
+        synapse: u32,
+        action: &GraphAction,
+        order: OrderKey,
+        outcome: Outcome,
+        news: &mut Vec<What>,
+    ) {
+        let expected = self.record(node, action, order, &outcome, news);
+        let Some(transition) = &mut self.transition else {
+            return;
+        };
+        transition.confirm(synapse, expected);
+        let (key, node) = (action.key.clone(), node.to_owned());
+        let reason = format!("{key} on {node}: {}", event::describe(&outcome));
+        news.push(What::Done { order, key, node, outcome, expected });
+        if expected {
+            self.advance(news);
+        } else if self.gives_up_fencing(action) {
+            self.withdraw_request(action);
+            self.advance(news);
+        } else {
+            self.wanted.get_or_insert_with(|| reason.clone());
+            self.interrupt(&reason, news);
+        }
+    }
+
+    /// Writes a result to the status. Returns whether it is the expected one.
+    pub(in crate::cluster) fn record(
+        &mut self,
+        node: &str,
+        action: &GraphAction,
+        order: OrderKey,
+        outcome: &Outcome,
+        news: &mut Vec<What>,
+    ) -> bool {
+        let wanted = expected_code(action);
+        let success = self.meaning(outcome.code).0 == wanted;
+        let resource = action.primitive.as_ref().map(|primitive| primitive.id.as_str());
+        match (action.kind, action.to_task(), resource) {
+            (GraphActionKind::Cluster, Task::Fence, _) => {
+                self.fencing_ended(node, action, order, success, &outcome.reason, news);
+            }
+            // The node came up since, and all that was known about it was forgotten: it is probed.
+            (GraphActionKind::Resource, ..)
+                if (success || Feature::ForgetsEarlierLives.is_in(self.versions.level()))
+                    && self.is_earlier_life(node, order) => {}
+            // It was cleaned up meanwhile, and a reload does not say in which role it runs: it is probed.
+            (GraphActionKind::Resource, Task::Reload | Task::ReloadAgent, Some(resource))
+                if success
+                    && Feature::ReloadsKeepRoles.is_in(self.versions.level())
+                    && !status::is_role_known(&self.cib, node, resource) => {}
+            // The same holds for a recurring monitor. Its entry would also be lost with its cancellation.
+            (GraphActionKind::Resource, Task::Monitor, Some(resource))
+                if success
+                    && interval_ms(action) > 0
+                    && wanted != ResultCode::NOT_RUNNING.0
+                    && Feature::ProbesAfterCleanup.is_in(self.versions.level())
+                    && !status::is_role_known(&self.cib, node, resource) => {}
+            // And for a notification. Its entry would hide the mark that the resource may be running.
+            (GraphActionKind::Resource, Task::Notify, Some(resource))
+                if Feature::ProbesAfterCleanup.is_in(self.versions.level())
+                    && !status::is_role_known(&self.cib, node, resource) => {}
+            // The node came up again before the result arrived. If it is lost now, it has to be fenced.
+            (GraphActionKind::Cluster, Task::Shutdown, _)
+                if Feature::IgnoresLateShutdowns.is_in(self.versions.level())
+                    && self.is_earlier_life(node, order) => {}
+            (GraphActionKind::Cluster, Task::Shutdown, _) if success => {
+                status::node_is_expected_down(&mut self.cib, node);
+            }
+            (_, Task::Delete | Task::LrmDelete, Some(resource)) if success => {
+                status::forget_resource(&mut self.cib, node, resource);
+            }
+            (GraphActionKind::Resource, Task::Cancel, Some(resource)) if success => {
+                recurring::forget(&mut self.cib, node, resource, &action.key);
+            }
+            (GraphActionKind::Resource, task, Some(resource)) => {
+                let result = ActionResult {
+                    rc: outcome.code.0,
+                    op_status: i32::from(outcome.status as u8),
+                    expected_rc: wanted,
+                    exit_reason: outcome.reason.clone(),
+                    transition_key: self.transition_key(order, wanted),
+                    last_rc_change: outcome.began_at,
+                    exec_ms: outcome.exec_ms,
+                    queue_ms: outcome.queue_ms,
+                    restart_for: outcome.restart_for.clone(),
+                    node: node.to_owned(),
+                };
+                self.track_arrival(node, action, outcome.code);
+                let recorded = self.as_recorded(node, resource, action);
+                self.policy.record(&mut self.cib, &recorded, &result);
+                if task == Task::MigrateTo {
+                    migrations::forget_earlier_arrivals(&mut self.cib, node, resource);
+                }
+                if success && task == Task::Stop {
+                    let transition = order.transition;
+                    migrations::forget_if_complete(&mut self.cib, node, resource, transition);
+                }
+                let ignored = meta(action, "on_fail") == Some("ignore");
+                if !success && !ignored {
+                    let interval_ms = interval_ms(action);
+                    let at = outcome.began_at;
+                    let failure = Failure { node, resource, task: task.name(), interval_ms, at };
+                    let attributes = self.transition.as_ref().map(|t| &t.graph.attributes);
+                    failures::count(&mut self.cib, failure, attributes);
+                }
+            }
+            _ => {}
+        }
+        success
+    }
+
+    /// The action under which a result is recorded. Pacemaker records a reload as a start, which
+    /// replaces the entry of a promotion. Until the next monitor, the instance then counts as
+    /// unpromoted, and another one may be promoted beside it. A reload does not change the role, so
+    /// the reload of a promoted instance is recorded as a promotion.
+    fn as_recorded<'a>(
+        &self,
+        node: &str,
+        resource: &str,
+        action: &'a GraphAction,
+    ) -> Cow<'a, GraphAction> {
+        let reloads = matches!(action.to_task(), Task::Reload | Task::ReloadAgent);
+        if reloads
+            && Feature::ReloadsKeepRoles.is_in(self.versions.level())
+            && status::resource_history(&self.cib, node, resource).is_some_and(|history| {
+                status::role_in(&self.cib, history, self.versions.level()) == Role::Promoted
+            })
+        {
+            let task = Task::Promote.name().to_owned();
+            return Cow::Owned(GraphAction { task, ..action.clone() });
+        }
+        Cow::Borrowed(action)
+    }
+
+    fn fencing_ended(
+        &mut self,
+        by: &str,
+        action: &GraphAction,
+        order: OrderKey,
+        success: bool,
+        detail: &str,
+        news: &mut Vec<What>,
+    ) {
+        let Some(target) = &action.node else { return };
+        let operation = parameter(action, "stonith_action").unwrap_or("reboot");
+        self.fencings.add(FencingRecord {
+            at: self.clock,
+            target: target.name.clone(),
+            action: operation.to_owned(),
+            // After a timeout, the target stands in for the node that did it.
+            by: (by != target.name).then(|| by.to_owned()),
+            succeeded: success,
+            detail: detail.to_owned(),
+        });
+        if (success || Feature::ForgetsEarlierLives.is_in(self.versions.level()))
+            && self.is_earlier_life(&target.name, order)
+        {
+            // The node restarted before the result arrived, and may be lost again: this result does
+            // not say whether it can be fenced after that.
+            return;
+        }
+        if !success {
+            *self.fencing_failures.entry(target.name.clone()).or_default() += 1;
+            if is_switching_off(action) {
+                self.count_failed_request(&target.name, action, detail);
+            }
+            return;
+        }
+        self.fencing_failures.remove(&target.name);
+        if operation.eq_ignore_ascii_case("on") && self.is_let_in(&target.name, action) {
+            return;
+        }
+        self.is_fenced(&target.name, operation, news);
+        if let Some(record) = self.nodes.get_mut(&target.name) {
+            record.online = false;
+        }
+        if is_switching_off(action) {
+            self.count_fencing(&target.name, news);
+            self.fulfil_request(&target.name, operation, detail);
+        }
+        if meta(action, UNFORESEEN).is_some() {
+            self.interrupt(&format!("{} was fenced on request", target.name), news);
+        }
+    }
+
+    /// Whether an order was given before a node's executor last started.
+    fn is_earlier_life(&self, node: &str, order: OrderKey) -> bool {
+        let before = self.lives.get(node);
+        before.is_some_and(|last| order.transition <= *last)
+    }
+
+    /// Records that a node was fenced, and deletes its history.
+    pub(in crate::cluster) fn is_fenced(
+        &mut self,
+        node: &str,
+        operation: &str,
+        news: &mut Vec<What>,
+    ) {
+        let goes = !operation.eq_ignore_ascii_case("on");
+        if goes && self.before_forgetting(node, news) {
+            // The present plan took for granted what now has to be probed.
+            self.interrupt(&format!("{node} was fenced while it sent something away"), news);
+        }
+        self.policy.record_fencing(&mut self.cib, node, operation);
+        if goes {
+            attributes::take_back(&mut self.cib, node, false);
+            self.forget_arrivals(node);
+            self.remote_is_down(node);
+        }
+    }
+
+    /// Applies a changed result of a recurring operation.
+    pub(in crate::cluster) fn observe(
+        &mut self,
+        node: &str,
+        report: &Report,
+        news: &mut Vec<What>,
+    ) {
+        if self.learns_what_remains(node, report, news) {
+            return;
+        }
+        let Report { resource, task, interval_ms, outcome, .. } = report;
+        let meaning = self.meaning(outcome.code);
+        let recorded = recurring::record(&mut self.cib, node, report, meaning);
+        if recorded == recurring::Recorded::Unknown {
+            return;
+        }
+        let key = format!("{resource}_{task}_{interval_ms}");
+        let reason = format!("{key} on {node}: {}", event::describe(outcome));
+        if recorded == recurring::Recorded::Failure {
+            let (interval_ms, at) = (*interval_ms, outcome.began_at);
+            let failure = Failure { node, resource, task, interval_ms, at };
+            failures::count(&mut self.cib, failure, None);
+        }
+        news.push(What::Observed { node: node.to_owned(), key, outcome: outcome.clone() });
+        self.interrupt(&reason, news);
+    }
+
+    /// Handles an action without a result.
+    pub(in crate::cluster) fn give_up(
+        &mut self,
+        key: OrderKey,
+        reason: &str,
+        news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        let Some((synapse, action)) = self.awaited(key) else {
+            return Err(Refusal::Superseded);
+        };
+        let node = action.node.as_ref().map_or(String::new(), |node| node.name.clone());
+        let mut outcome = Outcome::error(reason);
+        outcome.began_at = self.clock;
+        self.result(&node, synapse, &action, key, outcome, news);
+        Ok(())
+    }
+}

@@ -1,0 +1,291 @@
+//! A graph and its progress.
+//!
+//! An aborted transition begins nothing new, but completes what it began. As in Pacemaker, synapses
+//! to which the engine gave infinite priority are still carried out: notifications about completed
+//! actions, which no later plan would send, and the pseudo-actions between them. So is the second
+//! half of a migration: the target has to know the agent and parameters with which the service is
+//! running, and the configuration may have changed. (Pacemaker leaves that to the next plan, and
+//! such a service running.)
+
+mod candidates;
+mod ready;
+mod urgency;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
+use lockstep_engine::parse::Document;
+use lockstep_engine::time::Timestamp;
+
+pub(crate) use self::candidates::Candidates;
+use self::ready::{INFINITY, Ready};
+use super::action::is_on;
+use super::policy::{Digest, Planned};
+use crate::cluster::levels::feature::Feature;
+
+/// The progress of a synapse.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, bincode::Encode, bincode::Decode)]
+pub enum Progress {
+    /// Its inputs are incomplete, or it is under way.
+    Waiting,
+    /// Its action had the expected result.
+    Done,
+    /// Its action had another result, or will have none.
+    Failed,
+}
+
+/// A graph with its progress.
+#[derive(Clone, Debug)]
+pub struct Transition {
+    /// Its number, unique during the life of the cluster.
+    pub number: u64,
+    /// Log index of its `Plan`.
+    pub index: u64,
+    /// The time that the engine was given.
+    pub now: Timestamp,
+    /// Digest of the graph as computed here.
+    pub digest: Digest,
+    pub graph: Graph,
+    /// The reason for its abort, if it was aborted.
+    pub aborted: Option<String>,
+    /// Synapses that were ready when it was aborted.
+    ready_at_abort: BTreeSet<u32>,
+    /// Whether it completes what it began after an abort; groups below level 3 drop everything.
+    ends_what_it_began: bool,
+    progress: Vec<Progress>,
+    /// Number of incomplete inputs of each synapse.
+    unmet: Vec<u32>,
+    /// Synapses that wait for each synapse.
+    followers: Vec<Vec<u32>>,
+    /// Waiting synapses whose inputs are complete.
+    ready: Ready,
+    /// The synapse of each action, by the action's number.
+    by_action: BTreeMap<u32, u32>,
+}
+
+impl Transition {
+    /// A transition without any progress.
+    pub fn new(number: u64, index: u64, now: Timestamp, graph: Graph, digest: Digest) -> Self {
+        Self::of_plan(number, index, now, Planned { graph, digest }, None)
+    }
+
+    /// The same. The plan's input tells which resources have failed, so that their recovery comes first.
+    pub(in crate::cluster) fn of_plan(
+        number: u64,
+        index: u64,
+        now: Timestamp,
+        planned: Planned,
+        input: Option<&Document>,
+    ) -> Self {
+        let Planned { graph, digest } = planned;
+        let count = graph.synapses.len();
+        let mut followers = vec![Vec::new(); count];
+        let mut unmet = vec![0; count];
+        let mut by_action = BTreeMap::new();
+        for (at, synapse) in (0u32..).zip(&graph.synapses) {
+            by_action.insert(synapse.action.id, at);
+            // An input outside of the graph is never complete.
+            unmet[at as usize] = u32::try_from(synapse.inputs.len() + synapse.missing_inputs.len())
+                .unwrap_or(u32::MAX);
+            for &input in &synapse.inputs {
+                if let Some(list) = followers.get_mut(input as usize) {
+                    list.push(at);
+                }
+            }
+        }
+        let mut ready = Ready::new(urgency::of_all(&graph, input));
+        for (at, synapse) in (0u32..).zip(&graph.synapses) {
+            if unmet[at as usize] == 0 {
+                ready.insert(at, synapse);
+            }
+        }
+        Self {
+            number,
+            index,
+            now,
+            digest,
+            aborted: None,
+            ready_at_abort: BTreeSet::new(),
+            ends_what_it_began: true,
+            progress: vec![Progress::Waiting; count],
+            ready,
+            unmet,
+            followers,
+            by_action,
+            graph,
+        }
+    }
+
+    /// The same, for a group of that level.
+    #[must_use]
+    pub fn at_level(mut self, level: u16) -> Self {
+        self.ends_what_it_began = Feature::EndsWhatItBegan.is_in(level);
+        self
+    }
+
+    /// The synapse of an action number.
+    pub fn synapse_of(&self, action: u32) -> Option<u32> {
+        self.by_action.get(&action).copied()
+    }
+
+    /// The action of a synapse.
+    pub fn action(&self, synapse: u32) -> &GraphAction {
+        &self.graph.synapses[synapse as usize].action
+    }
+
+    /// Whether a synapse waits for an earlier one, directly or indirectly.
+    pub fn comes_before(&self, earlier: u32, later: u32) -> bool {
+        self.all_before(later).contains(&earlier)
+    }
+
+    /// The synapses that a synapse waits for, directly or over others.
+    pub fn all_before(&self, later: u32) -> BTreeSet<u32> {
+        let mut found = BTreeSet::new();
+        let mut open = vec![later];
+        while let Some(at) = open.pop() {
+            let inputs = &self.graph.synapses[at as usize].inputs;
+            open.extend(inputs.iter().copied().filter(|input| found.insert(*input)));
+        }
+        found
+    }
+
+    /// The progress of a synapse.
+    pub fn progress(&self, synapse: u32) -> Progress {
+        self.progress[synapse as usize]
+    }
+
+    /// All progress, in synapse order.
+    pub fn all_progress(&self) -> &[Progress] {
+        &self.progress
+    }
+
+    /// Number of synapses with this progress.
+    pub fn count(&self, progress: Progress) -> usize {
+        self.progress.iter().filter(|p| **p == progress).count()
+    }
+
+    /// Synapses that are not done although their inputs are, in ascending order. They are under
+    /// way, or have to be carried out now unless the transition was aborted.
+    pub fn ready(&self) -> impl Iterator<Item = u32> + '_ {
+        self.ready.all().iter().copied()
+    }
+
+    /// Those that have to be carried out now, if they are not under way, in ascending order.
+    pub fn due(&self) -> impl Iterator<Item = u32> + '_ {
+        self.all_due().iter().copied()
+    }
+
+    fn all_due(&self) -> &BTreeSet<u32> {
+        static NONE: BTreeSet<u32> = BTreeSet::new();
+        match self.aborted {
+            None => self.ready.all(),
+            Some(_) if self.ends_what_it_began => self.ready.lasting(),
+            Some(_) => &NONE,
+        }
+    }
+
+    /// Those of them that no agent on a single node carries out.
+    pub fn due_elsewhere(&self) -> impl Iterator<Item = u32> + '_ {
+        self.all_due().intersection(self.ready.elsewhere()).copied()
+    }
+
+    /// Those that are due, the most urgent first. Without an abort, the agents of full nodes can be skipped.
+    pub fn candidates(&self) -> Candidates<'_> {
+        match self.aborted {
+            None => self.ready.by_node(),
+            Some(_) if self.ends_what_it_began => self.ready.after_abort(),
+            Some(_) => Candidates::default(),
+        }
+    }
+
+    /// Those that are ready, without the agents of other nodes than these.
+    pub(crate) fn candidates_on(&self, nodes: &BTreeSet<&str>) -> Candidates<'_> {
+        self.ready.of_nodes(nodes)
+    }
+
+    /// All synapses that ever were ready, in the order in which they became so. That order is not in snapshots.
+    pub(crate) fn released(&self) -> &[u32] {
+        self.ready.released()
+    }
+
+    /// Whether a probe is ready or under way.
+    pub(crate) fn is_probing(&self) -> bool {
+        self.ready.has_probes()
+    }
+
+    /// Those that are under way, as far as all controllers can tell. A ready action is ordered at
+    /// once, unless a limit is reached. After an abort, these are the ones that were ready at that
+    /// time. That is not in snapshots, so the replicated state must not depend on it.
+    pub fn under_way(&self) -> impl Iterator<Item = u32> + '_ {
+        self.ready().filter(|synapse| {
+            self.all_due().contains(synapse) || self.ready_at_abort.contains(synapse)
+        })
+    }
+
+    /// Whether nothing is left to do. After an abort, something may still be under way, which only
+    /// the leader knows.
+    pub fn is_over(&self) -> bool {
+        self.due().next().is_none()
+    }
+
+    /// Records how a synapse ended, and releases those that waited for it. Returns whether this is
+    /// new.
+    pub fn confirm(&mut self, synapse: u32, success: bool) -> bool {
+        if self.progress(synapse) != Progress::Waiting {
+            return false;
+        }
+        self.progress[synapse as usize] = if success { Progress::Done } else { Progress::Failed };
+        self.ready.remove(synapse, &self.graph.synapses[synapse as usize]);
+        for &follower in &self.followers[synapse as usize] {
+            let at = follower as usize;
+            if success || self.graph.synapses[at].priority >= INFINITY {
+                self.unmet[at] -= 1;
+                if self.unmet[at] == 0 && self.progress[at] == Progress::Waiting {
+                    self.ready.insert(follower, &self.graph.synapses[at]);
+                }
+            }
+        }
+        true
+    }
+
+    /// Fails everything that waits for a disconnected node, except what follows a failure anyway.
+    pub fn lose(&mut self, node: &str) {
+        if !self.ends_what_it_began {
+            return;
+        }
+        let is_there = |action: &GraphAction| {
+            // Other nodes fence it.
+            is_on(action, node)
+                && action.kind != GraphActionKind::Pseudo
+                && action.to_task() != Task::Fence
+        };
+        let synapses = (0u32..).zip(&self.graph.synapses);
+        let lost = synapses.filter(|(_, synapse)| is_there(&synapse.action));
+        let lost: Vec<u32> = lost.map(|(at, _)| at).collect();
+        for synapse in lost {
+            self.confirm(synapse, false);
+        }
+    }
+
+    /// Stops beginning new actions. The first reason is kept.
+    pub fn abort(&mut self, reason: impl Into<String>) {
+        if self.aborted.is_none() {
+            self.aborted = Some(reason.into());
+            self.ready_at_abort.clone_from(self.ready.all());
+        }
+    }
+
+    /// Restores the progress from a snapshot; `false` if it does not match this graph.
+    pub fn restore_progress(&mut self, progress: &[Progress]) -> bool {
+        if progress.len() != self.progress.len() {
+            return false;
+        }
+        for (at, state) in (0u32..).zip(progress) {
+            if *state != Progress::Waiting {
+                self.confirm(at, *state == Progress::Done);
+            }
+        }
+        true
+    }
+}

@@ -1,0 +1,8 @@
+//! Services that may run where the status does not expect them, and the probes that find them.
+
+pub mod duplicates;
+pub(super) mod expiry;
+pub(crate) mod migrations;
+pub(super) mod remains;
+pub(super) mod sent_as;
+pub(super) mod unasked;

@@ -1,0 +1,91 @@
+//! Has a resource probed if a failure is cleared before anything was done about it.
+//!
+//! A failed stop is normally followed by a fencing, and a failed start by a stop. If `failure-timeout` ends first, the
+//! engine ignores the failure. It would then trust the results before it, although the failed operation may have
+//! started or stopped the service, and has ended its monitors.
+
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::{Graph, GraphAction};
+
+use super::unasked;
+use crate::cluster::event::What;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::plans::action::{self, is_probe};
+use crate::cluster::plans::transition::Transition;
+use crate::cluster::{Cluster, base_name, status, upkeep};
+
+/// A resource on a node.
+#[derive(Clone, Copy)]
+struct Place<'a> {
+    node: &'a str,
+    resource: &'a str,
+}
+
+impl Cluster {
+    /// After the present plan has cleared failures: forgets the histories that end with one of them.
+    pub(in crate::cluster) fn probe_unhandled(
+        &mut self,
+        clearings: &[GraphAction],
+        news: &mut Vec<What>,
+    ) {
+        let is_enabled = Feature::ProbesAfterExpiry.is_in(self.versions.level());
+        let Some(plan) = self.transition.as_ref().filter(|_| is_enabled) else {
+            return;
+        };
+        let is_unhandled = |place: &Place<'_>| {
+            status::last_change_failed(&self.cib, place.node, place.resource)
+                && !place.is_stopped_by(&plan.graph)
+        };
+        let unhandled: Vec<_> =
+            clearings.iter().filter_map(Place::of).filter(is_unhandled).collect();
+        if unhandled.is_empty() {
+            return;
+        }
+        for Place { node, resource } in self.safe_to_forget(unhandled, plan) {
+            self.forget_for_probe(node, resource, news);
+            let reason = format!("a failure of {resource} on {node} expired before its recovery");
+            self.interrupt(&reason, news);
+        }
+    }
+
+    /// The places whose state would be found again. A service that has no history and gets no probe counts as stopped.
+    /// Several settings prevent a probe, for example `resource-discovery`, so the engine is asked.
+    fn safe_to_forget<'a>(&self, mut places: Vec<Place<'a>>, plan: &Transition) -> Vec<Place<'a>> {
+        let mut cib = self.cib.clone();
+        for place in &places {
+            unasked::forget(&mut cib, place.node, place.resource);
+        }
+        let next = self.policy.plan(&cib, plan.number + 1, plan.now, self.versions.level());
+        let configured = upkeep::configured(&cib);
+        places.retain(|place| {
+            // A removed resource is stopped instead: see `unasked`.
+            !configured.contains(base_name(place.resource))
+                || next.as_ref().is_ok_and(|next| place.is_probed_by(&next.graph))
+        });
+        places
+    }
+}
+
+impl<'a> Place<'a> {
+    fn of(action: &'a GraphAction) -> Option<Self> {
+        Some(Self { node: &action.node.as_ref()?.name, resource: &action.primitive.as_ref()?.id })
+    }
+
+    fn is_stopped_by(self, graph: &Graph) -> bool {
+        self.on_node(graph).any(|action| {
+            action.to_task() == Task::Stop
+                && action.primitive.as_ref().is_some_and(|primitive| primitive.id == self.resource)
+        })
+    }
+
+    fn is_probed_by(self, graph: &Graph) -> bool {
+        // Without a history, the engine may choose another instance of a clone.
+        let resource = Some(base_name(self.resource));
+        self.on_node(graph).any(|action| is_probe(action) && action::resource(action) == resource)
+    }
+
+    fn on_node(self, graph: &Graph) -> impl Iterator<Item = &GraphAction> {
+        let actions = graph.synapses.iter().map(|synapse| &synapse.action);
+        actions.filter(move |action| action::is_on(action, self.node))
+    }
+}

@@ -1,0 +1,310 @@
+//! Traces of migrations: where a resource may be that was sent to another node.
+//!
+//! Only the history of the source node says where a resource was sent (`migrate_to`). Therefore:
+//!
+//! - If the source is lost, its orders are recorded there as pending.
+//! - Before its history is deleted, the resource is marked for a probe on the target.
+//! - Such a probe is followed by a new plan, whatever its result.
+//! - Once a migration is complete, its trace is deleted. Otherwise a later probe of the target would make it
+//!   look like a migration that never ended.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_engine::action::Task;
+use lockstep_engine::config::Role;
+use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::parse::{Document, ElementId};
+use lockstep_engine::places;
+
+use crate::cluster::event::What;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::plans::action;
+use crate::cluster::plans::action::is_on;
+use crate::cluster::plans::policy::ActionResult;
+use crate::cluster::plans::transition::Progress;
+use crate::cluster::status::{Entry, entries};
+use crate::cluster::{Cluster, status};
+use crate::orders::OrderKey;
+
+#[cfg(test)]
+mod tests;
+
+/// `rc-code` of a result that is not known yet.
+const NOT_KNOWN: i32 = 193;
+/// `op-status` of a result that is not known yet.
+const PENDING: i32 = -1;
+
+impl Cluster {
+    /// Records migrations from a node whose executor is disconnected: a resource may already be at
+    /// its target.
+    pub(in crate::cluster) fn note_open_migrations(&mut self, node: &str) {
+        let Some(transition) = &self.transition else {
+            return;
+        };
+        let here = |action: &GraphAction| {
+            action.kind == GraphActionKind::Resource
+                && action.to_task() == Task::MigrateTo
+                && is_on(action, node)
+        };
+        let open = transition.ready().filter(|synapse| {
+            here(transition.action(*synapse)) && transition.progress(*synapse) == Progress::Waiting
+        });
+        let open: Vec<_> = open.map(|synapse| transition.action(synapse).clone()).collect();
+        let number = transition.number;
+        for action in &open {
+            self.expect_arrival(action);
+            let wanted = action::expected_code(action);
+            let order = OrderKey { transition: number, action: action.id };
+            let resource = action.primitive.as_ref().map(|primitive| &primitive.id);
+            let result = ActionResult {
+                rc: NOT_KNOWN,
+                op_status: PENDING,
+                expected_rc: wanted,
+                exit_reason: String::new(),
+                transition_key: self.transition_key(order, wanted),
+                last_rc_change: self.clock,
+                exec_ms: 0,
+                queue_ms: 0,
+                restart_for: None,
+                node: node.to_owned(),
+            };
+            self.policy.record(&mut self.cib, action, &result);
+            if let Some(resource) = resource {
+                forget_earlier_arrivals(&mut self.cib, node, resource);
+            }
+        }
+    }
+
+    /// Preserves what a node's history says about other nodes, before it is deleted. Returns
+    /// whether anything has to be probed.
+    pub(in crate::cluster) fn before_forgetting(
+        &mut self,
+        node: &str,
+        news: &mut Vec<What>,
+    ) -> bool {
+        self.note_open_migrations(node);
+        let mut forgotten = Vec::new();
+        for resource in resources_with_history(&self.cib, node) {
+            forgotten.append(&mut forget_targets(&mut self.cib, node, &resource));
+            forgotten.extend(self.doubt_target(node, &resource));
+        }
+        let any = !forgotten.is_empty();
+        news.extend(forgotten);
+        any
+    }
+
+    /// Asks for another plan if the completed one has probed the target of an unfinished migration. The engine recovers
+    /// the resource only once it knows that result, and "not running" interrupts no plan.
+    pub(in crate::cluster) fn resume_migrations(&mut self) {
+        let Some(transition) = &self.transition else {
+            return;
+        };
+        let actions = transition.graph.synapses.iter().map(|synapse| &synapse.action);
+        let probed: BTreeSet<(&str, &str)> = actions
+            .filter(|action| action::is_probe(action))
+            .filter_map(|probe| Some((&*probe.primitive.as_ref()?.id, &*probe.node.as_ref()?.name)))
+            .collect();
+        if probed.is_empty() || !Feature::DoubtsOpenMigrations.is_in(self.versions.level()) {
+            return;
+        }
+        let cib = &self.cib;
+        let mut histories =
+            status::states(cib).flat_map(|(_, state)| status::histories(cib, state));
+        let reason = histories.find_map(|(resource, history)| {
+            let (_, target, _) = sent_from(cib, history)?;
+            let is_probed = probed.contains(&(resource, target.as_str()));
+            is_probed.then(|| format!("the migration of {resource} to {target} is unfinished"))
+        });
+        self.wanted = self.wanted.take().or(reason);
+    }
+
+    /// Has the target of a migration without a result probed. The lost source may have gone on with the migration
+    /// after the target had said that the resource does not run there.
+    fn doubt_target(&mut self, node: &str, resource: &str) -> Option<What> {
+        let history = status::resource_history(&self.cib, node, resource)?;
+        let (entry, target, _) = sent_from(&self.cib, history)?;
+        let level = self.versions.level();
+        let there = status::resource_history(&self.cib, &target, resource)?;
+        let is_in_doubt = Feature::DoubtsOpenMigrations.is_in(level)
+            && self.cib.attr(entry, "op-status").and_then(|text| text.parse().ok())
+                == Some(PENDING)
+            && status::role_in(&self.cib, there, level) == Role::Stopped;
+        is_in_doubt.then(|| {
+            status::forget_resource(&mut self.cib, &target, resource);
+            What::Cleaned { resource: resource.to_owned(), node: target }
+        })
+    }
+}
+
+impl Cluster {
+    /// Makes `cib`, a copy of the present state, say that whatever was being migrated to `node` runs there.
+    ///
+    /// A node without quorum cannot know how far such a migration got. The engine would only stop the
+    /// resource on the node that it came from.
+    pub(crate) fn assume_arrived(&self, cib: &mut Document, node: &str) {
+        for (resource, source) in &self.migrations_to(node) {
+            let history = status::resource_history(&self.cib, source, resource);
+            let (Some(history), Some(state)) = (history, status::find_state(cib, node)) else {
+                continue;
+            };
+            status::forget_resource(cib, source, resource);
+            status::forget_resource(cib, node, resource);
+            let histories = places::histories_or_new(cib, state);
+            let arrived = cib.copy_from(&self.cib, history, histories);
+            if let Some((sent, ..)) = sent_from(cib, arrived) {
+                cib.remove(sent);
+            }
+        }
+    }
+
+    /// Migrations to a node that may be under way: resource and source node.
+    fn migrations_to(&self, node: &str) -> BTreeSet<(String, String)> {
+        let sent = origins(&self.cib).into_iter().filter(|((_, target), _)| target == node);
+        let mut migrations: BTreeSet<_> =
+            sent.map(|((resource, _), source)| (resource, source)).collect();
+        migrations.extend(self.being_sent_to(node).filter_map(|action| {
+            let source = action.node.as_ref()?.name.clone();
+            Some((action.primitive.as_ref()?.id.clone(), source))
+        }));
+        migrations
+    }
+
+    /// The actions of the plan that send a resource to a node, and have not ended. A leader that knew more may have
+    /// ordered any of them.
+    pub(in crate::cluster) fn being_sent_to(
+        &self,
+        node: &str,
+    ) -> impl Iterator<Item = &GraphAction> {
+        let waiting = self.transition.iter().flat_map(|transition| {
+            let all = (0..).zip(transition.all_progress());
+            let waiting = all.filter(|(_, progress)| **progress == Progress::Waiting);
+            waiting.map(|(synapse, _)| transition.action(synapse))
+        });
+        waiting.filter(move |action| {
+            action.to_task() == Task::MigrateTo
+                && action::meta(action, "migrate_target") == Some(node)
+        })
+    }
+}
+
+/// Before the history of a resource on a node is deleted: also deletes it on the node to which the
+/// resource was sent, unless something newer is known there, so that it is probed there.
+pub(in crate::cluster) fn forget_targets(
+    cib: &mut Document,
+    node: &str,
+    resource: &str,
+) -> Vec<What> {
+    let mut forgotten = Vec::new();
+    let mut waiting = targets(cib, node, resource);
+    while let Some(target) = waiting.pop() {
+        // It may have been migrated further from there.
+        let further = targets(cib, &target, resource);
+        if target == node || status::resource_history(cib, &target, resource).is_none() {
+            continue;
+        }
+        status::forget_resource(cib, &target, resource);
+        waiting.extend(further);
+        forgotten.push(What::Cleaned { resource: resource.to_owned(), node: target });
+    }
+    forgotten
+}
+
+/// After a resource was stopped on a node: deletes the trace of its migration from there, if it
+/// arrived.
+pub(in crate::cluster) fn forget_if_complete(
+    cib: &mut Document,
+    node: &str,
+    resource: &str,
+    stopped_in: u64,
+) {
+    let Some(history) = status::resource_history(cib, node, resource) else {
+        return;
+    };
+    let Some((entry, target, sent_in)) = sent_from(cib, history) else {
+        return;
+    };
+    let arrived = || {
+        let there = status::resource_history(cib, &target, resource)?;
+        entries(cib, there).find(|entry| {
+            entry.came_from() == Some(node)
+                && entry.code() == Some(0)
+                && entry.transition() >= sent_in
+        })
+    };
+    // Within one plan, the source is stopped after the target has taken over.
+    if sent_in == Some(stopped_in) || arrived().is_some() {
+        cib.remove(entry);
+    }
+}
+
+/// A resource is migrated from a node again. An earlier arrival from the same node at the same
+/// target says nothing about this migration. The engine would mistake the two for one, and would
+/// believe that the resource has left the target since.
+pub(in crate::cluster) fn forget_earlier_arrivals(cib: &mut Document, node: &str, resource: &str) {
+    let history = status::resource_history(cib, node, resource);
+    let Some((_, target, sent_in)) = history.and_then(|history| sent_from(cib, history)) else {
+        return;
+    };
+    let Some(there) = status::resource_history(cib, &target, resource) else {
+        return;
+    };
+    let is_earlier =
+        |entry: &Entry<'_>| entry.came_from() == Some(node) && entry.transition() < sent_in;
+    let earlier = entries(cib, there).filter(is_earlier);
+    let earlier: Vec<ElementId> = earlier.map(|entry| entry.element).collect();
+    for arrival in earlier {
+        cib.remove(arrival);
+    }
+}
+
+/// Source nodes of migrations, by resource and target node.
+pub(crate) type Origins = BTreeMap<(String, String), String>;
+
+/// The sources of migrations whose targets have not reported anything newer.
+pub(crate) fn origins(cib: &Document) -> Origins {
+    let mut sent = Origins::new();
+    for (node, state) in status::states(cib) {
+        let histories = status::histories(cib, state);
+        let left = histories.filter(|(_, history)| sent_from(cib, *history).is_some());
+        for (resource, _) in left {
+            for target in targets(cib, node, resource) {
+                sent.insert((resource.to_owned(), target), node.to_owned());
+            }
+        }
+    }
+    sent
+}
+
+/// The node to which a resource was sent from `node`, if nothing newer is known there.
+fn targets(cib: &Document, node: &str, resource: &str) -> Vec<String> {
+    let Some(history) = status::resource_history(cib, node, resource) else {
+        return Vec::new();
+    };
+    let Some((_, target, sent_in)) = sent_from(cib, history) else {
+        return Vec::new();
+    };
+    let is_newer = |entry: Entry<'_>| {
+        let seen_in = entry.transition();
+        seen_in > sent_in || (entry.task() == "migrate_from" && seen_in == sent_in)
+    };
+    let there = status::resource_history(cib, &target, resource);
+    if there.is_some_and(|there| entries(cib, there).any(is_newer)) {
+        Vec::new()
+    } else {
+        vec![target]
+    }
+}
+
+/// The `migrate_to` of a history, with its target and transition.
+fn sent_from(cib: &Document, history: ElementId) -> Option<(ElementId, String, Option<u64>)> {
+    entries(cib, history).find_map(|entry| {
+        let target = entry.sent_to()?.to_owned();
+        Some((entry.element, target, entry.transition()))
+    })
+}
+
+fn resources_with_history(cib: &Document, node: &str) -> BTreeSet<String> {
+    let state = status::find_state(cib, node).into_iter();
+    let histories = state.flat_map(|state| status::histories(cib, state));
+    histories.map(|(resource, _)| resource.to_owned()).collect()
+}

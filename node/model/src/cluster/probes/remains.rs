@@ -1,0 +1,154 @@
+//! Handles services that run by another agent than the configured one.
+//!
+//! An executor reports such a service if its agent or parameters changed while the executor was
+//! disconnected, or if it was removed from the configuration. It gets the history that it would
+//! have if the cluster had seen that. The engine then compares the history with the configuration,
+//! and stops the service in order, if it is allowed to.
+
+use lockstep_engine::config::Role;
+use lockstep_engine::graph::{GraphAction, GraphActionKind, GraphPrimitive, NodeRef};
+use lockstep_engine::parse::Document;
+
+use crate::cluster::event::What;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::plans::policy::ActionResult;
+use crate::cluster::{Cluster, status};
+use crate::orders::{AgentName, OrderKey, Remains, Report, ResultCode};
+
+impl Cluster {
+    /// Applies a report about a resource that another agent left running. Returns whether the
+    /// report is of that kind.
+    pub(in crate::cluster) fn learns_what_remains(
+        &mut self,
+        node: &str,
+        report: &Report,
+        news: &mut Vec<What>,
+    ) -> bool {
+        // At a lower level, it is ignored like any unknown operation.
+        let told =
+            Remains::of(report).filter(|_| Feature::LearnsWhatRemains.is_in(self.versions.level()));
+        let Some(remains) = told else {
+            return false;
+        };
+        if self.was_just_admitted(node) {
+            // The report may be from before the repair, and the next plan probes the node anyway.
+            return true;
+        }
+        let resource = &report.resource;
+        // The answer to a probe came from this agent, not from the configured one.
+        status::forget_resource(&mut self.cib, node, resource);
+        self.record_what_remains(node, report, &remains);
+        let mut outcome = report.outcome.clone();
+        outcome.output.clear();
+        let reason = format!("{resource} runs on {node} by {}", remains.agent);
+        news.push(What::Observed {
+            node: node.to_owned(),
+            key: format!("{resource}_monitor_0"),
+            outcome,
+        });
+        self.interrupt(&reason, news);
+        true
+    }
+
+    fn record_what_remains(&mut self, node: &str, report: &Report, remains: &Remains) {
+        let outcome = &report.outcome;
+        let as_started = outcome.code == ResultCode::OK && remains.task != "monitor";
+        let task = if as_started { "start" } else { "monitor" };
+        // Its state is a fact, and only an agent's complaint counts as a failure.
+        let expected = match outcome.code {
+            ResultCode::RUNNING_PROMOTED => outcome.code.0,
+            _ => ResultCode::OK.0,
+        };
+        let result = ActionResult {
+            rc: outcome.code.0,
+            op_status: i32::from(outcome.status as u8),
+            expected_rc: expected,
+            exit_reason: outcome.reason.clone(),
+            transition_key: self.transition_key(report.key, expected),
+            last_rc_change: outcome.began_at,
+            exec_ms: outcome.exec_ms,
+            queue_ms: outcome.queue_ms,
+            restart_for: outcome.restart_for.clone(),
+            node: node.to_owned(),
+        };
+        let remains = Remains { task: task.to_owned(), ..remains.clone() };
+        self.record_remaining(node, &report.resource, &remains, report.key, &result);
+    }
+
+    /// Makes `cib`, a copy of the present state, say that a resource runs on a node if it does not say so already.
+    pub(crate) fn assume_running(
+        &self,
+        cib: &mut Document,
+        node: &str,
+        resource: &str,
+        remains: &Remains,
+    ) {
+        let level = self.versions.level();
+        let history = status::resource_history(cib, node, resource);
+        if history.is_some_and(|history| status::role_in(cib, history, level) != Role::Stopped) {
+            return;
+        }
+        status::forget_resource(cib, node, resource);
+        let key = OrderKey { transition: self.planned(), action: 0 };
+        let result = ActionResult {
+            rc: ResultCode::OK.0,
+            op_status: 0,
+            expected_rc: ResultCode::OK.0,
+            exit_reason: String::new(),
+            transition_key: self.transition_key(key, ResultCode::OK.0),
+            last_rc_change: self.clock,
+            exec_ms: 0,
+            queue_ms: 0,
+            restart_for: None,
+            node: node.to_owned(),
+        };
+        let remains = Remains { task: "start".to_owned(), ..remains.clone() };
+        let uuid = status::node_id(cib, node).unwrap_or_default();
+        let on = NodeRef { name: node.to_owned(), uuid };
+        self.policy.record(cib, &action(resource, &remains, on, key), &result);
+    }
+
+    /// Writes the history of a running resource that no plan asked about.
+    pub(in crate::cluster) fn record_remaining(
+        &mut self,
+        node: &str,
+        resource: &str,
+        remains: &Remains,
+        key: OrderKey,
+        result: &ActionResult,
+    ) {
+        let uuid = self.nodes.get(node).map(|record| record.id.clone());
+        let on = NodeRef { name: node.to_owned(), uuid: uuid.unwrap_or_default() };
+        let action = action(resource, remains, on, key);
+        self.policy.record(&mut self.cib, &action, result);
+    }
+}
+
+/// The action that would have had this result.
+fn action(resource: &str, remains: &Remains, node: NodeRef, order: OrderKey) -> GraphAction {
+    let AgentName { class, provider, kind } = remains.agent.clone();
+    let mut attributes = remains.parameters.clone();
+    attributes.sort();
+    GraphAction {
+        id: order.action,
+        kind: GraphActionKind::Resource,
+        mode_cib: false,
+        task: remains.task.clone(),
+        key: format!("{resource}_{}_0", remains.task),
+        internal_key: None,
+        node: Some(node),
+        router: None,
+        shutdown_lock: None,
+        primitive: Some(GraphPrimitive {
+            id: resource.to_owned(),
+            long_id: None,
+            class,
+            provider,
+            agent: kind,
+        }),
+        attributes,
+        params: Vec::new(),
+        downed: Vec::new(),
+        maintenance: Vec::new(),
+    }
+}

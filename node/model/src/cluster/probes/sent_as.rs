@@ -1,0 +1,78 @@
+//! Remembers with which agent and parameters a resource was sent to another node.
+//!
+//! A migration brings a service to its target before the target's executor gets an order for it. If the migration
+//! fails, or its source is lost, that order is a stop or a probe, and the configuration may have changed since. The
+//! configured agent would then miss the service. So these orders also say how the resource was sent.
+
+use std::collections::BTreeMap;
+
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::GraphAction;
+
+use crate::cluster::Cluster;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::plans::action::{meta, resource};
+use crate::orders::{AgentName, Remains, ResultCode};
+
+/// Resources that may have arrived unnoticed, by target node and resource. The values are those of
+/// [`SENT_AS`](crate::orders::SENT_AS).
+pub(in crate::cluster) type Arrivals = BTreeMap<(String, String), String>;
+
+impl Cluster {
+    /// How a resource was sent to a node, if it may run there without the knowledge of that node's executor.
+    pub(crate) fn sent_as(&self, node: &str, resource: &str) -> Option<&str> {
+        let arrivals = &self.additions.arrivals;
+        arrivals.get(&(node.to_owned(), resource.to_owned())).map(String::as_str)
+    }
+
+    /// The same for a migration that has no result yet. Only a node without a quorum acts before it has one.
+    pub(crate) fn being_sent_as(&self, node: &str, name: &str) -> Option<String> {
+        self.being_sent_to(node).find(|action| resource(action) == Some(name)).and_then(sent_as)
+    }
+
+    /// Records that the action of a migration may have had its effect.
+    pub(in crate::cluster) fn expect_arrival(&mut self, action: &GraphAction) {
+        if Feature::RemembersArrivals.is_in(self.versions.level())
+            && let Some((target, name)) = meta(action, "migrate_target").zip(resource(action))
+            && let Some(sent) = sent_as(action)
+        {
+            self.additions.arrivals.insert((target.to_owned(), name.to_owned()), sent);
+        }
+    }
+
+    /// Takes in the result of an action on a node: it may begin an arrival, or settle one.
+    pub(in crate::cluster) fn track_arrival(
+        &mut self,
+        node: &str,
+        action: &GraphAction,
+        code: ResultCode,
+    ) {
+        let is_settled = match action.to_task() {
+            Task::MigrateTo => return self.expect_arrival(action),
+            Task::MigrateFrom | Task::Stop => code == ResultCode::OK,
+            Task::Monitor => code == ResultCode::NOT_RUNNING,
+            _ => false,
+        };
+        if let Some(primitive) = action.primitive.as_ref().filter(|_| is_settled) {
+            self.additions.arrivals.remove(&(node.to_owned(), primitive.id.clone()));
+        }
+    }
+
+    /// Forgets the arrivals on a node that was switched off.
+    pub(in crate::cluster) fn forget_arrivals(&mut self, node: &str) {
+        self.additions.arrivals.retain(|(target, _), _| target != node);
+    }
+}
+
+/// The agent and parameters of an action.
+fn sent_as(action: &GraphAction) -> Option<String> {
+    let primitive = action.primitive.as_ref()?;
+    let agent = AgentName {
+        class: primitive.class.clone(),
+        provider: primitive.provider.clone(),
+        kind: primitive.agent.clone(),
+    };
+    let own = action.attributes.iter().filter(|(name, _)| !name.starts_with("CRM_meta_"));
+    let sent = Remains { task: action.task.clone(), agent, parameters: own.cloned().collect() };
+    Some(sent.to_parameter())
+}

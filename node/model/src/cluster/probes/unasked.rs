@@ -1,0 +1,151 @@
+//! Resources that were removed from the configuration before they could be probed.
+//!
+//! After a cleanup, a resource has no history, so that it is probed. But only configured resources
+//! are probed: one that is removed first would continue to run unnoticed. So a resource that may be
+//! running keeps an empty history until it is probed. If it is removed first, the engine finds that
+//! history of an unknown resource, and stops it.
+//!
+//! The same holds for a resource that was being started on a node that is lost. The node may return, and report
+//! the start long after the resource was removed.
+
+use std::collections::BTreeSet;
+
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::parse::{Document, ElementId};
+
+use super::migrations;
+use crate::cluster::event::What;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::plans::action::{is_on, is_on_connection};
+use crate::cluster::plans::policy::ActionResult;
+use crate::cluster::{Cluster, status, upkeep};
+use crate::orders::{AgentName, OrderKey, Remains, ResultCode};
+
+/// Deletes the entries of a resource's history, but keeps the mark that it may be running there.
+pub(in crate::cluster) fn forget(cib: &mut Document, node: &str, resource: &str) {
+    let Some(history) = status::resource_history(cib, node, resource) else {
+        return;
+    };
+    if !may_run(cib, history) {
+        return status::forget_resource(cib, node, resource);
+    }
+    status::leave_trace(cib, history);
+}
+
+/// Whether the last known state of a resource is anything but stopped.
+fn may_run(cib: &Document, history: ElementId) -> bool {
+    let entries = status::entries(cib, history);
+    let last = entries.max_by_key(|entry| entry.call().unwrap_or(i64::MAX));
+    last.is_some_and(|last| {
+        let has_stopped = last.task() == "stop" && last.code() == Some(0);
+        !has_stopped && last.code() != Some(7)
+    })
+}
+
+impl Cluster {
+    /// Forgets a resource on a node, and where it was migrated from there, so that the next plan probes it.
+    pub(in crate::cluster) fn forget_for_probe(
+        &mut self,
+        node: &str,
+        resource: &str,
+        news: &mut Vec<What>,
+    ) {
+        news.append(&mut migrations::forget_targets(&mut self.cib, node, resource));
+        if !Feature::LearnsWhatRemains.is_in(self.versions.level()) {
+            return status::forget_resource(&mut self.cib, node, resource);
+        }
+        forget(&mut self.cib, node, resource);
+        // Resources that are no longer configured are not probed.
+        self.suspect_unasked();
+    }
+
+    /// Before a node counts as lost: marks the resources that are being started there.
+    pub(in crate::cluster) fn suspect_open_starts(&mut self, node: &str) {
+        let Some(transition) = &self.transition else {
+            return;
+        };
+        if !Feature::SuspectsOpenStarts.is_in(self.versions.level()) {
+            return;
+        }
+        let open = transition.ready().map(|synapse| transition.action(synapse));
+        let starts = open.filter(|action| is_start_on(action, node));
+        for primitive in starts.filter_map(|action| action.primitive.as_ref()) {
+            status::suspect(&mut self.cib, node, primitive);
+        }
+    }
+
+    /// After a new configuration: marks removed resources that were not probed as running.
+    pub(in crate::cluster) fn suspect_unasked(&mut self) {
+        let configured = upkeep::configured(&self.cib);
+        for node in self.nodes.keys().cloned().collect::<Vec<_>>() {
+            for (resource, agent) in unasked(&self.cib, &node, &configured) {
+                let remains = Remains { task: "monitor".to_owned(), agent, parameters: Vec::new() };
+                self.record_failed_probe(&node, &resource, &remains);
+            }
+        }
+    }
+
+    /// Before a plan: marks removed resources as running where a migration may have brought them. No plan probes them.
+    pub(in crate::cluster) fn suspect_removed_arrivals(&mut self) {
+        if self.additions.arrivals.is_empty() {
+            return;
+        }
+        let (configured, traced) = (upkeep::configured(&self.cib), migrations::origins(&self.cib));
+        for ((node, resource), sent) in self.additions.arrivals.clone() {
+            let history = status::resource_history(&self.cib, &node, &resource);
+            let is_seen = configured.contains(upkeep::base_name(&resource))
+                || history.is_some_and(|history| may_run(&self.cib, history))
+                || traced.contains_key(&(resource.clone(), node.clone()));
+            let is_online = self.nodes.get(&node).is_some_and(|record| record.online);
+            if let (Ok(sent), false, true) = (serde_json::from_str(&sent), is_seen, is_online) {
+                status::forget_resource(&mut self.cib, &node, &resource);
+                self.record_failed_probe(
+                    &node,
+                    &resource,
+                    &Remains { task: "monitor".to_owned(), ..sent },
+                );
+            }
+        }
+    }
+
+    /// Makes the next plan stop a resource that is no longer configured.
+    fn record_failed_probe(&mut self, node: &str, resource: &str, remains: &Remains) {
+        let key = OrderKey { transition: self.planned(), action: 0 };
+        let result = ActionResult {
+            rc: ResultCode::UNKNOWN_ERROR.0,
+            op_status: 0,
+            expected_rc: ResultCode::OK.0,
+            exit_reason: "it was removed before it was probed".to_owned(),
+            transition_key: self.transition_key(key, ResultCode::OK.0),
+            last_rc_change: self.clock,
+            exec_ms: 0,
+            queue_ms: 0,
+            restart_for: None,
+            node: node.to_owned(),
+        };
+        self.record_remaining(node, resource, remains, key, &result);
+    }
+}
+
+fn is_start_on(action: &GraphAction, node: &str) -> bool {
+    action.kind == GraphActionKind::Resource
+        && matches!(action.to_task(), Task::Start | Task::MigrateFrom)
+        && is_on(action, node)
+        && !is_on_connection(action)
+}
+
+/// Marked resources on a node that are no longer configured, each with its agent.
+fn unasked(cib: &Document, node: &str, configured: &BTreeSet<String>) -> Vec<(String, AgentName)> {
+    let state = status::find_state(cib, node).into_iter();
+    let histories = state.flat_map(|state| status::histories(cib, state));
+    let traces = histories.filter(|(_, history)| status::is_trace(cib, *history));
+    let removed = traces.filter_map(|(resource, trace)| {
+        let text = |name| cib.attr(trace, name).map(str::to_owned);
+        let agent =
+            AgentName { class: text("class")?, provider: text("provider"), kind: text("type")? };
+        let is_removed = !configured.contains(upkeep::base_name(resource));
+        is_removed.then(|| (resource.to_owned(), agent))
+    });
+    removed.collect()
+}
