@@ -1,65 +1,34 @@
 //! The command line: one module per command, and the table that dispatches to them.
 
-mod agent;
-mod check;
-mod cib_file;
-mod cluster;
-mod config;
-mod confirm;
-mod constraint;
-mod date;
-mod demo;
-mod drill;
-mod executor;
-mod explain;
-mod fence;
+mod commands;
 #[cfg(fuzzing)]
 pub mod fuzzing;
-mod goal;
-mod history;
-mod incident;
-mod live;
 pub mod local_cluster;
-mod login;
-mod manual;
-mod migrate;
 mod mistyped;
-mod node;
-mod option;
-mod output;
-mod profile;
 mod remoted;
-mod report;
-mod resource;
-mod review;
-mod revise;
-mod shadow;
-mod simulate;
-mod status;
+mod shared;
 #[cfg(test)]
 mod tests;
-mod ticket;
 mod tools;
-mod unit;
-mod verify;
 
 use std::ffi::OsString;
-use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
 
 use clap::{Parser, Subcommand};
 use lockstep_base::exit::Exit;
-use lockstep_base::text::is_in_xml;
-use lockstep_daemon::api::client::{Client, ClientError};
-use lockstep_daemon::host::address;
-use lockstep_daemon::server::enrolment::EnrolError;
 use lockstep_model::cluster::plans::policy::Policy;
 use lockstep_model::policy::Replanner;
 
-use crate::cli::local_cluster::LocalClusterError;
+use commands::{
+    agent, check, cluster, config, constraint, demo, drill, executor, explain, fence, history,
+    incident, login, manual, migrate, node, option, report, resource, shadow, simulate, status,
+    ticket, verify,
+};
 use remoted::Called;
+use shared::arguments::only_text;
+use shared::failure::Failure;
+use shared::output;
 
 /// Keeps services running when machines fail. Compatible with Pacemaker's configuration and agents.
 #[derive(Debug, Parser)]
@@ -129,157 +98,6 @@ enum Command {
     Manual(manual::Args),
 }
 
-/// An error that ends a command.
-#[derive(Debug)]
-pub(crate) struct Failure {
-    /// The exit code.
-    pub(crate) exit: Exit,
-    /// The text for the user; empty if it was already printed.
-    pub(crate) message: String,
-}
-
-impl Failure {
-    pub(crate) fn new(exit: Exit, message: impl std::fmt::Display) -> Self {
-        Self { exit, message: message.to_string() }
-    }
-
-    /// Whether the same request may succeed later, for example after a restart of the controller.
-    fn may_pass(&self) -> bool {
-        matches!(self.exit, Exit::Unavailable | Exit::Timeout | Exit::TryLater)
-    }
-}
-
-impl From<ClientError> for Failure {
-    fn from(error: ClientError) -> Self {
-        let hint = match error {
-            ClientError::Unreachable { ref address, .. }
-                if *address == Target::local().api.into() && !is_set_up() =>
-            {
-                "\nThis machine is not in a cluster yet: lockstep cluster create --help"
-            }
-            ClientError::Unreachable { .. } => {
-                "\nStart it: systemctl start lockstep. Its log: journalctl -u lockstep\n\
-                 Another controller can be asked with `--api`."
-            }
-            _ => "",
-        };
-        Self::new(error.exit(), format!("{error}{hint}"))
-    }
-}
-
-/// Whether this machine has a configuration, as far as this user can tell.
-fn is_set_up() -> bool {
-    [ConfigFile::DEFAULT, lockstep_daemon::host::founding::COROSYNC_CONF]
-        .iter()
-        .any(|file| std::fs::exists(file).unwrap_or(true))
-}
-
-impl From<EnrolError> for Failure {
-    fn from(error: EnrolError) -> Self {
-        Self::new(error.exit(), error)
-    }
-}
-
-impl From<LocalClusterError> for Failure {
-    fn from(error: LocalClusterError) -> Self {
-        Self::new(error.exit, error.message)
-    }
-}
-
-/// The result of a command.
-pub(crate) type Outcome = Result<(), Failure>;
-
-// A doc comment on a flattened struct would replace the description of the command.
-#[derive(Clone, Debug, PartialEq, Eq, clap::Args)]
-struct Target {
-    /// Address of the controller's API
-    #[arg(
-        long,
-        value_name = "HOST[:PORT]",
-        env = "LOCKSTEP_API",
-        default_value_t = Target::local().api,
-        value_parser = address::of_api
-    )]
-    api: SocketAddr,
-}
-
-impl Target {
-    /// This machine's controller, at the default address.
-    fn local() -> Self {
-        Self { api: lockstep_daemon::host::config::default_api() }
-    }
-
-    fn client(&self) -> Client {
-        Client::new(self.api).telling(output::remark).waiting_while(unit::is_active)
-    }
-}
-
-// How to log.
-#[derive(Clone, Debug, clap::Args)]
-struct Logging {
-    /// Log level, or levels by module
-    #[arg(long, value_name = "FILTER", env = "LOCKSTEP_LOG", default_value = "info")]
-    log: String,
-    /// Log one JSON object per line
-    #[arg(long)]
-    log_json: bool,
-}
-
-impl Logging {
-    fn start(&self) -> Outcome {
-        let filter = tracing_subscriber::EnvFilter::try_new(&self.log)
-            .map_err(|error| Failure::new(Exit::Usage, format!("--log {}: {error}", self.log)))?;
-        let logs = tracing_subscriber::fmt()
-            .with_env_filter(filter)
-            .with_writer(std::io::stderr)
-            .with_ansi(false)
-            .with_target(false)
-            // Otherwise it reports failed writes on standard error, and panics when that fails,
-            // too: on a full disk, every thread that logs would die.
-            .log_internal_errors(false);
-        let started = if self.log_json { logs.json().try_init() } else { logs.try_init() };
-        started.map_err(|error| Failure::new(Exit::Software, error))
-    }
-}
-
-// The arguments that select the configuration file.
-#[derive(Clone, Debug, clap::Args)]
-struct ConfigFile {
-    /// This machine's configuration file
-    #[arg(
-        long,
-        value_name = "FILE",
-        default_value = Self::DEFAULT
-    )]
-    config: PathBuf,
-}
-
-impl Default for ConfigFile {
-    fn default() -> Self {
-        let config = Self::DEFAULT.into();
-        Self { config }
-    }
-}
-
-impl ConfigFile {
-    /// The path of the configuration file, unless `--config` is given.
-    const DEFAULT: &str = lockstep_daemon::server::enrolment::DEFAULT_CONFIG;
-
-    fn read(&self) -> Result<lockstep_daemon::host::config::Config, Failure> {
-        lockstep_daemon::host::config::Config::read(&self.config)
-            .map_err(|error| Failure::new(error.exit(), error))
-    }
-}
-
-/// A runtime for a command that mostly waits.
-fn runtime(threads: usize) -> Result<tokio::runtime::Runtime, Failure> {
-    tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(threads)
-        .enable_all()
-        .build()
-        .map_err(|error| Failure::new(Exit::OsError, format!("cannot start threads: {error}")))
-}
-
 /// Checks a command line, beginning with the program's name, without running it.
 ///
 /// # Errors
@@ -299,18 +117,6 @@ pub fn main() -> ExitCode {
 /// Like [`main`], but controllers plan with this policy. Tests of whole clusters wrap the engine.
 pub fn main_with(policy: Arc<dyn Policy>) -> ExitCode {
     run(std::env::args_os().collect(), policy)
-}
-
-/// Refuses an argument that the configuration could only store in a changed form. Values may be secret, so it is not
-/// quoted.
-fn only_text(arguments: &[OsString]) -> Outcome {
-    let Some(at) = arguments.iter().position(|one| !one.to_string_lossy().chars().all(is_in_xml))
-    else {
-        return Ok(());
-    };
-    let message =
-        format!("argument {at} has a control character, which the configuration cannot store");
-    Err(Failure::new(Exit::Usage, message))
 }
 
 fn run(arguments: Vec<OsString>, policy: Arc<dyn Policy>) -> ExitCode {

@@ -9,7 +9,7 @@ use clap::Parser;
 use lockstep_consensus::tls::port::Connections;
 use lockstep_engine::parse::Document;
 
-use super::cib_file::{self, Source};
+use super::shared::cib_file::{self, Source};
 pub use super::tools::refusal_of_tool;
 use lockstep_base::codec;
 use lockstep_daemon::analysis::incident::{Incident, PastPlan};
@@ -24,7 +24,8 @@ use lockstep_daemon::server::report::Part;
 use lockstep_daemon::server::{daemon, qdevice};
 use lockstep_model::policy::Engine;
 
-use super::{Cli, Command, mistyped, simulate};
+use super::commands::simulate;
+use super::{Cli, Command, mistyped};
 
 /// Runs a command or a tool, whose name comes first.
 pub fn run(arguments: Vec<OsString>) -> ExitCode {

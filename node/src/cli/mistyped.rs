@@ -15,7 +15,8 @@ use clap::{CommandFactory, Parser};
 use lockstep_base::exit::Exit;
 use lockstep_engine::spelling::nearest;
 
-use super::{Cli, output};
+use super::Cli;
+use super::shared::output;
 use table::TABLE;
 
 /// What happens with the right command.
@@ -48,7 +49,7 @@ impl Correction {
 }
 
 /// Parses a command line that the parser has refused. Prints a message if it stays refused.
-pub(super) fn parse(arguments: &[OsString], error: clap::Error) -> Result<Cli, Exit> {
+pub(crate) fn parse(arguments: &[OsString], error: clap::Error) -> Result<Cli, Exit> {
     // A request for help is not an error.
     if !error.use_stderr() {
         let _ = error.print();

@@ -21,13 +21,13 @@ const NAMES: [&str; 2] = ["pacemaker-remoted", "pacemaker_remoted"];
 const ENVIRONMENT: &str = "/etc/pacemaker/pcmk-init.env";
 
 /// Whether images call the program so.
-pub(super) fn is_name(name: &OsStr) -> bool {
+pub(crate) fn is_name(name: &OsStr) -> bool {
     NAMES.iter().any(|known| name == OsStr::new(known))
 }
 
 /// How the program was called.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Called {
+pub(crate) enum Called {
     /// With these arguments, like any command.
     Plainly(Vec<OsString>),
     /// As a container's first process, under this name.
@@ -37,7 +37,7 @@ pub(super) enum Called {
 /// Interprets a call by the name of `pacemaker-remoted`. Its options concern its port, which is not
 /// used here. Calls with a Lockstep command come from bundled agents, which know the program by
 /// this name.
-pub(super) fn called_as(arguments: Vec<OsString>) -> Called {
+pub(crate) fn called_as(arguments: Vec<OsString>) -> Called {
     read(arguments, std::process::id() == 1)
 }
 
@@ -58,7 +58,7 @@ fn read(arguments: Vec<OsString>, is_first: bool) -> Called {
 }
 
 /// Acts as a container's first process until the executor ends, and returns its exit code.
-pub(super) fn attend(program: &OsString) -> ExitCode {
+pub(crate) fn attend(program: &OsString) -> ExitCode {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let ended = runtime.and_then(|runtime| runtime.block_on(attend_executor(program)));
     ended.unwrap_or_else(|error| {

@@ -44,7 +44,7 @@ mod diff;
 mod error;
 mod fencing;
 mod html;
-pub(super) mod install;
+pub(crate) mod install;
 mod installed;
 mod iso8601;
 mod monitor;
@@ -72,7 +72,9 @@ use std::process::ExitCode;
 
 use lockstep_base::exit::Exit;
 
-use super::{Failure, Outcome, only_text, remoted};
+use super::remoted;
+use super::shared::arguments::only_text;
+use super::shared::failure::{Failure, Outcome};
 use answer::Answer;
 use call::parse;
 use options::Daemon;
@@ -119,7 +121,7 @@ const TABLE: &[(&str, Tool)] = &[
 
 /// Runs the tool whose name the program was called by; `None` if that is a name of the program
 /// itself.
-pub(super) fn run_as(arguments: &[OsString]) -> Option<ExitCode> {
+pub(crate) fn run_as(arguments: &[OsString]) -> Option<ExitCode> {
     let name = Path::new(arguments.first()?).file_name()?;
     let Some((name, tool)) = TABLE.iter().find(|(tool, _)| name == OsStr::new(tool)) else {
         let own = std::env::current_exe().ok();

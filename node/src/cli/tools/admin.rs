@@ -8,11 +8,11 @@ use lockstep_engine::Cluster;
 use lockstep_engine::config::NodeKind;
 use lockstep_engine::parse::{Document, ElementId};
 
-use super::super::live::{Live, is_current, node_name};
-use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::{Live, is_current, node_name};
 
 /// Query and manage the Pacemaker controller
 #[derive(Debug, Parser)]

@@ -12,10 +12,11 @@ use lockstep_base::exit::Exit;
 use lockstep_engine::listing::Envelope;
 use lockstep_engine::parse::XmlWriter;
 
-use super::super::agent::Acted;
-use super::super::{Failure, Outcome, output};
 use super::call::PACEMAKER;
 use super::installed;
+use crate::cli::shared::agents::Acted;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::output;
 
 /// Attributes of an element.
 type Attributes<'a> = &'a [(&'a str, &'a str)];

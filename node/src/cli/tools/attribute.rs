@@ -11,13 +11,13 @@ use lockstep_model::edit::nvpairs::Search;
 use lockstep_model::edit::sum::expand;
 use regex::Regex;
 
-use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::{Common, PACEMAKER};
 use super::options::{self, List};
 use super::place::Place;
 use super::store::Store;
 use super::{no_such, pairs};
+use crate::cli::shared::failure::{Failure, Outcome};
 
 /// Query and update cluster options and node attributes
 #[derive(Debug, Parser)]

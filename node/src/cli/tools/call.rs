@@ -6,8 +6,8 @@ use clap::error::ErrorKind;
 use clap::{ArgAction, Parser};
 use lockstep_base::exit::Exit;
 
-use super::super::Failure;
 use super::answer::Answer;
+use crate::cli::shared::failure::Failure;
 
 /// The Pacemaker whose tools these are like.
 pub(super) const PACEMAKER: &str = "3.0.3";

@@ -16,12 +16,13 @@ use lockstep_model::cluster::status;
 use lockstep_model::edit::object::{self, NotDone};
 use md5::{Digest as _, Md5};
 
-use super::super::cib_file::{self, Source};
-use super::super::{Failure, Outcome, config};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
 use super::store::Store;
+use crate::cli::shared::cib_file::{self, Source};
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::notes;
 
 /// Query and edit the Pacemaker configuration
 #[derive(Debug, Parser)]
@@ -286,7 +287,7 @@ fn change(arguments: &Args, mut edit: impl FnMut(&mut Document) -> Outcome) -> O
         }
     })?;
     if arguments.common.verbose > 0 {
-        config::tell("the configuration", &changed.notes);
+        notes::tell("the configuration", &changed.notes);
     }
     Ok(())
 }

@@ -18,10 +18,12 @@ use lockstep_daemon::host::founding::origin::Origin;
 use lockstep_daemon::server::daemon::copies::{self, Voter};
 use lockstep_model::cluster::status;
 
-use super::super::live::Live;
-use super::super::{ConfigFile, Failure, Outcome, output};
 use super::call::About;
 use super::place::Place;
+use crate::cli::shared::arguments::ConfigFile;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::Live;
+use crate::cli::shared::output;
 
 /// The version of Corosync that programs are told.
 const VERSION: &str = "3.1.10";

@@ -7,11 +7,11 @@ use lockstep_base::exit::Exit;
 use lockstep_engine::parse::Document;
 use lockstep_engine::patch::{self, COUNTERS};
 
-use super::super::cib_file::{self, Source};
-use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
 use super::cibadmin::digest;
+use crate::cli::shared::cib_file::{self, Source};
+use crate::cli::shared::failure::{Failure, Outcome};
 
 /// Compare two Pacemaker configurations (in XML format) to produce a custom diff-like output, or
 /// apply such an output as a patch

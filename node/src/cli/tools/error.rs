@@ -4,9 +4,9 @@ use clap::Parser;
 use lockstep_base::exit::Exit;
 use lockstep_engine::value::exit_text;
 
-use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
+use crate::cli::shared::failure::{Failure, Outcome};
 
 /// Display name or description of a Pacemaker error code
 #[derive(Debug, Parser)]

@@ -13,16 +13,17 @@ use lockstep_model::edit;
 use lockstep_model::edit::nvpairs::Pairs;
 use lockstep_model::orders::{AgentName, Operation};
 
-use super::super::agent::{self, Acted};
-use super::super::live::{Live, node_name};
-use super::super::node::confirm_down;
-use super::super::node::fence::{Fencing, TIMEOUT_S};
-use super::super::{Failure, Outcome, output};
 use super::answer::Answer;
 use super::call::Common;
 use super::monitor::fenced;
 use super::place::Place;
 use super::{corosync, given, no_such};
+use crate::cli::commands::node::confirm_down;
+use crate::cli::commands::node::fence::{Fencing, TIMEOUT_S};
+use crate::cli::shared::agents::Acted;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::{Live, node_name};
+use crate::cli::shared::{agents, output};
 
 /// Access the Pacemaker fencing API
 #[derive(Debug, Parser)]
@@ -183,7 +184,7 @@ fn counted(names: &[String], what: &str) -> String {
 }
 
 fn installed(answer: &mut Answer) -> Outcome {
-    let all = agent::of_class("stonith")?.into_iter();
+    let all = agents::of_class("stonith")?.into_iter();
     let found: Vec<String> = all.map(|agent| agent.kind).collect();
     list(&found, "installed fence devices", answer)
 }
@@ -209,7 +210,7 @@ fn metadata(arguments: &Args, answer: &mut Answer) -> Outcome {
         let message = format!("Can't get fence agent meta-data: {message}");
         Failure::new(no_such().exit, message)
     };
-    answer.document("metadata", &agent::description(&arguments.agent()?).map_err(unknown)?)
+    answer.document("metadata", &agents::description(&arguments.agent()?).map_err(unknown)?)
 }
 
 /// Has an agent check parameters, if that is an action of it.
@@ -218,9 +219,9 @@ fn validate(arguments: &Args, answer: &mut Answer) -> Outcome {
     let mut operation = Operation::alone(agent.clone(), "validate-all");
     let parameters = given(&arguments.option, "--option ")?;
     operation.parameters.extend(parameters);
-    let can = agent::description(&agent)?.contains("name=\"validate-all\"");
+    let can = agents::description(&agent)?.contains("name=\"validate-all\"");
     let patience = Duration::from_secs(arguments.timeout.unwrap_or(TIMEOUT_S));
-    let acted = if can { agent::act(operation, patience)? } else { Acted::default() };
+    let acted = if can { agents::act(operation, patience)? } else { Acted::default() };
     let Acted { code, stdout, stderr } = &acted;
     let how = if *code == 0 { "succeeded" } else { "failed" };
     let text = format!("Validation of {} {how}\n{stdout}{stderr}", agent.kind);

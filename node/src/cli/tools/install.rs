@@ -12,9 +12,11 @@ use lockstep_daemon::server::daemon::copies::{
     self, COROSYNC, DAEMONS, FOLDERS, TOOLS_FOLDER, is_daemon, is_link_to_lockstep,
 };
 
-use super::super::live::Live;
-use super::super::{Failure, Outcome, Target, output};
 use super::corosync::Membership;
+use crate::cli::shared::arguments::Target;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::Live;
+use crate::cli::shared::output;
 
 #[cfg(test)]
 mod tests;
@@ -25,7 +27,7 @@ mod tests;
     lockstep tools install         links in /usr/sbin, and what programs read besides\n  \
     lockstep tools install ~/bin   links there only\n  \
     lockstep tools remove          takes all of that away again")]
-pub(in crate::cli) struct Args {
+pub(crate) struct Args {
     #[command(subcommand)]
     command: Command,
 }
@@ -52,7 +54,7 @@ enum Command {
     List,
 }
 
-pub(in crate::cli) fn run(arguments: Args) -> Outcome {
+pub(crate) fn run(arguments: Args) -> Outcome {
     match arguments.command {
         Command::Install { folder, target } => install(folder, &target),
         Command::Remove { folder } => remove(folder),

@@ -4,10 +4,11 @@ use clap::Parser;
 use lockstep_base::exit::Exit;
 use lockstep_engine::time::{Date, Span, Timestamp};
 
-use super::super::live::Live;
-use super::super::{Failure, Outcome, date};
 use super::answer::Answer;
 use super::call::Common;
+use crate::cli::shared::date;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::Live;
 
 /// Seconds from the beginning of the year 1 to the epoch.
 const YEAR_1: i64 = 62_135_596_800;

@@ -12,13 +12,15 @@ use lockstep_engine::listing::{Asked, Fenced, Look, Page, Section, page_text, pa
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::attributes;
 
-use super::super::live::Live;
-use super::super::{Failure, Outcome, output, status};
 use super::answer::{Answer, Format};
 use super::call::{Common, PACEMAKER};
 use super::place::Place;
 use super::store::Store;
 use super::{html, installed};
+use crate::cli::commands::status;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::Live;
+use crate::cli::shared::output;
 
 /// Time without news after which the display is made again, in milliseconds.
 const WAIT_MS: u64 = 5_000;

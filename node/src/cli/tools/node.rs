@@ -8,13 +8,14 @@ use lockstep_engine::places;
 use lockstep_model::cluster::status;
 use lockstep_model::edit::{is_true, section};
 
-use super::super::cluster::remove::remove_stopped;
-use super::super::{Failure, Outcome, output};
 use super::answer::Answer;
 use super::call::{Common, PACEMAKER};
 use super::place::Place;
 use super::store::Store;
 use super::{corosync, no_such, options};
+use crate::cli::commands::cluster::remove::remove_stopped;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::output;
 
 /// Low-level information about the cluster's nodes
 #[derive(Debug, Parser)]

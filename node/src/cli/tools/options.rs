@@ -10,9 +10,9 @@ use lockstep_engine::config::{
 };
 use lockstep_engine::parse::escape_attribute;
 
-use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::PACEMAKER;
+use crate::cli::shared::failure::{Failure, Outcome};
 
 /// An entry of a list: an option, or its older name.
 #[derive(Clone, Copy, Debug)]

@@ -6,15 +6,17 @@ use std::path::PathBuf;
 use lockstep_base::exit::Exit;
 use lockstep_base::machine::host_name;
 use lockstep_daemon::api::client::Client;
+use lockstep_daemon::host::address;
 use lockstep_model::acl;
 use lockstep_model::cluster::status;
 use rustix::fs::access;
 use rustix::io::Errno;
 
-use super::super::cib_file::{CibFile, Instead, needs_cluster};
-use super::super::live::Live;
-use super::super::{Failure, Outcome, Target, address};
 use super::store::Store;
+use crate::cli::shared::arguments::Target;
+use crate::cli::shared::cib_file::{CibFile, Instead, needs_cluster};
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::Live;
 
 /// The address of the cluster, and what the executor tells an agent about its place.
 #[derive(Clone, Debug, clap::Args)]

@@ -4,9 +4,11 @@ use std::path::PathBuf;
 
 use clap::Parser;
 
-use super::super::{ConfigFile, Outcome, report};
 use super::call::Common;
 use super::place::Access;
+use crate::cli::commands::report;
+use crate::cli::shared::arguments::ConfigFile;
+use crate::cli::shared::failure::Outcome;
 
 /// Write logs, configuration and history of all nodes into DEST.tar.gz
 ///

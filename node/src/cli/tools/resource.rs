@@ -24,12 +24,12 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::time::Timestamp;
 use lockstep_model::edit;
 
-use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
 use super::no_such;
 use super::options::{self, List};
 use super::place::Place;
+use crate::cli::shared::failure::{Failure, Outcome};
 
 pub(super) use parameters::{parameter, set_parameter};
 

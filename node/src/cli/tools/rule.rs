@@ -6,12 +6,12 @@ use lockstep_engine::parse::{Document, ElementId, IdIndex};
 use lockstep_engine::rule::{Facts, Rule};
 use lockstep_engine::time::{Date, Earliest, Timestamp};
 
-use super::super::cib_file::{self, Source};
-use super::super::live::Live;
-use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
+use crate::cli::shared::cib_file::{self, Source};
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::Live;
 
 /// Evaluate rules from the Pacemaker configuration
 #[derive(Debug, Parser)]
@@ -58,7 +58,7 @@ pub(super) fn run(arguments: &Args, answer: &mut Answer) -> Outcome {
     let at = match &arguments.date {
         None => now,
         Some(text) => {
-            let date = crate::cli::date::parse(text, now);
+            let date = crate::cli::shared::date::parse(text, now);
             let wrong = |error| Failure::new(Exit::BadData, format!("--date {text}: {error}"));
             date.map_err(wrong)?.timestamp()
         }

@@ -7,12 +7,12 @@ use lockstep_engine::value::interval_ms;
 use lockstep_model::cluster::{attributes, failures, status};
 use lockstep_model::edit::sum::{score, score_text};
 
-use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
 use super::store::Store;
 use super::{attribute, no_such};
+use crate::cli::shared::failure::{Failure, Outcome};
 
 /// Query, update, or delete a resource's promotion score
 #[derive(Debug, Parser)]

@@ -9,12 +9,13 @@ use lockstep_base::exit::Exit;
 use lockstep_daemon::host::agent::secrets::{FOLDER, Secret};
 use lockstep_model::orders::SECRET;
 
-use super::super::{Failure, Outcome, output};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
 use super::resource;
 use super::store::Store;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::output;
 use others::Others;
 
 /// Manage sensitive information in Pacemaker CIB

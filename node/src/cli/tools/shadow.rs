@@ -11,12 +11,13 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::patch;
 use lockstep_model::edit::object;
 
-use super::super::cib_file::{self, Source};
-use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
 use super::store::Store;
+use crate::cli::shared::cib_file::{self, Source};
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::output;
 
 /// Perform Pacemaker configuration changes in a sandbox
 #[derive(Debug, Parser)]
@@ -182,7 +183,7 @@ fn write(arguments: &Args, name: &str, cib: &Document, replaces: bool) -> Outcom
             Failure::new(Exit::CannotCreate, format!("{}: {error}", folder.display()))
         })?;
     }
-    cib_file::write(&path, &cib.to_xml())
+    output::write_file(&path, &cib.to_xml())
 }
 
 /// Says how to use a trial.

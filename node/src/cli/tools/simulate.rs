@@ -6,13 +6,14 @@ use std::net::SocketAddr;
 use clap::Parser;
 use lockstep_engine::parse::Document;
 
-use super::super::{Failure, Outcome, simulate, verify};
 use super::answer::Answer;
 use super::call::About;
 use super::installed;
 use super::place::Access;
 use super::store::Store;
-use crate::cli::cib_file::Instead;
+use crate::cli::commands::{simulate, verify};
+use crate::cli::shared::cib_file::Instead;
+use crate::cli::shared::failure::{Failure, Outcome};
 
 /// Simulate a Pacemaker cluster's response to events
 #[derive(Debug, Parser)]

@@ -7,10 +7,10 @@ use lockstep_daemon::api::types::{
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::attributes;
 
-use super::super::cib_file::CibFile;
-use super::super::live::{Changed, Live};
-use super::super::{Failure, Outcome};
 use super::installed;
+use crate::cli::shared::cib_file::CibFile;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::{Changed, Live};
 
 /// The CIB that a tool works on.
 pub(super) enum Store {

@@ -240,7 +240,8 @@ fn a_fence_handler_gets_its_constraint() {
 }
 
 fn cib_file_of(path: &str) -> lockstep_engine::parse::Document {
-    crate::cli::cib_file::read(&crate::cli::cib_file::Source::File(path.into())).unwrap()
+    crate::cli::shared::cib_file::read(&crate::cli::shared::cib_file::Source::File(path.into()))
+        .unwrap()
 }
 
 #[test]

@@ -11,11 +11,11 @@ use lockstep_model::cluster::command::TicketChange;
 use lockstep_model::cluster::status::ticket;
 use lockstep_model::edit::{self, is_true};
 
-use super::super::{Failure, Outcome};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
 use super::store::Store;
+use crate::cli::shared::failure::{Failure, Outcome};
 
 /// Perform tasks related to cluster tickets
 #[derive(Debug, Parser)]

@@ -9,10 +9,11 @@ use lockstep_model::cluster::{attributes, status};
 use lockstep_model::edit::sum::expand;
 use regex::Regex;
 
-use super::super::{Failure, Outcome, output};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::output;
 
 /// Query and update node attributes
 ///

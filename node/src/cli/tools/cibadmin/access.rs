@@ -6,7 +6,7 @@ use lockstep_base::exit::Exit;
 use lockstep_engine::parse::{Document, escape_attribute};
 use lockstep_model::acl::{Access, Person, Rights};
 
-use super::super::super::Failure;
+use crate::cli::shared::failure::Failure;
 
 /// How access is marked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

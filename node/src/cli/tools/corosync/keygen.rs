@@ -8,7 +8,8 @@ use lockstep_base::exit::Exit;
 use lockstep_consensus::durable::{self, Access};
 use lockstep_daemon::host::security;
 
-use super::super::super::{Failure, Outcome, output};
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::output;
 
 /// The largest key that Corosync accepts, in bytes.
 const MAX: usize = 4096;

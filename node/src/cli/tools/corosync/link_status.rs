@@ -1,10 +1,11 @@
 //! The links between members, in the formats of `corosync-cfgtool`.
 
 use lockstep_daemon::api::types::LinkText;
+use lockstep_daemon::host::address;
 use lockstep_daemon::host::founding::described::LinkNumbers;
 
 use super::{Member, Membership};
-use crate::cli::{ConfigFile, address};
+use crate::cli::shared::arguments::ConfigFile;
 
 /// A member's address on one link.
 pub(super) struct Link {

@@ -11,8 +11,9 @@ use lockstep_daemon::server::daemon::copies::{self, Voter};
 use super::super::call::About;
 use super::super::place::Place;
 use super::{Membership, link_status, refuse};
-use crate::cli::live::Live;
-use crate::cli::{Failure, Outcome, output};
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::Live;
+use crate::cli::shared::output;
 
 /// Where Corosync 3 and 2 keep their members. crmsh 4 reads the latter.
 const MEMBERS_KEYS: [&str; 2] = ["runtime.members", "runtime.totem.pg.mrp.srp.members"];

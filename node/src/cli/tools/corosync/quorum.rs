@@ -11,8 +11,9 @@ use lockstep_daemon::server::daemon::copies::Voter;
 use super::super::call::About;
 use super::super::place::Place;
 use super::{Member, Membership, VERSION, is_quorate, refuse};
-use crate::cli::live::Live;
-use crate::cli::{Failure, Outcome, output};
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::Live;
+use crate::cli::shared::output;
 
 /// Display the current state of quorum and set vote quorum options
 #[derive(Debug, Parser)]

@@ -16,8 +16,9 @@ use lockstep_daemon::host::founding::described::Described;
 use lockstep_daemon::host::founding::members::FirstMembers;
 use lockstep_daemon::host::settings::sysconfig;
 
-use super::super::super::live::Live;
-use super::super::super::{Failure, Outcome, output};
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::Live;
+use crate::cli::shared::output;
 
 /// Pause between two looks whether controllers have stopped or connected.
 const AGAIN: Duration = Duration::from_millis(500);

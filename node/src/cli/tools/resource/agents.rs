@@ -11,8 +11,9 @@ use lockstep_model::orders::{AgentName, Operation};
 use super::super::answer::Answer;
 use super::super::given;
 use super::{Failure, Outcome, read, resolved};
-use crate::cli::agent::{self, Acted};
-use crate::cli::live::Live;
+use crate::cli::shared::agents;
+use crate::cli::shared::agents::Acted;
+use crate::cli::shared::live::Live;
 
 /// Agents called by hand get no longer.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -139,7 +140,7 @@ fn lines(
 }
 
 fn standards(answer: &mut Answer) -> Outcome {
-    let all = agent::installed(&agent::site()?)?;
+    let all = agents::installed(&agents::site()?)?;
     let classes: BTreeSet<&str> = all.iter().map(|agent| agent.class.as_str()).collect();
     let has = |class: &str| classes.contains(class);
     let shown = [
@@ -158,7 +159,7 @@ fn standards(answer: &mut Answer) -> Outcome {
 /// Providers of OCF agents, or of one kind of them.
 fn providers(kind: Option<&str>, answer: &mut Answer) -> Outcome {
     // Leave out agents that only simulate a service.
-    let all = agent::of_class("ocf")?.into_iter();
+    let all = agents::of_class("ocf")?.into_iter();
     let all = all.filter(|agent| agent.provider.as_deref() != Some("lockstep"));
     let wanted = all.filter(|agent| kind.is_none_or(|kind| agent.kind == kind));
     let found: BTreeSet<String> = wanted.filter_map(|agent| agent.provider).collect();
@@ -177,7 +178,7 @@ fn list(wanted: &str, answer: &mut Answer) -> Outcome {
         Some((class, provider)) => (class, Some(provider)),
         None => (wanted, None),
     };
-    let all = agent::of_class(class)?.into_iter();
+    let all = agents::of_class(class)?.into_iter();
     let found =
         all.filter(|agent| provider.is_none_or(|wanted| agent.provider.as_deref() == Some(wanted)));
     let kinds: BTreeSet<String> = found.map(|agent| agent.kind).collect();
@@ -198,7 +199,7 @@ fn metadata(name: &str, answer: &mut Answer) -> Outcome {
         Failure::new(Exit::NoSuch, message)
     };
     let agent: AgentName = name.parse().map_err(unknown)?;
-    let text = agent::description(&agent).map_err(|Failure { message, .. }| {
+    let text = agents::description(&agent).map_err(|Failure { message, .. }| {
         let message = format!("Metadata query for {name} failed: {message}");
         Failure::new(Exit::NoSuch, message)
     })?;
@@ -213,7 +214,7 @@ fn by_hand(all: &super::Args, (action, task, level): Action<'_>, answer: &mut An
     operation.parameters.extend(settings);
     let resource = all.agents.agent.is_none().then(|| operation.resource.clone());
     let agent = operation.agent.clone();
-    let acted = agent::act(operation, PATIENCE).map_err(|error| match error.exit {
+    let acted = agents::act(operation, PATIENCE).map_err(|error| match error.exit {
         Exit::NotInstalled if all.agents.agent.is_some() => {
             let message = format!("{agent} is not a known resource agent: {}", error.message);
             Failure::new(Exit::Usage, message)

@@ -10,7 +10,7 @@ use lockstep_model::cluster::status;
 use super::super::answer::Answer;
 use super::super::given;
 use super::{Failure, Outcome, lists, no_such, read, resolved};
-use crate::cli::live::Live;
+use crate::cli::shared::live::Live;
 
 /// A digest, and the parameters that it is of.
 struct Told {

@@ -15,8 +15,8 @@ use lockstep_model::edit;
 use super::super::answer::Answer;
 use super::super::installed;
 use super::{Failure, Outcome, find, no_such};
-use crate::cli::explain;
-use crate::cli::live::Live;
+use crate::cli::commands::explain;
+use crate::cli::shared::live::Live;
 
 #[derive(Debug, clap::Args)]
 #[group(skip)]

@@ -11,7 +11,7 @@ use super::super::answer::Answer;
 use super::super::pairs::name_and_value;
 use super::super::store::Store;
 use super::{Failure, Outcome, find, lists, read, resolved};
-use crate::cli::live::Live;
+use crate::cli::shared::live::Live;
 use change::{Change, Verb};
 
 #[derive(Debug, clap::Args)]

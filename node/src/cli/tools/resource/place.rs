@@ -6,8 +6,9 @@ use lockstep_model::edit::{self, place};
 
 use super::super::answer::Answer;
 use super::{Failure, NOTHING, Outcome, find};
-use crate::cli::live::{self, Live};
-use crate::cli::resource::{find_node, place as decide};
+use crate::cli::commands::resource::place as decide;
+use crate::cli::shared::live::{self, Live};
+use crate::cli::shared::lookup::find_node;
 
 #[derive(Debug, clap::Args)]
 #[group(skip)]

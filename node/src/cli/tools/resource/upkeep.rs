@@ -8,8 +8,8 @@ use lockstep_model::edit;
 
 use super::super::answer::Answer;
 use super::{Failure, Outcome, find};
-use crate::cli::live::Patience;
-use crate::cli::resource::restart;
+use crate::cli::commands::resource::restart;
+use crate::cli::shared::wait::Patience;
 
 #[derive(Debug, clap::Args)]
 #[group(skip)]

@@ -11,8 +11,9 @@ use lockstep_daemon::api::types::NodeStatus;
 use lockstep_daemon::host::agent::secrets::{FOLDER, Secret};
 use lockstep_model::cluster::status::node_names;
 
-use super::super::super::{Failure, Outcome, output};
 use super::super::store::Store;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::output;
 
 /// The other machines of the cluster.
 pub(super) struct Others {

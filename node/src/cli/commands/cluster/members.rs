@@ -1,0 +1,238 @@
+//! Lists the controllers, and changes their roles.
+
+use std::fmt::Write;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use lockstep_base::exit::Exit;
+use lockstep_base::text::listed;
+use lockstep_daemon::api::client::{Client, ClientError};
+use lockstep_daemon::api::types::behalf::encoded;
+use lockstep_daemon::api::types::{MemberAnswer, MemberText, MembersAnswer};
+use lockstep_daemon::host::config::Config;
+
+use super::machine::is_node;
+use crate::cli::shared::arguments::{ConfigFile, Target};
+use crate::cli::shared::consent::{Consent, Review};
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::Live;
+use crate::cli::shared::process::runtime;
+use crate::cli::shared::review::DryRun;
+use crate::cli::shared::{output, review};
+
+/// Pause between two checks whether the controller has ended.
+const POLL: Duration = Duration::from_millis(300);
+
+/// List the controllers, with their roles and how far they are
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example: lockstep cluster members --json | jq '.members[].node'")]
+pub(super) struct List {
+    #[command(flatten)]
+    target: Target,
+    /// Print everything as JSON
+    #[arg(long)]
+    json: bool,
+}
+
+pub(super) fn list(arguments: &List) -> Outcome {
+    let client = arguments.target.client();
+    let answer = runtime(1)?.block_on(client.members())?;
+    if arguments.json {
+        let text = serde_json::to_string_pretty(&answer);
+        let text = text.map_err(|error| Failure::new(Exit::Software, error))?;
+        return output::print(&(text + "\n"));
+    }
+    output::print(&text(&answer))
+}
+
+/// A table of the controllers.
+pub(super) fn text(answer: &MembersAnswer) -> String {
+    let mut out = String::new();
+    // Writing to a String does not fail.
+    let _ = write_text(&mut out, answer);
+    out
+}
+
+fn write_text(out: &mut String, answer: &MembersAnswer) -> std::fmt::Result {
+    let width = |text: fn(&MemberText) -> usize| answer.members.iter().map(text).max();
+    let node = width(|member| member.node.len()).unwrap_or(0).max(4);
+    let address = width(|member| member.address.len()).unwrap_or(0).max(7);
+    writeln!(out, "{:>4}  {:node$}  {:address$}  {:8} STATE", "ID", "NODE", "ADDRESS", "ROLE")?;
+    for member in &answer.members {
+        let MemberText { id, node: name, address: at, role, .. } = member;
+        let state = state(member);
+        writeln!(out, "{id:>4}  {name:node$}  {at:address$}  {role:8} {state}")?;
+    }
+    if answer.changing {
+        writeln!(out, "A change of the members is under way.")?;
+    }
+    if answer.leader.is_none() {
+        writeln!(out, "There is no leader.")?;
+    }
+    if answer.disk_full {
+        writeln!(out, "The disk of controller {} is full.", answer.controller)?;
+    }
+    Ok(())
+}
+
+fn state(member: &MemberText) -> String {
+    let mut parts = Vec::new();
+    match (member.connected, &member.refused) {
+        (None, _) => parts.push("this controller".to_owned()),
+        (Some(true), _) => parts.push("connected".to_owned()),
+        (Some(false), None) => parts.push("not connected".to_owned()),
+        (Some(false), Some(why)) => parts.push(format!("not connected: {why}")),
+    }
+    if let Some(snapshot) = member.snapshot {
+        let percent = (100 * snapshot.sent).checked_div(snapshot.bytes);
+        parts.push(match percent {
+            Some(percent) => format!("is sent a snapshot: {percent} % of {} bytes", snapshot.bytes),
+            None => "waits for a snapshot".to_owned(),
+        });
+    } else if let Some(behind) = member.behind.filter(|behind| *behind > 0) {
+        parts.push(format!("{behind} entries behind"));
+    }
+    parts.join(", ")
+}
+
+/// The controller with this number, or of the node with this name.
+pub(super) fn find<'a>(answer: &'a MembersAnswer, who: &str) -> Result<&'a MemberText, Failure> {
+    let found =
+        answer.members.iter().find(|member| member.node == who || member.id.to_string() == who);
+    let unknown = format!("'{who}' is not a controller: `lockstep cluster members` lists them");
+    found.ok_or_else(|| Failure::new(Exit::Usage, unknown))
+}
+
+/// Have another controller lead
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example: lockstep cluster transfer n2")]
+pub(super) struct Transfer {
+    /// The controller: the name of its node, or its number; the one that is furthest along if not
+    /// given
+    to: Option<String>,
+    #[command(flatten)]
+    target: Target,
+    #[command(flatten)]
+    dry_run: DryRun,
+}
+
+pub(super) fn transfer(arguments: &Transfer) -> Outcome {
+    if arguments.dry_run.is_set {
+        let answer = Live::new(&arguments.target)?.members()?;
+        let to = match &arguments.to {
+            Some(who) => &find(&answer, who)?.node,
+            None => "the controller that is furthest along",
+        };
+        return arguments
+            .dry_run
+            .stops_before(&format!("let {to} lead; services are not affected"));
+    }
+    let path = match &arguments.to {
+        Some(to) => format!("/v1/members/transfer?to={}", encoded(to)),
+        None => "/v1/members/transfer".to_owned(),
+    };
+    let client = arguments.target.client();
+    let answer: MemberAnswer = runtime(1)?.block_on(client.post(&path, Vec::new()))?;
+    output::print(&format!("controller {} leads\n", answer.controller))
+}
+
+/// Go on without controllers that are gone for good, when those that are left have no quorum
+///
+/// Whatever the others decided without this controller is lost; and if one of them still runs,
+/// services run twice. Run it where the controller is that shall go on. Two machines with fence
+/// devices do this by themselves.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example: lockstep cluster take-over --force")]
+pub(super) struct TakeOver {
+    /// The others are off, and stay off
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    target: Target,
+    #[command(flatten)]
+    dry_run: DryRun,
+}
+
+pub(super) fn take_over(arguments: &TakeOver) -> Outcome {
+    if arguments.dry_run.is_set {
+        let MembersAnswer { members, leader, .. } = Live::new(&arguments.target)?.members()?;
+        let gone = members.into_iter().filter(|member| member.connected == Some(false));
+        let gone = Vec::from_iter(gone.map(|member| member.node));
+        return arguments.dry_run.stops_before(&match leader {
+            None if !gone.is_empty() => format!(
+                "count {} as switched off, and recover the services from there",
+                listed(&gone)
+            ),
+            _ => "none: the cluster has a quorum".to_owned(),
+        });
+    }
+    let path = format!("/v1/members/take-over?force={}", arguments.force);
+    let client = arguments.target.client();
+    let answer: MemberAnswer = runtime(1)?.block_on(client.post(&path, Vec::new()))?;
+    let id = answer.controller;
+    output::print(&format!("controller {id} goes on without the others\n"))
+}
+
+/// Take this machine out of the cluster for good
+///
+/// What runs here is moved to other nodes first; then the controller stops being a member, forgets
+/// its keys, and ends.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example: lockstep cluster leave")]
+pub(super) struct Leave {
+    #[command(flatten)]
+    dry_run: DryRun,
+    #[command(flatten)]
+    file: ConfigFile,
+}
+
+pub(super) fn leave(arguments: &Leave) -> Outcome {
+    let config = arguments.file.read()?;
+    if arguments.dry_run.is_set {
+        let live =
+            Live::new(&Target { api: config.api })?.reviewing(Review::DryRun { json: false });
+        return review::departure(&live, &config.node, false, Consent::ROUTINE);
+    }
+    let leaving = Leaving::begin(&config)?;
+    output::print("leaving: what runs here is moved to other nodes\n")?;
+    let id = leaving.finish()?;
+    output::print(&format!("controller {id} is not a member any more\n"))
+}
+
+/// This machine while it leaves the cluster for good.
+pub(crate) struct Leaving {
+    client: Client,
+    data_dir: PathBuf,
+    controller: u64,
+}
+
+impl Leaving {
+    pub(crate) fn begin(config: &Config) -> Result<Self, Failure> {
+        let client = Target { api: config.api }.client();
+        let answer: MemberAnswer =
+            runtime(1)?.block_on(client.post("/v1/members/leave", Vec::new()))?;
+        Ok(Self { client, data_dir: config.data_dir.clone(), controller: answer.controller })
+    }
+
+    /// Waits until it has left. Returns the number that its controller had.
+    pub(crate) fn finish(self) -> Result<u64, Failure> {
+        // The daemon bounds how long it takes.
+        runtime(1)?.block_on(async {
+            while !matches!(self.client.members().await, Err(ClientError::Unreachable { .. })) {
+                tokio::time::sleep(POLL).await;
+            }
+        });
+        if is_node(&self.data_dir) {
+            let message = "the controller stopped, and is still a member: see its log";
+            return Err(Failure::new(Exit::Error, message));
+        }
+        Ok(self.controller)
+    }
+}
+
+/// Whether the cluster has no other controller than this machine's.
+pub(crate) fn is_last(config: &Config) -> Result<bool, Failure> {
+    let client = Target { api: config.api }.client();
+    let answer = runtime(1)?.block_on(client.members())?;
+    Ok(answer.members.len() == 1)
+}

@@ -1,0 +1,299 @@
+//! `lockstep config`: shows and changes the cluster's configuration.
+
+mod diff;
+mod edit;
+mod export;
+mod versions;
+
+use std::path::{Path, PathBuf};
+
+use clap::Subcommand;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::NoteText;
+use lockstep_engine::Severity;
+use lockstep_engine::parse::{Document, Limits};
+use lockstep_model::controller::halves;
+use lockstep_model::edit::keep::{dropped, keep};
+use lockstep_model::edit::section;
+use lockstep_model::policy::{self};
+
+use crate::cli::shared::arguments::Target;
+use crate::cli::shared::consent::Consent;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::{Live, without_status};
+use crate::cli::shared::notes::not_admitted;
+use crate::cli::shared::review::{self, Changing};
+use crate::cli::shared::wait::Waiting;
+use crate::cli::shared::{cib_file, notes, output, revise};
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:\n  \
+    lockstep config show > cib.xml                    save a copy\n  \
+    lockstep config show constraints                  show one section only\n  \
+    lockstep config edit                              change it in $EDITOR\n  \
+    lockstep config history                           who changed what, and when\n  \
+    lockstep config revert                            undo the last change\n  \
+    lockstep config verify cib.xml                    check it without applying it\n  \
+    lockstep config replace cib.xml --expected 0.12   apply it if 0.12 is still in force\n  \
+    lockstep config diff cib.xml                      compare it with the running cluster\n  \
+    lockstep config diff old.xml new.xml | lockstep config patch -\n  \
+    lockstep config export --schema pacemaker-3.9 > old.xml  for an older Pacemaker")]
+pub(crate) struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Print the CIB, one section of its configuration (`resources`, …), or its `status`
+    #[command(after_help = "Example: lockstep config show resources")]
+    Show {
+        section: Option<String>,
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Edit the configuration in $VISUAL or $EDITOR
+    ///
+    /// If it is refused, the editor opens again with the reason. The change is applied only if the
+    /// configuration has not changed in the meantime.
+    #[command(after_help = "Example: EDITOR=vi lockstep config edit")]
+    Edit {
+        #[command(flatten)]
+        then: Then,
+    },
+    /// Replace the configuration, if the engine accepts the new one
+    #[command(after_help = "Example: lockstep config replace cib.xml --expected 0.12")]
+    Replace {
+        /// File with a CIB, or - for standard input
+        file: PathBuf,
+        /// Only if this version is still in force (ADMIN.EPOCH, as shown by `status`)
+        #[arg(long, value_name = "EPOCH")]
+        expected: Option<String>,
+        /// Also delete what the file does not mention: attributes of nodes that it does not list,
+        /// and options that only agents read
+        #[arg(long)]
+        exactly: bool,
+        #[command(flatten)]
+        then: Then,
+    },
+    /// Apply a difference made by `config diff` or crm_diff
+    ///
+    /// It must match the present configuration. Nothing changes unless all of it can be applied and
+    /// the engine accepts the result.
+    #[command(after_help = "Example: lockstep config patch change.xml")]
+    Patch {
+        /// File with a difference, or - for standard input
+        file: PathBuf,
+        /// Apply it even if it was made from another version
+        #[arg(long)]
+        any_version: bool,
+        #[command(flatten)]
+        then: Then,
+    },
+    /// Compare two configurations
+    ///
+    /// A terminal gets the difference in words, a pipe in Pacemaker's XML format. Exit code: 0 if they are equal, 1 if not.
+    #[command(
+        after_help = "Examples:\n  lockstep config diff old.xml new.xml\n  lockstep config diff 0.26   what operators have changed since that version"
+    )]
+    Diff(diff::Args),
+    /// List the changes of the configuration, with their times and authors
+    #[command(after_help = "Example: lockstep config history web --since yesterday")]
+    History(versions::HistoryArgs),
+    /// Undo the last change, or return to a version
+    ///
+    /// What agents have written since then stays.
+    #[command(after_help = "Example: lockstep config revert 0.26")]
+    Revert {
+        /// A version from `config history`; by default the one before the last change
+        version: Option<String>,
+        #[command(flatten)]
+        then: Then,
+    },
+    Export(export::Args),
+    /// Check a configuration for errors and warnings, without applying it
+    #[command(after_help = "Example: lockstep config verify cib.xml")]
+    Verify {
+        /// File with a CIB, or - for standard input; by default the running cluster's CIB
+        file: Option<PathBuf>,
+        /// Print as JSON
+        #[arg(long)]
+        json: bool,
+        #[command(flatten)]
+        target: Target,
+    },
+}
+
+// Options of the commands that apply a whole configuration.
+#[derive(Debug, clap::Args)]
+struct Then {
+    /// Apply it even if it causes an error, reduces the reserve, or if ignored options can do damage
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    waiting: Waiting,
+    #[command(flatten)]
+    changing: Changing,
+}
+
+impl Then {
+    fn cluster(&self) -> Result<Live, Failure> {
+        Ok(self.changing.cluster()?.insisting(self.force))
+    }
+
+    fn consent(&self) -> Consent {
+        Consent::to_all(self.force)
+    }
+
+    fn finish(&self, live: &Live, version: &str, index: u64) -> Outcome {
+        output::print(&format!("configuration {version} is in force\n"))?;
+        self.waiting.follow(live, Some(index), None)?;
+        if self.waiting.wait { crate::cli::shared::goal::check_all(live) } else { Ok(()) }
+    }
+}
+
+pub(crate) fn run(arguments: Args) -> Outcome {
+    match arguments.command {
+        Command::Show { section, target } => show(section.as_deref(), &target),
+        Command::Edit { then } => edit::run(&then),
+        Command::Replace { file, expected, exactly, then } => {
+            replace(&file, expected.as_deref(), exactly, &then)
+        }
+        Command::Patch { file, any_version, then } => diff::patch(&file, any_version, &then),
+        Command::Diff(arguments) => diff::diff(&arguments),
+        Command::History(arguments) => versions::history(&arguments),
+        Command::Revert { version, then } => versions::revert(version.as_deref(), &then),
+        Command::Export(arguments) => export::run(&arguments),
+        Command::Verify { file, json, target } => verify(file.as_deref(), json, &target),
+    }
+}
+
+fn show(wanted: Option<&str>, target: &Target) -> Outcome {
+    let live = Live::new(target)?;
+    let Some(wanted) = wanted else {
+        return output::print(&live.send(Client::cib)?);
+    };
+    let cib = live.cib()?;
+    let found = match wanted {
+        "configuration" | "status" => cib.child(cib.root(), wanted),
+        _ => section(&cib, wanted),
+    };
+    let Some(found) = found else {
+        let sections = sections(&cib).join(", ");
+        let message = format!("there is no section '{wanted}', but {sections}");
+        return Err(Failure::new(Exit::NoSuch, message));
+    };
+    let mut text = String::new();
+    cib.write_xml(found, &mut text);
+    output::print(&text)
+}
+
+fn sections(cib: &Document) -> Vec<&str> {
+    let configuration = cib.child(cib.root(), "configuration");
+    let sections = configuration.into_iter().flat_map(|e| cib.children(e));
+    let all = ["configuration", "status"].into_iter();
+    all.chain(sections.map(|e| cib.name(e))).collect()
+}
+
+fn replace(file: &Path, expected: Option<&str>, exactly: bool, then: &Then) -> Outcome {
+    let live = then.cluster()?;
+    let mut cib = read(file)?;
+    if let Some(epoch) = expected.filter(|epoch| !is_epoch(epoch)) {
+        let message = format!("--expected {epoch}: not ADMIN.EPOCH, as in 0.12");
+        return Err(Failure::new(Exit::Usage, message));
+    }
+    let before = live.cib()?;
+    if !exactly {
+        cib = with_unsaid(file, cib, &before)?;
+    }
+    let name = file.display().to_string();
+    // Mistakes in the text are reported by the controller that takes it.
+    let new = Document::parse(&cib, &Limits::default()).ok();
+    let lost = new.as_ref().map_or_else(Vec::new, |new| dropped(&before, new));
+    let mut caused = revise::caused_notes(&without_status(&before), &String::from_utf8_lossy(&cib));
+    if let Some(new) = &new {
+        caused.extend(revise::unread_parameters(&before, new, Severity::Warning));
+    }
+    revise::check(&caused, then.consent())
+        .map_err(|failure| Failure::new(failure.exit, format!("{name}: {}", failure.message)))?;
+    review::configuration(&live, &before, &cib, then.consent())?;
+    let answer = live.replace(expected, cib).map_err(|error| {
+        let Failure { exit, message } = error.into();
+        Failure::new(exit, format!("{}: {message}", file.display()))
+    })?;
+    notes::tell(&name, &caused.into_iter().map(Into::into).collect::<Vec<_>>());
+    for what in lost {
+        output::remark(&format!("dropped, because {name} does not contain it: {what}"));
+    }
+    then.finish(&live, &answer.epoch, answer.index)
+}
+
+/// A configuration with the parts of the present one that it does not mention.
+fn with_unsaid(file: &Path, cib: Vec<u8>, before: &Document) -> Result<Vec<u8>, Failure> {
+    // Mistakes in the text are reported by the controller that takes it.
+    let Ok(mut new) = Document::parse(&cib, &Limits::default()) else {
+        return Ok(cib);
+    };
+    let kept = keep(before, &mut new);
+    if kept.is_empty() {
+        return Ok(cib);
+    }
+    // Places in the file are true before anything is added.
+    let name = file.display().to_string();
+    policy::admit(&cib, Live::now()).map_err(|error| not_admitted(&name, &error))?;
+    for what in kept {
+        output::remark(&format!("kept, because {name} does not mention it: {what}"));
+    }
+    Ok(new.to_xml().into_bytes())
+}
+
+fn verify(file: Option<&Path>, json: bool, target: &Target) -> Outcome {
+    let (name, cib) = match file {
+        Some(file) => (file.display().to_string(), read(file)?),
+        None => {
+            let cib = Live::new(target)?.send(Client::cib)?;
+            ("the cluster's configuration".to_owned(), cib.into_bytes())
+        }
+    };
+    let admitted = policy::admit(&cib, Live::now()).map_err(|error| not_admitted(&name, &error))?;
+    let notes = admitted.notes.into_iter().chain(policy::outside_own_schema(&cib));
+    let notes: Vec<NoteText> = notes.map(Into::into).collect();
+    if json {
+        output::json(&notes)?;
+    } else {
+        notes.iter().try_for_each(|note| output::print(&notes::line(&name, note)))?;
+    }
+    if !json && let Some(warning) = half_cannot_go_on(&admitted.cib, target) {
+        output::print(&format!("{name}: warning: {warning}\n"))?;
+    }
+    // As in `crm_verify`, an error counts even if the engine can make a plan in spite of it.
+    match notes.iter().any(|note| note.severity == "error") {
+        true => Err(Failure::new(Exit::Config, "")),
+        false if json => Ok(()),
+        false => output::print(&format!("{name}: valid\n")),
+    }
+}
+
+/// A warning if half of the present controllers could not continue alone; `None` also if no
+/// controller answers.
+fn half_cannot_go_on(cib: &Document, target: &Target) -> Option<String> {
+    let live = Live::new(target).ok()?;
+    let members = live.members().ok()?;
+    let voters =
+        members.members.iter().filter(|member| ["leader", "voter"].contains(&&*member.role));
+    let voters: Vec<&str> = voters.map(|member| member.node.as_str()).collect();
+    halves::warning(cib, Live::now(), &voters)
+}
+
+fn is_epoch(text: &str) -> bool {
+    let number = |text: &str| text.parse::<u64>().is_ok();
+    text.split_once('.').is_some_and(|(admin, epoch)| number(admin) && number(epoch))
+}
+
+fn read(path: &Path) -> Result<Vec<u8>, Failure> {
+    cib_file::bytes(&cib_file::Source::file(path)).map_err(|error| {
+        let exit = if error.raw_os_error().is_some() { Exit::NoInput } else { Exit::BadData };
+        Failure::new(exit, format!("{}: {error}", path.display()))
+    })
+}

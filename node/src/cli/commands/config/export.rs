@@ -1,0 +1,92 @@
+//! `lockstep config export`: prints the configuration for another cluster, or an older Pacemaker.
+
+use std::path::PathBuf;
+
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::client::Client;
+use lockstep_engine::parse::{Document, Limits};
+use lockstep_engine::schema::{self, Version, Violation};
+use lockstep_model::edit::older::{self, to_older};
+
+use super::read;
+use crate::cli::shared::arguments::Target;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::Live;
+use crate::cli::shared::output;
+
+/// Print the configuration for another cluster, optionally in an older schema.
+///
+/// If the older schema cannot express something, this is reported and nothing is printed. --force
+/// omits it. Nodes are included: a cluster ignores those that it does not have.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:\n  \
+    lockstep config export --schema pacemaker-3.9 > cib.xml\n  \
+    lockstep config export --schema pacemaker-3.9 --force saved.xml")]
+pub(super) struct Args {
+    /// File with a CIB, or - for standard input; by default the running cluster's CIB
+    file: Option<PathBuf>,
+    /// Schema that the other cluster can read: `validate-with` of its configuration
+    #[arg(long, value_name = "SCHEMA", value_parser = schema, default_value = "pacemaker-4.0")]
+    schema: Version,
+    /// Omit what that schema cannot express
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+fn schema(text: &str) -> Result<Version, String> {
+    let version = Version::from_name(text).or_else(|| Version::from_number(text));
+    let oldest = Version::from_number(older::OLDEST);
+    match version {
+        Some(version) if Some(version) >= oldest => Ok(version),
+        Some(_) => Err(format!(
+            "configurations before pacemaker-{} are too different to convert",
+            older::OLDEST
+        )),
+        None => Err("unknown schema; use a name like pacemaker-3.9".to_owned()),
+    }
+}
+
+pub(super) fn run(arguments: &Args) -> Outcome {
+    let (name, bytes) = match &arguments.file {
+        Some(file) => (file.display().to_string(), read(file)?),
+        None => {
+            let text = Live::new(&arguments.target)?.send(Client::cib)?;
+            // Positions refer to the output of `config show`.
+            ("the configuration".to_owned(), text.into_bytes())
+        }
+    };
+    let mut cib = Document::parse_owned(bytes, &Limits::default()).map_err(|error| {
+        let (line, column) = (error.line(), error.column());
+        let message = format!("{name}:{line}:{column}: {}", error.message());
+        Failure::new(Exit::BadData, message)
+    })?;
+    schema::upgrade(&mut cib).map_err(|error| {
+        let violation = error.violation().map(|violation| format!(": {violation}"));
+        let message = format!("{name}: {error}{}", violation.unwrap_or_default());
+        Failure::new(Exit::Config, message)
+    })?;
+    let left_out = to_older(&mut cib, arguments.schema);
+    if !left_out.is_empty() {
+        let schema = arguments.schema.name();
+        let lines: Vec<_> = left_out.iter().map(|one| line(&name, one)).collect();
+        let lines = lines.join("\n");
+        if !arguments.force {
+            let message = format!(
+                "{schema} cannot express this:\n{lines}\n`--force` omits it from the output."
+            );
+            return Err(Failure::new(Exit::Config, message));
+        }
+        output::remark(&format!("omitted, because {schema} cannot express it:\n{lines}"));
+    }
+    output::print(&cib.to_xml())
+}
+
+/// Formats a problem with its position.
+fn line(name: &str, violation: &Violation) -> String {
+    let place = violation.position.map(|at| format!(":{}:{}", at.line, at.column));
+    let place = place.unwrap_or_default();
+    let (element, problem) = (&violation.element_text, &violation.problem);
+    format!("  {name}{place}: {element}: {problem}")
+}

@@ -1,0 +1,84 @@
+//! `lockstep config history` and `config revert`.
+
+use lockstep_base::clock;
+use lockstep_daemon::analysis::changes;
+use lockstep_daemon::analysis::drill::with_configuration;
+use lockstep_daemon::api::types::behalf::encoded;
+use lockstep_daemon::api::types::{ConfigText, ConfigVersion};
+
+use super::Then;
+use crate::cli::shared::arguments::Target;
+use crate::cli::shared::confirm::{Unattended, has_terminal};
+use crate::cli::shared::consent::Consent;
+use crate::cli::shared::failure::Outcome;
+use crate::cli::shared::live::{Live, parse_cib};
+use crate::cli::shared::status_text::look::Look;
+use crate::cli::shared::versions::{author, reverted};
+use crate::cli::shared::{date, output, review};
+
+#[derive(Debug, clap::Args)]
+pub(super) struct HistoryArgs {
+    /// Only changes of this resource or node
+    name: Option<String>,
+    /// Only changes since then: today, yesterday, 2h, 7d, or a date such as "2026-03-01 14:00:00"
+    #[arg(long, value_name = "TIME", value_parser = moment)]
+    since: Option<u32>,
+    /// Print as JSON
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+fn moment(text: &str) -> Result<u32, &'static str> {
+    let seconds =
+        date::past(text, Live::now()).ok_or("write today, yesterday, 2h, 7d or 2026-03-01")?;
+    Ok(seconds.max(0).try_into().unwrap_or(u32::MAX))
+}
+
+pub(super) fn history(HistoryArgs { name, since, json, target }: &HistoryArgs) -> Outcome {
+    let name = name.as_ref().map_or_else(String::new, |name| format!("&name={}", encoded(name)));
+    let versions: Vec<ConfigVersion> = Live::new(target)?
+        .get(&format!("/v1/config/history?since={}{name}", since.unwrap_or(0)))?;
+    if *json {
+        return output::json(&versions);
+    }
+    if versions.is_empty() {
+        output::remark("no such change is recorded");
+    }
+    let row = |one: &ConfigVersion| {
+        vec![
+            one.version.clone(),
+            clock::date_and_time(one.at),
+            author(one).to_owned(),
+            one.changes.join("; "),
+        ]
+    };
+    output::print(&Look::of_stdout().table(&Vec::from_iter(versions.iter().map(row))))
+}
+
+pub(super) fn revert(version: Option<&str>, then: &Then) -> Outcome {
+    let live = then.cluster()?;
+    live.catch_up()?;
+    let ConfigText { cib, expected } = reverted(&live, version)?;
+    let before = live.cib()?;
+    let after = with_configuration(&before, &parse_cib(&cib)?);
+    let changes = changes::between(&before, &after).sentences;
+    if changes.is_empty() {
+        return output::print("there is nothing to undo\n");
+    }
+    review::configuration(
+        &live,
+        &before,
+        cib.as_bytes(),
+        Consent { outages: true, ..then.consent() },
+    )?;
+    output::print(&review::text(&changes, &review::predict(&live, [&before, &after], None)?))?;
+    live.confirm(
+        &format!("this replaces configuration {expected}"),
+        then.force || !has_terminal(),
+        Unattended::Proceeds,
+    )?;
+    let answer = live.replace(Some(&expected), cib.into_bytes())?;
+    then.finish(&live, &answer.epoch, answer.index)
+}

@@ -1,0 +1,105 @@
+//! `lockstep migrate`: a running cluster changes from Pacemaker to Lockstep, or back, and its
+//! services notice nothing.
+//!
+//! While machines are moved, both systems are in maintenance: neither touches a service. On each
+//! machine the new system first finds what runs there; only then the old one ends.
+//!
+//! | file | question |
+//! |---|---|
+//! | `forth.rs`, `back.rs` | how does a machine change over? |
+//! | `finish.rs` | when are services looked after again? |
+//! | `system.rs` | what do both systems have to do for that? |
+//! | `pacemaker.rs` | how is this machine's Pacemaker asked? |
+//! | `units.rs` | which of the two does systemd run here? |
+//! | `review.rs` | what stands in the way, and what would follow? |
+
+mod back;
+mod finish;
+mod forth;
+mod pacemaker;
+mod review;
+mod system;
+mod units;
+
+use crate::cli::shared::arguments::ConfigFile;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::output;
+use crate::cli::shared::review::DryRun;
+
+/// Move a running cluster from Pacemaker to Lockstep, or back, without stopping its services
+///
+/// Every step says what it does before it does it, and may be typed again. Until `finish` neither
+/// system touches a service.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:\n  \
+    lockstep migrate check         what would be otherwise? Changes nothing\n  \
+    lockstep migrate begin         on the first machine\n  \
+    lockstep migrate join TOKEN    on each other one, with a token of `lockstep cluster token`\n  \
+    lockstep migrate finish        on any, when all are moved\n  \
+    lockstep migrate back          on each machine: to Pacemaker again, then `finish`")]
+pub(crate) struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Command {
+    /// Say what Lockstep would do otherwise with this Pacemaker's cluster; changes nothing
+    #[command(after_help = "Example: lockstep migrate check")]
+    Check,
+    /// Found the cluster on this machine, with Pacemaker's configuration, and end Pacemaker here
+    #[command(after_help = "Example: lockstep migrate begin")]
+    Begin {
+        /// Also if `check` says that services would not run on undisturbed
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        dry_run: DryRun,
+    },
+    /// Have this machine join, and end Pacemaker here
+    #[command(after_help = "Example: lockstep migrate join lockstep1/10.0.0.1:4748/…")]
+    Join {
+        /// A token that `lockstep cluster token` printed; - to read it from standard input
+        token: String,
+        #[command(flatten)]
+        dry_run: DryRun,
+    },
+    /// Have services looked after again, by the system that runs on all machines now
+    #[command(after_help = "Example: lockstep migrate finish")]
+    Finish {
+        /// Also if services are stopped, started or moved then
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        dry_run: DryRun,
+    },
+    /// Give this machine back to Pacemaker, with the configuration as it is now
+    #[command(after_help = "Example: lockstep migrate back")]
+    Back {
+        /// Leave out what that Pacemaker cannot say
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        dry_run: DryRun,
+    },
+}
+
+pub(crate) fn run(arguments: &Args) -> Outcome {
+    match &arguments.command {
+        Command::Check => forth::check(),
+        Command::Begin { force, dry_run } => forth::begin(*force, *dry_run),
+        Command::Join { token, dry_run } => forth::join(token, *dry_run),
+        Command::Finish { force, dry_run } => finish::finish(*force, *dry_run),
+        Command::Back { force, dry_run } => back::back(*force, *dry_run),
+    }
+}
+
+/// Says what comes next, before it is done.
+fn step(text: &str) -> Outcome {
+    output::print(&format!("- {text}\n"))
+}
+
+/// Whether this machine belongs to a cluster of Lockstep's.
+fn is_ours() -> bool {
+    ConfigFile::default().config.exists()
+}

@@ -1,0 +1,96 @@
+//! Changes a machine from Lockstep to Pacemaker.
+
+use std::fs;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::config::Config;
+use lockstep_engine::parse::Document;
+use lockstep_engine::schema::Version;
+use lockstep_model::cluster::status;
+use lockstep_model::edit::older::to_older;
+
+use super::super::cluster::members;
+use super::pacemaker::Pacemaker;
+use super::system::{System, hand_over, lockstep};
+use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, PACEMAKER};
+use super::{Failure, Outcome, step};
+use crate::cli::shared::arguments::ConfigFile;
+use crate::cli::shared::output;
+use crate::cli::shared::review::DryRun;
+
+pub(super) fn back(force: bool, dry_run: DryRun) -> Outcome {
+    let file = ConfigFile::default();
+    let config = file.read()?;
+    let pacemaker = Pacemaker::installed()?;
+    units::ensure_own_names()?;
+    let live = lockstep()?;
+    dry_run
+        .stops_before("start Pacemaker, and end Lockstep here; services run on, in maintenance")?;
+    step("Lockstep leaves all services as they are")?;
+    live.maintain(true)?;
+    let before = live.cib()?;
+    if !units::is_active(PACEMAKER[1]) {
+        let cib = in_words_of(&pacemaker.saved()?, before.clone(), force)?;
+        step("Pacemaker starts here, with the configuration as it is now")?;
+        pacemaker.save(&cib)?;
+    }
+    units::forget(&[LOCKSTEP])?;
+    units::start(&PACEMAKER)?;
+    step("Pacemaker finds what runs here")?;
+    hand_over(&before, &pacemaker, &config.node)?;
+    step("Lockstep ends here; services run on")?;
+    leave(&config)?;
+    units::inherit_here(&BY_LOCKSTEP, &BY_PACEMAKER)?;
+    for path in [&file.config, &config.data_dir] {
+        set_aside(path)?;
+    }
+    output::print("When all machines are back:  lockstep migrate finish\n")
+}
+
+/// The configuration as the Pacemaker that has `saved` another one can read it, and newer than
+/// that.
+fn in_words_of(saved: &Document, mut cib: Document, force: bool) -> Result<Document, Failure> {
+    let schema = saved.attr(saved.root(), "validate-with");
+    let schema = schema.and_then(Version::from_name).unwrap_or(Version::LATEST);
+    let left_out = to_older(&mut cib, schema);
+    if !left_out.is_empty() {
+        let left_out =
+            left_out.iter().map(|one| format!("\n  {}: {}", one.element_text, one.problem));
+        let left_out: String = left_out.collect();
+        if !force {
+            let message = format!("this Pacemaker cannot say (--force leaves it out):{left_out}");
+            return Err(Failure::new(Exit::Config, message));
+        }
+        output::remark(&format!("left out, because this Pacemaker cannot say it:{left_out}"));
+    }
+    let newer = status::number(saved, "admin_epoch") + 1;
+    let root = cib.root();
+    cib.set_attr(root, "admin_epoch", &newer.to_string());
+    Ok(cib)
+}
+
+/// Ends this machine's part in the cluster.
+fn leave(config: &Config) -> Outcome {
+    if members::is_last(config)? {
+        units::stop(&[LOCKSTEP])
+    } else {
+        members::Leaving::begin(config)?.finish().map(drop)
+    }
+}
+
+/// Makes room for another cluster, and keeps what this one has left.
+fn set_aside(path: &Path) -> Outcome {
+    let mut old = path.as_os_str().to_owned();
+    old.push(".old");
+    let old = PathBuf::from(old);
+    let removed = if old.is_dir() { fs::remove_dir_all(&old) } else { fs::remove_file(&old) };
+    let removed = removed.or_else(|error| match error.kind() {
+        ErrorKind::NotFound => Ok(()),
+        _ => Err(error),
+    });
+    removed
+        .and_then(|()| fs::rename(path, &old))
+        .map_err(|error| Failure::new(Exit::Io, format!("{}: {error}", path.display())))
+}

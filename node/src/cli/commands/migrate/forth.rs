@@ -1,0 +1,85 @@
+//! Changes a machine from Pacemaker to Lockstep.
+
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::config::Timers;
+use lockstep_daemon::server::enrolment::Machine;
+use lockstep_model::edit::option;
+
+use super::super::cluster::machine::{read_token, warn_of_pauses};
+use super::super::cluster::platform::Platform;
+use super::pacemaker::{Here, Pacemaker};
+use super::system::{MAINTENANCE, System, hand_over, lockstep};
+use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, PACEMAKER};
+use super::{Failure, Outcome, is_ours, review, step};
+use crate::cli::shared::live::Live;
+use crate::cli::shared::output;
+use crate::cli::shared::review::DryRun;
+
+pub(super) fn check() -> Outcome {
+    review::look_at(&Pacemaker::running()?.cib()?, false)?;
+    output::print("nothing stands in the way: `lockstep migrate begin` on the first machine\n")
+}
+
+pub(super) fn begin(force: bool, dry_run: DryRun) -> Outcome {
+    let pacemaker = Pacemaker::running()?;
+    review::look_at(&pacemaker.cib()?, force)?;
+    dry_run.stops_before(
+        "found the cluster, and end Pacemaker here; services run on, in maintenance",
+    )?;
+    step("Pacemaker leaves all services as they are")?;
+    pacemaker.maintain(true)?;
+    let Here { cluster, node, address, links, token_ms } = pacemaker.here()?;
+    if !is_ours() {
+        step(&format!("cluster '{cluster}' is founded, with node '{node}' at {address}"))?;
+        let timers = match token_ms {
+            Some(token_ms) => {
+                step(&format!("a node counts as lost after {token_ms} ms, Corosync's token"))?;
+                Timers::with_node_lost_ms(token_ms)
+            }
+            None => Platform::detect().timers(),
+        };
+        Machine { links, ..Machine::new(node.clone(), address) }.found(&cluster, timers)?;
+    }
+    units::start(&[LOCKSTEP])?;
+    let live = lockstep()?.insisting(force);
+    if !live.brief_status()?.configured {
+        step("it gets Pacemaker's configuration")?;
+        live.replace(None, pacemaker.cib()?.to_xml().into_bytes())?;
+    }
+    change_over(&pacemaker, &live, &node)?;
+    output::print(
+        "On each other machine:  lockstep migrate join TOKEN    (`lockstep cluster token` prints one)\n\
+         When all are moved:     lockstep migrate finish\n\
+         To take this back:      lockstep migrate back\n",
+    )
+}
+
+pub(super) fn join(token: &str, dry_run: DryRun) -> Outcome {
+    let pacemaker = Pacemaker::running()?;
+    if !option::all(&pacemaker.cib()?).contains(&(MAINTENANCE, "true")) {
+        let message =
+            "Pacemaker still looks after services: `lockstep migrate begin` on the first machine";
+        return Err(Failure::new(Exit::NotSafe, message));
+    }
+    let Here { node, address, links, .. } = pacemaker.here()?;
+    dry_run.stops_before(&format!(
+        "{node} joins at {address}, and ends its Pacemaker; services run on"
+    ))?;
+    if !is_ours() {
+        step(&format!("node '{node}' joins, at {address}"))?;
+        let machine = Machine { links, ..Machine::new(node.clone(), address) };
+        let enrolled = machine.join(&read_token(token)?, false)?;
+        warn_of_pauses(Platform::detect(), &enrolled.timers);
+    }
+    units::start(&[LOCKSTEP])?;
+    change_over(&pacemaker, &lockstep()?, &node)
+}
+
+/// Ends Pacemaker on this machine, once Lockstep has found what runs here.
+fn change_over(pacemaker: &Pacemaker, live: &Live, node: &str) -> Outcome {
+    step("Lockstep finds what runs here")?;
+    hand_over(&pacemaker.cib()?, live, node)?;
+    step("Pacemaker and Corosync end here; services run on")?;
+    units::stop(&PACEMAKER)?;
+    units::inherit_here(&BY_PACEMAKER, &BY_LOCKSTEP)
+}

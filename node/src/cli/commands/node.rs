@@ -1,0 +1,252 @@
+//! `lockstep node`: shows and manages nodes; without a subcommand, runs this machine's controller.
+
+mod attribute;
+pub(crate) mod confirm_down;
+pub(crate) mod fence;
+mod ready;
+pub(crate) mod run;
+mod show;
+mod shutdown;
+mod wait;
+
+use std::sync::Arc;
+
+use lockstep_daemon::api::types::{AttributeRequest, LifetimeText};
+use lockstep_model::cluster::plans::policy::Policy;
+
+use crate::cli::shared::arguments::Target;
+use crate::cli::shared::consent::{Consent, Force};
+use crate::cli::shared::failure::Outcome;
+use crate::cli::shared::goal::Goal;
+use crate::cli::shared::output;
+use crate::cli::shared::review::Changing;
+use crate::cli::shared::wait::Waiting;
+
+#[derive(Debug, clap::Args)]
+#[command(
+    args_conflicts_with_subcommands = true,
+    after_help = "Examples:\n  \
+        lockstep node --config lockstep.toml        run this machine's controller\n  \
+        lockstep node list                          all nodes and their resources\n  \
+        lockstep node standby n2 --wait             move all resources off n2\n  \
+        lockstep node online n2                     let n2 run resources again\n  \
+        lockstep node maintenance n2                leave the resources on n2 alone\n  \
+        lockstep node fence n2 --wait               fence n2, and start its resources elsewhere\n  \
+        lockstep node shutdown n2 --wait            move all resources off n2, then stop Lockstep there\n  \
+        lockstep node attribute set n2 rack 7       give n2 an attribute for rules"
+)]
+pub(crate) struct Args {
+    #[command(subcommand)]
+    command: Option<Command>,
+    #[command(flatten)]
+    run: run::Args,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Command {
+    /// List all nodes and their states
+    #[command(after_help = "Example: lockstep node list --json")]
+    List {
+        /// Print as JSON
+        #[arg(long)]
+        json: bool,
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Show one node: its state, services, attributes and problems
+    #[command(after_help = "Example: lockstep node show n2")]
+    Show {
+        node: String,
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Wait until a node is fully back, or until it can be spared
+    ///
+    /// A node is back when it is online, its controller votes, the cluster has settled, and its replicas could be promoted.
+    #[command(
+        after_help = "Examples:\n  lockstep node wait n2 --spare   before a reboot\n  lockstep node wait n2           after it"
+    )]
+    Wait(wait::Args),
+    /// Move all resources off a node, and keep them off
+    #[command(after_help = "Example: lockstep node standby n2 --wait")]
+    Standby {
+        #[arg(required = true)]
+        node: Vec<String>,
+        /// `forever`, or until the node leaves the cluster (`reboot`)
+        #[arg(long, value_enum, default_value = "forever")]
+        lifetime: Lifetime,
+        #[command(flatten)]
+        force: Force,
+        #[command(flatten)]
+        then: Then,
+    },
+    /// End standby
+    #[command(after_help = "Example: lockstep node online n2")]
+    Online {
+        #[arg(required = true)]
+        node: Vec<String>,
+        #[command(flatten)]
+        then: Then,
+    },
+    /// Leave the resources on a node alone, whatever happens to them
+    #[command(after_help = "Example: lockstep node maintenance n2")]
+    Maintenance {
+        #[arg(required = true)]
+        node: Vec<String>,
+        #[command(flatten)]
+        then: Then,
+    },
+    /// End maintenance
+    ///
+    /// Waits for a node on which Lockstep is being restarted.
+    #[command(after_help = "Example: lockstep node ready n2")]
+    Ready {
+        #[arg(required = true)]
+        node: Vec<String>,
+        /// Also if the node's services are still running, but Lockstep is not
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        then: Then,
+    },
+    /// Shut a node down in order: move its resources elsewhere, then stop Lockstep there
+    ///
+    /// The node rejoins when Lockstep is started there again.
+    #[command(after_help = "Example: lockstep node shutdown n2 --wait")]
+    Shutdown {
+        node: String,
+        /// Do not ask, even if no majority of the controllers remains; accept a reduced reserve
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        then: Then,
+    },
+    /// Fence a node, and start its resources elsewhere
+    ///
+    /// A fence device is called whatever the node's state is, also if Lockstep was stopped there.
+    #[command(after_help = "Example: lockstep node fence n2 --wait")]
+    Fence {
+        node: String,
+        /// Do not ask; accept a reduced reserve
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        then: Then,
+    },
+    /// Confirm that a lost node is down
+    ///
+    /// The cluster then recovers its resources without fencing it. If the node is not down, its
+    /// services run twice, and their data may be destroyed.
+    #[command(after_help = "Example: lockstep node confirm-down n2 --force")]
+    ConfirmDown {
+        node: String,
+        /// Confirm that the node is really off
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        then: Then,
+    },
+    /// Show or change node attributes
+    Attribute(attribute::Args),
+}
+
+/// How long an attribute is kept.
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+pub(crate) enum Lifetime {
+    Forever,
+    Reboot,
+}
+
+impl From<Lifetime> for LifetimeText {
+    fn from(lifetime: Lifetime) -> Self {
+        match lifetime {
+            Lifetime::Forever => Self::Forever,
+            Lifetime::Reboot => Self::Reboot,
+        }
+    }
+}
+
+// Options that control what follows a change.
+#[derive(Debug, clap::Args)]
+struct Then {
+    #[command(flatten)]
+    waiting: Waiting,
+    #[command(flatten)]
+    changing: Changing,
+}
+
+pub(crate) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
+    let Some(command) = arguments.command else {
+        return run::run(arguments.run, policy);
+    };
+    match command {
+        Command::List { json, target } => show::list(&target, json),
+        Command::Show { node, target } => show::describe(&node, &target),
+        Command::Wait(arguments) => wait::run(&arguments),
+        Command::Standby { node, lifetime, force, then } => {
+            let means = "is standby: everything moves off it";
+            Switch { name: "standby", value: Some("on"), lifetimes: &[lifetime.into()], means }
+                .apply(&node, force.into(), &then)
+        }
+        Command::Online { node, then } => {
+            let lifetimes = &[LifetimeText::Forever, LifetimeText::Reboot];
+            Switch { name: "standby", value: None, lifetimes, means: "may run resources" }.apply(
+                &node,
+                Consent::ROUTINE,
+                &then,
+            )
+        }
+        Command::Maintenance { node, then } => {
+            let (lifetimes, means) = (&[LifetimeText::Forever], "is in maintenance: left as it is");
+            Switch { name: "maintenance", value: Some("true"), lifetimes, means }.apply(
+                &node,
+                Consent::ROUTINE,
+                &then,
+            )
+        }
+        Command::Ready { node, force, then } => ready::run(&node, force, &then),
+        Command::Fence { node, force, then } => fence::run(&node, force, &then),
+        Command::Shutdown { node, force, then } => shutdown::run(&node, force, &then),
+        Command::ConfirmDown { node, force, then } => confirm_down::run(&node, force, &then),
+        Command::Attribute(arguments) => attribute::run(arguments),
+    }
+}
+
+/// A change of an attribute that is a state of nodes.
+struct Switch<'s> {
+    name: &'s str,
+    value: Option<&'s str>,
+    lifetimes: &'s [LifetimeText],
+    /// What it means for a node.
+    means: &'s str,
+}
+
+impl Switch<'_> {
+    fn apply(self, nodes: &[String], consent: Consent, then: &Then) -> Outcome {
+        let live = then.changing.cluster_or_file()?;
+        let nodes: Vec<String> =
+            nodes.iter().map(|node| live.node_name(node)).collect::<Result<_, _>>()?;
+        // A wrong name must not leave half of the change behind.
+        if nodes.len() > 1 {
+            let cib = live.cib()?;
+            nodes
+                .iter()
+                .try_for_each(|node| crate::cli::shared::lookup::find_node(&cib, node).map(drop))?;
+        }
+        let requests = nodes.iter().flat_map(|node| {
+            self.lifetimes.iter().map(|&lifetime| AttributeRequest {
+                node: node.clone(),
+                name: self.name.to_owned(),
+                value: self.value.map(str::to_owned),
+                lifetime,
+            })
+        });
+        let index = live.revise_attributes(&Vec::from_iter(requests), consent)?;
+        let already = if index.is_none() { " already" } else { "" };
+        nodes.iter().try_for_each(|node| {
+            output::print(&format!("node {node} {}{already}\n", self.means))
+        })?;
+        let empties = self.name == "standby" && self.value.is_some();
+        then.waiting.follow(&live, index, empties.then_some(Goal::Empty(&nodes)))
+    }
+}

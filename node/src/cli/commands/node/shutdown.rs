@@ -1,0 +1,174 @@
+//! `lockstep node shutdown`: moves a node's resources elsewhere, then stops Lockstep there.
+
+use std::time::Duration;
+
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_base::process::Process;
+use lockstep_daemon::api::types::{
+    AttributeRequest, LifetimeText, MemberText, MembersAnswer, Status,
+};
+use lockstep_model::cluster::attributes::SHUTDOWN;
+use lockstep_model::cluster::status::has_left_in_order;
+
+use super::Then;
+use crate::cli::shared::confirm::Unattended;
+use crate::cli::shared::consent::Consent;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::{Live, node_name};
+use crate::cli::shared::{output, review};
+
+/// Time for the controller to end after its node has left, in milliseconds.
+const ENDS_WITHIN_MS: u64 = 30_000;
+/// Pause between two queries.
+const AGAIN: Duration = Duration::from_millis(50);
+
+pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
+    let live = then.changing.cluster()?;
+    let members = live.members()?;
+    let before = live.current_status()?;
+    let node = node_name(&before, node);
+    // The controller of a node that has just left is about to end.
+    let has_left = |name: &str| {
+        let mut nodes = before.nodes.iter();
+        nodes.any(|known| known.name == name && !known.online)
+    };
+    let in_order =
+        |name: &str| has_left(name) && live.cib().is_ok_and(|cib| has_left_in_order(&cib, name));
+    let too_few = too_few_without(&members, &node, has_left, in_order).filter(|_| !force);
+    if let Some(left) = &too_few {
+        let danger = format!(
+            "without {node}, {left}, which is not a majority: services will stop everywhere"
+        );
+        // Scripts that shut down a whole cluster node by node are not asked.
+        live.confirm(&danger, force, Unattended::Proceeds)?;
+    }
+    let Some(known) = before.nodes.iter().find(|known| known.name == node) else {
+        return Err(Failure::new(Exit::NoSuch, format!("there is no node '{node}'")));
+    };
+    if !known.online {
+        return output::print(&format!("node {node} is already offline\n"));
+    }
+    let consent = Consent { outages: force || too_few.is_some(), ..Consent::to_all(force) };
+    review::departure(&live, &node, false, consent)?;
+    let request = AttributeRequest {
+        node: node.clone(),
+        name: SHUTDOWN.to_owned(),
+        value: Some(Live::now().seconds.to_string()),
+        lifetime: LifetimeText::Reboot,
+    };
+    let index = live.send(|client| client.set_attribute(&request))?.index;
+    output::print(&format!(
+        "node {node} is shutting down: its resources move elsewhere, then Lockstep stops there\n"
+    ))?;
+    if !then.waiting.wait {
+        return Ok(());
+    }
+    let own = before.controller.node == node;
+    let own = own.then(|| Process::of(before.controller.pid));
+    // The queried controller may be on that node, and end with it.
+    let mut left = running_on(&before, &node);
+    let ended = live.until(index, &then.waiting.patience, false, |status| {
+        left = running_on(status, &node);
+        !is_online(status, &node)
+    });
+    match ended {
+        Ok(_) => {}
+        Err(_) if before.controller.node == node && is_gone(&live) && left == 0 => {}
+        Err(failure) => return Err(failure),
+    }
+    // It cannot be started again until its controller has ended.
+    let clock = Clock::start();
+    let is_there = || own.map_or_else(|| is_reached(&live, &node), Process::is_running);
+    while is_there() && !clock.until_ms(ENDS_WITHIN_MS).is_zero() {
+        live.pause(AGAIN);
+    }
+    output::print(&format!("node {node} is shut down\n"))
+}
+
+/// Whether the node has a controller that this one can reach.
+fn is_reached(live: &Live, node: &str) -> bool {
+    let answer: Result<MembersAnswer, Failure> = live.members();
+    answer.is_ok_and(|answer| {
+        let mut members = answer.members.iter();
+        members.any(|member| member.node == node && member.connected == Some(true))
+    })
+}
+
+/// Describes how many controllers would be left without the node, if those could not continue. Half of them can,
+/// unless all the others of four or more have left in order.
+fn too_few_without(
+    members: &MembersAnswer,
+    node: &str,
+    has_left: impl Fn(&str) -> bool,
+    has_left_in_order: impl Fn(&str) -> bool,
+) -> Option<String> {
+    let all = members.members.iter();
+    let voters: Vec<_> =
+        all.filter(|member| ["leader", "voter"].contains(&member.role.as_str())).collect();
+    let votes = voters.iter().any(|member| member.node == node);
+    let here =
+        voters.iter().filter(|member| member.connected != Some(false) && !has_left(&member.node));
+    let left = here.filter(|member| member.node != node).count();
+    let is_stopped = |member: &&&MemberText| member.node == node || has_left_in_order(&member.node);
+    let is_half_stopped =
+        || voters.len() > 2 && voters.iter().filter(is_stopped).count() * 2 >= voters.len();
+    let is_too_few = votes
+        && left > 0
+        && (left * 2 < voters.len() || (left * 2 == voters.len() && is_half_stopped()));
+    is_too_few.then(|| format!("only {left} of {} controllers would remain", voters.len()))
+}
+
+pub(super) fn is_online(status: &Status, node: &str) -> bool {
+    status.nodes.iter().any(|known| known.name == node && known.online)
+}
+
+pub(super) fn running_on(status: &Status, node: &str) -> usize {
+    let runs = status.resources.iter().filter(|resource| resource.role_on(node).is_some());
+    runs.count()
+}
+
+fn is_gone(live: &Live) -> bool {
+    live.status().is_err_and(|failure| failure.exit == Exit::Unavailable)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn members(connected: &[Option<bool>]) -> MembersAnswer {
+        let members = (1..).zip(connected).map(|(id, connected)| {
+            serde_json::json!({"id": id, "node": format!("n{id}"), "address": "", "role": "voter",
+                "connected": connected, "refused": null, "behind": null, "snapshot": null})
+        });
+        let answer = serde_json::json!({"controller": 1, "leader": 1, "term": 1, "changing": false,
+            "disk_full": false, "members": members.collect::<Vec<_>>()});
+        serde_json::from_value(answer).expect("it is an answer")
+    }
+
+    #[test]
+    fn a_majority_is_not_shut_down_by_mistake() {
+        let (me, here, gone) = (None, Some(true), Some(false));
+        let left = |connected: &[Option<bool>], node: &str, has_left: &str| {
+            too_few_without(
+                &members(connected),
+                node,
+                |name| name == has_left,
+                |name| name == has_left,
+            )
+        };
+        assert_eq!(left(&[me, here, here], "n2", ""), None);
+        let said = Some("only 1 of 3 controllers would remain".to_owned());
+        assert_eq!(left(&[me, here, gone], "n2", ""), said);
+        assert_eq!(left(&[me, here, here], "n2", "n3"), said);
+        // Half of four do not fence the others, who have left in order.
+        let said = Some("only 2 of 4 controllers would remain".to_owned());
+        assert_eq!(left(&[me, here, here, here], "n2", "n4"), said);
+        assert_eq!(left(&[me, here, here, gone], "n2", ""), None);
+        // A node without a vote takes nothing away.
+        assert_eq!(left(&[me, here, gone], "w1", ""), None);
+        // One of two continues, and an operator who shuts the last one down wants that.
+        assert_eq!(left(&[me, here], "n2", ""), None);
+        assert_eq!(left(&[me, gone], "n1", ""), None);
+    }
+}

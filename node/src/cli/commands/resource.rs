@@ -1,0 +1,185 @@
+//! `lockstep resource`: one module per group of subcommands.
+
+mod create;
+mod defaults;
+mod delete;
+mod describe;
+mod disks;
+mod group;
+mod log;
+pub(crate) mod place;
+pub(crate) mod restart;
+mod role;
+pub(crate) mod show;
+mod update;
+mod upkeep;
+
+pub(crate) use create::{FenceArgs, fence as make_fence_device};
+
+use std::collections::BTreeSet;
+
+use lockstep_engine::parse::{Document, ElementId};
+use lockstep_model::cluster::view::{self, Role};
+use lockstep_model::edit::{self, meta};
+
+use super::explain;
+use crate::cli::shared::arguments::Target;
+use crate::cli::shared::failure::Outcome;
+use crate::cli::shared::live::{Changed, Live};
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:\n  \
+    lockstep resource list                        all resources, and where they run\n  \
+    lockstep resource create web systemd:nginx    run nginx somewhere\n  \
+    lockstep resource update db port=5433         change a parameter\n  \
+    lockstep resource move db n2 --wait           run db on n2 from now on\n  \
+    lockstep resource move db n2 --lifetime 1h    … for an hour\n  \
+    lockstep resource clear db                    let the cluster choose again\n  \
+    lockstep resource disable web --wait          stop web\n  \
+    lockstep resource cleanup db                  clear db's failures, and try again\n  \
+    lockstep resource wait                        wait until the cluster has nothing left to do")]
+pub(crate) struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Command {
+    /// List all resources and where they run
+    #[command(after_help = "Example: lockstep resource list --json")]
+    List(show::ListArgs),
+    /// Show one resource: its state, settings, constraints and failures
+    #[command(after_help = "Example: lockstep resource show db")]
+    Show(show::ShowArgs),
+    /// Create a resource, with the timeouts that its agent recommends
+    #[command(after_help = "Examples:\n  \
+        lockstep resource create vip ocf:heartbeat:IPaddr2 ip=10.0.0.7 --group web\n  \
+        lockstep resource create db ocf:heartbeat:pgsql --promotable")]
+    Create(create::CreateArgs),
+    /// Change a resource: its parameters, options and timeouts
+    ///
+    /// An empty value removes a setting, so that its default applies.
+    #[command(after_help = "Examples:
+  lockstep resource update vip ip=10.0.0.8
+  lockstep resource update db --op start.timeout=5min --op monitor.interval=30s
+  lockstep resource update db --option migration-threshold=3 --option priority=")]
+    Update(update::Args),
+    /// Show or set the options of resources that do not set their own
+    #[command(after_help = "Example: lockstep resource defaults resource-stickiness=100")]
+    Defaults(defaults::Args),
+    /// Put resources into a group, which runs them on one node, one after the other
+    Group(group::Args),
+    /// Delete a resource, and its constraints
+    ///
+    /// A running resource is stopped first, with everything that depends on it. If it does not stop, it is not deleted.
+    #[command(after_help = "Example: lockstep resource delete db")]
+    Delete(delete::Args),
+    /// Show failures, with the output of their agents
+    #[command(after_help = "Example: lockstep resource log db")]
+    Log(log::Args),
+    /// Move a resource to another node, and prefer that node until `clear`
+    ///
+    /// Without a node, the resource is banned from its present one.
+    #[command(after_help = "Example: lockstep resource move db n2 --wait")]
+    Move(place::MoveArgs),
+    /// Ban a resource from a node until `clear`
+    #[command(after_help = "Example: lockstep resource ban db n1")]
+    Ban(place::BanArgs),
+    /// Remove the constraints made by `move` and `ban`
+    #[command(after_help = "Example: lockstep resource clear db")]
+    Clear(place::ClearArgs),
+    /// Let a disabled resource run again (removes its `target-role`)
+    #[command(after_help = "Example: lockstep resource enable web --wait")]
+    Enable(role::Args),
+    /// Stop a resource and keep it stopped (sets its `target-role`)
+    #[command(after_help = "Example: lockstep resource disable web --wait")]
+    Disable(role::Args),
+    /// Let the cluster manage a resource again (removes `is-managed`)
+    #[command(after_help = "Example: lockstep resource manage db")]
+    Manage(role::Args),
+    /// Leave a resource alone, whatever happens to it (sets `is-managed`)
+    #[command(after_help = "Example: lockstep resource unmanage db")]
+    Unmanage(role::Args),
+    /// Clear failures of one resource or of all, and probe what failed
+    #[command(after_help = "Example: lockstep resource cleanup db --wait")]
+    Cleanup(upkeep::CleanupArgs),
+    /// Discard the known state of a resource, or of all, and check it again on every node
+    #[command(after_help = "Example: lockstep resource refresh db")]
+    Refresh(upkeep::CleanupArgs),
+    /// Restart a resource, and what depends on it
+    #[command(after_help = "Example: lockstep resource restart db")]
+    Restart(restart::Args),
+    /// Explain why a resource runs where it does
+    #[command(after_help = "Example: lockstep resource explain db")]
+    Explain(Explain),
+    /// Wait until the cluster has nothing left to do
+    #[command(after_help = "Example: lockstep resource wait --timeout 300")]
+    Wait(upkeep::WaitArgs),
+}
+
+#[derive(Debug, clap::Args)]
+struct Explain {
+    #[command(flatten)]
+    question: explain::Question,
+    #[command(flatten)]
+    target: Target,
+}
+
+pub(crate) fn run(arguments: Args) -> Outcome {
+    match arguments.command {
+        Command::List(arguments) => show::list(&arguments),
+        Command::Show(arguments) => show::show(&arguments),
+        Command::Create(arguments) => create::run(&arguments),
+        Command::Update(arguments) => update::run(&arguments),
+        Command::Defaults(arguments) => defaults::run(&arguments),
+        Command::Group(arguments) => group::run(&arguments),
+        Command::Delete(arguments) => delete::run(&arguments),
+        Command::Log(arguments) => log::run(&arguments),
+        Command::Move(arguments) => place::move_to(&arguments),
+        Command::Ban(arguments) => place::ban(&arguments),
+        Command::Clear(arguments) => place::clear(&arguments),
+        Command::Enable(arguments) => role::run(&arguments, role::Change::Enable),
+        Command::Disable(arguments) => role::run(&arguments, role::Change::Disable),
+        Command::Manage(arguments) => role::run(&arguments, role::Change::Manage),
+        Command::Unmanage(arguments) => role::run(&arguments, role::Change::Unmanage),
+        Command::Cleanup(arguments) => upkeep::cleanup(arguments, false),
+        Command::Refresh(arguments) => upkeep::cleanup(arguments, true),
+        Command::Restart(arguments) => restart::run(&arguments),
+        Command::Explain(Explain { question, target }) => {
+            explain::about_live(&question, &target, None)
+        }
+        Command::Wait(arguments) => upkeep::wait(&arguments),
+    }
+}
+
+/// Whether neither a resource nor its group, clone or bundle has `is-managed=false`.
+fn is_managed(cib: &Document, resource: ElementId) -> bool {
+    let mut above = std::iter::successors(Some(resource), |e| edit::parent(cib, *e));
+    !above.any(|e| meta::get(cib, e, "is-managed").is_some_and(|text| !edit::is_true(text)))
+}
+
+/// Nodes on which something of a resource runs, and those where it is promoted.
+#[derive(Debug, Default)]
+struct Whereabouts {
+    active: BTreeSet<String>,
+    promoted: BTreeSet<String>,
+}
+
+fn whereabouts(cib: &Document, resource: ElementId) -> Whereabouts {
+    let inside = edit::primitives(cib, resource);
+    let mut found = Whereabouts::default();
+    for primitive in view::resources_at(cib, Live::now()) {
+        if !inside.contains(primitive.id.as_str()) {
+            continue;
+        }
+        for activity in primitive.active {
+            if activity.role == Role::Promoted {
+                found.promoted.insert(activity.node.clone());
+            }
+            if activity.role != Role::Stopped {
+                found.active.insert(activity.node);
+            }
+        }
+    }
+    found
+}

@@ -1,0 +1,78 @@
+//! `resource update`.
+
+use lockstep_base::exit::Exit;
+use lockstep_model::edit::operation::OperationSetting;
+use lockstep_model::edit::update::{CannotUpdate, Update, agent_of, update};
+
+use super::create::check_options;
+use crate::cli::shared::agents;
+use crate::cli::shared::arguments::pairs;
+use crate::cli::shared::consent::Force;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::goal::Goal;
+use crate::cli::shared::lookup::find;
+use crate::cli::shared::revise::revise;
+use crate::cli::shared::then::{Then, finish};
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Args {
+    /// The resource
+    resource: String,
+    /// Parameters of its agent (`lockstep agent metadata AGENT`)
+    #[arg(value_name = "NAME=VALUE")]
+    parameters: Vec<String>,
+    /// Resource option, for example migration-threshold=3
+    #[arg(long = "option", visible_alias = "meta", value_name = "NAME=VALUE")]
+    options: Vec<String>,
+    /// Setting of an operation, for example start.timeout=90s
+    #[arg(long = "op", value_name = "OPERATION.NAME=VALUE")]
+    operations: Vec<OperationSetting>,
+    /// Do not query the agent, for example because it is not installed here
+    #[arg(long)]
+    unchecked: bool,
+    #[command(flatten)]
+    force: Force,
+    #[command(flatten)]
+    then: Then,
+}
+
+impl From<CannotUpdate> for Failure {
+    fn from(error: CannotUpdate) -> Self {
+        match error {
+            CannotUpdate::Unknown(_) => Failure::new(Exit::NoSuch, error),
+            CannotUpdate::Parameters(error) => error.into(),
+            CannotUpdate::Several { .. } | CannotUpdate::Operation(_) => {
+                Failure::new(Exit::Usage, error)
+            }
+        }
+    }
+}
+
+pub(super) fn run(arguments: &Args) -> Outcome {
+    let Args { resource: id, force, then, .. } = arguments;
+    let parameters = pairs(&arguments.parameters)?;
+    let options = pairs(&arguments.options)?;
+    if parameters.is_empty() && options.is_empty() && arguments.operations.is_empty() {
+        let message = format!(
+            "say what to change, for example: lockstep resource update {id} NAME=VALUE\n\
+             `lockstep resource show {id}` shows its definition"
+        );
+        return Err(Failure::new(Exit::Usage, message));
+    }
+    check_options(&options, force.force)?;
+    let live = then.cluster_or_file()?;
+    let cib = live.cib()?;
+    let has_run = !super::whereabouts(&cib, find(&cib, id)?).active.is_empty();
+    let goal = (has_run && !options.contains_key("target-role")).then_some(Goal::Runs(id));
+    let agent = agent_of(&cib, id).filter(|_| !parameters.is_empty() && !arguments.unchecked);
+    let metadata = agent.map(|agent| agents::checked(&agent)).transpose()?;
+    let change = Update {
+        id,
+        parameters: &parameters,
+        options: &options,
+        operations: &arguments.operations,
+        metadata: metadata.as_ref(),
+    };
+    let changed = revise(&live, (*force).into(), |cib| Ok(update(cib, &change)?))?;
+    finish(&live, then, &format!("{id} is changed"), &changed, goal)
+}

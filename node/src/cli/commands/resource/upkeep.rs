@@ -1,0 +1,127 @@
+//! `resource cleanup`, `refresh` and `wait`.
+
+use lockstep_daemon::api::types::CleanupRequest;
+use lockstep_engine::parse::Document;
+use lockstep_model::cluster::{failures, status};
+use lockstep_model::edit;
+
+use crate::cli::shared::arguments::Target;
+use crate::cli::shared::consent::Consent;
+use crate::cli::shared::failure::Outcome;
+use crate::cli::shared::goal::{Goal, check_all};
+use crate::cli::shared::live::Live;
+use crate::cli::shared::lookup::find;
+use crate::cli::shared::status_text::states::whereabouts;
+use crate::cli::shared::then::Then;
+use crate::cli::shared::wait::Patience;
+use crate::cli::shared::{output, review};
+
+#[derive(Debug, clap::Args)]
+pub(super) struct CleanupArgs {
+    /// Resource; by default all resources
+    resource: Option<String>,
+    /// Only on this node
+    #[arg(long)]
+    node: Option<String>,
+    /// Only if this operation failed (`start`, `monitor`, …)
+    #[arg(long, value_name = "TASK")]
+    operation: Option<String>,
+    /// Interval of that operation, in milliseconds
+    #[arg(long, value_name = "MS", default_value_t = 0, requires = "operation")]
+    interval: u64,
+    #[command(flatten)]
+    then: Then,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct WaitArgs {
+    /// Also print where this resource runs (exit code 1 if it should run and does not)
+    resource: Option<String>,
+    /// Do not print progress
+    #[arg(short, long)]
+    quiet: bool,
+    #[command(flatten)]
+    patience: Patience,
+    #[command(flatten)]
+    target: Target,
+}
+
+/// Clears failures or, with `everything`, the whole known state.
+pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
+    let then = arguments.then;
+    let live = then.cluster_or_file()?;
+    let request = CleanupRequest {
+        resource: arguments.resource,
+        node: arguments.node.map(|node| live.node_name(&node)).transpose()?,
+        task: arguments.operation,
+        interval_ms: arguments.interval,
+        everything,
+    };
+    if live.is_dry_run() {
+        return review::edit(&live, Consent::ROUTINE, |cib| forget_failures(cib, &request));
+    }
+    let answer = live.clean_up(&request)?;
+    let cleaned = answer.events.iter().filter(|event| event.kind == "cleaned");
+    let cleaned: Vec<_> = cleaned.collect();
+    if !then.json {
+        let done = answer
+            .events
+            .iter()
+            .filter(|event| ["cleaned", "admitted"].contains(&event.kind.as_str()));
+        let lines: String = done.map(|event| format!("{}\n", event.text)).collect();
+        output::print(if lines.is_empty() { "there was nothing to clean up\n" } else { &lines })?;
+    }
+    let names: Vec<&str> = cleaned.iter().filter_map(|event| event.resource.as_deref()).collect();
+    // A cleanup is expected to solve the problem; a refresh only looks.
+    let goal = (!everything).then_some(Goal::Well(&names));
+    let reached = then
+        .waiting
+        .wait
+        .then(|| live.reach(answer.index, &then.waiting.patience, then.json, goal));
+    if then.json {
+        output::json(&answer)?;
+    }
+    reached.unwrap_or(Ok(()))
+}
+
+/// The lasting effect of a cleanup, if its probes find what is known now.
+fn forget_failures(cib: &mut Document, request: &CleanupRequest) -> Outcome {
+    let scope = request.resource.as_ref().map_or(Ok(cib.root()), |id| find(cib, id))?;
+    let primitives: Vec<String> =
+        edit::primitives(cib, scope).into_iter().map(str::to_owned).collect();
+    let operation = request.task.as_deref().map(|task| (task, request.interval_ms));
+    for node in request.node.clone().map_or_else(|| status::node_names(cib), |node| vec![node]) {
+        for id in &primitives {
+            failures::clear(cib, &node, id, operation);
+            failures::forget_last(cib, &node, id, operation);
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn wait(arguments: &WaitArgs) -> Outcome {
+    let live = Live::new(&arguments.target)?;
+    let wanted = match &arguments.resource {
+        Some(id) => {
+            let cib = live.cib()?;
+            let resource = find(&cib, id)?;
+            let inside = edit::primitives(&cib, resource).into_iter();
+            inside.map(str::to_owned).collect()
+        }
+        None => Vec::new(),
+    };
+    let status = live.settle(0, &arguments.patience, arguments.quiet)?;
+    let mut all_run = true;
+    for resource in &status.resources {
+        if !wanted.contains(&resource.id) {
+            continue;
+        }
+        output::print(&format!("{}: {}\n", resource.id, whereabouts(resource, &status)))?;
+        all_run &= resource.active.iter().any(|on| on.role != "stopped");
+    }
+    match &arguments.resource {
+        Some(id) if !all_run => Goal::Runs(id).check(&live),
+        Some(_) => Ok(()),
+        None => check_all(&live),
+    }
+}

@@ -1,0 +1,112 @@
+//! Changes the configuration for an operator, and refuses changes that cause errors.
+//!
+//! Only what is new counts: a problem that was there before is not repeated with every change.
+
+use std::collections::BTreeMap;
+
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::NoteText;
+use lockstep_daemon::host::agent::Metadata;
+use lockstep_engine::Severity;
+use lockstep_engine::parse::Document;
+use lockstep_model::edit::create::ParameterCheck;
+use lockstep_model::edit::update::{AddedParameters, added_parameters};
+use lockstep_model::policy::{self, Note};
+
+use super::consent::Consent;
+use super::failure::Failure;
+use super::live::{Changed, Live, without_status};
+use super::{agents, output, review};
+
+/// Changes the configuration like [`Live::change`], after a review. The notes are only those that the change causes.
+pub(crate) fn revise<T>(
+    live: &Live,
+    consent: Consent,
+    mut edit: impl FnMut(&mut Document) -> Result<T, Failure>,
+) -> Result<Changed<T>, Failure> {
+    let mut caused: Vec<Note> = Vec::new();
+    let changed = live.change(|cib| {
+        let before = cib.clone();
+        let result = edit(cib)?;
+        let (old, new) = (without_status(&before), without_status(cib));
+        // The operator has not seen the text that places refer to.
+        let notes = caused_notes(&old, &new).into_iter();
+        caused = notes.map(|note| Note { place: None, ..note }).collect();
+        check(&caused, consent)?;
+        if live.is_dry_run() {
+            tell(&Vec::from_iter(caused.iter().cloned().map(NoteText::from)));
+        }
+        if old != new || live.is_dry_run() {
+            review::configuration(live, &before, new.as_bytes(), consent)?;
+        }
+        Ok(result)
+    })?;
+    Ok(Changed { notes: caused.into_iter().map(NoteText::from).collect(), ..changed })
+}
+
+/// What a change causes: notes about the new configuration that the old one does not have.
+pub(crate) fn caused_notes(before: &str, after: &str) -> Vec<Note> {
+    if before == after {
+        return Vec::new();
+    }
+    let now = Live::now();
+    let admitted = |text: &str| policy::admit(text.as_bytes(), now).ok();
+    // The controller reports why it refuses a configuration.
+    let Some(after) = admitted(after).filter(|after| !after.notes.is_empty()) else {
+        return Vec::new();
+    };
+    match admitted(before) {
+        Some(before) => after.notes_beyond(&before),
+        None => after.notes,
+    }
+}
+
+/// New parameters that the agents do not read, as far as these are installed here.
+pub(crate) fn unread_parameters(
+    before: &Document,
+    after: &Document,
+    severity: Severity,
+) -> Vec<Note> {
+    let mut known: BTreeMap<String, Option<Metadata>> = BTreeMap::new();
+    let mut notes = Vec::new();
+    for AddedParameters { id, agent, names } in added_parameters(before, after) {
+        let metadata = known.entry(agent.to_string());
+        let metadata = metadata.or_insert_with(|| agents::described(&agent).ok());
+        let Some(metadata) = metadata.as_ref() else {
+            continue;
+        };
+        let check = ParameterCheck { agent: &agent, metadata };
+        if let Err(unknown) = check.known(names.iter().map(String::as_str)) {
+            notes.push(Note { severity, place: None, text: format!("{id}: {unknown}") });
+        }
+    }
+    notes
+}
+
+/// Refuses a change that causes an error.
+pub(crate) fn check(caused: &[Note], consent: Consent) -> Result<(), Failure> {
+    let wrong = caused.iter().filter(|note| note.severity == Severity::Error);
+    let wrong: Vec<String> = wrong.map(text_with_place).collect();
+    if wrong.is_empty() || consent.errors {
+        return Ok(());
+    }
+    let message = format!(
+        "this change causes an error: {}\nNothing was changed. --force applies it anyway.",
+        wrong.join("\n  ")
+    );
+    Err(Failure::new(Exit::Config, message))
+}
+
+fn text_with_place(note: &Note) -> String {
+    match note.place {
+        Some(place) => format!("line {}, column {}: {}", place.line, place.column, note.text),
+        None => note.text.clone(),
+    }
+}
+
+/// Prints warnings and errors that a change has caused.
+pub(crate) fn tell(notes: &[NoteText]) {
+    for note in notes.iter().filter(|note| note.severity != "notice") {
+        output::remark(&format!("{}: {}", note.severity, note.text));
+    }
+}

@@ -1,0 +1,61 @@
+//! What follows a change of the configuration: its report, and the wait for its effects.
+
+use lockstep_daemon::api::types::Status;
+
+use super::failure::Failure;
+use super::goal::Goal;
+use super::live::{Changed, Live};
+use super::review::Changing;
+use super::wait::Waiting;
+use super::{output, revise};
+
+// Options that control what follows a change.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Then {
+    #[command(flatten)]
+    pub(crate) waiting: Waiting,
+    /// Print as JSON
+    #[arg(long)]
+    pub(crate) json: bool,
+    #[command(flatten)]
+    pub(crate) changing: Changing,
+}
+
+impl Then {
+    pub(crate) fn cluster_or_file(&self) -> Result<Live, Failure> {
+        Ok(self.changing.cluster_or_file()?.reviewing(self.changing.review(self.json)))
+    }
+}
+
+/// Reports what a change did. With `--wait`, waits until the cluster has reached the expected
+/// state, or cannot reach it.
+pub(crate) fn finish(
+    live: &Live,
+    then: &Then,
+    done: &str,
+    changed: &Changed<()>,
+    goal: Option<Goal<'_>>,
+) -> Result<(), Failure> {
+    revise::tell(&changed.notes);
+    if !then.json {
+        let already = if changed.index.is_none() { " already" } else { "" };
+        output::print(&format!("{done}{already}\n"))?;
+        return then.waiting.follow(live, changed.index, goal);
+    }
+    let status: Option<Status> = if then.waiting.wait {
+        let index = changed.index.unwrap_or(0);
+        Some(live.settle(index, &then.waiting.patience, then.json)?)
+    } else {
+        None
+    };
+    let resources = status.as_ref().map(|status| &status.resources);
+    output::json(&serde_json::json!({
+                "changed": changed.index.is_some(),
+                "index": changed.index,
+                "resources": resources,
+    }))?;
+    match goal.filter(|_| then.waiting.wait) {
+        Some(goal) => goal.check(live),
+        None => Ok(()),
+    }
+}

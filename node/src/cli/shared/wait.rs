@@ -1,0 +1,191 @@
+//! Waits until the cluster has finished what follows from a change.
+
+use lockstep_base::clock::Clock;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::api::types::Status;
+
+use super::failure::{Failure, Outcome};
+use super::goal::Goal;
+use super::live::Live;
+use super::progress::Progress;
+use super::status_text::plan::waits;
+
+/// Time that a controller waits for events before it answers, in milliseconds.
+const WAIT_MS: u64 = 5_000;
+
+// How to wait for the cluster.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct Waiting {
+    /// Wait until the cluster has finished what follows from the change
+    #[arg(long)]
+    pub(crate) wait: bool,
+    #[command(flatten)]
+    pub(crate) patience: Patience,
+}
+
+// How long to wait.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct Patience {
+    /// Stop waiting after SECONDS (exit code 124)
+    #[arg(long, value_name = "SECONDS", default_value_t = 3600)]
+    pub(crate) timeout: u64,
+    /// While waiting, show every plan and action
+    #[arg(short, long)]
+    pub(crate) verbose: bool,
+}
+
+impl Patience {
+    pub(crate) const fn seconds(timeout: u64) -> Self {
+        Self { timeout, verbose: false }
+    }
+
+    fn deadline_ms(&self, clock: &Clock) -> u64 {
+        let timeout_ms = self.timeout.saturating_mul(1000);
+        clock.monotonic_ms().saturating_add(timeout_ms)
+    }
+}
+
+impl Waiting {
+    /// With `--wait`, follows the change at a log index.
+    pub(crate) fn follow(
+        &self,
+        live: &Live,
+        index: Option<u64>,
+        goal: Option<Goal<'_>>,
+    ) -> Outcome {
+        if self.wait { live.reach(index.unwrap_or(0), &self.patience, false, goal) } else { Ok(()) }
+    }
+}
+
+impl Live {
+    /// Waits until the cluster has finished what follows from everything up to an index. Reports progress on standard
+    /// error, unless `quiet`.
+    pub(crate) fn settle(
+        &self,
+        since: u64,
+        patience: &Patience,
+        quiet: bool,
+    ) -> Result<Status, Failure> {
+        self.settle_with(since, patience, &mut Progress::new(patience, quiet))
+    }
+
+    /// The same, but ends with the result, or with the reason why the goal was missed.
+    pub(crate) fn reach(
+        &self,
+        since: u64,
+        patience: &Patience,
+        quiet: bool,
+        goal: Option<Goal<'_>>,
+    ) -> Outcome {
+        self.reach_with(since, patience, Progress::new(patience, quiet), goal)
+    }
+
+    /// The same without a goal, for a command that has been waiting since the start of `clock`.
+    pub(crate) fn finish(&self, since: u64, patience: &Patience, clock: Clock) -> Outcome {
+        self.reach_with(since, patience, Progress::new(patience, false).since(clock), None)
+    }
+
+    fn reach_with(
+        &self,
+        since: u64,
+        patience: &Patience,
+        mut progress: Progress,
+        goal: Option<Goal<'_>>,
+    ) -> Outcome {
+        let status = self.settle_with(since, patience, &mut progress)?;
+        goal.map_or(Ok(()), |goal| goal.check(self))?;
+        progress.end(goal, &status);
+        Ok(())
+    }
+
+    fn settle_with(
+        &self,
+        since: u64,
+        patience: &Patience,
+        progress: &mut Progress,
+    ) -> Result<Status, Failure> {
+        let look = if progress.counts_steps() { Self::status } else { Self::brief_status };
+        self.watch(since, patience, progress, look, |status| is_settled(status, since))?;
+        let status = self.status()?;
+        if !awaits_silent_node(&status) {
+            return Ok(status);
+        }
+        self.watch(0, patience, progress, Self::status, |status| {
+            is_settled(status, since) && !awaits_silent_node(status)
+        })
+    }
+
+    /// Waits until `is_done` accepts the status, and reports progress.
+    pub(crate) fn until(
+        &self,
+        since: u64,
+        patience: &Patience,
+        quiet: bool,
+        is_done: impl FnMut(&Status) -> bool,
+    ) -> Result<Status, Failure> {
+        self.watch(since, patience, &mut Progress::new(patience, quiet), Self::status, is_done)
+    }
+
+    /// The same, with the status that `look` returns.
+    fn watch(
+        &self,
+        since: u64,
+        patience: &Patience,
+        progress: &mut Progress,
+        look: fn(&Self) -> Result<Status, Failure>,
+        mut is_done: impl FnMut(&Status) -> bool,
+    ) -> Result<Status, Failure> {
+        let clock = Clock::start();
+        let deadline_ms = patience.deadline_ms(&clock);
+        // Without a change to wait for, report events from now on.
+        let mut seen = match since {
+            0 => self.brief_status()?.controller.applied,
+            since => since,
+        };
+        loop {
+            let status = look(self)?;
+            let news = self.ask(|client| client.events(seen, 0))?;
+            seen = seen.max(news.next);
+            progress.show(&news.events, &status);
+            if is_done(&status) {
+                return Ok(status);
+            }
+            let left_ms = deadline_ms.saturating_sub(clock.monotonic_ms());
+            if left_ms == 0 {
+                let seconds = patience.timeout;
+                let doing = pending(&self.status().unwrap_or(status));
+                let message = format!("not finished after {seconds} s: {doing}");
+                return Err(Failure::new(Exit::Timeout, message));
+            }
+            // The events may be newer than the status, which has to be read again then.
+            let after = status.controller.applied;
+            let wait_ms = WAIT_MS.min(left_ms);
+            self.ask(|client| client.events(after, wait_ms))?;
+        }
+    }
+}
+
+/// Whether the cluster has finished what follows from everything up to an index.
+pub(crate) fn is_settled(status: &Status, since: u64) -> bool {
+    status.controller.applied >= since && status.is_at_rest()
+}
+
+/// Whether the leader has no connection to a node that still counts as online. What the status says about that node is
+/// uncertain until it reconnects or is declared lost. A follower cannot tell: only its own connection may be broken.
+fn awaits_silent_node(status: &Status) -> bool {
+    let is_leader = status.controller.leader == Some(status.controller.id);
+    is_leader && status.nodes.iter().any(|node| node.online && !node.connected)
+}
+
+/// Describes the work that the cluster has left to do.
+fn pending(status: &Status) -> String {
+    let under_way = status.plan.as_ref().and_then(waits);
+    match (&status.wanted, under_way) {
+        _ if status.controller.leader.is_none() => "there is no leader".to_owned(),
+        (Some(reason), Some(plan)) => format!("{plan}; a new plan follows ({reason})"),
+        (Some(reason), None) => format!("a new plan is due ({reason})"),
+        (None, Some(plan)) => plan,
+        (None, None) if awaits_silent_node(status) => "a node does not answer".to_owned(),
+        (None, None) => "this controller has not applied the change yet".to_owned(),
+    }
+}
