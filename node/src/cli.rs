@@ -15,7 +15,7 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 use lockstep_base::exit::Exit;
 use lockstep_model::cluster::plans::policy::Policy;
 use lockstep_model::policy::Replanner;
@@ -167,7 +167,7 @@ fn run(arguments: Vec<OsString>, policy: Arc<dyn Policy>) -> ExitCode {
         Command::Verify(arguments) => verify::run(&arguments),
         Command::Agent(arguments) => return agent::run(arguments),
         Command::Tools(arguments) => tools::install::run(arguments),
-        Command::Manual(arguments) => manual::run(&arguments),
+        Command::Manual(arguments) => manual::run(&arguments, Cli::command()),
     };
     match outcome {
         Ok(()) => Exit::Ok.into(),

@@ -51,7 +51,7 @@ pub mod host {
     pub mod schemas;
     pub mod security;
     pub mod settings;
-    pub(crate) mod stock_sbd;
+    pub mod stock_sbd;
 }
 
 /// The process of a controller: its threads, sockets and timers.

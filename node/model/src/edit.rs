@@ -57,6 +57,14 @@ pub fn parent(cib: &Document, resource: ElementId) -> Option<ElementId> {
     cib.parent(resource).filter(|e| is_resource(cib, *e))
 }
 
+/// A resource, and the groups, clones and bundles around it, from the inside out.
+pub fn with_parents(
+    cib: &Document,
+    resource: ElementId,
+) -> impl Iterator<Item = ElementId> + Clone {
+    std::iter::successors(Some(resource), |e| parent(cib, *e))
+}
+
 /// Removes a resource, with the constraints and list entries that name it, and its group or clone
 /// if that becomes empty. Returns the ids of everything else that was removed.
 pub fn delete(cib: &mut Document, resource: ElementId) -> Vec<String> {
@@ -120,7 +128,7 @@ pub fn primitives(cib: &Document, resource: ElementId) -> BTreeSet<&str> {
 
 /// Whether instances of a resource can be promoted.
 pub fn is_promotable(cib: &Document, resource: ElementId) -> bool {
-    let outermost = std::iter::successors(Some(resource), |e| parent(cib, *e)).last();
+    let outermost = with_parents(cib, resource).last();
     let outermost = outermost.unwrap_or(resource);
     cib.name(outermost) == "master"
         || meta::get(cib, outermost, "promotable").is_some_and(is_true)

@@ -6,12 +6,8 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use clap::Parser;
-use lockstep_consensus::tls::port::Connections;
-use lockstep_engine::parse::Document;
-
-use super::shared::cib_file::{self, Source};
-pub use super::tools::refusal_of_tool;
 use lockstep_base::codec;
+use lockstep_consensus::tls::port::Connections;
 use lockstep_daemon::analysis::incident::{Incident, PastPlan};
 use lockstep_daemon::analysis::redact::Secrets;
 use lockstep_daemon::api::types::{DrillConditions, SavedPlanText};
@@ -22,9 +18,12 @@ use lockstep_daemon::host::settings::sysconfig::Sysconfig;
 use lockstep_daemon::host::stock_sbd;
 use lockstep_daemon::server::report::Part;
 use lockstep_daemon::server::{daemon, qdevice};
+use lockstep_engine::parse::Document;
 use lockstep_model::policy::Engine;
 
 use super::commands::simulate;
+use super::shared::cib_file::{self, Source};
+pub use super::tools::refusal_of_tool;
 use super::{Cli, Command, mistyped};
 
 /// Runs a command or a tool, whose name comes first.

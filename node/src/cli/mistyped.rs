@@ -10,12 +10,11 @@ mod tests;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 
+use clap::Parser;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{CommandFactory, Parser};
 use lockstep_base::exit::Exit;
 use lockstep_engine::spelling::nearest;
 
-use super::Cli;
 use super::shared::output;
 use table::TABLE;
 
@@ -49,7 +48,7 @@ impl Correction {
 }
 
 /// Parses a command line that the parser has refused. Prints a message if it stays refused.
-pub(crate) fn parse(arguments: &[OsString], error: clap::Error) -> Result<Cli, Exit> {
+pub(crate) fn parse<P: Parser>(arguments: &[OsString], error: clap::Error) -> Result<P, Exit> {
     // A request for help is not an error.
     if !error.use_stderr() {
         let _ = error.print();
@@ -58,7 +57,7 @@ pub(crate) fn parse(arguments: &[OsString], error: clap::Error) -> Result<Cli, E
     let typed: Option<Vec<&str>> = arguments.iter().skip(1).map(|word| word.to_str()).collect();
     let typed = typed.unwrap_or_default();
     let Some(correction) = correction(&typed) else {
-        let _ = improved(error, &typed).print();
+        let _ = improved(error, P::command(), &typed).print();
         return Err(Exit::Usage);
     };
     let command = correction.command();
@@ -67,7 +66,7 @@ pub(crate) fn parse(arguments: &[OsString], error: clap::Error) -> Result<Cli, E
         return Err(Exit::Usage);
     }
     let program = std::iter::once("lockstep".to_owned());
-    match Cli::try_parse_from(program.chain(correction.words.clone())) {
+    match P::try_parse_from(program.chain(correction.words.clone())) {
         Ok(cli) => {
             output::remark(&format!("this runs: {command}"));
             Ok(cli)
@@ -75,7 +74,7 @@ pub(crate) fn parse(arguments: &[OsString], error: clap::Error) -> Result<Cli, E
         Err(error) => {
             let words: Vec<&str> = correction.words.iter().map(String::as_str).collect();
             let exit = if error.use_stderr() { Exit::Usage } else { Exit::Ok };
-            let _ = improved(error, &words).print();
+            let _ = improved(error, P::command(), &words).print();
             Err(exit)
         }
     }
@@ -150,8 +149,7 @@ fn filled(command: &str, found: &Found<'_>) -> Vec<String> {
 
 /// Replaces the parser's suggestions, which can do the opposite of what was asked for, and its usage
 /// line, which shows options as required that are set in the environment.
-fn improved(mut error: clap::Error, typed: &[&str]) -> clap::Error {
-    let mut command = Cli::command();
+fn improved(mut error: clap::Error, mut command: clap::Command, typed: &[&str]) -> clap::Error {
     command.build();
     for word in typed {
         match command.find_subcommand(word) {

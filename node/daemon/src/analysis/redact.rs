@@ -114,7 +114,7 @@ impl Secrets {
     }
 
     /// Removes the secrets from a CIB, and remembers them. A CIB that cannot be read is omitted.
-    pub(crate) fn take_out_of_cib(&mut self, xml: &str) -> String {
+    pub fn take_out_of_cib(&mut self, xml: &str) -> String {
         let mut cib = match Document::parse(xml.as_bytes(), &Limits::default()) {
             Ok(cib) => cib,
             Err(error) => return format!("<!-- omitted: {} -->\n", error.message()),
@@ -172,7 +172,7 @@ impl Secrets {
     }
 
     /// Removes the known secrets from any text.
-    pub(crate) fn take_out(&self, text: &str) -> String {
+    pub fn take_out(&self, text: &str) -> String {
         let mut text = text.to_owned();
         // The longest first, because it may contain another one.
         let mut values: Vec<&String> = self.values.iter().collect();

@@ -15,6 +15,7 @@ pub mod members;
 pub mod offers;
 pub mod origin;
 pub mod secret;
+pub mod unlisted;
 
 /// The file that describes a cluster.
 pub const COROSYNC_CONF: &str = "/etc/corosync/corosync.conf";

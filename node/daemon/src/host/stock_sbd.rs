@@ -18,13 +18,13 @@ const DROP_IN: &str = "/usr/lib/systemd/system/sbd.service.d/lockstep.conf";
 
 /// The settings of `sbd` that Lockstep uses as defaults.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Settings {
+pub struct Settings {
     /// `SBD_DEVICE`
-    pub(crate) paths: Vec<String>,
+    pub paths: Vec<String>,
     /// `SBD_WATCHDOG_DEV`
     pub(crate) watchdog: Option<PathBuf>,
     /// `SBD_WATCHDOG_TIMEOUT`
-    pub(crate) watchdog_timeout_ms: Option<u64>,
+    pub watchdog_timeout_ms: Option<u64>,
 }
 
 impl Settings {
@@ -32,7 +32,7 @@ impl Settings {
         Self::of(&Sysconfig::of_sbd())
     }
 
-    pub(crate) fn of(sysconfig: &Sysconfig) -> Self {
+    pub fn of(sysconfig: &Sysconfig) -> Self {
         let value = |name| sysconfig.value(name);
         Self {
             paths: split_paths(value("SBD_DEVICE").unwrap_or_default()),

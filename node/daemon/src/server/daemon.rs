@@ -4,7 +4,7 @@
 
 mod admissions;
 pub mod copies;
-pub(crate) mod identity;
+pub mod identity;
 mod leave;
 mod listener;
 mod network;

@@ -28,6 +28,7 @@ mod checks;
 mod configuration;
 mod description;
 mod drill;
+mod error;
 mod fence;
 mod guard;
 mod history;

@@ -35,7 +35,7 @@ impl Part {
     }
 
     /// Whether the name stays inside the report: other machines are not trusted with that.
-    pub(crate) fn is_in_place(&self) -> bool {
+    pub fn is_in_place(&self) -> bool {
         let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
         let mut steps = self.name.split('/');
         steps.all(|step| !step.is_empty() && !step.starts_with('.') && step.chars().all(is_plain))

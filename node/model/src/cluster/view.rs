@@ -130,7 +130,7 @@ fn resources_with(cib: &Document, mut activities: Activities) -> Vec<Resource> {
     let mut options = BTreeMap::new();
     let described = primitives.filter_map(|primitive| {
         let id = cib.id(primitive)?.to_owned();
-        let with_parents = std::iter::successors(Some(primitive), |e| edit::parent(cib, *e));
+        let with_parents = edit::with_parents(cib, primitive);
         let with_parents: Vec<_> = with_parents.collect();
         let mut option = |name| {
             let of_parent = |e: &ElementId| {

@@ -8,7 +8,7 @@ use lockstep_engine::verify::is_clone_option;
 use super::create::{CannotCreate, ParameterCheck};
 use super::nvpairs::{self, Pairs};
 use super::operation::{self, BadOperation, OperationSetting};
-use super::{meta, parent, primitives, resource};
+use super::{meta, primitives, resource};
 use crate::metadata::Metadata;
 use crate::orders::AgentName;
 
@@ -80,7 +80,7 @@ pub fn update(cib: &mut Document, change: &Update<'_>) -> Result<(), CannotUpdat
 
 /// The element that an option belongs to: the resource, or the clone around it.
 fn option_holder(cib: &Document, resource: ElementId, name: &str) -> ElementId {
-    let mut around = std::iter::successors(Some(resource), |e| parent(cib, *e));
+    let mut around = super::with_parents(cib, resource);
     let clone = around.find(|e| ["clone", "master"].contains(&cib.name(*e)));
     let is_clones = is_clone_option(name) || SHARED.contains(&name);
     clone.filter(|_| is_clones).unwrap_or(resource)

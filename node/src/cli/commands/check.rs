@@ -49,7 +49,8 @@ pub(crate) fn run(arguments: &Args) -> Outcome {
         let (value, lifetime) = (Some(request.clone()), LifetimeText::Reboot);
         let request = AttributeRequest { node, name, value, lifetime };
         let hold = HoldRequest { private: true, delay_ms: 0 };
-        live.apply("/v1/attribute", &AttributeBody { request, hold })?;
+        let request = AttributeBody { request, hold };
+        live.send(|client| client.hide_attribute(&request))?;
     }
     let reports = wait_for_reports(&live, &nodes, arguments.timeout)?;
     let status = with_new_drills(&live)?;

@@ -218,7 +218,7 @@ fn replace(file: &Path, expected: Option<&str>, exactly: bool, then: &Then) -> O
     revise::check(&caused, then.consent())
         .map_err(|failure| Failure::new(failure.exit, format!("{name}: {}", failure.message)))?;
     review::configuration(&live, &before, &cib, then.consent())?;
-    let answer = live.replace(expected, cib).map_err(|error| {
+    let answer = live.connection()?.replace(expected, cib).map_err(|error| {
         let Failure { exit, message } = error.into();
         Failure::new(exit, format!("{}: {message}", file.display()))
     })?;

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use lockstep_base::clock;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::analysis::drill::{Baseline, DrillError, Scenario};
+use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{Drill, DrillConditions, DrillKind, Drills};
 use lockstep_engine::parse::Document;
 use lockstep_engine::schema;
@@ -63,7 +64,10 @@ pub(crate) fn run(arguments: &Args) -> Outcome {
         }
         None => {
             let live = Live::new(target)?;
-            (Baseline::new(live.cib()?, Live::now(), conditions(&live)?)?, live.get("/v1/drills")?)
+            (
+                Baseline::new(live.cib()?, Live::now(), live.ask(Client::drill_conditions)?)?,
+                live.ask(Client::drills)?,
+            )
         }
     };
     let drills = match what {
@@ -106,10 +110,6 @@ fn play_missing(
     let drills = results.collect();
     output::progress("");
     drills
-}
-
-pub(crate) fn conditions(live: &Live) -> Result<DrillConditions, Failure> {
-    live.get("/v1/drills/conditions")
 }
 
 /// Reads a CIB, and upgrades it to the latest schema.

@@ -142,7 +142,7 @@ fn all(live: &Live) -> Result<Vec<SavedPlanText>, Failure> {
 fn find(which: &Which) -> Result<(Live, SavedPlanText), Failure> {
     let live = Live::new(&which.target)?;
     let entry = match which.plan {
-        Some(plan) => live.get(&format!("/v1/history/{plan}"))?,
+        Some(plan) => live.ask(|client| client.saved_plan(plan))?,
         None => {
             all(&live)?.pop().ok_or_else(|| Failure::new(Exit::NoSuch, "there is no plan yet"))?
         }
@@ -190,7 +190,7 @@ fn count(entry: &SavedPlanText, wanted: ProgressText) -> usize {
 
 /// Empty if the controller is older, or if this user may not read them.
 fn versions(live: &Live) -> Vec<ConfigVersion> {
-    live.get("/v1/config/history").unwrap_or_default()
+    live.ask(|client| client.config_history(0, None)).unwrap_or_default()
 }
 
 /// The reason for a plan, with the operators' changes since the plan before it.

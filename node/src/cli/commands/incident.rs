@@ -11,7 +11,7 @@ use lockstep_daemon::analysis::incident::{
 };
 use lockstep_daemon::analysis::redact::Secrets;
 use lockstep_daemon::api::client::Client;
-use lockstep_daemon::api::types::{PlannedGraph, SavedPlanText};
+use lockstep_daemon::api::types::SavedPlanText;
 use lockstep_daemon::host::agent::secrets::stored_values;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Date;
@@ -166,7 +166,7 @@ fn save(SaveArgs { plan, name, within, file_only, target, dry_run }: &SaveArgs) 
             format!("the cluster already has an incident '{name}': choose another name"),
         ));
     }
-    let mut conditions = drill::conditions(&live)?;
+    let mut conditions = live.ask(Client::drill_conditions)?;
     // After a take-over, the lost controllers have no vote until they return.
     let members = live.members()?;
     conditions.voters.extend(members.members.into_iter().map(|member| member.node));
@@ -205,8 +205,7 @@ fn save(SaveArgs { plan, name, within, file_only, target, dry_run }: &SaveArgs) 
 /// a pause is included, because it has the state before the event.
 fn plans_around(live: &Live, number: u64, within_s: u64) -> Result<Vec<PastPlan>, Failure> {
     let fetch = |entry: &SavedPlanText| -> Result<PastPlan, Failure> {
-        let path = format!("/v1/history/{}", entry.transition);
-        let graph: PlannedGraph = live.get(&format!("{path}/plan"))?;
+        let graph = live.ask(|client| client.plan_graph(entry.transition))?;
         Ok(PastPlan {
             entry: entry.clone(),
             cib: crate::cli::shared::live::parse_cib(
@@ -215,7 +214,7 @@ fn plans_around(live: &Live, number: u64, within_s: u64) -> Result<Vec<PastPlan>
             actions: graph.actions,
         })
     };
-    let middle = fetch(&live.get(&format!("/v1/history/{number}"))?)?;
+    let middle = fetch(&live.ask(|client| client.saved_plan(number))?)?;
     let (wanted, at) = (services(&middle.cib), middle.entry.now);
     let mut all = live.ask(Client::brief_history)?;
     all.retain(|entry| entry.digest.is_some());

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 
 use lockstep_base::clock::Clock;
 use lockstep_base::exit::Exit;
+use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::LoginAnswer;
 
 use crate::cli::shared::arguments::{ConfigFile, Target};
@@ -39,7 +40,7 @@ pub(crate) fn run(arguments: &Args) -> Outcome {
         enable(&arguments.file)?;
     }
     let given: LoginAnswer = loop {
-        match live.post("/v1/login") {
+        match live.send(Client::login) {
             Err(_) if arguments.enable && !clock.until_ms(OPENS_MS).is_zero() => live.pause(POLL),
             Err(Failure { exit: Exit::NoSuch, .. }) if arguments.enable => {
                 return Err(Failure::new(

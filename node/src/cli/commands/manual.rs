@@ -3,16 +3,14 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use clap::CommandFactory;
 use clap_complete::Shell;
 use lockstep_base::exit::Exit;
 
-use crate::cli::Cli;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::output;
 
 #[cfg(test)]
-mod reference;
+mod reference_tests;
 #[cfg(test)]
 mod tests;
 
@@ -35,9 +33,9 @@ pub(crate) struct Args {
     folder: PathBuf,
 }
 
-pub(crate) fn run(arguments: &Args) -> Outcome {
+pub(crate) fn run(arguments: &Args, program: clap::Command) -> Outcome {
     let folder = &arguments.folder;
-    write(folder).map_err(|error| {
+    write(folder, program).map_err(|error| {
         let exit = match error.kind() {
             io::ErrorKind::PermissionDenied => Exit::NoPermission,
             _ => Exit::CannotCreate,
@@ -50,17 +48,17 @@ pub(crate) fn run(arguments: &Args) -> Outcome {
     ))
 }
 
-fn write(folder: &Path) -> io::Result<()> {
+fn write(folder: &Path, program: clap::Command) -> io::Result<()> {
     let pages = folder.join(PAGES);
     fs::create_dir_all(&pages)?;
-    clap_mangen::generate_to(Cli::command(), pages)?;
+    clap_mangen::generate_to(program.clone(), pages)?;
     for (shell, place) in COMPLETIONS {
         let path = folder.join(place);
         if let Some(folder) = path.parent() {
             fs::create_dir_all(folder)?;
         }
         let mut text = Vec::new();
-        clap_complete::generate(shell, &mut Cli::command(), PROGRAM, &mut text);
+        clap_complete::generate(shell, &mut program.clone(), PROGRAM, &mut text);
         fs::write(path, text)?;
     }
     Ok(())

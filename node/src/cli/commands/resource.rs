@@ -154,7 +154,7 @@ pub(crate) fn run(arguments: Args) -> Outcome {
 
 /// Whether neither a resource nor its group, clone or bundle has `is-managed=false`.
 fn is_managed(cib: &Document, resource: ElementId) -> bool {
-    let mut above = std::iter::successors(Some(resource), |e| edit::parent(cib, *e));
+    let mut above = edit::with_parents(cib, resource);
     !above.any(|e| meta::get(cib, e, "is-managed").is_some_and(|text| !edit::is_true(text)))
 }
 

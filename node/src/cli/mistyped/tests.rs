@@ -1,4 +1,7 @@
+use clap::CommandFactory;
+
 use super::*;
+use crate::cli::Cli;
 
 /// What was typed, and the whole answer.
 const EXAMPLES: [(&str, Answer, &str); 57] = [
@@ -125,7 +128,7 @@ fn every_row_is_a_mistake_with_a_command_as_answer() {
 fn a_suggestion_is_close_and_the_usage_is_whole() {
     let message = |typed: &[&str]| {
         let error = parsed(typed).expect_err("it is a mistake");
-        improved(error, typed).to_string()
+        improved(error, Cli::command(), typed).to_string()
     };
     let misspelt = message(&["resource", "clenup"]);
     assert!(misspelt.contains("'cleanup'"), "{misspelt}");

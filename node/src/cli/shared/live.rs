@@ -9,6 +9,7 @@
 //! With `CIB_file` or `CIB_shadow`, a command that changes something works on that file or fails. It never changes
 //! the cluster.
 
+mod connection;
 mod on_file;
 
 use std::time::Duration;
@@ -17,23 +18,19 @@ use lockstep_base::clock::Clock;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::api::client::{Client, ClientError};
 use lockstep_daemon::api::types::{
-    AppliedAnswer, ConfigAnswer, DisableRequest, MembersAnswer, NoteText, Problem, Status,
+    AppliedAnswer, ConfigAnswer, DisableRequest, MembersAnswer, NoteText, Status,
 };
-use lockstep_daemon::server::http::MAX_CIB;
 use lockstep_engine::parse::{Document, Limits};
-use lockstep_engine::places;
 use lockstep_engine::time::{Date, Timestamp};
 use lockstep_model::cluster::status;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
-use tokio::signal::unix::{SignalKind, signal};
-use tokio::sync::watch;
 
+pub(crate) use self::connection::without_status;
+use self::connection::{Connection, Interrupted};
+pub(crate) use self::on_file::setting;
 use super::arguments::Target;
-use super::cib_file::CibFile;
+use super::cib_file::{CibFile, Instead, needs_cluster};
 use super::consent::Review;
 use super::failure::{Failure, Outcome};
-use super::process::runtime;
 
 /// Number of attempts to change a configuration that others are changing, too.
 const ATTEMPTS: usize = 20;
@@ -42,21 +39,17 @@ const CATCH_UP_MS: u64 = 10_000;
 /// Pause between two queries for a state that no event announces.
 pub(crate) const POLL: Duration = Duration::from_millis(200);
 
-/// The cluster, through one of its controllers.
+/// The cluster, or the file that stands in for it.
 pub(crate) struct Live {
-    runtime: tokio::runtime::Runtime,
-    client: Client,
-    /// Ends waiting when a signal arrives, if signals are handled.
-    interrupted: Option<Interrupted>,
-    /// Whether to accept configurations in spite of harmful gaps.
-    force: bool,
-    /// The file that stands in for the cluster, if there is one.
-    file: Option<CibFile>,
+    place: Place,
     review: Review,
 }
 
-/// Whether a signal asked this command to end.
-type Interrupted = watch::Receiver<bool>;
+/// Where the CIB is.
+enum Place {
+    Cluster(Connection),
+    File(CibFile),
+}
 
 impl Live {
     pub(crate) fn new(target: &Target) -> Result<Self, Failure> {
@@ -65,75 +58,78 @@ impl Live {
 
     /// The cluster behind a client's controller.
     pub(crate) fn of(client: Client) -> Result<Self, Failure> {
-        Ok(Self {
-            runtime: runtime(1)?,
-            client,
-            interrupted: None,
-            force: false,
-            file: None,
-            review: Review::Agreed,
-        })
+        Ok(Self { place: Place::Cluster(Connection::new(client)?), review: Review::Agreed })
+    }
+
+    pub(crate) fn on_file(file: CibFile) -> Self {
+        Self { place: Place::File(file), review: Review::Agreed }
+    }
+
+    /// The cluster, or the file that stands in for it.
+    pub(crate) fn or_file(target: &Target) -> Result<Self, Failure> {
+        match Instead::from_environment()?.file() {
+            Some(path) => Ok(Self::on_file(CibFile::new(path, None))),
+            None => Self::new(target),
+        }
+    }
+
+    /// The cluster, for a change that makes no sense in a file. Fails if a file stands in for it.
+    pub(crate) fn unless_file(target: &Target) -> Result<Self, Failure> {
+        let live = Self::or_file(target)?;
+        live.connection()?;
+        Ok(live)
+    }
+
+    pub(crate) fn file(&self) -> Option<&CibFile> {
+        match &self.place {
+            Place::Cluster(_) => None,
+            Place::File(file) => Some(file),
+        }
+    }
+
+    pub(crate) fn is_file(&self) -> bool {
+        self.file().is_some()
+    }
+
+    /// Fails if a file stands in for the cluster.
+    pub(crate) fn connection(&self) -> Result<&Connection, Failure> {
+        match &self.place {
+            Place::Cluster(connection) => Ok(connection),
+            Place::File(file) => Err(needs_cluster(&file.path)),
+        }
     }
 
     /// Accepts configurations with options that this version ignores, even if that can do damage.
     pub(crate) fn insisting(mut self, force: bool) -> Self {
-        self.force = force;
+        if let Place::Cluster(connection) = &mut self.place {
+            connection.insist(force);
+        }
         self
     }
 
-    pub(crate) fn reviewing(self, review: Review) -> Self {
-        Self {
-            review,
-            client: self.client.read_only(matches!(review, Review::DryRun { .. })),
-            ..self
+    pub(crate) fn reviewing(mut self, review: Review) -> Self {
+        if let Place::Cluster(connection) = &mut self.place {
+            connection.set_read_only(matches!(review, Review::DryRun { .. }));
         }
+        Self { review, ..self }
     }
 
-    pub(crate) fn review(&self) -> Review {
-        self.review
-    }
-
-    pub(crate) fn is_dry_run(&self) -> bool {
-        matches!(self.review, Review::DryRun { .. })
-    }
-
-    /// Handles Ctrl-C, SIGTERM and the end of the terminal from now on: they end only what is
-    /// [interruptible](Self::interruptible), so that a command can clean up.
-    pub(crate) fn catch_signals(&self) -> Result<Interrupted, Failure> {
-        let _inside = self.runtime.enter();
-        let (interrupt, interrupted) = watch::channel(false);
-        for kind in [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()] {
-            let mut signals = signal(kind)
-                .map_err(|error| Failure::new(Exit::OsError, format!("signals: {error}")))?;
-            let interrupt = interrupt.clone();
-            tokio::spawn(async move {
-                signals.recv().await;
-                interrupt.send_replace(true);
-            });
-        }
-        Ok(interrupted)
-    }
-
-    /// Runs a task that a signal ends with an error.
+    /// Runs a task that a [caught](Connection::catch_signals) signal ends with an error.
     pub(crate) fn interruptible<T>(
-        &mut self,
+        &self,
         interrupted: &Interrupted,
         work: impl FnOnce(&Self) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
-        self.interrupted = Some(interrupted.clone());
-        let done = work(self);
-        self.interrupted = None;
-        done
+        self.connection()?.interruptible(interrupted, || work(self))
     }
 
     /// Pauses before another attempt.
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "no event announces the state that is asked for again"
+    )]
     pub(crate) fn pause(&self, time: Duration) {
-        self.runtime.block_on(async { tokio::time::sleep(time).await });
-    }
-
-    /// Requests JSON.
-    pub(crate) fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
-        self.ask(|client| client.get(path))
+        std::thread::sleep(time);
     }
 
     /// Makes a request that a signal may interrupt.
@@ -144,20 +140,7 @@ impl Live {
     where
         F: Future<Output = Result<T, ClientError>>,
     {
-        let client = self.client()?;
-        let interrupted = async {
-            match self.interrupted.clone() {
-                // Its senders live as long as the runtime.
-                Some(mut interrupted) => drop(interrupted.wait_for(|is| *is).await),
-                None => std::future::pending().await,
-            }
-        };
-        self.runtime.block_on(async {
-            tokio::select! {
-                answer = request(client) => Ok(answer?),
-                () = interrupted => Err(Failure::new(Exit::Error, "interrupted")),
-            }
-        })
+        self.connection()?.ask(request)
     }
 
     /// Makes a request, and waits for its answer in spite of signals.
@@ -168,7 +151,15 @@ impl Live {
     where
         F: Future<Output = Result<T, ClientError>>,
     {
-        Ok(self.runtime.block_on(request(self.client()?))?)
+        Ok(self.connection()?.send(request)?)
+    }
+
+    pub(crate) fn review(&self) -> Review {
+        self.review
+    }
+
+    pub(crate) fn is_dry_run(&self) -> bool {
+        matches!(self.review, Review::DryRun { .. })
     }
 
     pub(crate) fn members(&self) -> Result<MembersAnswer, Failure> {
@@ -207,7 +198,7 @@ impl Live {
 
     /// The name of a node as the cluster spells it. An unknown name is returned as it is.
     pub(crate) fn node_name(&self, given: &str) -> Result<String, Failure> {
-        match &self.file {
+        match self.file() {
             Some(file) => Ok(status::spelled(&file.read()?, given)),
             None => Ok(node_name(&self.status()?, given)),
         }
@@ -215,7 +206,7 @@ impl Live {
 
     /// The controller's configuration and status.
     pub(crate) fn cib(&self) -> Result<Document, Failure> {
-        self.file.as_ref().map_or_else(|| parse_cib(&self.send(Client::cib)?), CibFile::read)
+        self.file().map_or_else(|| parse_cib(&self.send(Client::cib)?), CibFile::read)
     }
 
     /// `None` if this user may only see the status.
@@ -230,26 +221,15 @@ impl Live {
     /// version 0.1 leave those out.
     pub(crate) fn cib_with_pending(&self) -> Result<Document, Failure> {
         let ask = || parse_cib(&self.send(Client::cib_with_pending)?);
-        self.file.as_ref().map_or_else(ask, CibFile::read)
-    }
-
-    /// Posts a change of something other than the configuration.
-    pub(crate) fn apply(
-        &self,
-        path: &str,
-        request: &impl Serialize,
-    ) -> Result<AppliedAnswer, Failure> {
-        Ok(self.runtime.block_on(self.client()?.post_json(path, request))?)
+        self.file().map_or_else(ask, CibFile::read)
     }
 
     /// Disables a resource with a single request. `None` if the controller wants a whole configuration instead: it is
     /// older, ACLs are in force, or the change needs checks.
     pub(crate) fn disable(&self, resource: &str) -> Result<Option<Changed<()>>, Failure> {
-        if self.is_file() {
-            return Ok(None);
-        }
+        let Place::Cluster(connection) = &self.place else { return Ok(None) };
         let request = DisableRequest { resource: resource.to_owned() };
-        match self.runtime.block_on(self.client.post_json("/v1/disable", &request)) {
+        match connection.send(|client| client.disable(&request)) {
             Ok(AppliedAnswer { index, events }) => {
                 let index = (!events.is_empty()).then_some(index);
                 Ok(Some(Changed { result: (), index, notes: Vec::new() }))
@@ -259,46 +239,13 @@ impl Live {
         }
     }
 
-    /// Posts a request without content.
-    pub(crate) fn post<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
-        Ok(self.runtime.block_on(self.client()?.post(path, Vec::new()))?)
-    }
-
-    /// Replaces the cluster's configuration if it is still the expected one. Not for [`Self::or_file`].
-    pub(crate) fn replace(
-        &self,
-        expected: Option<&str>,
-        cib: Vec<u8>,
-    ) -> Result<ConfigAnswer, ClientError> {
-        let expected = expected.map(|epoch| format!("expected={epoch}"));
-        let force = self.force.then(|| "force=true".to_owned());
-        let query: Vec<String> = [expected, force].into_iter().flatten().collect();
-        let path = format!("/v1/config?{}", query.join("&"));
-        // Otherwise the text stays as it is, because errors name places in it.
-        let long = (cib.len() > MAX_CIB).then(|| Document::parse(&cib, &Limits::default()));
-        let short = long.and_then(Result::ok).map(|long| without_status(&long).into_bytes());
-        let cib = short.unwrap_or(cib);
-        // The controller would close the connection while it is being sent, and its answer might be lost.
-        if cib.len() > MAX_CIB {
-            let problem = format!(
-                "it is larger than {} MiB, the most that a controller takes",
-                MAX_CIB >> 20
-            );
-            return Err(ClientError::Refused {
-                code: 413,
-                problem: Problem { problem, hint: None },
-            });
-        }
-        self.runtime.block_on(self.client.post(&path, cib))
-    }
-
     /// Changes the configuration. Calls `edit` again if the configuration has changed in the
     /// meantime. Proposes nothing if `edit` changes nothing, but needs a quorum even then.
     pub(crate) fn change<T>(
         &self,
         mut edit: impl FnMut(&mut Document) -> Result<T, Failure>,
     ) -> Result<Changed<T>, Failure> {
-        if let Some(file) = &self.file {
+        if let Some(file) = self.file() {
             return on_file::change(file, edit);
         }
         let mut last = None;
@@ -316,7 +263,7 @@ impl Live {
                 self.catch_up()?;
                 continue;
             }
-            match self.replace(Some(&expected), after.into_bytes()) {
+            match self.connection()?.replace(Some(&expected), after.into_bytes()) {
                 Ok(ConfigAnswer { index, notes, .. }) => {
                     return Ok(Changed { result, index: Some(index), notes });
                 }
@@ -360,15 +307,6 @@ pub(crate) struct Changed<T> {
 pub(crate) fn parse_cib(text: &str) -> Result<Document, Failure> {
     Document::parse(text.as_bytes(), &Limits::default())
         .map_err(|error| Failure::new(Exit::Protocol, format!("the controller's CIB: {error}")))
-}
-
-/// A CIB as XML, with an empty status section. In a large cluster, that section is most of it.
-pub(crate) fn without_status(cib: &Document) -> String {
-    let mut cib = cib.clone();
-    let root = cib.root();
-    places::remove_children(&mut cib, root, "status");
-    cib.append(root, "status");
-    cib.to_xml()
 }
 
 /// The version of a CIB's configuration.

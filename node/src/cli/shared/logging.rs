@@ -17,7 +17,7 @@ pub(crate) struct Logging {
 
 impl Logging {
     pub(crate) fn start(&self) -> Outcome {
-        let filter = tracing_subscriber::EnvFilter::try_new(&self.log)
+        let filter = tracing_subscriber::EnvFilter::try_new(with_daemon(&self.log))
             .map_err(|error| Failure::new(Exit::Usage, format!("--log {}: {error}", self.log)))?;
         let logs = tracing_subscriber::fmt()
             .with_env_filter(filter)
@@ -29,5 +29,25 @@ impl Logging {
             .log_internal_errors(false);
         let started = if self.log_json { logs.json().try_init() } else { logs.try_init() };
         started.map_err(|error| Failure::new(Exit::Software, error))
+    }
+}
+
+/// Operators name the program's modules by its crate, `lockstep_node`. The modules that log are in `lockstep_daemon`.
+fn with_daemon(filter: &str) -> String {
+    let of_program = filter.split(',').filter_map(|part| part.strip_prefix("lockstep_node"));
+    of_program.fold(filter.to_owned(), |all, rest| format!("{all},lockstep_daemon{rest}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::with_daemon;
+
+    #[test]
+    fn a_level_for_the_program_covers_the_daemon() {
+        assert_eq!(with_daemon("info,raft=warn"), "info,raft=warn");
+        assert_eq!(
+            with_daemon("warn,lockstep_node::host=debug"),
+            "warn,lockstep_node::host=debug,lockstep_daemon::host=debug"
+        );
     }
 }

@@ -11,7 +11,6 @@ use lockstep_daemon::api::types::{ActionStatus, EventText, ResourceStatus, Statu
 use lockstep_model::orders::ResultCode;
 
 use super::goal::Goal;
-use super::wait::Patience;
 
 /// The result names this many places.
 const PLACES_SHOWN: usize = 5;
@@ -37,10 +36,10 @@ pub(crate) fn spinner() -> ProgressBar {
 }
 
 impl Progress {
-    pub(crate) fn new(patience: &Patience, quiet: bool) -> Self {
+    pub(crate) fn new(verbose: bool, quiet: bool) -> Self {
         Self {
             bar: (!quiet).then(spinner),
-            verbose: patience.verbose,
+            verbose,
             clock: Clock::start(),
             changed: BTreeSet::new(),
         }

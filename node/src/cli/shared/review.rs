@@ -12,7 +12,8 @@ use lockstep_daemon::analysis::changes;
 use lockstep_daemon::analysis::drill::impact::Impact;
 use lockstep_daemon::analysis::drill::reserve::DrillPolicy;
 use lockstep_daemon::analysis::drill::{preview, with_configuration};
-use lockstep_daemon::api::types::{Consequence, DrillConditions, Preview, SavedPlanText};
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::{Consequence, DrillConditions, Preview};
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::attributes::{self, SHUTDOWN};
 use lockstep_model::cluster::command::Command;
@@ -25,7 +26,6 @@ use super::consent::{Consent, Review};
 use super::failure::{Failure, Outcome};
 use super::live::Live;
 use super::output;
-use crate::cli::commands::drill::conditions;
 
 /// Scripts do not wait for a preview of a CIB with more bytes than this.
 const MAX_UNATTENDED: usize = 200_000;
@@ -170,7 +170,7 @@ fn edited(
 
 fn wants_preview(live: &Live, consent: Consent) -> bool {
     let is_small = || {
-        let latest = live.get::<Vec<SavedPlanText>>("/v1/history?last=1&brief=true");
+        let latest = live.ask(Client::latest_plan);
         latest.is_ok_and(|plans| plans.iter().all(|plan| plan.bytes <= MAX_UNATTENDED))
     };
     match live.review() {
@@ -186,7 +186,11 @@ pub(crate) fn predict(
     cibs: [&Document; 2],
     fenced: Option<&str>,
 ) -> Result<Preview, Failure> {
-    let conditions = if live.is_file() { DrillConditions::default() } else { conditions(live)? };
+    let conditions = if live.is_file() {
+        DrillConditions::default()
+    } else {
+        live.ask(Client::drill_conditions)?
+    };
     Ok(preview(cibs, fenced, Live::now(), &conditions)?)
 }
 

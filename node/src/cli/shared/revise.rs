@@ -3,19 +3,21 @@
 //! Only what is new counts: a problem that was there before is not repeated with every change.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use lockstep_base::exit::Exit;
-use lockstep_daemon::api::types::NoteText;
+use lockstep_daemon::api::types::{AttributeRequest, LifetimeText, NoteText};
 use lockstep_daemon::host::agent::Metadata;
 use lockstep_engine::Severity;
 use lockstep_engine::parse::Document;
+use lockstep_model::cluster::sandbox;
 use lockstep_model::edit::create::ParameterCheck;
 use lockstep_model::edit::update::{AddedParameters, added_parameters};
-use lockstep_model::policy::{self, Note};
+use lockstep_model::policy::{self, Engine, Note};
 
 use super::consent::Consent;
 use super::failure::Failure;
-use super::live::{Changed, Live, without_status};
+use super::live::{Changed, Live, setting, without_status};
 use super::{agents, output, review};
 
 /// Changes the configuration like [`Live::change`], after a review. The notes are only those that the change causes.
@@ -42,6 +44,39 @@ pub(crate) fn revise<T>(
         Ok(result)
     })?;
     Ok(Changed { notes: caused.into_iter().map(NoteText::from).collect(), ..changed })
+}
+
+impl Live {
+    /// Reviews changes of attributes together, and makes them. Returns the index of the first one that had an effect.
+    pub(crate) fn revise_attributes(
+        &self,
+        requests: &[AttributeRequest],
+        consent: Consent,
+    ) -> Result<Option<u64>, Failure> {
+        review::commands(self, requests.iter().map(setting), consent)?;
+        let (lasting, transient): (Vec<_>, Vec<_>) =
+            requests.iter().partition(|request| request.lifetime == LifetimeText::Forever);
+        let (first, others) = if lasting.len() > 1 {
+            (self.set_together(&lasting)?, transient)
+        } else {
+            (None, requests.iter().collect())
+        };
+        others.into_iter().try_fold(first, |first, request| {
+            let answer = self.set_attribute(request)?;
+            Ok(first.or((!answer.events.is_empty()).then_some(answer.index)))
+        })
+    }
+
+    /// Sets lasting attributes in one change, so that no plan moves a service to a node that is emptied next.
+    fn set_together(&self, requests: &[&AttributeRequest]) -> Result<Option<u64>, Failure> {
+        let changed = self.change(|cib| {
+            for request in requests {
+                sandbox::carry_out(cib, setting(request), Self::now().seconds, Arc::new(Engine))?;
+            }
+            Ok(())
+        });
+        Ok(changed?.index)
+    }
 }
 
 /// What a change causes: notes about the new configuration that the old one does not have.

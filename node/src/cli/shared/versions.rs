@@ -1,9 +1,7 @@
 //! Versions of the configuration, and the way back to one.
 
-use lockstep_daemon::api::types::behalf::encoded;
-use lockstep_daemon::api::types::{ConfigText, ConfigVersion};
+use lockstep_daemon::api::types::ConfigVersion;
 
-use super::failure::Failure;
 use super::live::Live;
 use super::output;
 
@@ -21,16 +19,9 @@ pub(crate) fn summary(version: &ConfigVersion) -> String {
     }
 }
 
-/// The present configuration without the operators' changes since a version.
-pub(crate) fn reverted(live: &Live, version: Option<&str>) -> Result<ConfigText, Failure> {
-    let query =
-        version.map_or_else(String::new, |version| format!("?version={}", encoded(version)));
-    live.get(&format!("/v1/config/reverted{query}"))
-}
-
 /// Prints the command that returns to a version, if the cluster has recorded the changes since.
 pub(crate) fn name_undo(live: &Live, version: &str) {
-    if reverted(live, Some(version)).is_ok() {
+    if live.ask(|client| client.reverted_config(Some(version))).is_ok() {
         output::remark(&format!("to undo it: lockstep config revert {version}"));
     }
 }

@@ -31,7 +31,7 @@ pub(crate) struct Patience {
     pub(crate) timeout: u64,
     /// While waiting, show every plan and action
     #[arg(short, long)]
-    pub(crate) verbose: bool,
+    verbose: bool,
 }
 
 impl Patience {
@@ -66,7 +66,7 @@ impl Live {
         patience: &Patience,
         quiet: bool,
     ) -> Result<Status, Failure> {
-        self.settle_with(since, patience, &mut Progress::new(patience, quiet))
+        self.settle_with(since, patience, &mut Progress::new(patience.verbose, quiet))
     }
 
     /// The same, but ends with the result, or with the reason why the goal was missed.
@@ -77,12 +77,12 @@ impl Live {
         quiet: bool,
         goal: Option<Goal<'_>>,
     ) -> Outcome {
-        self.reach_with(since, patience, Progress::new(patience, quiet), goal)
+        self.reach_with(since, patience, Progress::new(patience.verbose, quiet), goal)
     }
 
     /// The same without a goal, for a command that has been waiting since the start of `clock`.
     pub(crate) fn finish(&self, since: u64, patience: &Patience, clock: Clock) -> Outcome {
-        self.reach_with(since, patience, Progress::new(patience, false).since(clock), None)
+        self.reach_with(since, patience, Progress::new(patience.verbose, false).since(clock), None)
     }
 
     fn reach_with(
@@ -123,7 +123,13 @@ impl Live {
         quiet: bool,
         is_done: impl FnMut(&Status) -> bool,
     ) -> Result<Status, Failure> {
-        self.watch(since, patience, &mut Progress::new(patience, quiet), Self::status, is_done)
+        self.watch(
+            since,
+            patience,
+            &mut Progress::new(patience.verbose, quiet),
+            Self::status,
+            is_done,
+        )
     }
 
     /// The same, with the status that `look` returns.

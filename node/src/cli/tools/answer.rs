@@ -12,11 +12,13 @@ use lockstep_base::exit::Exit;
 use lockstep_engine::listing::Envelope;
 use lockstep_engine::parse::XmlWriter;
 
-use super::call::PACEMAKER;
 use super::installed;
 use crate::cli::shared::agents::Acted;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::output;
+
+/// The Pacemaker whose tools these are like.
+pub(super) const PACEMAKER: &str = "3.0.3";
 
 /// Attributes of an element.
 type Attributes<'a> = &'a [(&'a str, &'a str)];

@@ -11,8 +11,8 @@ use lockstep_model::edit::nvpairs::Search;
 use lockstep_model::edit::sum::expand;
 use regex::Regex;
 
-use super::answer::Answer;
-use super::call::{Common, PACEMAKER};
+use super::answer::{Answer, PACEMAKER};
+use super::call::Common;
 use super::options::{self, List};
 use super::place::Place;
 use super::store::Store;
@@ -268,7 +268,7 @@ impl Asked<'_> {
             found.into_iter().map(|pair| pairs::name_and_value(&cib, pair)).collect();
         if let (Named::This(name), true) = (&self.named, found.is_empty()) {
             let options = matches!(self.section, Section::Cluster("crm_config", _));
-            let told = generated(name).filter(|_| options && matches!(store, Store::Cluster(_)));
+            let told = generated(name).filter(|_| options && store.cluster().is_some());
             let value = told.or_else(|| self.arguments.default.clone());
             found.extend(value.map(|value| (name.clone(), value)));
         }

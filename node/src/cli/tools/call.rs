@@ -9,9 +9,6 @@ use lockstep_base::exit::Exit;
 use super::answer::Answer;
 use crate::cli::shared::failure::Failure;
 
-/// The Pacemaker whose tools these are like.
-pub(super) const PACEMAKER: &str = "3.0.3";
-
 /// The name under which a fuzzer calls a tool that must not act.
 pub(super) const ONLY_PARSE: &str = "only-parse";
 

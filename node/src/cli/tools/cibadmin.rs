@@ -263,12 +263,8 @@ fn first(found: &[ElementId]) -> Result<ElementId, Failure> {
 /// Changes the configuration. What only the cluster's status would be changed by is refused:
 /// controllers write there what they observe.
 fn change(arguments: &Args, mut edit: impl FnMut(&mut Document) -> Outcome) -> Outcome {
-    let store = arguments.place.store()?;
-    let store = match store {
-        Store::Cluster(live) => Store::Cluster(live.insisting(arguments.force)),
-        file @ Store::File(_) => file,
-    };
-    let is_live = matches!(store, Store::Cluster(_));
+    let store = Store(arguments.place.store()?.0.insisting(arguments.force));
+    let is_live = store.cluster().is_some();
     let changed = store.change(|cib| {
         let before = is_live.then(|| cib.clone());
         edit(cib)?;
@@ -437,7 +433,7 @@ fn erase(cib: &mut Document, is_file: bool) {
 fn query(arguments: &Args, answer: &mut Answer) -> Outcome {
     let store = arguments.place.store()?;
     let mut cib = store.cib_with_pending()?;
-    if matches!(store, super::store::Store::Cluster(_)) {
+    if store.cluster().is_some() {
         super::installed::word_node_states(&mut cib);
     }
     if let Some(form) = &arguments.show_access {

@@ -107,7 +107,7 @@ impl Membership {
 
 /// Whether Corosync would say that this machine has a quorum.
 pub(super) fn is_quorate(live: &Live) -> Result<bool, Failure> {
-    match live.get("/v1/quorum") {
+    match live.ask(Client::quorum) {
         Ok(QuorumAnswer { quorate }) => Ok(quorate),
         // An older controller does not know this request, and ACLs may forbid it.
         Err(_) => Ok(live.brief_status()?.controller.leader.is_some()),

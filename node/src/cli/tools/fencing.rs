@@ -289,7 +289,7 @@ fn history(arguments: &Args, node: &str, answer: &mut Answer) -> Outcome {
     let live = arguments.place.cluster()?;
     if arguments.cleanup {
         let request = ForgetFencingsRequest { node: (node != "*").then(|| node.to_owned()) };
-        live.apply("/v1/forget-fencings", &request)?;
+        live.send(|client| client.forget_fencings(&request))?;
         return answer.say(&format!("cleaning up fencing-history for node {node}\n"));
     }
     if arguments.broadcast {

@@ -12,8 +12,8 @@ use lockstep_engine::listing::{Asked, Fenced, Look, Page, Section, page_text, pa
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::attributes;
 
-use super::answer::{Answer, Format};
-use super::call::{Common, PACEMAKER};
+use super::answer::{Answer, Format, PACEMAKER};
+use super::call::Common;
 use super::place::Place;
 use super::store::Store;
 use super::{html, installed};
@@ -134,8 +134,8 @@ pub(super) fn run(mut arguments: Args, answer: &mut Answer) -> Outcome {
         return answer.be(html::page(title, &show(&arguments, &store)?));
     }
     let watches = !arguments.one_shot && !arguments.is_xml && std::io::stdout().is_terminal();
-    match &store {
-        Store::Cluster(live) if watches => watch(&arguments, &store, live),
+    match store.cluster() {
+        Some(live) if watches => watch(&arguments, &store, live),
         _ => answer.be(show(&arguments, &store)?),
     }
 }
@@ -153,15 +153,15 @@ fn watch(arguments: &Args, store: &Store, live: &Live) -> Outcome {
 
 fn show(arguments: &Args, store: &Store) -> Result<String, Failure> {
     let mut cib = store.cib_with_pending()?;
-    let status = match store {
-        Store::Cluster(live) => Some(live.status()?),
-        Store::File(_) => {
+    let status = match store.cluster() {
+        Some(live) => Some(live.status()?),
+        None => {
             // An older file means the same in the words of the newest schema.
             let _ = lockstep_engine::schema::upgrade(&mut cib);
             None
         }
     };
-    if matches!(store, Store::Cluster(_)) {
+    if store.cluster().is_some() {
         add_features(&mut cib);
     }
     let zone = clock::zone();
@@ -179,9 +179,9 @@ fn show(arguments: &Args, store: &Store) -> Result<String, Failure> {
         Some(status) => status.controller.leader_node.clone(),
         None => dc(&cib),
     };
-    let (stack, version) = match &store {
-        Store::Cluster(_) => ("lockstep", env!("CARGO_PKG_VERSION")),
-        Store::File(_) => {
+    let (stack, version) = match store.cluster() {
+        Some(_) => ("lockstep", env!("CARGO_PKG_VERSION")),
+        None => {
             let noted =
                 |name| lockstep_model::cluster::status::option(&cib, name).unwrap_or("unknown");
             (noted("cluster-infrastructure"), noted("dc-version"))

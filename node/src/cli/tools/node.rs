@@ -8,8 +8,8 @@ use lockstep_engine::places;
 use lockstep_model::cluster::status;
 use lockstep_model::edit::{is_true, section};
 
-use super::answer::Answer;
-use super::call::{Common, PACEMAKER};
+use super::answer::{Answer, PACEMAKER};
+use super::call::Common;
 use super::place::Place;
 use super::store::Store;
 use super::{corosync, no_such, options};
@@ -151,9 +151,9 @@ pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
         });
     }
     if arguments.quorum {
-        let has_quorum = match &store {
-            Store::Cluster(live) => corosync::is_quorate(live)?,
-            Store::File(_) => cib.attr(cib.root(), "have-quorum").is_some_and(is_true),
+        let has_quorum = match store.cluster() {
+            Some(live) => corosync::is_quorate(live)?,
+            None => cib.attr(cib.root(), "have-quorum").is_some_and(is_true),
         };
         return answer.tell(&format!("{}\n", u8::from(has_quorum)), |answer| {
             answer.element("cluster-info", &[("quorum", &has_quorum.to_string())]);
@@ -179,7 +179,7 @@ pub(super) fn run(arguments: Args, answer: &mut Answer) -> Outcome {
 
 /// Removes a node, given by name or id. As with Pacemaker, removing it twice is not an error.
 fn remove(store: &Store, given: &str) -> Outcome {
-    let Store::Cluster(live) = store else { return unlist(store, given) };
+    let Some(live) = store.cluster() else { return unlist(store, given) };
     let cib = store.cib()?;
     let by_id = places::nodes(&cib).find(|node| cib.id(*node) == Some(given));
     let name = status::spelled(&cib, by_id.and_then(|id| cib.attr(id, "uname")).unwrap_or(given));

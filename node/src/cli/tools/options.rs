@@ -10,8 +10,7 @@ use lockstep_engine::config::{
 };
 use lockstep_engine::parse::escape_attribute;
 
-use super::answer::Answer;
-use super::call::PACEMAKER;
+use super::answer::{Answer, PACEMAKER};
 use crate::cli::shared::failure::{Failure, Outcome};
 
 /// An entry of a list: an option, or its older name.

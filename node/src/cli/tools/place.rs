@@ -95,7 +95,7 @@ impl Access {
 
     /// The CIB in a file.
     pub(super) fn file(&self, path: PathBuf) -> Store {
-        Store::File(CibFile::new(path, self.user()))
+        Store(Live::on_file(CibFile::new(path, self.user())))
     }
 }
 
@@ -104,7 +104,7 @@ impl Place {
     pub(super) fn store(&self) -> Result<Store, Failure> {
         Ok(match self.instead.file() {
             Some(file) => self.access.file(file),
-            None => Store::Cluster(self.live()?),
+            None => Store(self.live()?),
         })
     }
 
@@ -201,11 +201,11 @@ impl Place {
 
     /// The node that this runs on, as the cluster calls it.
     pub(super) fn own_node(&self, store: &Store) -> Result<String, Failure> {
-        match (self.on_node.as_ref().or(self.executor_node.as_ref()), store) {
+        match (self.on_node.as_ref().or(self.executor_node.as_ref()), store.cluster()) {
             (Some(node), _) => Ok(node.clone()),
             // An operator runs the tool: ask a controller, which knows.
-            (None, Store::Cluster(live)) => Ok(live.brief_status()?.controller.node),
-            (None, Store::File(_)) => Ok(host_name()),
+            (None, Some(live)) => Ok(live.brief_status()?.controller.node),
+            (None, None) => Ok(host_name()),
         }
     }
 }

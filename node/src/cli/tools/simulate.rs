@@ -82,7 +82,7 @@ impl LiveCib {
     fn read(&self, api: SocketAddr) -> Result<Document, Failure> {
         let store = match self.instead.file() {
             Some(file) => self.access.file(file),
-            None => Store::Cluster(self.access.live(api)?),
+            None => Store(self.access.live(api)?),
         };
         store.cib()
     }

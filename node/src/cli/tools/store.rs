@@ -8,44 +8,44 @@ use lockstep_engine::parse::Document;
 use lockstep_model::cluster::attributes;
 
 use super::installed;
-use crate::cli::shared::cib_file::CibFile;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::{Changed, Live};
 
-/// The CIB that a tool works on.
-pub(super) enum Store {
-    Cluster(Live),
-    File(CibFile),
-}
+/// The CIB that a tool works on. It behaves as under Pacemaker where that differs from Lockstep's own commands.
+pub(super) struct Store(pub(super) Live);
 
 impl Store {
+    /// `None` for a file.
+    pub(super) fn cluster(&self) -> Option<&Live> {
+        Some(&self.0).filter(|live| !live.is_file())
+    }
+
     /// Configuration and status.
     pub(super) fn cib(&self) -> Result<Document, Failure> {
-        match self {
-            Self::Cluster(live) => live.cib().map(declared),
-            Self::File(file) => file.read(),
-        }
+        self.0.cib().map(|cib| self.declared(cib))
     }
 
     /// The same with an entry for each operation that is under way.
     pub(super) fn cib_with_pending(&self) -> Result<Document, Failure> {
-        match self {
-            Self::Cluster(live) => live.cib_with_pending().map(declared),
-            Self::File(file) => file.read(),
+        self.0.cib_with_pending().map(|cib| self.declared(cib))
+    }
+
+    /// Gives the cluster's CIB a schema that other programs on this machine know.
+    fn declared(&self, mut cib: Document) -> Document {
+        if !self.0.is_file() {
+            installed::declare(&mut cib);
         }
+        cib
     }
 
     /// Whether the CIB can be read only once, as from standard input.
     pub(super) fn is_pipe(&self) -> bool {
-        matches!(self, Self::File(file) if !file.path.is_file())
+        self.0.file().is_some_and(|file| !file.path.is_file())
     }
 
     /// Waits until the CIB is current, for a tool that may conclude from it that there is nothing to change.
     pub(super) fn catch_up(&self) -> Outcome {
-        match self {
-            Self::Cluster(live) => live.catch_up(),
-            Self::File(_) => Ok(()),
-        }
+        self.cluster().map_or(Ok(()), Live::catch_up)
     }
 
     /// Changes the configuration, in a file the status as well. `edit` may be called again.
@@ -53,21 +53,19 @@ impl Store {
         &self,
         mut edit: impl FnMut(&mut Document) -> Result<T, Failure>,
     ) -> Result<Changed<T>, Failure> {
-        match self {
-            Self::Cluster(live) => live.change(|cib| {
-                let given = cib.clone();
-                installed::declare(cib);
-                let before = cib.to_xml();
-                let result = edit(cib)?;
-                if cib.to_xml() == before {
-                    *cib = given;
-                }
-                Ok(result)
-            }),
-            Self::File(file) => {
-                Ok(Changed { result: file.change(edit)?, index: None, notes: Vec::new() })
-            }
+        if let Some(file) = self.0.file() {
+            return Ok(Changed { result: file.change(edit)?, index: None, notes: Vec::new() });
         }
+        self.0.change(|cib| {
+            let given = cib.clone();
+            installed::declare(cib);
+            let before = cib.to_xml();
+            let result = edit(cib)?;
+            if cib.to_xml() == before {
+                *cib = given;
+            }
+            Ok(result)
+        })
     }
 
     /// Sets or removes an attribute of a node.
@@ -90,19 +88,16 @@ impl Store {
         lifetime: LifetimeText,
         hold: HoldRequest,
     ) -> Outcome {
-        let live = match self {
-            Self::Cluster(live) => live,
-            Self::File(_) => {
-                let set = match lifetime {
-                    LifetimeText::Forever => attributes::set_permanent,
-                    LifetimeText::Reboot => attributes::set_transient,
-                };
-                let changed = self.change(|cib| {
-                    set(cib, node, name, value);
-                    Ok(())
-                });
-                return changed.map(drop);
-            }
+        let Some(live) = self.cluster() else {
+            let set = match lifetime {
+                LifetimeText::Forever => attributes::set_permanent,
+                LifetimeText::Reboot => attributes::set_transient,
+            };
+            let changed = self.change(|cib| {
+                set(cib, node, name, value);
+                Ok(())
+            });
+            return changed.map(drop);
         };
         let request = AttributeRequest {
             node: node.to_owned(),
@@ -111,14 +106,13 @@ impl Store {
             lifetime,
         };
         let request = AttributeBody { request, hold };
-        live.apply("/v1/attribute", &request)?;
-        Ok(())
+        live.send(|client| client.hide_attribute(&request)).map(drop)
     }
 
     /// Forgets failures, and returns the number of resources that had some. Refused for a file, because no cluster would
     /// probe the resources again.
     pub(super) fn clean_up(&self, request: &CleanupRequest) -> Result<usize, Failure> {
-        let Self::Cluster(live) = self else {
+        let Some(live) = self.cluster() else {
             let what = request.resource.as_deref().unwrap_or("all resources");
             let message = format!("Dry run: skipping clean-up of {what} due to CIB_file");
             return Err(Failure::new(Exit::Ok, message));
@@ -127,10 +121,4 @@ impl Store {
         let events = answer.events.iter();
         Ok(events.filter(|event| ["cleaned", "admitted"].contains(&event.kind.as_str())).count())
     }
-}
-
-/// The cluster's CIB, with a schema that other programs on this machine know.
-fn declared(mut cib: Document) -> Document {
-    installed::declare(&mut cib);
-    cib
 }

@@ -160,9 +160,9 @@ fn changes(arguments: &Args) -> Result<Vec<TicketChangeText>, Failure> {
 }
 
 fn apply(store: &Store, ticket: &str, changes: Vec<TicketChangeText>) -> Outcome {
-    let live = match store {
-        Store::Cluster(live) => live,
-        Store::File(_) => {
+    let live = match store.cluster() {
+        Some(live) => live,
+        None => {
             let changes: Vec<_> = changes.into_iter().map(TicketChange::from).collect();
             let at = clock::Clock::start().unix_s();
             let changed = store.change(|cib| {

@@ -4,6 +4,7 @@
 //! Each crate has its layers in [`CRATES`], from the ground up. A file may only use modules of its
 //! own layer or of an earlier one. To check another crate, add a table. Tests may use everything.
 
+mod circles;
 mod docs;
 mod tables;
 mod uses;
@@ -99,6 +100,13 @@ fn io_in(text: &str, module: &[String]) -> impl Iterator<Item = String> {
         let path = path.join("::");
         IO.iter().any(|io| path.starts_with(io)).then(|| format!("{line}: {path}"))
     })
+}
+
+#[test]
+fn only_the_client_spells_paths_of_the_api() {
+    let mut sources = files(&root().join("node/src"), "rs");
+    sources.retain(|file| fs::read_to_string(file).expect("a source").contains("\"/v1/"));
+    assert!(sources.is_empty(), "add their requests to api/client/requests.rs: {sources:?}");
 }
 
 #[test]

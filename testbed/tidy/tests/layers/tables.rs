@@ -140,8 +140,41 @@ const DAEMON: Layers = &[
     ("server/qdevice", "a witness on a quorum device"),
 ];
 
-const NODE: Layers =
-    &[("cli/local_cluster", "a whole cluster on one host"), ("cli", "the command line")];
+const NODE: Layers = &[
+    ("cli/local_cluster", "a whole cluster on one host"),
+    ("cli/shared/failure", "the error of a command"),
+    ("cli/shared/consent", "what an operator has agreed to"),
+    ("cli/shared/date", "dates in arguments"),
+    ("cli/shared/unit", "this machine's systemd unit"),
+    ("cli/shared/process", "threads and signals"),
+    ("cli/shared/logging", "the log of a daemon"),
+    ("cli/shared/output", "what is printed"),
+    ("cli/shared/notes", "warnings about a configuration"),
+    ("cli/shared/arguments", "common arguments"),
+    ("cli/shared/cib_file", "CIBs in files"),
+    ("cli/shared/agents", "the agents of this machine"),
+    ("cli/shared/status_text", "parts of the status as text"),
+    ("cli/shared/live", "the cluster, or the file in its place"),
+    ("cli/shared/lookup", "resources and nodes by name"),
+    ("cli/shared/versions", "versions of the configuration"),
+    ("cli/shared/confirm", "questions on the terminal"),
+    ("cli/shared/goal", "the state that a command asked for"),
+    ("cli/shared/progress", "what is shown during a wait"),
+    ("cli/shared/wait", "waiting for the cluster"),
+    ("cli/shared/review", "previews of a change"),
+    ("cli/shared/revise", "checked changes"),
+    ("cli/shared/then", "what follows a change"),
+    ("cli/commands/simulate", "plans for a CIB"),
+    ("cli/commands/explain", "reasons for a plan"),
+    ("cli/commands/drill", "predictions of failures"),
+    ("cli/commands/cluster", "machines and controllers"),
+    ("cli/commands/resource", "resources"),
+    ("cli/commands", "the other commands"),
+    ("cli/tools", "Pacemaker's tools"),
+    ("cli/mistyped", "other programs' commands"),
+    ("cli/remoted", "the first process of a bundle's container"),
+    ("cli", "the table of commands"),
+];
 
 const TESTBED: Layers = &[
     ("base/random", "numbers that follow from a seed"),

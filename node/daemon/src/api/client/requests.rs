@@ -1,9 +1,13 @@
-//! The requests that several clients make, each with its path and the type of its answer.
+//! The requests that clients make, each with its path and the type of its answer.
 
 use super::{Client, ClientError};
+use crate::api::types::behalf::encoded;
 use crate::api::types::{
-    AppliedAnswer, AttributeRequest, CleanupRequest, ConfigAnswer, Events, LinksAnswer,
-    MembersAnswer, SavedPlanText, StateDigest, Status, TicketRequest,
+    AppliedAnswer, AttributeBody, AttributeRequest, CleanupRequest, ConfigAnswer, ConfigText,
+    ConfigVersion, ConfirmFencedRequest, DisableRequest, DrillConditions, Drills, Events,
+    FailRequest, Failures, FenceAnswer, FenceRequest, ForgetFencingsRequest, LinksAnswer,
+    LoginAnswer, MemberAnswer, MembersAnswer, PlannedGraph, QuorumAnswer, RemovalAnswer,
+    RestartProgress, RestartRequest, SavedPlanText, StateDigest, Status, TicketRequest,
 };
 
 impl Client {
@@ -74,7 +78,7 @@ impl Client {
         expected: &str,
         cib: String,
     ) -> Result<ConfigAnswer, ClientError> {
-        self.post(&format!("/v1/config?expected={expected}"), cib.into_bytes()).await
+        self.put_config(Some(expected), false, cib.into_bytes()).await
     }
 
     /// Sets or removes a node attribute.
@@ -96,5 +100,162 @@ impl Client {
         request: &TicketRequest,
     ) -> Result<AppliedAnswer, ClientError> {
         self.post_json("/v1/ticket", request).await
+    }
+
+    /// Whether Corosync would say that this machine has a quorum.
+    pub async fn quorum(&self) -> Result<QuorumAnswer, ClientError> {
+        self.get("/v1/quorum").await
+    }
+
+    /// The latest failures, with the output of their agents.
+    pub async fn failures(&self) -> Result<Failures, ClientError> {
+        self.get("/v1/failures").await
+    }
+
+    /// The results of the latest drills.
+    pub async fn drills(&self) -> Result<Drills, ClientError> {
+        self.get("/v1/drills").await
+    }
+
+    /// What drills need to know besides the CIB.
+    pub async fn drill_conditions(&self) -> Result<DrillConditions, ClientError> {
+        self.get("/v1/drills/conditions").await
+    }
+
+    /// The latest plan without its details, if there is one.
+    pub async fn latest_plan(&self) -> Result<Vec<SavedPlanText>, ClientError> {
+        self.get("/v1/history?last=1&brief=true").await
+    }
+
+    /// A saved plan.
+    pub async fn saved_plan(&self, plan: u64) -> Result<SavedPlanText, ClientError> {
+        self.get(&format!("/v1/history/{plan}")).await
+    }
+
+    /// The graph of a saved plan.
+    pub async fn plan_graph(&self, plan: u64) -> Result<PlannedGraph, ClientError> {
+        self.get(&format!("/v1/history/{plan}/plan")).await
+    }
+
+    /// The versions of the configuration since a time, in seconds since the epoch. With a name, only those that changed
+    /// this resource or node.
+    pub async fn config_history(
+        &self,
+        since: u32,
+        name: Option<&str>,
+    ) -> Result<Vec<ConfigVersion>, ClientError> {
+        let name = name.map_or_else(String::new, |name| format!("&name={}", encoded(name)));
+        self.get(&format!("/v1/config/history?since={since}{name}")).await
+    }
+
+    /// The present configuration without the operators' changes since a version, or without the latest change.
+    pub async fn reverted_config(&self, version: Option<&str>) -> Result<ConfigText, ClientError> {
+        let query =
+            version.map_or_else(String::new, |version| format!("?version={}", encoded(version)));
+        self.get(&format!("/v1/config/reverted{query}")).await
+    }
+
+    /// Replaces the configuration. `force` accepts options that this version ignores, even if that can do damage.
+    pub async fn put_config(
+        &self,
+        expected: Option<&str>,
+        force: bool,
+        cib: Vec<u8>,
+    ) -> Result<ConfigAnswer, ClientError> {
+        let expected = expected.map(|epoch| format!("expected={epoch}"));
+        let force = force.then(|| "force=true".to_owned());
+        let query: Vec<String> = [expected, force].into_iter().flatten().collect();
+        self.post(&format!("/v1/config?{}", query.join("&")), cib).await
+    }
+
+    /// Sets or removes a node attribute that the engine does not see, or not yet.
+    pub async fn hide_attribute(
+        &self,
+        request: &AttributeBody,
+    ) -> Result<AppliedAnswer, ClientError> {
+        self.post_json("/v1/attribute", request).await
+    }
+
+    /// Disables a resource.
+    pub async fn disable(&self, request: &DisableRequest) -> Result<AppliedAnswer, ClientError> {
+        self.post_json("/v1/disable", request).await
+    }
+
+    /// Records a failure of a resource.
+    pub async fn fail(&self, request: &FailRequest) -> Result<AppliedAnswer, ClientError> {
+        self.post_json("/v1/fail", request).await
+    }
+
+    /// Asks for the fencing of a node.
+    pub async fn fence(&self, request: &FenceRequest) -> Result<AppliedAnswer, ClientError> {
+        self.post_json("/v1/fence", request).await
+    }
+
+    /// The result of the latest request to fence a node.
+    pub async fn fencing_result(&self, node: &str) -> Result<FenceAnswer, ClientError> {
+        self.get(&format!("/v1/fence?node={}", encoded(node))).await
+    }
+
+    /// Confirms that a node is off.
+    pub async fn confirm_fenced(
+        &self,
+        request: &ConfirmFencedRequest,
+    ) -> Result<AppliedAnswer, ClientError> {
+        self.post_json("/v1/confirm-fenced", request).await
+    }
+
+    /// Deletes past fencings.
+    pub async fn forget_fencings(
+        &self,
+        request: &ForgetFencingsRequest,
+    ) -> Result<AppliedAnswer, ClientError> {
+        self.post_json("/v1/forget-fencings", request).await
+    }
+
+    /// Begins or cancels a rolling restart.
+    pub async fn restart(&self, request: &RestartRequest) -> Result<AppliedAnswer, ClientError> {
+        self.post_json("/v1/restart", request).await
+    }
+
+    /// The progress of a rolling restart.
+    pub async fn restart_progress(&self) -> Result<RestartProgress, ClientError> {
+        self.get("/v1/restart").await
+    }
+
+    /// Hands the lead to a controller, or to any other one.
+    pub async fn transfer_lead(&self, to: Option<&str>) -> Result<MemberAnswer, ClientError> {
+        let query = to.map_or_else(String::new, |to| format!("?to={}", encoded(to)));
+        self.post(&format!("/v1/members/transfer{query}"), Vec::new()).await
+    }
+
+    /// Lets this controller continue without the missing ones.
+    pub async fn take_over(&self, force: bool) -> Result<MemberAnswer, ClientError> {
+        self.post(&format!("/v1/members/take-over?force={force}"), Vec::new()).await
+    }
+
+    /// Removes a controller by its id.
+    pub async fn remove_controller(&self, id: u64) -> Result<MemberAnswer, ClientError> {
+        self.post(&format!("/v1/members/remove?who={id}"), Vec::new()).await
+    }
+
+    /// Removes a machine by its name or id.
+    pub async fn remove_machine(&self, who: &str) -> Result<RemovalAnswer, ClientError> {
+        self.post(&format!("/v1/members/remove?who={}", encoded(who)), Vec::new()).await
+    }
+
+    /// Removes a machine, unless it still runs.
+    pub async fn remove_stopped_machine(&self, node: &str) -> Result<RemovalAnswer, ClientError> {
+        self.post(&format!("/v1/members/remove?who={}&stopped=true", encoded(node)), Vec::new())
+            .await
+    }
+
+    /// Removes this machine from the cluster.
+    pub async fn leave(&self) -> Result<MemberAnswer, ClientError> {
+        self.post("/v1/members/leave", Vec::new()).await
+    }
+
+    /// Creates a login link for the web page.
+    pub async fn login(&self) -> Result<LoginAnswer, ClientError> {
+        self.post("/v1/login", Vec::new()).await
     }
 }

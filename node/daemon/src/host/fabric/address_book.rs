@@ -39,15 +39,15 @@ pub(crate) async fn announce(
 
 /// What controllers have announced.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct AddressBook {
-    pub(crate) routes: Routes,
+pub struct AddressBook {
+    pub routes: Routes,
     /// Locked while it is written.
     file: Arc<Mutex<PathBuf>>,
 }
 
 impl AddressBook {
     /// Opens the book in a folder. A damaged one counts as empty, because controllers announce their addresses again.
-    pub(crate) fn open(folder: &Path) -> Self {
+    pub fn open(folder: &Path) -> Self {
         let file = folder.join("links.json");
         let text = std::fs::read(&file).unwrap_or_default();
         let known: BTreeMap<String, Vec<SocketAddr>> =

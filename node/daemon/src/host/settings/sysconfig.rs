@@ -18,7 +18,7 @@ const SBD_FILES: [&str; 2] = ["/etc/sysconfig/sbd", "/etc/default/sbd"];
 
 /// The sysconfig files of one program.
 #[derive(Debug, Default)]
-pub(crate) struct Sysconfig {
+pub struct Sysconfig {
     /// Paths and texts. Later files override earlier ones.
     files: Vec<(&'static str, String)>,
 }
@@ -33,7 +33,7 @@ impl Sysconfig {
     }
 
     #[cfg(any(test, fuzzing))]
-    pub(crate) fn of_text(text: &str) -> Self {
+    pub fn of_text(text: &str) -> Self {
         Self { files: vec![("sysconfig", text.to_owned())] }
     }
 

@@ -70,7 +70,7 @@ pub fn claim_new(data_dir: &Path, cluster: &str, node: &str, id: u64) -> Result<
 
 /// Checks whose folder it is; a new one becomes ours. Whether it is that of a controller that joined
 /// a group that there was.
-pub(crate) fn check(config: &Config, controller: u64) -> Result<bool, IdentityError> {
+pub fn check(config: &Config, controller: u64) -> Result<bool, IdentityError> {
     let path = config.data_dir.join("identity.toml");
     let ours = Identity {
         format: FORMAT,

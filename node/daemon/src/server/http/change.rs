@@ -12,6 +12,7 @@ use lockstep_model::cluster::{Refusal, attributes};
 use serde::de::DeserializeOwned;
 
 use super::author::Changed;
+use super::error::{ApiError, Handled};
 use super::guard::{Guarded, NotDone};
 use super::restricted;
 use super::server::{problem, stopping};
@@ -30,25 +31,23 @@ use crate::server::driver::{CoreHandle, SubmitError};
 /// stop with the resource.
 #[utoipa::path(post, path = "/v1/disable", request_body = DisableRequest,
     responses((status = 200, body = AppliedAnswer)))]
-pub(super) async fn disable(guarded: Guarded, body: Bytes) -> Response {
-    let resource = match read::<DisableRequest>(&body) {
-        Ok(DisableRequest { resource }) => resource,
-        Err(refused) => return *refused,
-    };
-    if let Err(refused) = check(&[&resource], None) {
-        return *refused;
-    }
+pub(super) async fn disable(guarded: Guarded, body: Bytes) -> Handled {
+    let DisableRequest { resource } = read(&body)?;
+    check(&[&resource], None)?;
     let id = resource.clone();
-    match guarded.core.ask(move |view| reserve::may_depend_on(view.cluster().cib(), &id)).await {
-        Some(false) => apply(&guarded, Command::Disable { resource }).await,
-        Some(true) => {
-            let text = format!("a fence device or a node may stop together with {resource}");
-            let hint =
-                "Nothing was changed. `lockstep resource disable` checks what follows first.";
-            problem(StatusCode::PRECONDITION_FAILED, text, Some(hint))
-        }
-        None => stopping(),
-    }
+    Ok(
+        match guarded.core.ask(move |view| reserve::may_depend_on(view.cluster().cib(), &id)).await
+        {
+            Some(false) => apply(&guarded, Command::Disable { resource }).await,
+            Some(true) => {
+                let text = format!("a fence device or a node may stop together with {resource}");
+                let hint =
+                    "Nothing was changed. `lockstep resource disable` checks what follows first.";
+                problem(StatusCode::PRECONDITION_FAILED, text, Some(hint))
+            }
+            None => stopping(),
+        },
+    )
 }
 
 /// Sets or removes a node attribute
@@ -58,24 +57,14 @@ pub(super) async fn attribute(
     guarded: Guarded,
     Extension(unknown): Extension<Unknown>,
     body: Bytes,
-) -> Response {
-    let request = match read::<AttributeRequest>(&body) {
-        Ok(request) => request,
-        Err(refused) => return *refused,
-    };
+) -> Handled {
+    let request: AttributeRequest = read(&body)?;
     let names = [request.node.as_str(), request.name.as_str()];
-    if let Err(refused) = check(&names, request.value.as_deref()) {
-        return *refused;
+    check(&names, request.value.as_deref())?;
+    if request.value.is_none() {
+        unknown.refuse()?;
     }
-    if request.value.is_none()
-        && let Err(refused) = unknown.refuse()
-    {
-        return *refused;
-    }
-    let hold = match read::<HoldRequest>(&body) {
-        Ok(hold) => hold,
-        Err(refused) => return *refused,
-    };
+    let hold: HoldRequest = read(&body)?;
     if request.lifetime == LifetimeText::Reboot && hold != HoldRequest::default() {
         let held = Command::HoldAttribute {
             node: request.node.clone(),
@@ -86,23 +75,21 @@ pub(super) async fn attribute(
         let level = guarded.core.ask(|view| view.cluster().versions().level());
         // As long as one controller does not support this, the attribute is set like any other.
         if level.await.is_some_and(|level| level >= held.since()) {
-            return apply(&guarded, held).await;
+            return Ok(apply(&guarded, held).await);
         }
     }
-    if let Err(refused) = check_id(&guarded.core, &request).await {
-        return *refused;
-    }
+    check_id(&guarded.core, &request).await?;
     let command = Command::SetAttribute {
         node: request.node,
         name: request.name,
         value: request.value,
         lifetime: request.lifetime.into(),
     };
-    apply(&guarded, command).await
+    Ok(apply(&guarded, command).await)
 }
 
 /// Refuses an attribute for which older controllers would make an invalid id. That would block other changes.
-async fn check_id(core: &CoreHandle, request: &AttributeRequest) -> Result<(), Box<Response>> {
+async fn check_id(core: &CoreHandle, request: &AttributeRequest) -> Result<(), ApiError> {
     if request.lifetime == LifetimeText::Reboot || request.value.is_none() {
         return Ok(());
     }
@@ -120,7 +107,7 @@ async fn check_id(core: &CoreHandle, request: &AttributeRequest) -> Result<(), B
         request.name
     );
     let hint = "Nothing was changed. Choose another name, with letters, digits, '-' and '_' only.";
-    Err(Box::new(problem(StatusCode::UNPROCESSABLE_ENTITY, text, Some(hint))))
+    Err(ApiError::from(problem(StatusCode::UNPROCESSABLE_ENTITY, text, Some(hint))))
 }
 
 /// Clears failures
@@ -132,34 +119,22 @@ pub(super) async fn cleanup(
     guarded: Guarded,
     Extension(unknown): Extension<Unknown>,
     body: Bytes,
-) -> Response {
-    let request = match read::<CleanupRequest>(&body) {
-        Ok(request) => request,
-        Err(refused) => return *refused,
-    };
-    if let Err(refused) = unknown.refuse() {
-        return *refused;
-    }
+) -> Handled {
+    let request: CleanupRequest = read(&body)?;
+    unknown.refuse()?;
     let names = [&request.resource, &request.node, &request.task]
         .map(|name| name.as_deref().unwrap_or("-"));
-    if let Err(refused) = check(&names, None) {
-        return *refused;
-    }
-    apply(&guarded, Command::Cleanup { what: request.into() }).await
+    check(&names, None)?;
+    Ok(apply(&guarded, Command::Cleanup { what: request.into() }).await)
 }
 
 /// Treats a resource as failed on a node
 #[utoipa::path(post, path = "/v1/fail", request_body = FailRequest,
     responses((status = 200, body = AppliedAnswer)))]
-pub(super) async fn fail(guarded: Guarded, body: Bytes) -> Response {
-    let FailRequest { resource, node } = match read::<FailRequest>(&body) {
-        Ok(request) => request,
-        Err(refused) => return *refused,
-    };
-    if let Err(refused) = check(&[&resource, &node], None) {
-        return *refused;
-    }
-    apply(&guarded, Command::Fail { node, resource }).await
+pub(super) async fn fail(guarded: Guarded, body: Bytes) -> Handled {
+    let FailRequest { resource, node } = read(&body)?;
+    check(&[&resource, &node], None)?;
+    Ok(apply(&guarded, Command::Fail { node, resource }).await)
 }
 
 /// Changes a ticket
@@ -169,25 +144,18 @@ pub(super) async fn ticket(
     guarded: Guarded,
     Extension(unknown): Extension<Unknown>,
     body: Bytes,
-) -> Response {
-    let TicketRequest { ticket, change } = match read::<TicketRequest>(&body) {
-        Ok(request) => request,
-        Err(refused) => return *refused,
-    };
+) -> Handled {
+    let TicketRequest { ticket, change } = read(&body)?;
     let (name, value) = match &change {
         TicketChangeText::Attribute { name, value } => (name.as_str(), value.as_deref()),
         _ => ("-", None),
     };
-    if let Err(refused) = check(&[&ticket, name], value) {
-        return *refused;
-    }
-    if matches!(change, TicketChangeText::Attribute { value: None, .. })
-        && let Err(refused) = unknown.refuse()
-    {
-        return *refused;
+    check(&[&ticket, name], value)?;
+    if matches!(change, TicketChangeText::Attribute { value: None, .. }) {
+        unknown.refuse()?;
     }
     let change = TicketChange::from(change);
-    apply(&guarded, Command::Ticket { ticket, change }).await
+    Ok(apply(&guarded, Command::Ticket { ticket, change }).await)
 }
 
 /// Confirms that a node is down
@@ -195,13 +163,10 @@ pub(super) async fn ticket(
 /// If it is not, its services run twice.
 #[utoipa::path(post, path = "/v1/confirm-fenced", request_body = ConfirmFencedRequest,
     responses((status = 200, body = AppliedAnswer)))]
-pub(super) async fn confirm_fenced(guarded: Guarded, body: Bytes) -> Response {
-    let node = match read::<ConfirmFencedRequest>(&body) {
-        Ok(ConfirmFencedRequest { node }) => node,
-        Err(refused) => return *refused,
-    };
+pub(super) async fn confirm_fenced(guarded: Guarded, body: Bytes) -> Handled {
+    let ConfirmFencedRequest { node } = read(&body)?;
     let core = &guarded.core;
-    match core.hear_that_it_is_down(&node).await {
+    Ok(match core.hear_that_it_is_down(&node).await {
         // The group writes it to the log itself.
         Ok(true) => {
             Json(AppliedAnswer { index: *core.news().borrow(), events: Vec::new() }).into_response()
@@ -214,26 +179,26 @@ pub(super) async fn confirm_fenced(guarded: Guarded, body: Bytes) -> Response {
             let hint = "`lockstep cluster take-over` continues without all missing controllers.";
             problem(StatusCode::SERVICE_UNAVAILABLE, text, Some(hint))
         }
-    }
+    })
 }
 
-pub(super) fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Box<Response>> {
+pub(super) fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, ApiError> {
     // A list would be read as the fields in their order, and an empty list as a request without
     // limits.
     if !body.trim_ascii_start().starts_with(b"{") {
         let text = "the request must be a JSON object, for example {\"node\": \"n1\"}";
-        return Err(Box::new(problem(StatusCode::BAD_REQUEST, text, None)));
+        return Err(ApiError::from(problem(StatusCode::BAD_REQUEST, text, None)));
     }
     serde_json::from_slice(body).map_err(|error| {
         let text = format!("invalid request: {error}");
-        Box::new(problem(StatusCode::BAD_REQUEST, text, None))
+        ApiError::from(problem(StatusCode::BAD_REQUEST, text, None))
     })
 }
 
 /// Checks that names and a value can be stored in the CIB.
-pub(super) fn check(names: &[&str], value: Option<&str>) -> Result<(), Box<Response>> {
+pub(super) fn check(names: &[&str], value: Option<&str>) -> Result<(), ApiError> {
     check_storable(names, value)
-        .map_err(|text| Box::new(problem(StatusCode::BAD_REQUEST, text, None)))
+        .map_err(|text| ApiError::from(problem(StatusCode::BAD_REQUEST, text, None)))
 }
 
 pub(super) async fn apply(guarded: &Guarded, command: Command) -> Response {

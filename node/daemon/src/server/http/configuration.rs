@@ -21,6 +21,7 @@ use utoipa::IntoParams;
 
 use super::author::Changed;
 use super::change::not_applied;
+use super::error::{ApiError, Handled};
 use super::guard::{Guarded, NotDone, Restriction};
 use super::query::Parameters;
 use super::restricted;
@@ -50,11 +51,9 @@ pub(super) async fn replace(
     Parameters(expectation): Parameters<Expectation>,
     Extension(unknown): Extension<Unknown>,
     body: Bytes,
-) -> Response {
-    match replaced(&guarded, expectation, &unknown, body).await {
-        Ok(answer) => (Extension(Changed(answer.index)), Json(answer)).into_response(),
-        Err(refused) => *refused,
-    }
+) -> Handled {
+    let answer = replaced(&guarded, expectation, &unknown, body).await?;
+    Ok((Extension(Changed(answer.index)), Json(answer)).into_response())
 }
 
 async fn replaced(
@@ -62,9 +61,9 @@ async fn replaced(
     expectation: Expectation,
     unknown: &Unknown,
     mut body: Bytes,
-) -> Result<ConfigAnswer, Box<Response>> {
+) -> Result<ConfigAnswer, ApiError> {
     let core = &guarded.core;
-    let not_done = |error| Box::new(not_applied(&error, core.is_disk_full()));
+    let not_done = |error| ApiError::from(not_applied(&error, core.is_disk_full()));
     let mut expected = expectation.expected.as_deref().map(parse_epoch).transpose()?;
     if expected.is_none() {
         unknown.refuse()?;
@@ -98,14 +97,11 @@ async fn replaced(
 
 /// The whole configuration, if a restricted user's view of it is replaced by `body`. Also says whether that view lacks
 /// anything.
-async fn merged(
-    restriction: Arc<Restriction>,
-    body: Bytes,
-) -> Result<(Bytes, bool), Box<Response>> {
+async fn merged(restriction: Arc<Restriction>, body: Bytes) -> Result<(Bytes, bool), ApiError> {
     let merge = move || {
         let Restriction { rights, cib } = &*restriction;
         let given = Document::parse(&body, &Limits::default()).map_err(|error| {
-            Box::new(problem(StatusCode::BAD_REQUEST, error.to_string(), Some(error.hint())))
+            ApiError::from(problem(StatusCode::BAD_REQUEST, error.to_string(), Some(error.hint())))
         })?;
         let merged = rights.merge(cib, &given).map_err(|denied| restricted::refused(&denied))?;
         Ok((merged.to_xml().into(), !rights.see_all(cib)))
@@ -114,18 +110,18 @@ async fn merged(
 }
 
 /// Checks a configuration before it is proposed, so that a refused one changes nothing.
-async fn admit(body: Bytes, now: i64) -> Result<Admitted, Box<Response>> {
+async fn admit(body: Bytes, now: i64) -> Result<Admitted, ApiError> {
     match spawn_blocking(move || policy::admit(&body, clock::local(now))).await {
-        Ok(admitted) => admitted.map_err(|refused| Box::new(not_admitted(&refused))),
+        Ok(admitted) => admitted.map_err(|refused| ApiError::from(not_admitted(&refused))),
         Err(_) => {
             let text = "the engine failed on this CIB: please report it";
-            Err(Box::new(problem(StatusCode::UNPROCESSABLE_ENTITY, text, None)))
+            Err(ApiError::from(problem(StatusCode::UNPROCESSABLE_ENTITY, text, None)))
         }
     }
 }
 
 /// Harmful settings that are already in force must not prevent other changes.
-async fn refuse_new_harm(core: &CoreHandle, harmful: &[Missing]) -> Result<(), Box<Response>> {
+async fn refuse_new_harm(core: &CoreHandle, harmful: &[Missing]) -> Result<(), ApiError> {
     if harmful.is_empty() {
         return Ok(());
     }
@@ -136,7 +132,7 @@ async fn refuse_new_harm(core: &CoreHandle, harmful: &[Missing]) -> Result<(), B
         return Ok(());
     };
     let hint = "Nothing was changed. `--force` (`force=true`) applies it anyway.";
-    Err(Box::new(problem(StatusCode::UNPROCESSABLE_ENTITY, harm.to_string(), Some(hint))))
+    Err(ApiError::from(problem(StatusCode::UNPROCESSABLE_ENTITY, harm.to_string(), Some(hint))))
 }
 
 /// Replicates a patch if there is one that is shorter than the new configuration, and otherwise all of that.
@@ -175,12 +171,12 @@ fn not_admitted(refused: &NotAdmitted) -> Response {
     problem(code, refused.to_string(), refused.hint.as_deref())
 }
 
-fn parse_epoch(text: &str) -> Result<Epoch, Box<Response>> {
+fn parse_epoch(text: &str) -> Result<Epoch, ApiError> {
     let parse = |(admin, epoch): (&str, &str)| {
         Some(Epoch { admin: admin.parse().ok()?, epoch: epoch.parse().ok()? })
     };
     text.split_once('.').and_then(parse).ok_or_else(|| {
         let text = "`expected` must be ADMIN.EPOCH, for example 0.12";
-        Box::new(problem(StatusCode::BAD_REQUEST, text, None))
+        ApiError::from(problem(StatusCode::BAD_REQUEST, text, None))
     })
 }

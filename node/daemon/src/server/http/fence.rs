@@ -9,6 +9,7 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::change::{apply, check, read};
+use super::error::Handled;
 use super::guard::Guarded;
 use super::query::Parameters;
 use super::server::stopping;
@@ -32,15 +33,11 @@ pub(super) async fn request_fencing(
     guarded: Guarded,
     Extension(unknown): Extension<Unknown>,
     body: Bytes,
-) -> Response {
-    let FenceRequest { node, action } = match read::<FenceRequest>(&body) {
-        Ok(request) => request,
-        Err(refused) => return *refused,
-    };
-    if let Err(refused) = check(&[&node], None).and_then(|()| unknown.refuse()) {
-        return *refused;
-    }
-    apply(&guarded, Command::Fence { node, action: action.map(Into::into) }).await
+) -> Handled {
+    let FenceRequest { node, action } = read(&body)?;
+    check(&[&node], None)?;
+    unknown.refuse()?;
+    Ok(apply(&guarded, Command::Fence { node, action: action.map(Into::into) }).await)
 }
 
 /// The result of the latest request to fence a node
@@ -66,13 +63,9 @@ pub(super) async fn forget_fencings(
     guarded: Guarded,
     Extension(unknown): Extension<Unknown>,
     body: Bytes,
-) -> Response {
-    let ForgetFencingsRequest { node } = match read(&body) {
-        Ok(request) => request,
-        Err(refused) => return *refused,
-    };
-    if let Err(refused) = check(node.as_deref().as_slice(), None).and_then(|()| unknown.refuse()) {
-        return *refused;
-    }
-    apply(&guarded, Command::ForgetFencings { node }).await
+) -> Handled {
+    let ForgetFencingsRequest { node } = read(&body)?;
+    check(node.as_deref().as_slice(), None)?;
+    unknown.refuse()?;
+    Ok(apply(&guarded, Command::ForgetFencings { node }).await)
 }

@@ -14,6 +14,7 @@ use utoipa::IntoParams;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+use super::error::Handled;
 use super::query::Parameters;
 use super::server::problem;
 use super::unknown::Unknown;
@@ -122,14 +123,14 @@ async fn transfer(
     State(membership): State<Membership>,
     Parameters(To { to }): Parameters<To>,
     Extension(unknown): Extension<Unknown>,
-) -> Response {
-    if let (None, Err(refused)) = (&to, unknown.refuse()) {
-        return *refused;
+) -> Handled {
+    if to.is_none() {
+        unknown.refuse()?;
     }
-    match to.map(|who| membership.find(&who)).transpose() {
+    Ok(match to.map(|who| membership.find(&who)).transpose() {
         Ok(to) => answer(membership.transfer(to).await),
         Err(unknown) => problem(StatusCode::NOT_FOUND, unknown, None),
-    }
+    })
 }
 
 /// Remove a controller or worker from the cluster for good
@@ -139,9 +140,9 @@ async fn remove(
     State(membership): State<Membership>,
     Parameters(Who { who, stopped }): Parameters<Who>,
     Extension(unknown): Extension<Unknown>,
-) -> Response {
-    if let (false, Err(refused)) = (stopped, unknown.refuse()) {
-        return *refused;
+) -> Handled {
+    if !stopped {
+        unknown.refuse()?;
     }
     let why = match membership.remove_machine(&who, stopped).await {
         Ok(Removed { controller, is_revoked, obstacle }) => {
@@ -149,7 +150,9 @@ async fn remove(
                 Obstacle::Online => StaysText::Online,
                 Obstacle::Unfenced => StaysText::Unfenced,
             });
-            return Json(RemovalAnswer { controller, revoked: is_revoked, stays }).into_response();
+            return Ok(
+                Json(RemovalAnswer { controller, revoked: is_revoked, stays }).into_response()
+            );
         }
         Err(why) => why,
     };
@@ -158,7 +161,7 @@ async fn remove(
         NotRemoved::Running(_) => StatusCode::PRECONDITION_FAILED,
         NotRemoved::Remote(_) | NotRemoved::Failed(_) => StatusCode::CONFLICT,
     };
-    problem(code, why.to_string(), None)
+    Ok(problem(code, why.to_string(), None))
 }
 
 /// Remove this machine from the cluster for good, and stop its controller

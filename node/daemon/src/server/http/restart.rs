@@ -9,6 +9,7 @@ use lockstep_model::cluster::command::{Command, RolloutJob, RolloutStep};
 use lockstep_model::cluster::{Cluster, status};
 
 use super::change::{apply, check, read};
+use super::error::Handled;
 use super::guard::Guarded;
 use super::server::{problem, stopping};
 use super::unknown::Unknown;
@@ -25,20 +26,16 @@ pub(super) async fn request_restart(
     guarded: Guarded,
     Extension(unknown): Extension<Unknown>,
     body: Bytes,
-) -> Response {
-    let request = match read::<RestartRequest>(&body) {
-        Ok(request) => request,
-        Err(refused) => return *refused,
-    };
-    if let Err(refused) = check(&[], request.hook.as_deref()).and_then(|()| unknown.refuse()) {
-        return *refused;
-    }
-    match guarded.core.ask(|view| command(request, view.cluster())).await {
+) -> Handled {
+    let request: RestartRequest = read(&body)?;
+    check(&[], request.hook.as_deref())?;
+    unknown.refuse()?;
+    Ok(match guarded.core.ask(|view| command(request, view.cluster())).await {
         Some(Ok(Some(command))) => apply(&guarded, command).await,
         Some(Ok(None)) => Json(AppliedAnswer { index: 0, events: Vec::new() }).into_response(),
         Some(Err(why)) => problem(StatusCode::CONFLICT, why, None),
         None => stopping(),
-    }
+    })
 }
 
 /// `None` if the same restart is under way.

@@ -15,6 +15,7 @@ use serde::de::IgnoredAny;
 use serde_json::Value;
 
 use super::description;
+use super::error::ApiError;
 use super::server::{MAX_CIB, problem, too_large};
 use crate::api::types::IGNORED;
 
@@ -39,7 +40,7 @@ pub(super) struct Unknown {
 
 impl Unknown {
     /// Refuses the request if it has unknown names.
-    pub(super) fn refuse(&self) -> Result<(), Box<Response>> {
+    pub(super) fn refuse(&self) -> Result<(), ApiError> {
         if self.names.is_empty() {
             return Ok(());
         }
@@ -47,7 +48,7 @@ impl Unknown {
         let known: Vec<&str> = known.map(String::as_str).collect();
         let text = format!("invalid request: {} is unknown", self.names);
         let hint = format!("Nothing was changed. This request has {}.", known.join(", "));
-        Err(Box::new(problem(StatusCode::BAD_REQUEST, text, Some(&hint))))
+        Err(ApiError::from(problem(StatusCode::BAD_REQUEST, text, Some(&hint))))
     }
 }
 

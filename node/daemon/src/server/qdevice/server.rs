@@ -53,7 +53,7 @@ pub async fn run(port: u16, data_dir: &Path) -> Result<(), QdeviceError> {
 
 /// Serves clusters with this one place, which has to be taken.
 #[cfg(fuzzing)]
-pub(crate) async fn serve_in(connections: Connections, folder: &Path) {
+pub async fn serve_in(connections: Connections, folder: &Path) {
     let place = Place { port: PORTS.start, folder: folder.to_owned() };
     assert!(place.is_taken(), "a new witness would connect to any address");
     serve(connections, &[place], Path::new("")).await;

@@ -323,8 +323,3 @@ pub(super) fn renew(arguments: &Renew) -> Outcome {
     let days = (renewed.map_err(security)? - now) / (24 * 3_600);
     output::print(&format!("the certificate is good for {days} days\n"))
 }
-
-/// Whether the machine whose data folder this is belongs to a cluster.
-pub(super) fn is_node(data_dir: &Path) -> bool {
-    Files::of(data_dir).ensure_new().is_err()
-}

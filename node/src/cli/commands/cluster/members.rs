@@ -1,17 +1,16 @@
 //! Lists the controllers, and changes their roles.
 
 use std::fmt::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use lockstep_base::exit::Exit;
 use lockstep_base::text::listed;
 use lockstep_daemon::api::client::{Client, ClientError};
-use lockstep_daemon::api::types::behalf::encoded;
-use lockstep_daemon::api::types::{MemberAnswer, MemberText, MembersAnswer};
+use lockstep_daemon::api::types::{MemberText, MembersAnswer};
 use lockstep_daemon::host::config::Config;
+use lockstep_daemon::host::security::files::Files;
 
-use super::machine::is_node;
 use crate::cli::shared::arguments::{ConfigFile, Target};
 use crate::cli::shared::consent::{Consent, Review};
 use crate::cli::shared::failure::{Failure, Outcome};
@@ -127,12 +126,8 @@ pub(super) fn transfer(arguments: &Transfer) -> Outcome {
             .dry_run
             .stops_before(&format!("let {to} lead; services are not affected"));
     }
-    let path = match &arguments.to {
-        Some(to) => format!("/v1/members/transfer?to={}", encoded(to)),
-        None => "/v1/members/transfer".to_owned(),
-    };
     let client = arguments.target.client();
-    let answer: MemberAnswer = runtime(1)?.block_on(client.post(&path, Vec::new()))?;
+    let answer = runtime(1)?.block_on(client.transfer_lead(arguments.to.as_deref()))?;
     output::print(&format!("controller {} leads\n", answer.controller))
 }
 
@@ -166,9 +161,8 @@ pub(super) fn take_over(arguments: &TakeOver) -> Outcome {
             _ => "none: the cluster has a quorum".to_owned(),
         });
     }
-    let path = format!("/v1/members/take-over?force={}", arguments.force);
     let client = arguments.target.client();
-    let answer: MemberAnswer = runtime(1)?.block_on(client.post(&path, Vec::new()))?;
+    let answer = runtime(1)?.block_on(client.take_over(arguments.force))?;
     let id = answer.controller;
     output::print(&format!("controller {id} goes on without the others\n"))
 }
@@ -209,8 +203,7 @@ pub(crate) struct Leaving {
 impl Leaving {
     pub(crate) fn begin(config: &Config) -> Result<Self, Failure> {
         let client = Target { api: config.api }.client();
-        let answer: MemberAnswer =
-            runtime(1)?.block_on(client.post("/v1/members/leave", Vec::new()))?;
+        let answer = runtime(1)?.block_on(client.leave())?;
         Ok(Self { client, data_dir: config.data_dir.clone(), controller: answer.controller })
     }
 
@@ -235,4 +228,9 @@ pub(crate) fn is_last(config: &Config) -> Result<bool, Failure> {
     let client = Target { api: config.api }.client();
     let answer = runtime(1)?.block_on(client.members())?;
     Ok(answer.members.len() == 1)
+}
+
+/// Whether the machine whose data folder this is belongs to a cluster.
+fn is_node(data_dir: &Path) -> bool {
+    Files::of(data_dir).ensure_new().is_err()
 }

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use lockstep_base::exit::Exit;
-use lockstep_daemon::api::types::behalf::encoded;
 use lockstep_daemon::api::types::{MembersAnswer, RemovalAnswer, StaysText};
 
 use crate::cli::shared::confirm::Unattended;
@@ -61,7 +60,7 @@ pub(super) fn run(Args { who, force, changing }: &Args) -> Outcome {
     if live.is_dry_run() {
         return review::departure(&live, node, false, Consent::ROUTINE);
     }
-    let answer: RemovalAnswer = live.post(&format!("/v1/members/remove?who={}", encoded(who)))?;
+    let answer = live.send(|client| client.remove_machine(who))?;
     if let Some(id) = answer.controller {
         output::print(&format!("controller {id} is not a member any more\n"))?;
     }
@@ -73,10 +72,9 @@ pub(super) fn run(Args { who, force, changing }: &Args) -> Outcome {
 
 /// Removes a machine on which the cluster was stopped a moment ago, or earlier. Pacemaker's tools do not remove others.
 pub(crate) fn remove_stopped(live: &Live, node: &str) -> Outcome {
-    let path = format!("/v1/members/remove?who={}&stopped=true", encoded(node));
     let mut attempts = 1;
     loop {
-        match live.post(&path) {
+        match live.send(|client| client.remove_stopped_machine(node)) {
             Err(Failure { exit: Exit::NotSafe, .. }) if attempts < ATTEMPTS => attempts += 1,
             answer => return report_rest(node, answer?),
         }

@@ -6,6 +6,7 @@ use lockstep_base::clock;
 use lockstep_base::exit::Exit;
 use lockstep_base::text::{for_terminal, listed};
 use lockstep_daemon::analysis::rollout::in_order;
+use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{RestartProgress, RestartRequest};
 use lockstep_model::cluster::attributes;
 
@@ -16,7 +17,6 @@ use crate::cli::shared::output;
 use crate::cli::shared::progress::spinner;
 use crate::cli::shared::review::{self, Changing};
 
-const PATH: &str = "/v1/restart";
 const PAUSE: Duration = Duration::from_millis(500);
 /// Number of pauses for which the controller may be away.
 const MAX_SILENCE: u32 = 1_200;
@@ -47,9 +47,9 @@ pub(super) fn run(Args { reboot, hook, cancel, changing }: Args) -> Outcome {
     let (live, request) = (changing.cluster()?, RestartRequest { reboot, hook, cancel });
     request.check().map_err(|why| Failure::new(Exit::Usage, why))?;
     let status = live.current_status()?;
-    let RestartProgress { left, stopped, .. } = live.get(PATH)?;
+    let RestartProgress { left, stopped, .. } = live.ask(Client::restart_progress)?;
     if cancel {
-        live.apply(PATH, &request)?;
+        live.send(|client| client.restart(&request))?;
         return output::print("no further machine is restarted\n");
     }
     let is_under_way = !left.is_empty() && stopped.is_none();
@@ -66,7 +66,7 @@ pub(super) fn run(Args { reboot, hook, cancel, changing }: Args) -> Outcome {
             Unattended::Proceeds,
         )?;
     }
-    live.apply(PATH, &request)?;
+    live.send(|client| client.restart(&request))?;
     follow(&live, nodes)
 }
 
@@ -92,13 +92,14 @@ fn follow(live: &Live, mut left: Vec<String>) -> Outcome {
     let (mut told, mut silence) = (Vec::new(), 0);
     while !left.is_empty() {
         live.pause(PAUSE);
-        let progress: RestartProgress = match live.catch_up().and_then(|()| live.get(PATH)) {
-            Err(failure) if failure.may_pass() && silence < MAX_SILENCE => {
-                silence += 1;
-                continue;
-            }
-            progress => progress?,
-        };
+        let progress: RestartProgress =
+            match live.catch_up().and_then(|()| live.ask(Client::restart_progress)) {
+                Err(failure) if failure.may_pass() && silence < MAX_SILENCE => {
+                    silence += 1;
+                    continue;
+                }
+                progress => progress?,
+            };
         silence = 0;
         left.extract_if(.., |node| progress.done.contains(node))
             .try_for_each(|node| print(&format!("{node} is done")))?;

@@ -17,7 +17,6 @@ use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::{Live, parse_cib};
 use crate::cli::shared::output;
 use crate::cli::shared::revise::{self, revise};
-use crate::cli::shared::versions::reverted;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
@@ -44,7 +43,11 @@ fn as_version(argument: &Path) -> Option<&str> {
 
 pub(super) fn diff(Args { old, new, status, xml, words, target }: &Args) -> Outcome {
     let cib = |file| match as_version(file) {
-        Some(version) => parse_cib(&reverted(&Live::new(target)?, Some(version))?.cib),
+        Some(version) => {
+            let reverted =
+                Live::new(target)?.ask(|client| client.reverted_config(Some(version)))?;
+            parse_cib(&reverted.cib)
+        }
         None => only_cib(document(file)?, file),
     };
     let (mut old, mut new) = match new {

@@ -40,7 +40,7 @@ pub(super) fn run(then: &Then) -> Outcome {
             Err(ended @ Failure { exit: Exit::Ok, .. }) => return Err(keep(folder, ended)),
             Err(refused) => refused,
             Ok(None) => return output::print("no changes\n"),
-            Ok(Some(caused)) => match live.replace(Some(&expected), text) {
+            Ok(Some(caused)) => match live.connection()?.replace(Some(&expected), text) {
                 Ok(answer) => {
                     revise::tell(&caused);
                     return then.finish(&live, &answer.epoch, answer.index);

@@ -3,7 +3,6 @@
 use lockstep_base::clock;
 use lockstep_daemon::analysis::changes;
 use lockstep_daemon::analysis::drill::with_configuration;
-use lockstep_daemon::api::types::behalf::encoded;
 use lockstep_daemon::api::types::{ConfigText, ConfigVersion};
 
 use super::Then;
@@ -13,7 +12,7 @@ use crate::cli::shared::consent::Consent;
 use crate::cli::shared::failure::Outcome;
 use crate::cli::shared::live::{Live, parse_cib};
 use crate::cli::shared::status_text::look::Look;
-use crate::cli::shared::versions::{author, reverted};
+use crate::cli::shared::versions::author;
 use crate::cli::shared::{date, output, review};
 
 #[derive(Debug, clap::Args)]
@@ -37,9 +36,8 @@ fn moment(text: &str) -> Result<u32, &'static str> {
 }
 
 pub(super) fn history(HistoryArgs { name, since, json, target }: &HistoryArgs) -> Outcome {
-    let name = name.as_ref().map_or_else(String::new, |name| format!("&name={}", encoded(name)));
-    let versions: Vec<ConfigVersion> = Live::new(target)?
-        .get(&format!("/v1/config/history?since={}{name}", since.unwrap_or(0)))?;
+    let versions = Live::new(target)?
+        .ask(|client| client.config_history(since.unwrap_or(0), name.as_deref()))?;
     if *json {
         return output::json(&versions);
     }
@@ -60,7 +58,7 @@ pub(super) fn history(HistoryArgs { name, since, json, target }: &HistoryArgs) -
 pub(super) fn revert(version: Option<&str>, then: &Then) -> Outcome {
     let live = then.cluster()?;
     live.catch_up()?;
-    let ConfigText { cib, expected } = reverted(&live, version)?;
+    let ConfigText { cib, expected } = live.ask(|client| client.reverted_config(version))?;
     let before = live.cib()?;
     let after = with_configuration(&before, &parse_cib(&cib)?);
     let changes = changes::between(&before, &after).sentences;
@@ -79,6 +77,6 @@ pub(super) fn revert(version: Option<&str>, then: &Then) -> Outcome {
         then.force || !has_terminal(),
         Unattended::Proceeds,
     )?;
-    let answer = live.replace(Some(&expected), cib.into_bytes())?;
+    let answer = live.connection()?.replace(Some(&expected), cib.into_bytes())?;
     then.finish(&live, &answer.epoch, answer.index)
 }

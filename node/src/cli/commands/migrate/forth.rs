@@ -44,7 +44,7 @@ pub(super) fn begin(force: bool, dry_run: DryRun) -> Outcome {
     let live = lockstep()?.insisting(force);
     if !live.brief_status()?.configured {
         step("it gets Pacemaker's configuration")?;
-        live.replace(None, pacemaker.cib()?.to_xml().into_bytes())?;
+        live.connection()?.replace(None, pacemaker.cib()?.to_xml().into_bytes())?;
     }
     change_over(&pacemaker, &live, &node)?;
     output::print(

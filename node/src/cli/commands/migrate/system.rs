@@ -5,7 +5,7 @@ use std::time::Duration;
 use lockstep_base::clock::Clock;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::api::client::Client;
-use lockstep_daemon::api::types::{AppliedAnswer, AttributeRequest, LifetimeText};
+use lockstep_daemon::api::types::{AttributeRequest, LifetimeText};
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::status::attributes;
 use lockstep_model::edit::option;
@@ -59,8 +59,7 @@ impl System for Live {
             value: Some(value.to_owned()),
             lifetime: LifetimeText::Reboot,
         };
-        let _: AppliedAnswer = self.apply("/v1/attribute", &request)?;
-        Ok(())
+        self.set_attribute(&request).map(drop)
     }
 }
 

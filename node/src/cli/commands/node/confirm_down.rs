@@ -43,7 +43,8 @@ pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
 /// Sends the confirmation. The cluster refuses it if the node is online, or if there is no quorum even with it.
 pub(crate) fn send(live: &Live, node: &str) -> Result<AppliedAnswer, Failure> {
     wait_for_loss(live, node)?;
-    live.apply("/v1/confirm-fenced", &ConfirmFencedRequest { node: node.to_owned() })
+    let request = ConfirmFencedRequest { node: node.to_owned() };
+    live.send(|client| client.confirm_fenced(&request))
 }
 
 /// Waits until the cluster would have noticed that the node was switched off a moment ago.

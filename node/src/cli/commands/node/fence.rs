@@ -5,7 +5,6 @@
 
 use lockstep_base::clock::Clock;
 use lockstep_base::exit::Exit;
-use lockstep_daemon::api::types::behalf::encoded;
 use lockstep_daemon::api::types::{
     AttributeRequest, FenceAction, FenceAnswer, FenceRequest, FencingText, LifetimeText, Status,
 };
@@ -93,7 +92,8 @@ impl<'l> Fencing<'l> {
         let Some(status) = self.wait_for_quorum(timeout_s)? else {
             return Ok(Request::Unnecessary);
         };
-        match self.live.apply("/v1/fence", &FenceRequest { node: self.node.clone(), action }) {
+        let request = FenceRequest { node: self.node.clone(), action };
+        match self.live.send(|client| client.fence(&request)) {
             Ok(answer) => Ok(Request::Command(answer.index)),
             // The group or this controller is too old, or ACLs permit only attributes.
             Err(refused)
@@ -146,10 +146,9 @@ impl<'l> Fencing<'l> {
     }
 
     fn wait_for_command(&self, index: u64, patience: &Patience) -> Outcome {
-        let path = format!("/v1/fence?node={}", encoded(&self.node));
         let mut result = Ok(None);
         self.live.until(index, patience, true, |_| {
-            let answer = self.live.get(&path);
+            let answer = self.live.ask(|client| client.fencing_result(&self.node));
             result =
                 answer.map(|FenceAnswer { ended, .. }| ended.filter(|ended| ended.index > index));
             !matches!(result, Ok(None))

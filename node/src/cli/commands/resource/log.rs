@@ -1,6 +1,7 @@
 //! `resource log`: shows failures, with the output of their agents.
 
 use lockstep_base::clock;
+use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{FailureText, Failures};
 use lockstep_model::edit;
 
@@ -23,7 +24,7 @@ pub(super) struct Args {
 
 pub(super) fn run(arguments: &Args) -> Outcome {
     let live = Live::new(&arguments.target)?;
-    let Failures { mut failures } = live.get("/v1/failures")?;
+    let Failures { mut failures } = live.ask(Client::failures)?;
     if let Some(id) = &arguments.resource {
         let cib = live.cib()?;
         let inside = edit::primitives(&cib, find(&cib, id)?);

@@ -10,11 +10,11 @@ use std::time::Duration;
 use lockstep_base::clock::Clock;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::analysis::drill::preview_restart;
+use lockstep_daemon::api::client::Client;
 use lockstep_engine::config::Role;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_model::edit::{self, meta, place};
 
-use super::super::drill::conditions;
 use super::{is_managed, whereabouts};
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::goal::{Goal, Promoted};
@@ -71,15 +71,19 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         return review::show(
             &live,
             &[],
-            &preview_restart([&before, &stopped], Live::now(), &conditions(&live)?)?,
+            &preview_restart(
+                [&before, &stopped],
+                Live::now(),
+                &live.ask(Client::drill_conditions)?,
+            )?,
         );
     }
-    restart(live, resource, node.as_deref(), patience, *quiet)
+    restart(&live, resource, node.as_deref(), patience, *quiet)
 }
 
 /// Stops a resource, or its instance on a node, and starts it again.
 pub(crate) fn restart(
-    mut live: Live,
+    live: &Live,
     id: &str,
     node: Option<&str>,
     patience: &Patience,
@@ -87,7 +91,7 @@ pub(crate) fn restart(
 ) -> Outcome {
     // Without a quorum, it would stay unknown whether the resource is left disabled.
     live.catch_up()?;
-    let interrupted = live.catch_signals()?;
+    let interrupted = live.connection()?.catch_signals()?;
     let settle =
         |live: &Live, changed: Option<u64>| live.settle(changed.unwrap_or(0), patience, quiet);
     let mut how = None;
@@ -204,7 +208,7 @@ fn restore(cib: &mut Document, id: &str, stop: &Stop) -> Result<(), Failure> {
 
 /// The clone or bundle that the resource is, or is part of.
 fn with_instances(cib: &Document, resource: ElementId) -> Option<String> {
-    let mut above = std::iter::successors(Some(resource), |e| edit::parent(cib, *e));
+    let mut above = edit::with_parents(cib, resource);
     let found = above.find(|e| matches!(cib.name(*e), "clone" | "master" | "bundle"))?;
     cib.id(found).map(str::to_owned)
 }

@@ -78,7 +78,7 @@ fn apply(cib: &mut Document, resource: ElementId, change: Change) {
 /// The group, clone or bundle around the resource that prevents the change, and the option that
 /// does so.
 fn holder(cib: &Document, resource: ElementId, change: Change) -> Option<(String, &'static str)> {
-    let above = std::iter::successors(edit::parent(cib, resource), |e| edit::parent(cib, *e));
+    let above = edit::with_parents(cib, resource).skip(1);
     let is = |e, name, wanted: &dyn Fn(&str) -> bool| meta::get(cib, e, name).is_some_and(wanted);
     let (mut above, option): (_, &str) = match change {
         Change::Enable => {

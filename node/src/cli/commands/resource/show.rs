@@ -121,7 +121,7 @@ pub(crate) fn rows(cib: &Document, statuses: &[ResourceStatus]) -> Vec<Row> {
 fn row(cib: &Document, resource: ElementId, statuses: &[ResourceStatus]) -> Row {
     let id = cib.id(resource).unwrap_or_default().to_owned();
     let found = statuses.iter().find(|status| status.id == id);
-    let above = std::iter::successors(Some(resource), |e| edit::parent(cib, *e));
+    let above = edit::with_parents(cib, resource);
     let no = |name, is_no: &dyn Fn(&str) -> bool| {
         let mut all = above.clone();
         all.any(|e| meta::get(cib, e, name).is_some_and(is_no))
@@ -167,8 +167,7 @@ pub(super) fn show(arguments: &ShowArgs) -> Outcome {
     let mut text = look.states(&Vec::from_iter(inside.iter().map(|row| line(row, &status)))) + "\n";
     text += &problems_text(problems_of(&status, |id| inside.iter().any(|row| row.id == id)), look);
     text += &describe::settings(&cib, resource, look);
-    let around = std::iter::successors(edit::parent(&cib, resource), |e| edit::parent(&cib, *e))
-        .filter_map(|e| cib.id(e));
+    let around = edit::with_parents(&cib, resource).skip(1).filter_map(|e| cib.id(e));
     let ids: Vec<String> =
         around.flat_map(|id| constraints(&cib, id)).chain(shown.constraints).collect();
     text += &describe::constraints(&cib, &ids, look);

@@ -4,7 +4,7 @@ use std::fmt;
 
 use lockstep_daemon::analysis::decisions::{Difference, decide};
 use lockstep_daemon::api::client::Client;
-use lockstep_daemon::api::types::{PlannedGraph, SavedPlanText};
+use lockstep_daemon::api::types::SavedPlanText;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 
@@ -43,16 +43,12 @@ impl Incumbent for Release {
     }
 
     async fn compare(&self, SavedPlan(plan): &SavedPlan) -> Result<Compared, String> {
-        let path = format!("/v1/history/{}", plan.transition);
-        let cib = self
-            .client
-            .get_text(&format!("{path}/cib"))
-            .await
-            .map_err(|error| error.to_string())?;
+        let cib =
+            self.client.plan_input(plan.transition).await.map_err(|error| error.to_string())?;
         let cib = Document::parse(cib.as_bytes(), &Limits::default())
             .map_err(|error| error.to_string())?;
-        let theirs: PlannedGraph =
-            self.client.get(&format!("{path}/plan")).await.map_err(|error| error.to_string())?;
+        let theirs =
+            self.client.plan_graph(plan.transition).await.map_err(|error| error.to_string())?;
         let ours = decide(&cib, Timestamp { seconds: plan.now, offset: plan.utc_offset })?;
         Ok(Compared {
             difference: Difference::between(&theirs.actions, &ours),

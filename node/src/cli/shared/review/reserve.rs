@@ -6,9 +6,9 @@ use lockstep_base::clock::thread_time;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::analysis::drill::impact::Impact;
 use lockstep_daemon::analysis::drill::reserve::{DrillPolicy, PATIENCE};
+use lockstep_daemon::api::client::Client;
 use lockstep_engine::parse::Document;
 
-use crate::cli::commands::drill::conditions;
 use crate::cli::shared::consent::Consent;
 use crate::cli::shared::failure::Failure;
 use crate::cli::shared::live::Live;
@@ -28,7 +28,7 @@ pub(super) fn losses(
     }
     let may_refuse = may_refuse(before, consent);
     let until = thread_time() + PATIENCE;
-    let found = conditions(live).and_then(|conditions| {
+    let found = live.ask(Client::drill_conditions).and_then(|conditions| {
         let mut last = None;
         // An operator does not wait for drills that cannot be finished in time.
         let has_time_for = |drills: usize| {

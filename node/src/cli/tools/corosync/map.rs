@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use clap::Parser;
 use lockstep_base::exit::Exit;
-use lockstep_daemon::api::types::MemberAnswer;
 use lockstep_daemon::host::settings::syntax::{self, Entry};
 use lockstep_daemon::server::daemon::copies::{self, Voter};
 
@@ -83,7 +82,7 @@ pub(in crate::cli::tools) fn run(arguments: &Args) -> Outcome {
 /// Lets one machine of a pair continue without the other, like `lockstep cluster take-over --force`.
 fn unblock(live: &Live) -> Outcome {
     if Membership::ask(live)?.waits_for_all() {
-        live.post::<MemberAnswer>("/v1/members/take-over?force=true")?;
+        live.send(|client| client.take_over(true))?;
     }
     live.catch_up()
 }

@@ -176,7 +176,7 @@ fn constraints(all: &super::Args, answer: &mut Answer) -> Outcome {
     let mut id = all.id()?.to_owned();
     if !all.force {
         // Constraints are of the whole.
-        let above = std::iter::successors(Some(find(&cib, &id)?), |e| edit::parent(&cib, *e));
+        let above = edit::with_parents(&cib, find(&cib, &id)?);
         if let Some(whole) = above.last().and_then(|e| cib.id(e)) {
             id = whole.to_owned();
         }

@@ -1,7 +1,7 @@
 //! Cleans up and restarts resources, and waits for the cluster.
 
 use lockstep_base::exit::Exit;
-use lockstep_daemon::api::types::{AppliedAnswer, CleanupRequest, FailRequest};
+use lockstep_daemon::api::types::{CleanupRequest, FailRequest};
 use lockstep_engine::value::{interval_ms, timeout_ms};
 use lockstep_model::cluster::status;
 use lockstep_model::edit;
@@ -140,7 +140,7 @@ fn fail(all: &super::Args, answer: &mut Answer) -> Outcome {
         return Err(Failure::new(Exit::Usage, message));
     };
     let request = FailRequest { resource: resource.to_owned(), node };
-    let _: AppliedAnswer = live.apply("/v1/fail", &request)?;
+    live.send(|client| client.fail(&request))?;
     if all.quiet { Ok(()) } else { answer.say(&replies(1)) }
 }
 
@@ -148,7 +148,7 @@ fn fail(all: &super::Args, answer: &mut Answer) -> Outcome {
 /// wanted.
 fn whole(cib: &lockstep_engine::parse::Document, id: &str, alone: bool) -> Result<String, Failure> {
     let resource = find(cib, id)?;
-    let above = std::iter::successors(Some(resource), |e| edit::parent(cib, *e));
+    let above = edit::with_parents(cib, resource);
     let whole = if alone { Some(resource) } else { above.last() };
     Ok(whole.and_then(|e| cib.id(e)).unwrap_or(id).to_owned())
 }
@@ -156,7 +156,7 @@ fn whole(cib: &lockstep_engine::parse::Document, id: &str, alone: bool) -> Resul
 fn start_again(all: &super::Args) -> Outcome {
     let patience = all.upkeep.patience()?;
     let live = all.place.cluster()?;
-    restart::restart(live, all.id()?, all.node.as_deref(), &patience, true)
+    restart::restart(&live, all.id()?, all.node.as_deref(), &patience, true)
 }
 
 fn wait(all: &super::Args) -> Outcome {

@@ -34,7 +34,7 @@ impl Others {
     /// Everyone else in the cluster, if one is worked on. Remote nodes are no machines of it.
     pub(super) fn of(store: Option<&Store>) -> Result<Self, Failure> {
         let mut others = Self::default();
-        let Some(Store::Cluster(live)) = store else {
+        let Some(live) = store.and_then(Store::cluster) else {
             return Ok(others);
         };
         let (status, cib) = (live.current_status()?, live.cib()?);

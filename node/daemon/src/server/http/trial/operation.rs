@@ -51,7 +51,7 @@ pub(super) fn carry_out(
         Operation::Stop => meta::set(cib, resource, "target-role", "Stopped"),
         Operation::Start => {
             resume(cib, resource);
-            for element in with_parents(cib, resource) {
+            for element in Vec::from_iter(edit::with_parents(cib, resource)) {
                 if meta::get(cib, element, "target-role").is_some_and(is_stopped) {
                     meta::remove(cib, element, "target-role");
                 }
@@ -67,7 +67,7 @@ pub(super) fn carry_out(
         }
         Operation::Manage => {
             let inside = cib.subtree(resource).filter(|e| edit::is_resource(cib, *e));
-            let concerned: Vec<_> = inside.chain(with_parents(cib, resource)).collect();
+            let concerned: Vec<_> = inside.chain(edit::with_parents(cib, resource)).collect();
             for element in concerned {
                 meta::remove(cib, element, "is-managed");
             }
@@ -80,14 +80,9 @@ fn is_stopped(role: &str) -> bool {
     role.eq_ignore_ascii_case("stopped")
 }
 
-/// The resource, and the groups, clones and bundles around it.
-fn with_parents(cib: &Document, resource: ElementId) -> Vec<ElementId> {
-    std::iter::successors(Some(resource), |e| edit::parent(cib, *e)).collect()
-}
-
 fn names(cib: &Document, resource: ElementId) -> Vec<String> {
-    let all = with_parents(cib, resource);
-    all.into_iter().filter_map(|e| cib.id(e).map(str::to_owned)).collect()
+    let all = edit::with_parents(cib, resource);
+    all.filter_map(|e| cib.id(e).map(str::to_owned)).collect()
 }
 
 /// The options that keep a resource stopped during a restart.
@@ -135,7 +130,7 @@ fn move_away_or_to(
 ) -> Result<(), String> {
     let until =
         seconds.map(|more| Date::new(Timestamp { seconds: now.seconds + i64::from(more), ..now }));
-    let whole = with_parents(cib, resource).last().copied().unwrap_or(resource);
+    let whole = edit::with_parents(cib, resource).last().unwrap_or(resource);
     let name = cib.id(whole).unwrap_or_default().to_owned();
     let promoted = edit::is_promotable(cib, whole);
     let placement = |node| place::Placement { resource: &name, node, promoted, until };

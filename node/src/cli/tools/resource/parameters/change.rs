@@ -172,7 +172,7 @@ impl<'a> Change<'a> {
         if self.wanted.id.is_some() || self.all.force {
             return Ok(());
         }
-        let whole = std::iter::successors(Some(of), |e| edit::parent(cib, *e)).last().unwrap_or(of);
+        let whole = edit::with_parents(cib, of).last().unwrap_or(of);
         let anywhere = Search { name: self.wanted.name, ..Search::default() };
         self.text += &several(cib, &anywhere.find(cib, whole), self.name());
         if self.wanted.sets != Some("instance_attributes") || self.verb == Verb::Delete {
