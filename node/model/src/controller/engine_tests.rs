@@ -89,7 +89,7 @@ fn wherever_the_leader_dies_the_next_one_finishes_its_plan() {
         let ran = sim.ran();
         assert_eq!(*reference.get_or_insert(ran.clone()), ran, "after {dies_after}");
         assert!(on(&sim, "n1").is_empty() && sim.services.len() == 9);
-        sim.restart_controller(0);
+        sim.start_controller(0);
         sim.assert_equal_states();
     }
 }

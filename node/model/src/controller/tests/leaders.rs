@@ -64,7 +64,7 @@ fn the_next_leader_finishes_the_same_graph_wherever_the_leader_died() {
             assert_eq!(sim.ran().len(), 7, "none is left out");
             assert_eq!(sim.planned(), 1, "there is no new plan");
 
-            sim.restart_controller(0);
+            sim.start_controller(0);
             sim.assert_equal_states();
         }
     }

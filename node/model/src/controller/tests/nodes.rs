@@ -85,7 +85,7 @@ fn led_by_one_that_has_just_started(others_start_too: bool) -> Sim {
     let restarted = if others_start_too { 0..3 } else { 1..2 };
     restarted.clone().for_each(|at| sim.kill_controller(at));
     sim.wipe("n3");
-    restarted.for_each(|at| sim.restart_controller(at));
+    restarted.for_each(|at| sim.start_controller(at));
     if !others_start_too {
         let term = sim.term;
         sim.deliver(1, Input::Role { leads: false, term });
