@@ -1,11 +1,71 @@
 //! Stops nodes and whole clusters, with real cores and the real engine.
 
-mod machines;
+use lockstep_engine::time::Timestamp;
 
 use super::*;
-use machines::{Machines, START_MS};
+use crate::cluster::view;
+use crate::controller::testing::Sim;
 
 const POLICIES: [&str; 5] = ["stop", "freeze", "ignore", "demote", "fence"];
+
+/// The timeout of the start of `web`.
+const START_MS: u64 = 200_000;
+
+/// `web` runs beside the promoted instance of `db`, which prefers n1.
+fn cib(policy: &str) -> String {
+    format!(
+        r#"<cib epoch="1" num_updates="0" admin_epoch="0" validate-with="pacemaker-4.0"><configuration><crm_config>
+        <cluster_property_set id="o"><nvpair id="f" name="fencing-enabled" value="false"/>
+        <nvpair id="q" name="no-quorum-policy" value="{policy}"/></cluster_property_set></crm_config><nodes/><resources>
+        <primitive id="web" class="ocf" provider="p" type="T"><operations>
+        <op id="s" name="start" interval="0" timeout="{START_MS}ms"/></operations></primitive>
+        <clone id="dbs"><meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/></meta_attributes>
+        <primitive id="db" class="ocf" provider="p" type="T"><operations>
+        <op id="u" name="monitor" interval="30s" role="Unpromoted"/></operations></primitive></clone>
+        </resources><constraints>
+        <rsc_order id="r" first="dbs" first-action="promote" then="web" then-action="start"/>
+        <rsc_colocation id="c" rsc="web" with-rsc="dbs" with-rsc-role="Promoted" score="INFINITY"/>
+        </constraints></configuration></cib>"#
+    )
+}
+
+fn running(count: usize, policy: &str) -> Sim {
+    let mut sim = Sim::machines(count);
+    // Their arrival has added the nodes to the configuration.
+    let nodes: String =
+        (1..=count).map(|id| format!(r#"<node id="{id}" uname="n{id}"/>"#)).collect();
+    let cib = cib(policy).replace("<nodes/>", &format!("<nodes>{nodes}</nodes>")).into();
+    sim.commit(Command::ReplaceConfig { expected: None, cib });
+    (0..count).for_each(|at| sim.set_attribute(at, "master-db", &(9 - at).to_string()));
+    sim.run(4_000);
+    let on_n1 = sim.services.iter().filter(|(node, _)| node == "n1");
+    assert_eq!(on_n1.map(|(_, resource)| resource).collect::<Vec<_>>(), ["db", "web"]);
+    assert_eq!(sim.promoted, [("n1".into(), "db".into())].into());
+    sim.forget_operations();
+    sim
+}
+
+/// The online nodes as a machine's tools show them, each with its services.
+fn partition(sim: &Sim, at: usize) -> Vec<String> {
+    let cib = sim.controller(at).partition(sim.now()).unwrap();
+    let (resources, nodes) = view::present(&cib, Timestamp::utc(sim.now().at));
+    let online = nodes.iter().filter(|node| node.online);
+    let described = online.map(|node| {
+        let here = resources.iter().filter_map(|resource| {
+            let activity = resource.active.iter().find(|on| on.node == node.name)?;
+            Some(format!(" {} {:?}", resource.id, activity.role))
+        });
+        format!("{}:{}", node.name, here.collect::<String>())
+    });
+    described.collect()
+}
+
+/// Number of nodes that have not left in order, according to the log.
+fn expected_nodes(sim: &Sim) -> usize {
+    let reader = sim.replay_log();
+    let cluster = reader.cluster();
+    cluster.nodes().keys().filter(|node| status::is_expected(cluster.cib(), node)).count()
+}
 
 fn all_facts() -> impl Iterator<Item = Facts> {
     let states = [Services::Running, Services::Stopped, Services::Stuck("why".into())];
@@ -54,20 +114,20 @@ fn a_whole_cluster_stops_in_every_order_under_every_policy() {
         // At once, nearly at once, and one by one: before and after the last node has applied the policy.
         for gap_ms in [0, 1_000, 7_000, 20_000] {
             let case = format!("{order:?} {policy} {gap_ms}");
-            let mut machines = Machines::running(order.len(), policy);
+            let mut sim = running(order.len(), policy);
             for at in *order {
-                machines.pass(gap_ms);
-                machines.stop(*at);
+                sim.run(gap_ms);
+                sim.stop_machine(*at);
             }
-            machines.pass(12_000);
+            sim.run(12_000);
             for at in *order {
-                assert_eq!(machines.end_of(*at), Some((Departure::Done, true)), "{case}");
-                assert!(machines.is_quiet(*at), "{case}");
+                assert_eq!(sim.exit_of(*at), Some((Departure::Done, true)), "{case}");
+                assert!(sim.is_quiet(*at), "{case}");
             }
-            assert_eq!(machines.fencings, [""; 0], "{case}");
+            assert_eq!(sim.fence_reasons, [""; 0], "{case}");
             // The next start fences a missing node only if the log expects it.
             let is_last_alone = order.len() == 3 && gap_ms > TOGETHER_MS;
-            assert_eq!(machines.expected(), usize::from(is_last_alone), "{case}");
+            assert_eq!(expected_nodes(&sim), usize::from(is_last_alone), "{case}");
         }
     }
 }
@@ -75,60 +135,60 @@ fn a_whole_cluster_stops_in_every_order_under_every_policy() {
 #[test]
 fn half_of_four_nodes_are_fenced_only_if_one_of_them_was_lost() {
     for (stopped, lost) in [(&[2, 3][..], &[][..]), (&[2], &[3]), (&[], &[2, 3])] {
-        let mut machines = Machines::running(4, "stop");
+        let mut sim = running(4, "stop");
         for at in stopped {
-            machines.stop(*at);
-            machines.pass(7_000);
+            sim.stop_machine(*at);
+            sim.run(7_000);
         }
-        machines.cut_power(lost);
-        machines.pass(20_000);
-        assert_eq!(machines.fencings.is_empty(), lost.is_empty(), "{stopped:?} {lost:?}");
+        sim.cut_power(lost);
+        sim.run(20_000);
+        assert_eq!(sim.fence_reasons.is_empty(), lost.is_empty(), "{stopped:?} {lost:?}");
     }
 }
 
 #[test]
 fn a_node_without_quorum_stops_its_services_in_their_order() {
     for policy in POLICIES {
-        let mut machines = Machines::running(3, policy);
-        machines.cut_power(&[1, 2]);
-        machines.stop(0);
-        machines.pass(6_000);
-        assert_eq!(machines.ran(0), ["stop web", "demote db", "stop db"], "{policy}");
-        assert_eq!(machines.end_of(0), Some((Departure::Done, true)), "{policy}");
+        let mut sim = running(3, policy);
+        sim.cut_power(&[1, 2]);
+        sim.stop_machine(0);
+        sim.run(6_000);
+        assert_eq!(sim.operations(0), ["stop web", "demote db", "stop db"], "{policy}");
+        assert_eq!(sim.exit_of(0), Some((Departure::Done, true)), "{policy}");
     }
 }
 
 #[test]
 fn a_node_without_quorum_stops_its_services_however_much_of_the_log_it_has_missed() {
-    for entries in 0..Machines::running(3, "ignore").log_length() {
-        let mut machines = Machines::running(3, "ignore");
-        machines.cut_power(&[1, 2]);
-        machines.restart_behind(0, entries);
-        machines.stop(0);
-        machines.pass(8_000);
-        assert_eq!(machines.end_of(0), Some((Departure::Done, true)), "{entries}");
-        assert!(machines.is_quiet(0), "{entries}: {:?}", machines.ran(0));
+    for entries in 0..running(3, "ignore").log_length() {
+        let mut sim = running(3, "ignore");
+        sim.cut_power(&[1, 2]);
+        sim.restart_behind(0, entries);
+        sim.stop_machine(0);
+        sim.run(8_000);
+        assert_eq!(sim.exit_of(0), Some((Departure::Done, true)), "{entries}");
+        assert!(sim.is_quiet(0), "{entries}: {:?}", sim.operations(0));
     }
 }
 
 #[test]
 fn unmanaged_services_are_left_running_only_by_a_controller_that_has_missed_no_plan() {
     for has_missed_end_of_maintenance in [false, true] {
-        let mut machines = Machines::running(3, "ignore");
-        machines.set(0, "maintenance", "true");
-        machines.pass(2_000);
-        let entries = machines.log_length();
+        let mut sim = running(3, "ignore");
+        sim.set_attribute(0, "maintenance", "true");
+        sim.run(2_000);
+        let entries = sim.log_length();
         if has_missed_end_of_maintenance {
-            machines.set(0, "maintenance", "false");
+            sim.set_attribute(0, "maintenance", "false");
             // So that a later plan has an order for the first machine.
-            machines.set(1, "master-db", "99");
-            machines.pass(4_000);
+            sim.set_attribute(1, "master-db", "99");
+            sim.run(4_000);
         }
-        machines.cut_power(&[1, 2]);
-        machines.restart_behind(0, entries);
-        machines.stop(0);
-        machines.pass(8_000);
-        let end = machines.end_of(0);
+        sim.cut_power(&[1, 2]);
+        sim.restart_behind(0, entries);
+        sim.stop_machine(0);
+        sim.run(8_000);
+        let end = sim.exit_of(0);
         if has_missed_end_of_maintenance {
             assert!(matches!(end, Some((Departure::GivesUp(_), false))), "{end:?}");
         } else {
@@ -139,15 +199,15 @@ fn unmanaged_services_are_left_running_only_by_a_controller_that_has_missed_no_p
 
 #[test]
 fn the_death_of_the_executor_is_not_a_departure_however_much_of_the_log_is_missing() {
-    for entries in 0..Machines::running(3, "ignore").log_length() {
-        let mut machines = Machines::running(3, "ignore");
-        machines.cut_power(&[1, 2]);
-        machines.restart_behind(0, entries);
-        machines.pass(100);
-        machines.end_executor(0);
-        machines.stop(0);
-        machines.pass(8_000);
-        let end = machines.end_of(0);
+    for entries in 0..running(3, "ignore").log_length() {
+        let mut sim = running(3, "ignore");
+        sim.cut_power(&[1, 2]);
+        sim.restart_behind(0, entries);
+        sim.run(100);
+        sim.kill_executor(0);
+        sim.stop_machine(0);
+        sim.run(8_000);
+        let end = sim.exit_of(0);
         assert!(matches!(end, Some((Departure::GivesUp(_), false))), "{entries}: {end:?}");
     }
 }
@@ -157,13 +217,13 @@ fn the_death_of_the_executor_is_not_a_departure_at_any_moment_of_leaving() {
     for ms in (0..2_000).step_by(200) {
         // n1 has the services, and n3 leads.
         for at in [0, 2] {
-            let mut machines = Machines::running(3, "stop");
-            machines.stop(at);
-            machines.pass(ms);
-            let has_left = machines.is_quiet(at);
-            machines.end_executor(at);
-            machines.pass(12_000);
-            let is_done = machines.end_of(at) == Some((Departure::Done, true));
+            let mut sim = running(3, "stop");
+            sim.stop_machine(at);
+            sim.run(ms);
+            let has_left = sim.is_quiet(at);
+            sim.kill_executor(at);
+            sim.run(12_000);
+            let is_done = sim.exit_of(at) == Some((Departure::Done, true));
             assert_eq!(is_done, has_left, "n{} after {ms} ms", at + 1);
         }
     }
@@ -172,55 +232,58 @@ fn the_death_of_the_executor_is_not_a_departure_at_any_moment_of_leaving() {
 #[test]
 fn a_former_leader_does_not_keep_another_node_from_stopping() {
     // n5 leads.
-    let mut machines = Machines::running(5, "freeze");
-    machines.cut_power(&[1, 2, 3]);
-    machines.stop(0);
-    machines.pass(8_000);
-    assert_eq!(machines.end_of(0), Some((Departure::Done, true)));
+    let mut sim = running(5, "freeze");
+    sim.cut_power(&[1, 2, 3]);
+    sim.stop_machine(0);
+    sim.run(8_000);
+    assert_eq!(sim.exit_of(0), Some((Departure::Done, true)));
 }
 
 #[test]
 fn a_node_that_others_do_not_need_ends_at_once() {
-    let mut machines = Machines::running(3, "stop");
-    machines.stop(2);
-    machines.pass(1_000);
-    assert_eq!(machines.end_of(2), Some((Departure::Done, true)));
+    let mut sim = running(3, "stop");
+    sim.stop_machine(2);
+    sim.run(1_000);
+    assert_eq!(sim.exit_of(2), Some((Departure::Done, true)));
 }
 
 #[test]
 fn a_leaving_node_waits_for_a_slow_start_elsewhere() {
-    let mut machines = Machines::running(3, "stop");
-    machines.slow = Some(("start", START_MS - 10_000));
-    machines.move_web();
-    machines.stop(2);
-    machines.pass(START_MS - 20_000);
-    assert_eq!(machines.end_of(2), None);
-    machines.pass(20_000);
-    assert_eq!(machines.end_of(2), Some((Departure::Done, true)));
+    let mut sim = running(3, "stop");
+    sim.durations_ms.insert("start", START_MS - 10_000);
+    // Moves `web` to n2.
+    sim.set_attribute(1, "master-db", "1000");
+    sim.run(3_000);
+    assert_eq!(sim.operations(1).last().unwrap(), "start web");
+    sim.stop_machine(2);
+    sim.run(START_MS - 20_000);
+    assert_eq!(sim.exit_of(2), None);
+    sim.run(20_000);
+    assert_eq!(sim.exit_of(2), Some((Departure::Done, true)));
 }
 
 #[test]
 fn a_node_whose_stop_fails_gives_up_and_keeps_its_watchdog() {
     for lost in [&[][..], &[1, 2]] {
-        let mut machines = Machines::running(3, "freeze");
-        machines.codes.insert("stop web", 1);
-        machines.cut_power(lost);
-        machines.stop(0);
-        machines.pass(70_000);
-        assert!(matches!(machines.end_of(0), Some((Departure::GivesUp(_), false))), "{lost:?}");
+        let mut sim = running(3, "freeze");
+        sim.codes.insert("stop web", 1);
+        sim.cut_power(lost);
+        sim.stop_machine(0);
+        sim.run(70_000);
+        assert!(matches!(sim.exit_of(0), Some((Departure::GivesUp(_), false))), "{lost:?}");
         if !lost.is_empty() {
-            assert_eq!(machines.ran(0), ["stop web"], "the database is still in use");
+            assert_eq!(sim.operations(0), ["stop web"], "the database is still in use");
         }
     }
 }
 
 #[test]
 fn nodes_leave_a_cluster_that_has_no_configuration() {
-    let mut machines = Machines::unconfigured(3);
-    (0..3).for_each(|at| machines.stop(at));
-    machines.pass(1_000);
-    assert!((0..3).all(|at| machines.end_of(at) == Some((Departure::Done, true))));
-    assert_eq!(machines.expected(), 0);
+    let mut sim = Sim::machines(3);
+    (0..3).for_each(|at| sim.stop_machine(at));
+    sim.run(1_000);
+    assert!((0..3).all(|at| sim.exit_of(at) == Some((Departure::Done, true))));
+    assert_eq!(expected_nodes(&sim), 0);
 }
 
 #[test]
@@ -228,14 +291,17 @@ fn after_a_boot_only_what_runs_is_stopped() {
     for (probe_code, ran) in
         [(7, &[][..]), (1, &[]), (0, &["stop db"]), (8, &["demote db", "stop db"])]
     {
-        let mut machines = Machines::running(3, "stop");
-        machines.cut_power(&[0, 1, 2]);
-        machines.codes.insert("probe db", probe_code);
-        machines.boot(0);
-        machines.pass(10_000);
-        assert_eq!(machines.ran(0), [&["probe web", "probe db"], ran].concat(), "{probe_code}");
-        assert_eq!(machines.fencings, [""; 0]);
-        assert_eq!(machines.changed(0).stopped, ["db".into(), "web".into()].into());
+        let mut sim = running(3, "stop");
+        sim.cut_power(&[0, 1, 2]);
+        sim.codes.insert("probe db", probe_code);
+        sim.boot_machine(0);
+        sim.run(10_000);
+        assert_eq!(sim.operations(0), [&["probe web", "probe db"], ran].concat(), "{probe_code}");
+        assert_eq!(sim.fence_reasons, [""; 0]);
+        assert_eq!(
+            sim.controller(0).changed_without_quorum().stopped,
+            ["db".into(), "web".into()].into()
+        );
     }
 }
 
@@ -244,21 +310,21 @@ fn only_a_failed_stop_makes_a_node_without_quorum_fence_itself() {
     for (policy, demote_code, stops) in
         [("stop", 7, true), ("stop", 1, true), ("demote", 7, false), ("demote", 1, true)]
     {
-        let mut machines = Machines::running(3, policy);
-        machines.codes.insert("demote db", demote_code);
-        machines.cut_power(&[1, 2]);
-        machines.pass(10_000);
-        assert_eq!(machines.ran(0).contains(&"stop db"), stops, "{policy} {demote_code}");
-        assert_eq!(machines.fencings, [""; 0], "{policy} {demote_code}");
+        let mut sim = running(3, policy);
+        sim.codes.insert("demote db", demote_code);
+        sim.cut_power(&[1, 2]);
+        sim.run(10_000);
+        assert_eq!(sim.operations(0).contains(&"stop db".into()), stops, "{policy} {demote_code}");
+        assert_eq!(sim.fence_reasons, [""; 0], "{policy} {demote_code}");
     }
 }
 
 #[test]
 fn an_instance_that_was_demoted_without_quorum_is_monitored() {
-    let mut machines = Machines::running(3, "demote");
-    machines.cut_power(&[1, 2]);
-    machines.pass(45_000);
-    assert_eq!(machines.ran(0), ["stop web", "demote db", "monitor db", "monitor db"]);
+    let mut sim = running(3, "demote");
+    sim.cut_power(&[1, 2]);
+    sim.run(45_000);
+    assert_eq!(sim.operations(0), ["stop web", "demote db", "monitor db", "monitor db"]);
 }
 
 #[test]
@@ -270,23 +336,23 @@ fn a_node_without_quorum_shows_only_what_runs_in_its_partition() {
         ("stop", true, "n1:"),
         ("freeze", true, "n1:"),
     ] {
-        let mut machines = Machines::running(3, policy);
-        machines.cut_power(if boots { &[0, 1, 2] } else { &[1, 2] });
+        let mut sim = running(3, policy);
+        sim.cut_power(if boots { &[0, 1, 2] } else { &[1, 2] });
         if boots {
-            machines.boot(0);
+            sim.boot_machine(0);
         }
-        machines.pass(10_000);
-        assert_eq!(machines.partition(0), [shown], "{policy} {boots}");
+        sim.run(10_000);
+        assert_eq!(partition(&sim, 0), [shown], "{policy} {boots}");
     }
 }
 
 #[test]
 fn no_node_is_shown_as_lost_while_an_election_may_still_end() {
-    let mut machines = Machines::running(3, "freeze");
-    machines.cut_power(&[1, 2]);
-    machines.pass(1_000);
+    let mut sim = running(3, "freeze");
+    sim.cut_power(&[1, 2]);
+    sim.run(1_000);
     let own = "n1: web Started db Promoted";
-    assert_eq!(machines.partition(0), [own, "n2: db Started", "n3: db Started"]);
-    machines.pass(3_000);
-    assert_eq!(machines.partition(0), [own]);
+    assert_eq!(partition(&sim, 0), [own, "n2: db Started", "n3: db Started"]);
+    sim.run(3_000);
+    assert_eq!(partition(&sim, 0), [own]);
 }
