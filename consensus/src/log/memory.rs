@@ -250,10 +250,16 @@ impl State {
     }
 }
 
+/// Like `Vec::resize`, which adds one byte at a time unless it is optimised. Files reserve hundreds of kilobytes.
+fn set_len(content: &mut Vec<u8>, len: usize) {
+    content.truncate(len);
+    content.extend_from_slice(&vec![0; len - content.len()]);
+}
+
 fn write(content: &mut Vec<u8>, offset: usize, bytes: &[u8]) {
     let end = offset + bytes.len();
     if content.len() < end {
-        content.resize(end, 0);
+        set_len(content, end);
     }
     content[offset..end].copy_from_slice(bytes);
 }
@@ -262,7 +268,7 @@ impl Inode {
     fn change(&mut self, change: Change) {
         match &change {
             Change::Write { offset, bytes } => write(&mut self.content, *offset, bytes),
-            Change::SetLen(len) => self.content.resize(*len, 0),
+            Change::SetLen(len) => set_len(&mut self.content, *len),
         }
         self.unsynced.push(change);
     }
@@ -295,7 +301,7 @@ impl Inode {
     fn write_back(&mut self, change: Change, mut arrives: impl FnMut(usize) -> bool) {
         let (offset, bytes) = match change {
             Change::Write { offset, bytes } => (offset, bytes),
-            Change::SetLen(len) if arrives(0) => return self.durable.resize(len, 0),
+            Change::SetLen(len) if arrives(0) => return set_len(&mut self.durable, len),
             Change::SetLen(_) => return,
         };
         let mut at = 0;
