@@ -1,16 +1,26 @@
 //! The program `lockstep`: its command line, on top of `lockstep_daemon` and `lockstep_model`.
+//!
+//! This crate is not meant as a library. Its hidden modules serve the testbed, the fuzzers, and programs that were
+//! written for a release. Items that were released keep working; all others may change.
 
 pub mod cli;
 
-// Other crates use the modules without their folders. This crate uses the real paths.
+// The released paths, which have no folders. This crate uses the real paths.
+#[doc(hidden)]
 pub use cli::local_cluster;
+#[doc(hidden)]
 pub use lockstep_base::{clock, codec, exit, hex, lock, moment, process};
+#[doc(hidden)]
 pub use lockstep_daemon::analysis::{assessment, decisions, drill, incident, problems};
+#[doc(hidden)]
 pub use lockstep_daemon::host::{agent, config, executor, fabric, founding, security};
+#[doc(hidden)]
 pub use lockstep_daemon::server::daemon;
+#[doc(hidden)]
 pub use lockstep_model::{acl, checks, controller, edit, orders, policy, sbd, support};
 
 /// The replicated state, with its modules outside of their folders.
+#[doc(hidden)]
 pub mod cluster {
     pub use lockstep_model::cluster::fencing::{
         cause as fencing_cause, records as fencings, requests as fencing_requests, self_fencing,
@@ -22,6 +32,7 @@ pub mod cluster {
 }
 
 /// The HTTP API of a controller: its types, a client and the server.
+#[doc(hidden)]
 pub mod http {
     pub use lockstep_daemon::api::{client, types};
     pub use lockstep_daemon::server::http::*;
