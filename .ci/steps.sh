@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Runs the steps of .ci/run and .ci/nightly, and reports what came of each.
 #   LOCKSTEP_LEAVE_OUT=PATTERN  leaves out the steps whose names match; they are listed, and do not fail the run
+. testbed/system/lib/debian.sh
 . testbed/system/lib/programs.sh
 
 export CARGO_TERM_COLOR=never
@@ -12,10 +13,10 @@ touch "$records"/{times,failed,skipped,left-out}
 background=
 trap '[ -z "$background" ] || kill -- "-$background" 2>/dev/null; rm -rf "$records"' EXIT
 
-# step NAME COMMAND...: runs the command, and records its time, its failure, and each line with SKIPPED in its output.
+# step NAME COMMAND...: runs the command, and records its times, its failure, and each line with SKIPPED in its output.
 # The run goes on after a failure, so that one run shows all of them.
 step() {
-    local name=$1 began=$SECONDS log status=0
+    local name=$1 began=$SECONDS log status=0 user=0 system=0
     shift
     if [ -n "${LOCKSTEP_LEAVE_OUT:-}" ] && [[ $name =~ $LOCKSTEP_LEAVE_OUT ]]; then
         echo "$name: LOCKSTEP_LEAVE_OUT names it" >>"$records/left-out"
@@ -27,7 +28,8 @@ step() {
     (
         command=$BASHPID
         tail --pid=$command --lines=+1 --sleep-interval=0.1 --follow "$log" &
-        "$@" >"$log" 2>&1
+        TIMEFORMAT='%0U %0S'
+        { time "$@" >"$log" 2>&1; } 2>"$log.time"
     ) | cat || status=$?
     NAME=$name awk 'sub(/^.*SKIPPED:? */, "") { print ENVIRON["NAME"] ": " $0 }' "$log" >>"$records/skipped"
     if [ $status != 0 ]; then
@@ -35,7 +37,8 @@ step() {
         # CI services cut the middle out of a long log.
         { grep -E -A 4 '^(FAILED|error)|panicked' "$log" || tail "$log"; } | sed -n '1,20s/^/    /p'
     fi >>"$records/failed"
-    printf '%6d s  %s\n' $((SECONDS - began)) "$name" | tee -a "$records/times"
+    read -r user system <"$log.time" || true
+    printf '%6d s %6d s  %s\n' $((SECONDS - began)) $((user + system)) "$name" | tee -a "$records/times"
 }
 
 # beside FIRST SECOND: runs two functions at once. The first one mostly waits for clusters and has timeouts, so the
@@ -64,7 +67,7 @@ list() {
 # finish: prints the summary. Root can run every step, so a skipped step fails a CI service that runs as root.
 finish() {
     local verdict="All steps passed" status=0
-    list "Times:" times || true
+    list "Times, elapsed and on the processors:" times || true
     ! list "Left out:" left-out || verdict="The other steps passed"
     if list "Skipped:" skipped; then
         verdict="The other steps passed"
@@ -77,13 +80,19 @@ finish() {
 
 testbed() { "$LOCKSTEP_PROGRAMS/lockstep-testbed" "$@"; }
 
+installing() { step "installation" .ci/install; }
+
+# What needs only the compilers can be built during the installation.
+while_installing() { :; }
+
 # run_parts PART...: installs what the steps need, and runs these functions.
 run_parts() {
     local part
     for part; do
         declare -F "$part" >/dev/null || { echo "there is no part '$part': the head of $0 lists them" >&2; exit 64; }
     done
-    step "installation" .ci/install
+    step "installation of the C compiler" install_packages gcc libc6-dev
+    beside installing while_installing
     [ -s "$records/failed" ] || for part; do "$part"; done
     finish
 }
