@@ -38,7 +38,7 @@ pub(crate) fn run(args: Args) -> io::Result<ExitCode> {
     say!("\nIt does NOT hold: {broken}");
     say!("logs and all data  {}", folder.display());
     say!(
-        "again              cargo run --profile dist -p lockstep-testbed -- kill-controllers --seed {} \
+        "again              cargo run --profile ci -p lockstep-testbed -- kill-controllers --seed {} \
          --rounds {}",
         args.seed,
         args.rounds

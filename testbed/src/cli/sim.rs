@@ -282,7 +282,7 @@ fn print_finding(report: &Report, simulation: &Simulation) {
     let plant = plant.unwrap_or_default();
     let options = simulation.mode.options();
     say!(
-        "again: cargo run --profile dist -p lockstep-testbed -- sim --replay {}{options}{plant} --trace",
+        "again: cargo run --profile ci -p lockstep-testbed -- sim --replay {}{options}{plant} --trace",
         report.seed
     );
 }

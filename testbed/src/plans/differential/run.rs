@@ -327,7 +327,7 @@ impl<P: Planner, E: Planner> Trial<'_, P, E> {
         }
         let _ = writeln!(
             text,
-            "\nThe whole case again:\n  cargo run --profile dist -p lockstep-testbed -- differential --peer {} \
+            "\nThe whole case again:\n  cargo run --profile ci -p lockstep-testbed -- differential --peer {} \
              --cases {} --seed {} --first {} --count 1\nThe small one:\n  crm_simulate -x cib.xml -t '{}' \
              -S\n  crm_simulate -x cib.xml -t '{}' -sSQ -D peer.dot -G peer.graph",
             settings.peer.display(),

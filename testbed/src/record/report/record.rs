@@ -70,7 +70,7 @@ impl Record {
     pub fn command(&self) -> String {
         let plant = self.plant.iter().map(|plant| format!(" --plant {plant}"));
         format!(
-            "cargo run --profile dist -p lockstep-testbed -- run {} --seed {} --nodes {}{}",
+            "cargo run --profile ci -p lockstep-testbed -- run {} --seed {} --nodes {}{}",
             self.scenario,
             self.seed,
             self.nodes,

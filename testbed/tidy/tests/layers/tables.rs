@@ -170,9 +170,9 @@ const NODE: Layers = &[
     ("cli/commands/cluster", "machines and controllers"),
     ("cli/commands/resource", "resources"),
     ("cli/commands", "the other commands"),
+    ("cli/remoted", "the first process of a bundle's container"),
     ("cli/tools", "Pacemaker's tools"),
     ("cli/mistyped", "other programs' commands"),
-    ("cli/remoted", "the first process of a bundle's container"),
     ("cli", "the table of commands"),
 ];
 

@@ -104,7 +104,8 @@ fn without_a_quorum_no_action_of_the_last_plan_is_shown_as_under_way() {
 )]
 fn the_layout_follows_the_width_of_the_terminal() {
     for columns in [60, 80, 200] {
-        let file = format!("{}/src/cli/status/golden/{columns}.txt", env!("CARGO_MANIFEST_DIR"));
+        let file =
+            format!("{}/src/cli/commands/status/golden/{columns}.txt", env!("CARGO_MANIFEST_DIR"));
         let text = text(&status(), &Look { columns: Some(columns), ..PLAIN });
         if std::env::var_os("LOCKSTEP_UPDATE").is_some() {
             std::fs::write(&file, &text).unwrap();
