@@ -13,7 +13,12 @@ use crate::cluster::command::RolloutJob;
 use crate::cluster::nodes::hidden_attributes;
 use crate::cluster::nodes::rollout::{Rollout, Stage};
 use crate::cluster::{base_name, view};
+use crate::edit;
 use crate::orders::{AgentName, Operation};
+
+/// Fence agents that call a guest of another host off, but fail to fence it. With other agents, a wrong "off" is dangerous
+/// whatever further devices say: their fencing would succeed.
+const ONE_HOST_AGENTS: [&str; 2] = ["fence_virt", "fence_xvm"];
 
 /// The private attribute by which an operator asks a node for a check. Its value identifies the request.
 pub const REQUEST: &str = "lockstep-check";
@@ -193,7 +198,8 @@ fn as_sent(cib: &Document) -> impl Iterator<Item = (&str, Report)> {
 }
 
 /// The reports of all nodes. A failed validation becomes a failure if the service runs on a node that does not share it,
-/// and otherwise counts as not checked.
+/// and otherwise counts as not checked. A guest that one hypervisor calls off and another one on is out of the first
+/// one's reach.
 pub fn reports(cib: &Document) -> BTreeMap<&str, Report> {
     let sent: BTreeMap<&str, Report> = as_sent(cib).collect();
     let resources = LazyCell::new(|| view::resources(cib));
@@ -207,8 +213,21 @@ pub fn reports(cib: &Document) -> BTreeMap<&str, Report> {
         };
         of_hosts.any(|report| !report.findings.iter().any(is_shared))
     };
+    let is_on_another_host = |finding: &Finding| {
+        let Subject::Device { device, target } = &finding.subject else { return false };
+        let agent = edit::resource(cib, device).and_then(|e| cib.attr(e, "type"));
+        let is_on = |other: &Finding| {
+            other.verdict == Verdict::Works
+                && matches!(&other.subject, Subject::Device { device: by, target: same } if same == target && by != device)
+        };
+        agent.is_some_and(|agent| ONE_HOST_AGENTS.contains(&agent))
+            && sent.values().flat_map(|report| &report.findings).any(is_on)
+    };
     let mut weighed = sent.clone();
     for finding in weighed.values_mut().flat_map(|report| &mut report.findings) {
+        if finding.verdict == Verdict::SaysOff && is_on_another_host(finding) {
+            finding.verdict = Verdict::OutOfReach;
+        }
         if let Verdict::Invalid { code, why } = finding.verdict.clone() {
             finding.verdict = if is_confirmed(finding) {
                 Verdict::Fails { code, why }

@@ -58,7 +58,7 @@ use leading::Leading;
 use namesakes::Namesake;
 use round::Cause;
 
-pub use absence::PowerQuery;
+pub use absence::{PowerQuery, PowerStatus};
 pub use departure::{Awaited, Departure};
 pub use disk_guard::{DiskAct, DiskGuard, Promise};
 pub use dispatch::Wait;

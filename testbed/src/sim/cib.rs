@@ -333,7 +333,7 @@ impl Configuration {
             .collect();
         let _ = write!(
             xml,
-            r#"<primitive id="fence{device}" class="stonith" type="fence_sim"><meta_attributes id="fence{device}-o"><nvpair id="fence{device}-o1" name="lockstep-cuts-power" value="true"/></meta_attributes><instance_attributes id="fence{device}-i">"#
+            r#"<primitive id="fence{device}" class="stonith" type="fence_sim"><meta_attributes id="fence{device}-o"><nvpair id="fence{device}-o1" name="lockstep-cuts-power" value="true"/><nvpair id="fence{device}-o2" name="lockstep-exact-status" value="true"/></meta_attributes><instance_attributes id="fence{device}-i">"#
         );
         let id = format!("fence{device}");
         if self.double_supplies {

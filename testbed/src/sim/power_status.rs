@@ -24,19 +24,26 @@ impl World {
                 random.per_mille(800)
             };
             let longest_us = if random.per_mille(250) { 20_000_000 } else { 300_000 };
-            if says_off {
-                let answer = Event::SaysOff(self.process(asker, Part::Controller), query);
-                self.after(1_000 + random.below(longest_us), answer);
-            }
+            let answer = Event::PowerAnswer {
+                asker: self.process(asker, Part::Controller),
+                query,
+                says_off,
+            };
+            self.after(1_000 + random.below(longest_us), answer);
         }
     }
 
-    pub(super) fn device_says_off(&mut self, asker: Process, query: &PowerQuery) {
-        if self.lives(asker)
-            && let Some(controller) = self.machines[asker.machine].controller.as_mut()
-        {
+    pub(super) fn device_answers(&mut self, asker: Process, query: &PowerQuery, says_off: bool) {
+        if !self.lives(asker) {
+            return;
+        }
+        let now = self.moment(asker.machine);
+        let Some(controller) = self.machines[asker.machine].controller.as_mut() else { return };
+        if says_off {
             controller.core.machine_is_off(query);
             note!(self, "controller {} hears that {} is off", asker.machine + 1, query.node);
+        } else {
+            controller.core.machine_may_be_on(query, now);
         }
     }
 }

@@ -182,7 +182,11 @@ pub(super) enum Event {
     /// The core is done with what kept it busy.
     CoreWake(Process),
     /// A fence device answers a controller.
-    SaysOff(Process, PowerQuery),
+    PowerAnswer {
+        asker: Process,
+        query: PowerQuery,
+        says_off: bool,
+    },
     /// A message between groups arrives.
     Packet(Message),
     GroupInput(Process, group::Input),
@@ -530,7 +534,9 @@ impl World {
                     self.core_tick(process.machine);
                 }
             }
-            Event::SaysOff(asker, query) => self.device_says_off(asker, &query),
+            Event::PowerAnswer { asker, query, says_off } => {
+                self.device_answers(asker, &query, says_off)
+            }
             Event::CoreWake(process) => {
                 if self.lives(process) {
                     self.pump_core(process.machine);

@@ -44,7 +44,7 @@ metadata | -o)
 status)
     sleep 0.3
     [ ! -e "/var/lib/power/$board.broken" ] || exit 1
-    [ ! -e "/var/lib/power/$board.dead" ] || exit 2
+    [ ! -e "/var/lib/power/$board.dead" ] || { echo "Status: OFF"; exit 2; }
     ;;
 off | reboot)
     rm -f "/var/lib/power/$board.off"

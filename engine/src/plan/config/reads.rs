@@ -147,6 +147,7 @@ fn of_later_passes(resource: &Resource, is_outermost: bool) -> impl Iterator<Ite
         ("container-attribute-target", true),
         ("interleave", matches!(resource.variant, Variant::Bundle(_))),
         ("lockstep-cuts-power", resource.fence_device),
+        ("lockstep-exact-status", resource.fence_device),
         ("lockstep-expendable", true),
         ("provides", true),
     ];

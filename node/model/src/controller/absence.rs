@@ -1,18 +1,21 @@
 //! Decides how long a node may be absent before it counts as lost.
 //!
-//! A silent machine may only be pausing, so it gets `node_lost_ms`. If its fence device says that it is off, it gets no
-//! more time. That answer only brings the fencing forward, and never replaces it. So a wrong answer cannot make a
-//! service run twice.
+//! A silent machine may only be pausing, so it gets `node_lost_ms`. If its fence devices say that it is off, it gets no
+//! more time. A wrong "off" can make a service run twice: an agent that believes it switches nothing off, and still
+//! reports a successful fencing. So only devices with an exact status are believed, and any device's "on" outweighs them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::moment::Moment;
 
-use super::{Controller, fencing};
+use super::Controller;
+use super::fencing::{Switches, TargetSwitches};
 use crate::orders::Operation;
 
 /// Time from the end of a connection to the question. With the default `silence_ms`, that is one second of silence.
 const ASK_AFTER_MS: u64 = 400;
+/// Pause between an answer that is not "off" and the next question. A board may report a loss of power late.
+const ASK_AGAIN_MS: u64 = 1_000;
 /// No device is asked with less time for its answer. The question would only get in the way of the fencing.
 const LEAST_ANSWER_MS: u64 = 1_000;
 /// The least time for an executor whose machine is known to run.
@@ -29,7 +32,7 @@ pub(super) struct Absence {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Power {
-    Unknown,
+    Unknown { ask_at_ms: u64 },
     Asked { at_ms: u64 },
     Off,
 }
@@ -38,17 +41,46 @@ enum Power {
 #[derive(Clone, Debug)]
 pub struct PowerQuery {
     pub node: String,
-    /// The levels of its fencing, to be asked in turn. It is off if all devices of one level say so.
+    /// The levels of its fencing whose devices have an exact status.
     pub levels: Vec<Vec<Operation>>,
+    /// The devices of the other levels.
+    others: Vec<Operation>,
     /// The time after which an answer is of no use.
     pub within_ms: u64,
     /// Tells this absence from a later one.
     at_ms: u64,
 }
 
+/// A fence device's answer about a machine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PowerStatus {
+    On,
+    Off,
+    /// An error, or no answer in time.
+    Unknown,
+}
+
+impl PowerQuery {
+    /// The devices to ask, each once.
+    pub fn devices(&self) -> impl Iterator<Item = &Operation> {
+        let mut seen = BTreeSet::new();
+        let all = self.levels.iter().flatten().chain(&self.others);
+        all.filter(move |call| seen.insert(call.resource.as_str()))
+    }
+
+    /// Whether the answers, by device, prove that the machine is off: all devices of an exact level say so, and no device
+    /// says "on".
+    pub fn is_proved_off(&self, answers: &BTreeMap<String, PowerStatus>) -> bool {
+        let is_off = |call: &Operation| answers.get(&call.resource) == Some(&PowerStatus::Off);
+        self.levels.iter().any(|level| level.iter().all(is_off))
+            && !answers.values().any(|answer| *answer == PowerStatus::On)
+    }
+}
+
 impl Absence {
     pub(super) fn since(now: Moment) -> Self {
-        Self { since_ms: now.monotonic_ms, power: Power::Unknown, has_controller: false }
+        let power = Power::Unknown { ask_at_ms: now.monotonic_ms.saturating_add(ASK_AFTER_MS) };
+        Self { since_ms: now.monotonic_ms, power, has_controller: false }
     }
 
     pub(super) fn is_off(self) -> bool {
@@ -69,7 +101,7 @@ impl Controller {
         self.absences.get(node).map(|absence| absence.since_ms)
     }
 
-    /// The questions that this node has to ask its fence devices now. There is at most one for each absence.
+    /// The questions that this node has to ask its fence devices now. An absence has one open question at most.
     pub fn power_queries(&mut self, now: Moment) -> Vec<PowerQuery> {
         let may_take_over =
             self.quorum_lost.is_some() && self.cluster.voter_count().is_multiple_of(2);
@@ -81,16 +113,15 @@ impl Controller {
         let mut switches = None;
         for (node, absence) in &mut self.absences {
             let within_ms = absence.lost_at_ms(self.settings.node_lost_ms).saturating_sub(at_ms);
-            let is_due = absence.power == Power::Unknown
+            let is_due = matches!(absence.power, Power::Unknown { ask_at_ms } if at_ms >= ask_at_ms)
                 && !absence.has_controller
-                && at_ms >= absence.since_ms.saturating_add(ASK_AFTER_MS)
                 && within_ms >= LEAST_ANSWER_MS
                 && self.cluster.nodes().get(node).is_some_and(|record| record.online);
             if is_due && node != own {
                 absence.power = Power::Asked { at_ms };
-                let switches = switches.get_or_insert_with(|| fencing::Switches::of(&self.cluster));
-                let levels = switches.levels(node, own);
-                queries.push(PowerQuery { node: node.clone(), levels, within_ms, at_ms });
+                let switches = switches.get_or_insert_with(|| Switches::of(&self.cluster));
+                let TargetSwitches { exact: levels, others } = switches.of_target(node, own);
+                queries.push(PowerQuery { node: node.clone(), levels, others, within_ms, at_ms });
             }
         }
         queries.retain(|query| !query.levels.is_empty());
@@ -99,10 +130,20 @@ impl Controller {
 
     /// Records that the devices have answered "off". The next step acts on it.
     pub fn machine_is_off(&mut self, query: &PowerQuery) {
+        self.record_answer(query, Power::Off);
+    }
+
+    /// Records any other answer. The devices are asked again after a pause.
+    pub fn machine_may_be_on(&mut self, query: &PowerQuery, now: Moment) {
+        let ask_at_ms = now.monotonic_ms.saturating_add(ASK_AGAIN_MS);
+        self.record_answer(query, Power::Unknown { ask_at_ms });
+    }
+
+    fn record_answer(&mut self, query: &PowerQuery, power: Power) {
         if let Some(absence) = self.absences.get_mut(&query.node)
             && absence.power == (Power::Asked { at_ms: query.at_ms })
         {
-            absence.power = Power::Off;
+            absence.power = power;
         }
     }
 

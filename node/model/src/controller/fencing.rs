@@ -32,7 +32,7 @@ use crate::cluster::{Cluster, attributes, status};
 use crate::orders::{Attempt, Device, FENCE, Fencing, Operation, Reach, TARGET, Work};
 use crate::{edit, sbd};
 use devices::{Configured, devices, share_a_plug};
-pub(crate) use switches::Switches;
+pub(crate) use switches::{Switches, TargetSwitches};
 
 /// Time limit for one device unless the configuration has another, in milliseconds.
 const DEFAULT_TIMEOUT_MS: u64 = 60_000;

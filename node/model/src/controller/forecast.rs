@@ -120,5 +120,6 @@ pub fn can_see_power(cluster: &Cluster, target: &str) -> bool {
     let switches = fencing::Switches::of(cluster);
     let mut others =
         status::members(cluster.cib()).filter(|node| *node != target).take(MAX_VOTERS).peekable();
-    others.peek().is_some() && others.all(|asker| !switches.levels(target, asker).is_empty())
+    others.peek().is_some()
+        && others.all(|asker| !switches.of_target(target, asker).exact.is_empty())
 }

@@ -14,6 +14,9 @@ pub const WATCHDOG_AGENT: &str = "fence_watchdog";
 /// The meta attribute of a fence device by which an operator says whether it ends everything that runs on its target.
 pub const CUTS_POWER: &str = "lockstep-cuts-power";
 
+/// The meta attribute of a fence device by which an operator says whether its status "off" is always true.
+pub(crate) const EXACT_STATUS: &str = "lockstep-exact-status";
+
 /// The text with which an executor reports a successful fencing. The log and snapshots contain it,
 /// and [`fencing_device`] reads the device from it, so its form stays the same.
 pub fn fencing_report(action: &str, target: &str, device: &str) -> String {

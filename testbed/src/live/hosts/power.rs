@@ -216,7 +216,10 @@ pub fn agent() -> ExitCode {
     }
     let question = if action == "monitor" { "list" } else { action };
     match ask(question, get("plug")) {
-        Ok(answer) if action == "status" && answer == "off" => ExitCode::from(2),
+        Ok(answer) if action == "status" && answer == "off" => {
+            println!("Status: OFF");
+            ExitCode::from(2)
+        }
         Ok(answer) => {
             for plug in answer.split_whitespace().filter(|_| action == "list") {
                 println!("{plug},");

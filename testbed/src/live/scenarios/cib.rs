@@ -80,7 +80,8 @@ pub fn configuration(nodes: usize, moves_at: Option<Date>) -> String {
     <nodes>{nodes}</nodes>
     <resources>
       <primitive id="power" class="stonith" type="fence_testbed">
-        <meta_attributes id="power-meta"><nvpair id="power-cuts" name="lockstep-cuts-power" value="true"/></meta_attributes>
+        <meta_attributes id="power-meta"><nvpair id="power-cuts" name="lockstep-cuts-power" value="true"/>
+        <nvpair id="power-exact" name="lockstep-exact-status" value="true"/></meta_attributes>
         <operations><op id="power-monitor" name="monitor" interval="30s" timeout="20s"/></operations>
       </primitive>
       {database}

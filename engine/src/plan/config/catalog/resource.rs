@@ -95,6 +95,13 @@ pub const RESOURCE_OPTIONS: &[OptionSpec] = &[
     option("provides", Any, "", "What the device provides, for example unfencing").of(Device),
     option("lockstep-cuts-power", Any, "", "Whether the device surely cuts the power").of(Device),
     option(
+        "lockstep-exact-status",
+        Boolean,
+        "",
+        "Whether a silent machine is fenced at once if the device calls it off",
+    )
+    .of(Device),
+    option(
         "lockstep-expendable",
         Boolean,
         "false",

@@ -1,6 +1,9 @@
 //! Finds out whether a service would start on this machine, or a device would fence, without doing either.
 
+use std::collections::BTreeMap;
+
 use lockstep_model::checks::{Check, Subject, Verdict};
+use lockstep_model::controller::{PowerQuery, PowerStatus};
 use lockstep_model::orders::{Operation, Outcome, ResultCode, Status};
 use rustix::process::{Pid, setpriority_pgrp};
 use tokio::time::Instant;
@@ -14,28 +17,23 @@ const NICENESS: i32 = 19;
 const NO_PROGRAM: &str = "couldn't find command";
 
 impl Agents {
-    /// Whether all fence devices of one level say in time that their target is off. The first "on" ends the search.
-    pub(crate) async fn is_machine_off(
-        &self,
-        levels: &[Vec<Operation>],
-        deadline: Instant,
-    ) -> bool {
-        'levels: for level in levels {
-            for mut call in level.iter().cloned() {
-                call.timeout_ms =
-                    deadline.saturating_duration_since(Instant::now()).as_millis() as u64;
-                if call.timeout_ms == 0 || secrets::reveal(&mut call).is_err() {
-                    continue 'levels;
-                }
-                match self.fence.check(&call, &Run::by_hand()).await {
-                    Verdict::SaysOff => {}
-                    Verdict::Works => return false,
-                    _ => continue 'levels,
-                }
+    /// Whether the fence devices prove in time that a machine is off. They are asked in turn, because some take only one
+    /// session.
+    pub(crate) async fn is_machine_off(&self, query: &PowerQuery, deadline: Instant) -> bool {
+        let mut answers = BTreeMap::new();
+        for mut call in Vec::from_iter(query.devices().cloned()) {
+            call.timeout_ms = deadline.saturating_duration_since(Instant::now()).as_millis() as u64;
+            let answer = if call.timeout_ms == 0 || secrets::reveal(&mut call).is_err() {
+                PowerStatus::Unknown
+            } else {
+                self.fence.power(&call).await
+            };
+            answers.insert(call.resource, answer);
+            if answer == PowerStatus::On {
+                break;
             }
-            return true;
         }
-        false
+        query.is_proved_off(&answers)
     }
 
     pub(crate) async fn check(&self, check: &Check) -> Verdict {

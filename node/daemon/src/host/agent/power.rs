@@ -77,7 +77,10 @@ pub fn act(input: impl Read) -> ResultCode {
         return ResultCode::UNKNOWN_ERROR;
     }
     let done = match action {
-        "status" if switch.is_off() => return IS_OFF,
+        "status" if switch.is_off() => {
+            println!("Status: OFF");
+            return IS_OFF;
+        }
         "status" => return ResultCode::OK,
         "off" => switch.off(),
         "on" => switch.on(),

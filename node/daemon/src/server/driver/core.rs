@@ -229,6 +229,9 @@ impl Core {
                     self.controller.machine_is_off(&query);
                     self.step(Input::Tick)?;
                 }
+                Message::MayBeOn(query) => {
+                    self.controller.machine_may_be_on(&query, self.about.clock.moment())
+                }
                 Message::Leave(reply) => {
                     self.controller.leave(&self.about.me.node, self.about.clock.moment());
                     drop(reply.send(self.controller.departure().cloned()));

@@ -64,6 +64,8 @@ pub(crate) enum Message {
     InTouch(u64),
     /// Fence devices have answered that a silent machine is off.
     IsOff(PowerQuery),
+    /// They have answered anything else.
+    MayBeOn(PowerQuery),
     /// The timers have changed.
     Timers(Timers),
     /// The start-up has applied everything that the next plan must respect.

@@ -27,18 +27,21 @@ impl PowerMeter {
         Ok(Self { agents, room: Arc::new(Semaphore::new(MAX_QUERIES)) })
     }
 
-    /// Tells the core if the answer is "off".
+    /// Asks the devices, and sends the answer to the core.
     pub(super) async fn ask(self, query: PowerQuery, core: mpsc::WeakSender<Message>) {
         let deadline = tokio::time::Instant::now() + Duration::from_millis(query.within_ms);
         let _turn = self.room.acquire().await;
         let node = &query.node;
         tracing::info!(node, "silent: asking its fence device whether it is off");
-        if !self.agents.is_machine_off(&query.levels, deadline).await {
-            return tracing::info!(node, "not known to be off: the timers apply");
-        }
-        tracing::warn!(node, "its fence device says that it is off");
+        let message = if self.agents.is_machine_off(&query, deadline).await {
+            tracing::warn!(node, "its fence device says that it is off");
+            Message::IsOff(query)
+        } else {
+            tracing::info!(node, "not known to be off: the timers apply");
+            Message::MayBeOn(query)
+        };
         if let Some(core) = core.upgrade() {
-            let _ = core.send(Message::IsOff(query)).await;
+            let _ = core.send(message).await;
         }
     }
 }

@@ -113,6 +113,35 @@ const ACCESS_AGENTS: &[&str] = &[
     "fence_scsi",
 ];
 
+/// Agents whose status is "off" only if the machine has stopped for good. In every other state, they say "on" or fail.
+///
+/// Read an agent's source before you add it. Many say "off" for each state that they do not know: `fence_lpar` during a
+/// live migration, `fence_vmware_rest` for a suspended guest, `fence_xvm` for a guest of another host, and
+/// `fence_apc_snmp` for an unexpected answer.
+const EXACT_AGENTS: &[&str] = &[
+    "fence_aliyun",
+    "fence_aws",
+    "fence_azure_arm",
+    "fence_ibm_vpc",
+    "fence_lockstep",
+    "fence_pve",
+    "fence_redfish",
+    "fence_xenapi",
+    // One program with several names.
+    "fence_idrac",
+    "fence_ilo3",
+    "fence_ilo4",
+    "fence_ilo5",
+    "fence_imm",
+    "fence_ipmilan",
+    "fence_ipmilanplus",
+];
+
+/// Whether "off" from an agent proves that nothing runs on its target, provided that the agent [`cuts_power`].
+pub(super) fn has_exact_status(kind: &str) -> bool {
+    EXACT_AGENTS.contains(&kind)
+}
+
 /// Whether an agent with these parameters ends everything that runs on its target.
 pub(super) fn cuts_power(kind: &str, parameters: &[(String, String)]) -> bool {
     // `fence_azure_arm` succeeds as soon as the network is cut, and cuts the power later.

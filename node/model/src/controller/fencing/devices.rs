@@ -13,7 +13,7 @@ use lockstep_engine::value::{Score, boolean};
 
 use super::agents;
 use crate::cluster::plans::policy;
-use crate::orders::{AgentName, CUTS_POWER, Device, WATCHDOG_AGENT};
+use crate::orders::{AgentName, CUTS_POWER, Device, EXACT_STATUS, WATCHDOG_AGENT};
 use crate::sbd;
 
 /// A fence device as it is configured.
@@ -25,6 +25,8 @@ pub(super) struct Configured {
     pub(super) unfences: bool,
     /// Whether nothing runs any more on a machine that this device has fenced.
     cuts_power: bool,
+    /// Whether its status "off" proves that nothing runs on a machine.
+    pub(super) has_exact_status: bool,
     /// The nodes from which it may be used.
     nodes: Vec<String>,
 }
@@ -38,7 +40,7 @@ impl Configured {
         self.cuts_power && (!self.uses_disks() || voters == 2)
     }
 
-    /// Whether its action `status` may tell that a machine has no power. A site's own agent gets the benefit of the doubt.
+    /// Whether its action `status` is about the power of a machine.
     pub(super) fn is_power_switch(&self) -> bool {
         let only_listens =
             matches!(self.agent.kind.as_str(), "fence_kdump" | "fence_heuristics_ping");
@@ -127,7 +129,9 @@ fn read_devices(cib: &Document, now: Timestamp) -> Option<Vec<Configured>> {
             parameters.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
         let provides = resource.meta_text.get("provides");
         let is_unfencing = provides.is_some_and(|what| what.eq_ignore_ascii_case("unfencing"));
-        let said = resource.meta_text.get(CUTS_POWER).and_then(|text| boolean(text));
+        let said = |name| resource.meta_text.get(name).and_then(|text| boolean(text));
+        let cuts_power = said(CUTS_POWER)
+            .unwrap_or_else(|| !is_unfencing && agents::cuts_power(&agent.agent, &parameters));
         devices.push(Configured {
             id: resource.config_id.clone(),
             agent: AgentName {
@@ -135,8 +139,9 @@ fn read_devices(cib: &Document, now: Timestamp) -> Option<Vec<Configured>> {
                 provider: agent.provider.clone(),
                 kind: agent.agent.clone(),
             },
-            cuts_power: said
-                .unwrap_or_else(|| !is_unfencing && agents::cuts_power(&agent.agent, &parameters)),
+            cuts_power,
+            has_exact_status: said(EXACT_STATUS)
+                .unwrap_or_else(|| cuts_power && agents::has_exact_status(&agent.agent)),
             parameters,
             unfences: is_unfencing || agents::controls_access(&agent.agent),
             nodes: nodes_for(&state, &constraints, id, resource),

@@ -14,6 +14,14 @@ pub(crate) struct Switches<'c> {
     devices: Vec<Configured>,
 }
 
+/// The devices that can be asked about the power of one machine.
+pub(crate) struct TargetSwitches {
+    /// The levels that can prove that it is off. No check has found that one of their devices calls it off while it runs.
+    pub(crate) exact: Vec<Vec<Operation>>,
+    /// The devices of the other levels, which can only prove that it is on.
+    pub(crate) others: Vec<Operation>,
+}
+
 impl<'c> Switches<'c> {
     pub(crate) fn of(cluster: &'c Cluster) -> Self {
         let cib = cluster.cib();
@@ -22,21 +30,24 @@ impl<'c> Switches<'c> {
         Self { cib, devices }
     }
 
-    /// The power switches in those levels of a target's fencing that the node `asker` may use. A level is left out if a
-    /// check has found that one of them calls the running machine off.
-    pub(crate) fn levels(&self, target: &str, asker: &str) -> Vec<Vec<Operation>> {
-        let is_switch = |call: &Operation| {
-            self.devices.iter().any(|device| device.id == call.resource && device.is_power_switch())
+    /// The power switches in those levels of a target's fencing that the node `asker` may use.
+    pub(crate) fn of_target(&self, target: &str, asker: &str) -> TargetSwitches {
+        let device =
+            |call: &Operation| self.devices.iter().find(|device| device.id == call.resource);
+        let is_switch = |call: &Operation| device(call).is_some_and(Configured::is_power_switch);
+        let is_exact = |call: &Operation| {
+            device(call).is_some_and(|device| device.has_exact_status)
+                && !checks::says_off(self.cib, &call.resource, target)
         };
-        let is_credible = |call: &Operation| !checks::says_off(self.cib, &call.resource, target);
         let switches = |level: Vec<Attempt>| -> Vec<Operation> {
             level.into_iter().map(|attempt| attempt.operation).filter(is_switch).collect()
         };
-        levels(self.cib, &self.devices, target, "off")
+        let (exact, others): (Vec<_>, Vec<_>) = levels(self.cib, &self.devices, target, "off")
             .into_iter()
             .filter(|level| can_be_had(&self.devices, level, asker))
             .map(switches)
-            .filter(|level| !level.is_empty() && level.iter().all(is_credible))
-            .collect()
+            .filter(|level| !level.is_empty())
+            .partition(|level| level.iter().all(is_exact));
+        TargetSwitches { exact, others: others.concat() }
     }
 }

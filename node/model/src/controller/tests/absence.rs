@@ -4,10 +4,14 @@ use super::*;
 
 /// n1 leads, and its connection to n3 has just ended.
 fn silent(agent: &str, node_lost_ms: u64) -> Sim {
+    silent_with(&fencing::CIB.replace("fence_x", agent), node_lost_ms)
+}
+
+fn silent_with(cib: &str, node_lost_ms: u64) -> Sim {
     let mut sim = Sim::new(&[&[], &[], &[]]);
     sim.elect(0);
     sim.upgrade();
-    sim.configure_as(&fencing::CIB.replace("fence_x", agent));
+    sim.configure_as(cib);
     ["n1", "n2", "n3"].iter().for_each(|node| sim.boot(node, 1));
     let (leader, _) = sim.leading_mut();
     leader.own_node = Some("n1".into());
@@ -69,4 +73,107 @@ fn an_executor_gets_more_time_while_its_controller_answers() {
     sim.leading_mut().0.set_answering(|| ["n3".to_owned()].into());
     assert!(queries_after(&mut sim, 500).is_empty());
     assert!(!is_lost_after(&mut sim, 4_000) && is_lost_after(&mut sim, 1_000));
+}
+
+/// A fence device for all nodes, with one more parameter, and the operator's word on its status.
+fn device(id: &str, agent: &str, parameter: &str, is_exact: Option<bool>) -> String {
+    let said = is_exact.map_or_else(String::new, |is| {
+        format!(r#"<nvpair id="{id}-e" name="lockstep-exact-status" value="{is}"/>"#)
+    });
+    format!(
+        r#"<primitive id="{id}" class="stonith" type="{agent}"><meta_attributes id="{id}-m">{said}</meta_attributes>
+        <instance_attributes id="{id}-i"><nvpair id="{id}-l" name="pcmk_host_list" value="n1 n2 n3"/>
+        <nvpair id="{id}-p" name="{parameter}" value="1"/></instance_attributes></primitive>"#
+    )
+}
+
+/// A configuration with these devices, and these levels for n3.
+fn with_devices(devices: &[String], levels: &[&str]) -> String {
+    let level = |(index, devices)| {
+        format!(r#"<fencing-level id="l{index}" target="n3" index="{index}" devices="{devices}"/>"#)
+    };
+    let (devices, levels) = (devices.concat(), String::from_iter((1..).zip(levels).map(level)));
+    format!(
+        r#"<cib><configuration><crm_config/><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/>
+        <node id="3" uname="n3"/></nodes><resources>{devices}</resources><constraints/>
+        <fencing-topology>{levels}</fencing-topology></configuration><status/></cib>"#
+    )
+}
+
+#[test]
+fn only_an_exact_status_is_asked_for() {
+    for (agent, parameter, said, is_asked) in [
+        ("fence_ipmilan", "lanplus", None, true),
+        ("fence_ipmilan", "lanplus", Some(false), false),
+        ("fence_azure_arm", "msi", None, true),
+        ("fence_azure_arm", "network_fencing", None, false),
+        ("fence_lpar", "managed", None, false),
+        ("fence_virsh", "missing_as_off", None, false),
+        ("fence_vmware_rest", "ssl", None, false),
+        ("fence_xvm", "debug", None, false),
+        ("fence_of_this_site", "plug", None, false),
+        ("fence_of_this_site", "plug", Some(true), true),
+        ("fence_scsi", "aptpl", Some(true), false),
+    ] {
+        let cib = with_devices(&[device("a", agent, parameter, said)], &["a"]);
+        let queries = queries_after(&mut silent_with(&cib, 30_000), 500);
+        assert_eq!(!queries.is_empty(), is_asked, "{agent} with {parameter}, {said:?}");
+    }
+}
+
+#[test]
+fn off_needs_a_whole_exact_level_and_no_on_from_any_device() {
+    use PowerStatus::{Off, On, Unknown};
+    let devices = [("a", true), ("b", true), ("c", true), ("d", false)];
+    let devices = devices.map(|(id, is_exact)| device(id, "fence_apc", "plug", Some(is_exact)));
+    let cib = with_devices(&devices, &["a,b", "c,d", "a,d"]);
+    let query = queries_after(&mut silent_with(&cib, 30_000), 500).remove(0);
+    let ids = Vec::from_iter(query.devices().map(|call| call.resource.clone()));
+    assert_eq!(ids, ["a", "b", "c", "d"]);
+    for number in 0..81 {
+        let answers = [1, 3, 9, 27].map(|place| [On, Off, Unknown][number / place % 3]);
+        let is_off = matches!(answers, [Off, Off, Off | Unknown, Off | Unknown]);
+        let by_device = ids.iter().cloned().zip(answers).collect();
+        assert_eq!(query.is_proved_off(&by_device), is_off, "{answers:?}");
+    }
+}
+
+#[test]
+fn devices_are_asked_again_until_the_timer_ends() {
+    let mut sim = silent("fence_ipmilan", 5_000);
+    let mut asked_at = Vec::new();
+    for tenths in 1..50 {
+        for query in queries_after(&mut sim, 100) {
+            asked_at.push(tenths);
+            let (leader, now) = sim.leading_mut();
+            leader.machine_may_be_on(&query, now);
+        }
+    }
+    assert_eq!(asked_at, [4, 14, 24, 34], "no question gets in the way of the fencing");
+    assert!(!is_lost_after(&mut sim, 0) && is_lost_after(&mut sim, 100));
+}
+
+#[test]
+fn a_guest_of_another_host_is_not_a_defect_of_a_hypervisors_device() {
+    for (agent, other, is_defect) in [
+        ("fence_xvm", "\"works\"", false),
+        ("fence_xvm", "\"says-off\"", true),
+        // It would switch the wrong plug, and report a success.
+        ("fence_apc", "\"works\"", true),
+    ] {
+        let devices = ["a", "b"].map(|id| device(id, agent, "plug", None));
+        let mut sim = silent_with(&with_devices(&devices, &["a", "b"]), 30_000);
+        let finding = |device, verdict| {
+            format!(
+                r#"{{"subject":{{"device":{{"device":"{device}","target":"n3"}}}},"verdict":{verdict}}}"#
+            )
+        };
+        let findings = [finding("a", "\"says-off\""), finding("b", other)].join(",");
+        let value =
+            Some(format!(r#"{{"request":null,"checked":2,"left_out":0,"findings":[{findings}]}}"#));
+        let (node, name) = ("n2".to_owned(), crate::checks::REPORT.to_owned());
+        sim.propose(Command::HoldAttribute { node, name, value, delay_ms: None });
+        let (_, first) = crate::checks::findings(sim.leading().cluster().cib()).next().unwrap();
+        assert_eq!(first.verdict.is_defect(), is_defect, "{agent}, {other}");
+    }
 }

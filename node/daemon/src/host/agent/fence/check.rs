@@ -1,13 +1,30 @@
 //! Asks a fence device about a node, without fencing it.
 
 use lockstep_model::checks::Verdict;
+use lockstep_model::controller::PowerStatus;
 use lockstep_model::controller::forecast::controls_access;
-use lockstep_model::orders::{Ask, Device, Operation, Reach, ResultCode, Status, TARGET};
+use lockstep_model::orders::{Ask, Device, Operation, Outcome, Reach, ResultCode, Status, TARGET};
 
 use super::{Fence, IS_OFF};
 use crate::host::agent::check::fails;
 use crate::host::agent::ocf::read_result;
 use crate::host::agent::{Run, process};
+
+/// The line that agents print beside [`IS_OFF`].
+const OFF_LINE: &str = "Status: OFF";
+
+/// What a device says about the target of a fencing.
+enum Answer {
+    On,
+    /// `is_printed` tells it from an error with the same exit code, as `grep` and the shell have.
+    Off {
+        is_printed: bool,
+    },
+    /// Its agent has no action `status`, but works.
+    Monitored,
+    NotListed,
+    Failed(Outcome),
+}
 
 impl Fence {
     /// Whether the device of a fencing would work. The question takes no turn from real fencings, and is not repeated.
@@ -17,26 +34,47 @@ impl Fence {
         if self.uses_disks(kind) {
             return Verdict::Works;
         }
+        match self.ask_about_target(fencing, run).await {
+            Answer::On | Answer::Monitored => Verdict::Works,
+            // A node has no access to its disks until it is let in.
+            Answer::Off { .. } if controls_access(kind) => Verdict::Works,
+            Answer::Off { .. } => Verdict::SaysOff,
+            Answer::NotListed => Verdict::OutOfReach,
+            Answer::Failed(outcome) => fails(outcome),
+        }
+    }
+
+    /// Whether the target of a fencing has power.
+    pub(in crate::host::agent) async fn power(&self, fencing: &Operation) -> PowerStatus {
+        match self.ask_about_target(fencing, &Run::by_hand()).await {
+            Answer::On => PowerStatus::On,
+            Answer::Off { is_printed: true } => PowerStatus::Off,
+            _ => PowerStatus::Unknown,
+        }
+    }
+
+    async fn ask_about_target(&self, fencing: &Operation, run: &Run) -> Answer {
         let device = Device::new(&fencing.parameters);
         let target = device.last(TARGET).unwrap_or_default();
         let metadata = self.metadata(&fencing.agent).await;
         let has = |action| metadata.as_ref().is_some_and(|metadata| metadata.has_action(action));
         let may_list = matches!(device.reach(target), Reach::Ask(Ask::List | Ask::Either));
         if may_list && has("list") && self.is_listed(fencing, target, run).await == Some(false) {
-            return Verdict::OutOfReach;
+            return Answer::NotListed;
         }
         let action = if has("status") { "status" } else { "monitor" };
-        let outcome = match self.ask(fencing, device.action(action), process::KEPT, run).await {
-            Ok(finished) => read_result(fencing, finished),
-            Err(outcome) => outcome,
+        let finished = match self.ask(fencing, device.action(action), process::KEPT, run).await {
+            Ok(finished) => finished,
+            Err(outcome) => return Answer::Failed(outcome),
         };
-        match outcome.code {
-            ResultCode::OK => Verdict::Works,
-            IS_OFF if action == "status" && outcome.status == Status::Done => {
-                // A node has no access to its disks until it is let in.
-                if controls_access(kind) { Verdict::Works } else { Verdict::SaysOff }
-            }
-            _ => fails(outcome),
+        let is_printed =
+            String::from_utf8_lossy(&finished.stdout).lines().any(|line| line.trim() == OFF_LINE);
+        let outcome = read_result(fencing, finished);
+        match (action, outcome.code) {
+            ("status", ResultCode::OK) => Answer::On,
+            (_, ResultCode::OK) => Answer::Monitored,
+            ("status", IS_OFF) if outcome.status == Status::Done => Answer::Off { is_printed },
+            _ => Answer::Failed(outcome),
         }
     }
 }

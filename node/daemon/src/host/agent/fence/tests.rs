@@ -16,7 +16,7 @@ if [ "$action" = metadata ]; then cat "$dir/metadata"; exit 0; fi
 { echo "--"; echo "$input"; } >>"$dir/log"
 case "$action" in
 list) cat "$dir/hosts"; exit;;
-status) exit "$(cat "$dir/state")";;
+status) cat "$dir/printed" 2>/dev/null; exit "$(cat "$dir/state")";;
 esac
 plug=$(echo "$input" | sed -n 's/^pl\?[uo][gr]t\?=//p')
 if [ -e "$dir/stuck" ] && grep -qxF -e "$plug" "$dir/stuck"; then exit 1; fi
@@ -387,4 +387,24 @@ async fn a_node_that_does_not_watch_is_not_fenced_through_disks() {
         assert_ne!(outcome.code, ResultCode::OK);
     }
     assert!(shed.calls().is_empty(), "the installed agent would report success");
+}
+
+#[tokio::test]
+async fn a_machine_is_off_only_if_its_agent_also_prints_that() {
+    use lockstep_model::controller::PowerStatus::{Off, On, Unknown};
+    for (actions, code, printed, power) in [
+        ("off status", "2", "Status: OFF\n", Off),
+        ("off status", "0", "Status: ON\n", On),
+        // The code of `grep` for a missing file, and of Python for a wrong argument.
+        ("off status", "2", "", Unknown),
+        ("off status", "2", "cannot read Status: OFF\n", Unknown),
+        ("off status", "1", "Status: OFF\n", Unknown),
+        ("off monitor", "2", "Status: OFF\n", Unknown),
+    ] {
+        let shed = Shed::new(actions, "port");
+        shed.put("state", code);
+        shed.put("printed", printed);
+        let answer = shed.agents.fence.power(&fence("fence_a", "off", &[LISTED])).await;
+        assert_eq!(answer, power, "{actions}: {code}, {printed:?}");
+    }
 }
