@@ -1,6 +1,7 @@
 //! Small types and functions that know nothing about clusters.
 //!
-//! This crate is a part of the program `lockstep`. Its interface may change in any release.
+//! This crate is a part of the program `lockstep`. Its interface may change in any release, except for the released
+//! items that `lockstep_node` re-exports.
 
 pub mod account;
 pub mod bounded;
@@ -14,4 +15,3 @@ pub mod moment;
 pub mod private;
 pub mod process;
 pub mod text;
-pub mod timers;

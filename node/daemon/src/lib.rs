@@ -14,7 +14,8 @@
 //!
 //! The crate has four folders. Each uses only those before it: [`api`], [`analysis`], [`host`], [`server`].
 //!
-//! This crate is a part of the program `lockstep`. Its interface may change in any release.
+//! This crate is a part of the program `lockstep`. Its interface may change in any release, except for the released
+//! items that `lockstep_node` re-exports.
 
 /// The requests and answers of the HTTP API, and both ends of its connections.
 pub mod api {
@@ -35,6 +36,7 @@ pub mod analysis {
     pub mod redact;
     pub mod remedies;
     pub mod rollout;
+    pub(crate) mod timers;
 }
 
 /// The machine of a node: its files, keys, connections and agents.

@@ -8,9 +8,9 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+pub use crate::analysis::timers::Timers;
 use lockstep_base::bounded;
 use lockstep_base::exit::Exit;
-pub use lockstep_base::timers::Timers;
 use lockstep_engine::value::duration_ms;
 use serde::{Deserialize, Serialize};
 

@@ -60,7 +60,7 @@ enum Command {
     #[command(after_help = "Example: EDITOR=vi lockstep config edit")]
     Edit {
         #[command(flatten)]
-        then: Then,
+        then: ReplaceArgs,
     },
     /// Replace the configuration, if the engine accepts the new one
     #[command(after_help = "Example: lockstep config replace cib.xml --expected 0.12")]
@@ -75,7 +75,7 @@ enum Command {
         #[arg(long)]
         exactly: bool,
         #[command(flatten)]
-        then: Then,
+        then: ReplaceArgs,
     },
     /// Apply a difference made by `config diff` or crm_diff
     ///
@@ -89,7 +89,7 @@ enum Command {
         #[arg(long)]
         any_version: bool,
         #[command(flatten)]
-        then: Then,
+        then: ReplaceArgs,
     },
     /// Compare two configurations
     ///
@@ -109,7 +109,7 @@ enum Command {
         /// A version from `config history`; by default the one before the last change
         version: Option<String>,
         #[command(flatten)]
-        then: Then,
+        then: ReplaceArgs,
     },
     Export(export::Args),
     /// Check a configuration for errors and warnings, without applying it
@@ -127,7 +127,7 @@ enum Command {
 
 // Options of the commands that apply a whole configuration.
 #[derive(Debug, clap::Args)]
-struct Then {
+struct ReplaceArgs {
     /// Apply it even if it causes an error, reduces the reserve, or if ignored options can do damage
     #[arg(long)]
     force: bool,
@@ -137,7 +137,7 @@ struct Then {
     changing: Changing,
 }
 
-impl Then {
+impl ReplaceArgs {
     fn cluster(&self) -> Result<Live, Failure> {
         Ok(self.changing.cluster()?.insisting(self.force))
     }
@@ -196,7 +196,7 @@ fn sections(cib: &Document) -> Vec<&str> {
     all.chain(sections.map(|e| cib.name(e))).collect()
 }
 
-fn replace(file: &Path, expected: Option<&str>, exactly: bool, then: &Then) -> Outcome {
+fn replace(file: &Path, expected: Option<&str>, exactly: bool, then: &ReplaceArgs) -> Outcome {
     let live = then.cluster()?;
     let mut cib = read(file)?;
     if let Some(epoch) = expected.filter(|epoch| !is_epoch(epoch)) {
@@ -222,7 +222,7 @@ fn replace(file: &Path, expected: Option<&str>, exactly: bool, then: &Then) -> O
         let Failure { exit, message } = error.into();
         Failure::new(exit, format!("{}: {message}", file.display()))
     })?;
-    notes::tell(&name, &caused.into_iter().map(Into::into).collect::<Vec<_>>());
+    notes::remark_in(&name, &caused.into_iter().map(Into::into).collect::<Vec<_>>());
     for what in lost {
         output::remark(&format!("dropped, because {name} does not contain it: {what}"));
     }

@@ -11,7 +11,7 @@ use crate::cli::shared::consent::Force;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::{Changed, Live, epoch};
 use crate::cli::shared::revise::revise;
-use crate::cli::shared::then::{Then, finish};
+use crate::cli::shared::then::{ChangeArgs, finish};
 use crate::cli::shared::{lookup, output};
 
 /// Manage rules about where resources run, with which others, and in which order
@@ -49,7 +49,7 @@ enum Command {
         #[command(flatten)]
         force: Force,
         #[command(flatten)]
-        then: Then,
+        then: ChangeArgs,
     },
     /// Run a resource on the same node as another one
     #[command(after_help = "Examples:
@@ -67,7 +67,7 @@ enum Command {
         #[command(flatten)]
         force: Force,
         #[command(flatten)]
-        then: Then,
+        then: ChangeArgs,
     },
     /// Start a resource before another one, and stop it after that
     #[command(after_help = "Examples:
@@ -88,7 +88,7 @@ enum Command {
         #[command(flatten)]
         force: Force,
         #[command(flatten)]
-        then: Then,
+        then: ChangeArgs,
     },
     /// Remove constraints
     #[command(after_help = "Example: lockstep constraint delete order-db-web-mandatory")]
@@ -98,7 +98,7 @@ enum Command {
         #[command(flatten)]
         force: Force,
         #[command(flatten)]
-        then: Then,
+        then: ChangeArgs,
     },
 }
 
@@ -140,7 +140,7 @@ fn checked(text: &str) -> Result<String, Failure> {
 }
 
 fn make(
-    then: &Then,
+    then: &ChangeArgs,
     force: Force,
     resources: &[&str],
     mut make: impl FnMut(&Live, &mut Document) -> Result<String, Failure>,
@@ -170,7 +170,7 @@ fn ids(cib: &Document) -> BTreeSet<String> {
     constrain::all(cib).filter_map(|constraint| cib.id(constraint).map(str::to_owned)).collect()
 }
 
-fn delete(names: &[String], force: Force, then: &Then) -> Outcome {
+fn delete(names: &[String], force: Force, then: &ChangeArgs) -> Outcome {
     let live = then.cluster_or_file()?;
     let mut version = String::new();
     let changed = revise(&live, force.into(), |cib| {
@@ -189,7 +189,7 @@ fn delete(names: &[String], force: Force, then: &Then) -> Outcome {
     Ok(())
 }
 
-fn done_with<T>(live: &Live, then: &Then, done: &str, changed: Changed<T>) -> Outcome {
+fn done_with<T>(live: &Live, then: &ChangeArgs, done: &str, changed: Changed<T>) -> Outcome {
     let changed = Changed { result: (), index: changed.index, notes: changed.notes };
     finish(live, then, done, &changed, None)
 }

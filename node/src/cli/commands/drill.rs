@@ -3,19 +3,17 @@
 pub(crate) mod text;
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use lockstep_base::clock;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::analysis::drill::{Baseline, DrillError, Scenario};
 use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{Drill, DrillConditions, DrillKind, Drills};
-use lockstep_engine::parse::Document;
-use lockstep_engine::schema;
 use lockstep_engine::simulate::execution_date;
 
 use crate::cli::shared::arguments::Target;
-use crate::cli::shared::cib_file::{self, Source, Unreadable};
+use crate::cli::shared::cib_file::{self};
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::Live;
 use crate::cli::shared::output;
@@ -58,7 +56,7 @@ pub(crate) fn run(arguments: &Args) -> Outcome {
     let Args { what, cib, check, json, target } = arguments;
     let (baseline, played) = match cib {
         Some(file) => {
-            let cib = read_cib(file)?;
+            let cib = cib_file::read_upgraded(file)?;
             let now = execution_date(&cib).map_or_else(Live::now, clock::local);
             (Baseline::new(cib, now, DrillConditions::default())?, Drills::default())
         }
@@ -110,27 +108,4 @@ fn play_missing(
     let drills = results.collect();
     output::progress("");
     drills
-}
-
-/// Reads a CIB, and upgrades it to the latest schema.
-pub(crate) fn read_cib(file: &Path) -> Result<Document, Failure> {
-    let mut cib = cib_file::read(&Source::file(file)).map_err(|error| {
-        let exit =
-            if matches!(error, Unreadable::Io { .. }) { Exit::NoInput } else { Exit::BadData };
-        Failure::new(exit, error)
-    })?;
-    // Handwritten CIBs may lack these counters.
-    for counter in lockstep_engine::patch::COUNTERS {
-        if cib.attr(cib.root(), counter).is_none() {
-            cib.set_attr(cib.root(), counter, "0");
-        }
-    }
-    schema::upgrade(&mut cib).map_err(|error| {
-        let name = file.display();
-        Failure::new(
-            Exit::Config,
-            format!("{name}: {error}; `lockstep config verify {name}` has details"),
-        )
-    })?;
-    Ok(cib)
 }

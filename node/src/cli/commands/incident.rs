@@ -18,12 +18,12 @@ use lockstep_engine::time::Date;
 use lockstep_model::edit;
 use serde_json::json;
 
-use super::drill::{self, text};
+use super::drill::text;
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::Live;
-use crate::cli::shared::output;
 use crate::cli::shared::review::DryRun;
+use crate::cli::shared::{cib_file, output};
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \
@@ -251,7 +251,7 @@ fn services(cib: &Document) -> String {
 fn play(PlayArgs { file, cib, timeout, json }: PlayArgs) -> Outcome {
     let incident = read(&file)?;
     let variation = Variation {
-        configuration: cib.as_deref().map(drill::read_cib).transpose()?,
+        configuration: cib.as_deref().map(cib_file::read_upgraded).transpose()?,
         timeouts: timeout,
     };
     let faults = incident.faults()?;

@@ -19,8 +19,7 @@ use crate::cli::shared::consent::{Consent, Force};
 use crate::cli::shared::failure::Outcome;
 use crate::cli::shared::goal::Goal;
 use crate::cli::shared::output;
-use crate::cli::shared::review::Changing;
-use crate::cli::shared::wait::Waiting;
+use crate::cli::shared::then::StateChangeArgs;
 
 #[derive(Debug, clap::Args)]
 #[command(
@@ -78,7 +77,7 @@ enum Command {
         #[command(flatten)]
         force: Force,
         #[command(flatten)]
-        then: Then,
+        then: StateChangeArgs,
     },
     /// End standby
     #[command(after_help = "Example: lockstep node online n2")]
@@ -86,7 +85,7 @@ enum Command {
         #[arg(required = true)]
         node: Vec<String>,
         #[command(flatten)]
-        then: Then,
+        then: StateChangeArgs,
     },
     /// Leave the resources on a node alone, whatever happens to them
     #[command(after_help = "Example: lockstep node maintenance n2")]
@@ -94,7 +93,7 @@ enum Command {
         #[arg(required = true)]
         node: Vec<String>,
         #[command(flatten)]
-        then: Then,
+        then: StateChangeArgs,
     },
     /// End maintenance
     ///
@@ -107,7 +106,7 @@ enum Command {
         #[arg(long)]
         force: bool,
         #[command(flatten)]
-        then: Then,
+        then: StateChangeArgs,
     },
     /// Shut a node down in order: move its resources elsewhere, then stop Lockstep there
     ///
@@ -119,7 +118,7 @@ enum Command {
         #[arg(long)]
         force: bool,
         #[command(flatten)]
-        then: Then,
+        then: StateChangeArgs,
     },
     /// Fence a node, and start its resources elsewhere
     ///
@@ -131,7 +130,7 @@ enum Command {
         #[arg(long)]
         force: bool,
         #[command(flatten)]
-        then: Then,
+        then: StateChangeArgs,
     },
     /// Confirm that a lost node is down
     ///
@@ -144,7 +143,7 @@ enum Command {
         #[arg(long)]
         force: bool,
         #[command(flatten)]
-        then: Then,
+        then: StateChangeArgs,
     },
     /// Show or change node attributes
     Attribute(attribute::Args),
@@ -164,15 +163,6 @@ impl From<Lifetime> for LifetimeText {
             Lifetime::Reboot => Self::Reboot,
         }
     }
-}
-
-// Options that control what follows a change.
-#[derive(Debug, clap::Args)]
-struct Then {
-    #[command(flatten)]
-    waiting: Waiting,
-    #[command(flatten)]
-    changing: Changing,
 }
 
 pub(crate) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
@@ -222,7 +212,7 @@ struct Switch<'s> {
 }
 
 impl Switch<'_> {
-    fn apply(self, nodes: &[String], consent: Consent, then: &Then) -> Outcome {
+    fn apply(self, nodes: &[String], consent: Consent, then: &StateChangeArgs) -> Outcome {
         let live = then.changing.cluster_or_file()?;
         let nodes: Vec<String> =
             nodes.iter().map(|node| live.node_name(node)).collect::<Result<_, _>>()?;

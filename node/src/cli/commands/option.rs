@@ -14,7 +14,7 @@ use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::Live;
 use crate::cli::shared::output;
 use crate::cli::shared::revise::revise;
-use crate::cli::shared::then::{Then, finish};
+use crate::cli::shared::then::{ChangeArgs, finish};
 
 /// Show or change cluster options
 #[derive(Debug, clap::Args)]
@@ -53,7 +53,7 @@ enum Command {
         #[arg(long)]
         force: bool,
         #[command(flatten)]
-        then: Then,
+        then: ChangeArgs,
     },
     /// Reset an option to its default
     #[command(after_help = "Example: lockstep option unset fencing-timeout")]
@@ -62,7 +62,7 @@ enum Command {
         #[command(flatten)]
         force: Force,
         #[command(flatten)]
-        then: Then,
+        then: ChangeArgs,
     },
 }
 
@@ -113,7 +113,7 @@ fn default(spec: &OptionSpec) -> Option<&'static str> {
     spec.default.filter(|_| support::is_supported(Kind::ClusterOption, spec.name))
 }
 
-fn set(options: &BTreeMap<String, String>, force: bool, then: &Then) -> Outcome {
+fn set(options: &BTreeMap<String, String>, force: bool, then: &ChangeArgs) -> Outcome {
     if !force {
         for (name, value) in options {
             check(name, value)?;
@@ -134,7 +134,7 @@ fn set(options: &BTreeMap<String, String>, force: bool, then: &Then) -> Outcome 
     finish(&live, then, &done, &changed, None)
 }
 
-fn unset(name: &str, force: Force, then: &Then) -> Outcome {
+fn unset(name: &str, force: Force, then: &ChangeArgs) -> Outcome {
     let live = then.cluster_or_file()?;
     let changed = revise(&live, force.into(), |cib| {
         option::unset(cib, name);

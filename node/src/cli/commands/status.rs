@@ -1,7 +1,7 @@
 //! `lockstep status`: shows problems, nodes, resources and the plan.
 
 #[cfg(test)]
-mod breakages;
+mod breakage_tests;
 mod screen;
 #[cfg(test)]
 mod tests;

@@ -13,8 +13,8 @@ use crate::cli::shared::consent::Consent;
 use crate::cli::shared::failure::Outcome;
 use crate::cli::shared::live::Live;
 use crate::cli::shared::output;
-use crate::cli::shared::review::{self, Changing};
-use crate::cli::shared::wait::Waiting;
+use crate::cli::shared::review::{self};
+use crate::cli::shared::then::StateChangeArgs;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \
@@ -45,7 +45,7 @@ enum Command {
         #[arg(long)]
         force: bool,
         #[command(flatten)]
-        then: Then,
+        then: StateChangeArgs,
     },
     /// Revoke a ticket from this site; its `loss-policy` is applied to dependent resources
     #[command(after_help = "Example: lockstep ticket revoke site-a --force")]
@@ -55,21 +55,21 @@ enum Command {
         #[arg(long)]
         force: bool,
         #[command(flatten)]
-        then: Then,
+        then: StateChangeArgs,
     },
     /// Demote or stop dependent resources in order, before a ticket is revoked
     #[command(after_help = "Example: lockstep ticket standby site-a --wait")]
     Standby {
         ticket: String,
         #[command(flatten)]
-        then: Then,
+        then: StateChangeArgs,
     },
     /// End standby
     #[command(after_help = "Example: lockstep ticket activate site-a")]
     Activate {
         ticket: String,
         #[command(flatten)]
-        then: Then,
+        then: StateChangeArgs,
     },
     /// Set an attribute of a ticket
     #[command(after_help = "Example: lockstep ticket set site-a owner ops")]
@@ -78,7 +78,7 @@ enum Command {
         name: String,
         value: String,
         #[command(flatten)]
-        then: Then,
+        then: StateChangeArgs,
     },
     /// Remove an attribute of a ticket
     #[command(after_help = "Example: lockstep ticket unset site-a owner")]
@@ -86,23 +86,15 @@ enum Command {
         ticket: String,
         name: String,
         #[command(flatten)]
-        then: Then,
+        then: StateChangeArgs,
     },
     /// Delete a ticket's state
     #[command(after_help = "Example: lockstep ticket remove site-a")]
     Remove {
         ticket: String,
         #[command(flatten)]
-        then: Then,
+        then: StateChangeArgs,
     },
-}
-
-#[derive(Debug, clap::Args)]
-struct Then {
-    #[command(flatten)]
-    waiting: Waiting,
-    #[command(flatten)]
-    changing: Changing,
 }
 
 pub(crate) fn run(arguments: Args) -> Outcome {
@@ -149,7 +141,7 @@ pub(crate) fn run(arguments: Args) -> Outcome {
 }
 
 /// A change of a file endangers nothing.
-fn confirm_on_cluster(danger: &str, force: bool, then: &Then) -> Outcome {
+fn confirm_on_cluster(danger: &str, force: bool, then: &StateChangeArgs) -> Outcome {
     let live = then.changing.cluster_or_file()?;
     live.confirm(danger, force || live.is_file(), Unattended::NeedsForce)
 }

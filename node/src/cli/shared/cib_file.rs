@@ -11,6 +11,7 @@ use std::{fmt, fs};
 
 use lockstep_base::exit::Exit;
 use lockstep_engine::parse::{Document, Limits, ParseError};
+use lockstep_engine::schema;
 
 use super::failure::Failure;
 
@@ -121,4 +122,27 @@ fn standard_input() -> io::Result<Vec<u8>> {
 /// terminal.
 pub(crate) fn asks_cluster_by_default() -> bool {
     io::stdin().is_terminal()
+}
+
+/// Reads a CIB, and upgrades it to the latest schema.
+pub(crate) fn read_upgraded(file: &Path) -> Result<Document, Failure> {
+    let mut cib = read(&Source::file(file)).map_err(|error| {
+        let exit =
+            if matches!(error, Unreadable::Io { .. }) { Exit::NoInput } else { Exit::BadData };
+        Failure::new(exit, error)
+    })?;
+    // Handwritten CIBs may lack these counters.
+    for counter in lockstep_engine::patch::COUNTERS {
+        if cib.attr(cib.root(), counter).is_none() {
+            cib.set_attr(cib.root(), counter, "0");
+        }
+    }
+    schema::upgrade(&mut cib).map_err(|error| {
+        let name = file.display();
+        Failure::new(
+            Exit::Config,
+            format!("{name}: {error}; `lockstep config verify {name}` has details"),
+        )
+    })?;
+    Ok(cib)
 }

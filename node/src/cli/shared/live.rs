@@ -41,12 +41,12 @@ pub(crate) const POLL: Duration = Duration::from_millis(200);
 
 /// The cluster, or the file that stands in for it.
 pub(crate) struct Live {
-    place: Place,
+    backend: Backend,
     review: Review,
 }
 
 /// Where the CIB is.
-enum Place {
+enum Backend {
     Cluster(Connection),
     File(CibFile),
 }
@@ -58,11 +58,11 @@ impl Live {
 
     /// The cluster behind a client's controller.
     pub(crate) fn of(client: Client) -> Result<Self, Failure> {
-        Ok(Self { place: Place::Cluster(Connection::new(client)?), review: Review::Agreed })
+        Ok(Self { backend: Backend::Cluster(Connection::new(client)?), review: Review::Agreed })
     }
 
     pub(crate) fn on_file(file: CibFile) -> Self {
-        Self { place: Place::File(file), review: Review::Agreed }
+        Self { backend: Backend::File(file), review: Review::Agreed }
     }
 
     /// The cluster, or the file that stands in for it.
@@ -81,9 +81,9 @@ impl Live {
     }
 
     pub(crate) fn file(&self) -> Option<&CibFile> {
-        match &self.place {
-            Place::Cluster(_) => None,
-            Place::File(file) => Some(file),
+        match &self.backend {
+            Backend::Cluster(_) => None,
+            Backend::File(file) => Some(file),
         }
     }
 
@@ -93,22 +93,22 @@ impl Live {
 
     /// Fails if a file stands in for the cluster.
     pub(crate) fn connection(&self) -> Result<&Connection, Failure> {
-        match &self.place {
-            Place::Cluster(connection) => Ok(connection),
-            Place::File(file) => Err(needs_cluster(&file.path)),
+        match &self.backend {
+            Backend::Cluster(connection) => Ok(connection),
+            Backend::File(file) => Err(needs_cluster(&file.path)),
         }
     }
 
     /// Accepts configurations with options that this version ignores, even if that can do damage.
     pub(crate) fn insisting(mut self, force: bool) -> Self {
-        if let Place::Cluster(connection) = &mut self.place {
+        if let Backend::Cluster(connection) = &mut self.backend {
             connection.insist(force);
         }
         self
     }
 
     pub(crate) fn reviewing(mut self, review: Review) -> Self {
-        if let Place::Cluster(connection) = &mut self.place {
+        if let Backend::Cluster(connection) = &mut self.backend {
             connection.set_read_only(matches!(review, Review::DryRun { .. }));
         }
         Self { review, ..self }
@@ -218,7 +218,7 @@ impl Live {
     }
 
     /// The CIB with an entry for each operation under way, as in Pacemaker's CIB. Controllers of
-    /// version 0.1 leave those out.
+    /// the first release leave those out.
     pub(crate) fn cib_with_pending(&self) -> Result<Document, Failure> {
         let ask = || parse_cib(&self.send(Client::cib_with_pending)?);
         self.file().map_or_else(ask, CibFile::read)
@@ -227,7 +227,7 @@ impl Live {
     /// Disables a resource with a single request. `None` if the controller wants a whole configuration instead: it is
     /// older, ACLs are in force, or the change needs checks.
     pub(crate) fn disable(&self, resource: &str) -> Result<Option<Changed<()>>, Failure> {
-        let Place::Cluster(connection) = &self.place else { return Ok(None) };
+        let Backend::Cluster(connection) = &self.backend else { return Ok(None) };
         let request = DisableRequest { resource: resource.to_owned() };
         match connection.send(|client| client.disable(&request)) {
             Ok(AppliedAnswer { index, events }) => {

@@ -5,6 +5,7 @@ use lockstep_daemon::api::types::NoteText;
 use lockstep_model::policy::NotAdmitted;
 
 use super::failure::Failure;
+use super::output;
 
 /// Explains why a configuration was refused, and where the problem is.
 pub(crate) fn not_admitted(name: &str, refused: &NotAdmitted) -> Failure {
@@ -14,7 +15,8 @@ pub(crate) fn not_admitted(name: &str, refused: &NotAdmitted) -> Failure {
 }
 
 /// Prints notes about an accepted configuration to standard error.
-pub(crate) fn tell(name: &str, notes: &[NoteText]) {
+/// Prints warnings and errors with their places in a text.
+pub(crate) fn remark_in(name: &str, notes: &[NoteText]) {
     for note in notes.iter().filter(|note| note.severity != "notice") {
         eprint!("{}", line(name, note));
     }
@@ -26,4 +28,11 @@ pub(crate) fn line(name: &str, note: &NoteText) -> String {
         _ => String::new(),
     };
     format!("{name}{place}: {}: {}\n", note.severity, note.text)
+}
+
+/// Prints warnings and errors that a change has caused.
+pub(crate) fn remark(notes: &[NoteText]) {
+    for note in notes.iter().filter(|note| note.severity != "notice") {
+        output::remark(&format!("{}: {}", note.severity, note.text));
+    }
 }

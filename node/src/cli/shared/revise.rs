@@ -18,7 +18,7 @@ use lockstep_model::policy::{self, Engine, Note};
 use super::consent::Consent;
 use super::failure::Failure;
 use super::live::{Changed, Live, setting, without_status};
-use super::{agents, output, review};
+use super::{agents, notes, review};
 
 /// Changes the configuration like [`Live::change`], after a review. The notes are only those that the change causes.
 pub(crate) fn revise<T>(
@@ -36,7 +36,7 @@ pub(crate) fn revise<T>(
         caused = notes.map(|note| Note { place: None, ..note }).collect();
         check(&caused, consent)?;
         if live.is_dry_run() {
-            tell(&Vec::from_iter(caused.iter().cloned().map(NoteText::from)));
+            notes::remark(&Vec::from_iter(caused.iter().cloned().map(NoteText::from)));
         }
         if old != new || live.is_dry_run() {
             review::configuration(live, &before, new.as_bytes(), consent)?;
@@ -136,12 +136,5 @@ fn text_with_place(note: &Note) -> String {
     match note.place {
         Some(place) => format!("line {}, column {}: {}", place.line, place.column, note.text),
         None => note.text.clone(),
-    }
-}
-
-/// Prints warnings and errors that a change has caused.
-pub(crate) fn tell(notes: &[NoteText]) {
-    for note in notes.iter().filter(|note| note.severity != "notice") {
-        output::remark(&format!("{}: {}", note.severity, note.text));
     }
 }

@@ -1,4 +1,4 @@
-//! What follows a change of the configuration: its report, and the wait for its effects.
+//! The arguments of a change, and what follows it: its report, and the wait for its effects.
 
 use lockstep_daemon::api::types::Status;
 
@@ -7,11 +7,11 @@ use super::goal::Goal;
 use super::live::{Changed, Live};
 use super::review::Changing;
 use super::wait::Waiting;
-use super::{output, revise};
+use super::{notes, output};
 
-// Options that control what follows a change.
+// The arguments of commands that change the configuration.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Then {
+pub(crate) struct ChangeArgs {
     #[command(flatten)]
     pub(crate) waiting: Waiting,
     /// Print as JSON
@@ -21,7 +21,16 @@ pub(crate) struct Then {
     pub(crate) changing: Changing,
 }
 
-impl Then {
+// The arguments of commands that change the state of a node or a ticket.
+#[derive(Debug, clap::Args)]
+pub(crate) struct StateChangeArgs {
+    #[command(flatten)]
+    pub(crate) waiting: Waiting,
+    #[command(flatten)]
+    pub(crate) changing: Changing,
+}
+
+impl ChangeArgs {
     pub(crate) fn cluster_or_file(&self) -> Result<Live, Failure> {
         Ok(self.changing.cluster_or_file()?.reviewing(self.changing.review(self.json)))
     }
@@ -31,12 +40,12 @@ impl Then {
 /// state, or cannot reach it.
 pub(crate) fn finish(
     live: &Live,
-    then: &Then,
+    then: &ChangeArgs,
     done: &str,
     changed: &Changed<()>,
     goal: Option<Goal<'_>>,
 ) -> Result<(), Failure> {
-    revise::tell(&changed.notes);
+    notes::remark(&changed.notes);
     if !then.json {
         let already = if changed.index.is_none() { " already" } else { "" };
         output::print(&format!("{done}{already}\n"))?;

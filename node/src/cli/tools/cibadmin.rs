@@ -19,7 +19,6 @@ use md5::{Digest as _, Md5};
 use super::answer::Answer;
 use super::call::Common;
 use super::place::Place;
-use super::store::Store;
 use crate::cli::shared::cib_file::{self, Source};
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::notes;
@@ -263,10 +262,10 @@ fn first(found: &[ElementId]) -> Result<ElementId, Failure> {
 /// Changes the configuration. What only the cluster's status would be changed by is refused:
 /// controllers write there what they observe.
 fn change(arguments: &Args, mut edit: impl FnMut(&mut Document) -> Outcome) -> Outcome {
-    let store = Store(arguments.place.store()?.0.insisting(arguments.force));
-    let is_live = store.cluster().is_some();
+    let store = arguments.place.store()?.insisting(arguments.force);
+    let is_cluster = store.cluster().is_some();
     let changed = store.change(|cib| {
-        let before = is_live.then(|| cib.clone());
+        let before = is_cluster.then(|| cib.clone());
         edit(cib)?;
         match before {
             Some(before) if forgets_removed_nodes(&before, cib) => {
@@ -283,7 +282,7 @@ fn change(arguments: &Args, mut edit: impl FnMut(&mut Document) -> Outcome) -> O
         }
     })?;
     if arguments.common.verbose > 0 {
-        notes::tell("the configuration", &changed.notes);
+        notes::remark_in("the configuration", &changed.notes);
     }
     Ok(())
 }

@@ -15,6 +15,10 @@ use crate::cli::shared::live::{Changed, Live};
 pub(super) struct Store(pub(super) Live);
 
 impl Store {
+    pub(super) fn insisting(self, force: bool) -> Self {
+        Self(self.0.insisting(force))
+    }
+
     /// `None` for a file.
     pub(super) fn cluster(&self) -> Option<&Live> {
         Some(&self.0).filter(|live| !live.is_file())

@@ -84,7 +84,6 @@ const BASE: Layers = &[
     ("bounded", "reading files up to a limit"),
     ("private", "files that may contain passwords"),
     ("lock", "one process a folder"),
-    ("timers", "how soon failures are noticed"),
     ("account", "users and their groups"),
 ];
 
@@ -109,6 +108,7 @@ const DAEMON: Layers = &[
     ("api/types", "what the API says"),
     ("api/connections", "serving HTTP within limits"),
     ("api/client", "asking it"),
+    ("analysis/timers", "how soon failures are noticed"),
     ("analysis/problems", "problems of a cluster, and the command that helps with each"),
     ("analysis/remedies", "remedies for a resource that is down, tried on a copy"),
     ("analysis/redact", "removal of secrets"),

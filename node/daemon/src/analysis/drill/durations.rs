@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_base::timers::Timers;
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
@@ -13,6 +12,7 @@ use lockstep_model::cluster::{Cluster, base_name};
 use lockstep_model::controller::forecast::{FenceMethod, can_see_power};
 use lockstep_model::edit::update::agent_of;
 
+use crate::analysis::timers::Timers;
 use crate::api::types::{DrillConditions, OutagePhase};
 
 /// Guess for a change of role, if the resource has never been started.

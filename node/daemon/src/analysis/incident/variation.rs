@@ -2,7 +2,6 @@
 
 use std::str::FromStr;
 
-use lockstep_base::timers::Timers;
 use lockstep_engine::parse::Document;
 use lockstep_engine::places;
 use lockstep_engine::time::Timestamp;
@@ -11,6 +10,7 @@ use lockstep_model::edit;
 
 use super::{IncidentError, digests};
 use crate::analysis::drill::with_configuration;
+use crate::analysis::timers::Timers;
 use crate::api::types::DrillConditions;
 
 /// What is different in a replay; by default nothing.

@@ -46,8 +46,8 @@ impl Client {
         self.get_text("/v1/cib").await
     }
 
-    /// The CIB with an entry for each operation under way, as Pacemaker has it. Controllers of version 0.1 leave these
-    /// entries out.
+    /// The CIB with an entry for each operation under way, as Pacemaker has it. Controllers of the first release leave
+    /// these entries out.
     pub async fn cib_with_pending(&self) -> Result<String, ClientError> {
         self.get_text("/v1/cib?pending=true").await
     }

@@ -4,10 +4,10 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use lockstep_base::clock::Clock;
-use lockstep_base::timers::Timers;
 
 use super::handle::CoreHandle;
 use crate::analysis::assessment::Remark;
+use crate::analysis::timers::Timers;
 
 /// Time between two measurements.
 const PAUSE: Duration = Duration::from_millis(100);

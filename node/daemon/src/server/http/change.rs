@@ -35,19 +35,16 @@ pub(super) async fn disable(guarded: Guarded, body: Bytes) -> Handled {
     let DisableRequest { resource } = read(&body)?;
     check(&[&resource], None)?;
     let id = resource.clone();
-    Ok(
-        match guarded.core.ask(move |view| reserve::may_depend_on(view.cluster().cib(), &id)).await
-        {
-            Some(false) => apply(&guarded, Command::Disable { resource }).await,
-            Some(true) => {
-                let text = format!("a fence device or a node may stop together with {resource}");
-                let hint =
-                    "Nothing was changed. `lockstep resource disable` checks what follows first.";
-                problem(StatusCode::PRECONDITION_FAILED, text, Some(hint))
-            }
-            None => stopping(),
-        },
-    )
+    match guarded.core.ask(move |view| reserve::may_depend_on(view.cluster().cib(), &id)).await {
+        Some(false) => apply(&guarded, Command::Disable { resource }).await,
+        Some(true) => {
+            let text = format!("a fence device or a node may stop together with {resource}");
+            let hint =
+                "Nothing was changed. `lockstep resource disable` checks what follows first.";
+            Err(problem(StatusCode::PRECONDITION_FAILED, text, Some(hint)).into())
+        }
+        None => Err(stopping().into()),
+    }
 }
 
 /// Sets or removes a node attribute
@@ -75,7 +72,7 @@ pub(super) async fn attribute(
         let level = guarded.core.ask(|view| view.cluster().versions().level());
         // As long as one controller does not support this, the attribute is set like any other.
         if level.await.is_some_and(|level| level >= held.since()) {
-            return Ok(apply(&guarded, held).await);
+            return apply(&guarded, held).await;
         }
     }
     check_id(&guarded.core, &request).await?;
@@ -85,7 +82,7 @@ pub(super) async fn attribute(
         value: request.value,
         lifetime: request.lifetime.into(),
     };
-    Ok(apply(&guarded, command).await)
+    apply(&guarded, command).await
 }
 
 /// Refuses an attribute for which older controllers would make an invalid id. That would block other changes.
@@ -125,7 +122,7 @@ pub(super) async fn cleanup(
     let names = [&request.resource, &request.node, &request.task]
         .map(|name| name.as_deref().unwrap_or("-"));
     check(&names, None)?;
-    Ok(apply(&guarded, Command::Cleanup { what: request.into() }).await)
+    apply(&guarded, Command::Cleanup { what: request.into() }).await
 }
 
 /// Treats a resource as failed on a node
@@ -134,7 +131,7 @@ pub(super) async fn cleanup(
 pub(super) async fn fail(guarded: Guarded, body: Bytes) -> Handled {
     let FailRequest { resource, node } = read(&body)?;
     check(&[&resource, &node], None)?;
-    Ok(apply(&guarded, Command::Fail { node, resource }).await)
+    apply(&guarded, Command::Fail { node, resource }).await
 }
 
 /// Changes a ticket
@@ -155,7 +152,7 @@ pub(super) async fn ticket(
         unknown.refuse()?;
     }
     let change = TicketChange::from(change);
-    Ok(apply(&guarded, Command::Ticket { ticket, change }).await)
+    apply(&guarded, Command::Ticket { ticket, change }).await
 }
 
 /// Confirms that a node is down
@@ -166,20 +163,19 @@ pub(super) async fn ticket(
 pub(super) async fn confirm_fenced(guarded: Guarded, body: Bytes) -> Handled {
     let ConfirmFencedRequest { node } = read(&body)?;
     let core = &guarded.core;
-    Ok(match core.hear_that_it_is_down(&node).await {
+    match core.hear_that_it_is_down(&node).await {
         // The group writes it to the log itself.
-        Ok(true) => {
-            Json(AppliedAnswer { index: *core.news().borrow(), events: Vec::new() }).into_response()
-        }
+        Ok(true) => Ok(Json(AppliedAnswer { index: *core.news().borrow(), events: Vec::new() })
+            .into_response()),
         Ok(false) => apply(&guarded, Command::ConfirmFenced { node }).await,
         Err(why) => {
             let text = format!(
                 "the confirmation for {node} was noted here, but there is still no quorum: {why}"
             );
             let hint = "`lockstep cluster take-over` continues without all missing controllers.";
-            problem(StatusCode::SERVICE_UNAVAILABLE, text, Some(hint))
+            Err(problem(StatusCode::SERVICE_UNAVAILABLE, text, Some(hint)).into())
         }
-    })
+    }
 }
 
 pub(super) fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, ApiError> {
@@ -201,7 +197,7 @@ pub(super) fn check(names: &[&str], value: Option<&str>) -> Result<(), ApiError>
         .map_err(|text| ApiError::from(problem(StatusCode::BAD_REQUEST, text, None)))
 }
 
-pub(super) async fn apply(guarded: &Guarded, command: Command) -> Response {
+pub(super) async fn apply(guarded: &Guarded, command: Command) -> Handled {
     let core = &guarded.core;
     match guarded.submit(command).await {
         Ok(index) => {
@@ -211,9 +207,9 @@ pub(super) async fn apply(guarded: &Guarded, command: Command) -> Response {
             if has_changed {
                 answer.extensions_mut().insert(Changed(index));
             }
-            answer
+            Ok(answer)
         }
-        Err(error) => not_applied(&error, core.is_disk_full()),
+        Err(error) => Err(not_applied(&error, core.is_disk_full()).into()),
     }
 }
 

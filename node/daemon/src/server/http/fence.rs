@@ -37,7 +37,7 @@ pub(super) async fn request_fencing(
     let FenceRequest { node, action } = read(&body)?;
     check(&[&node], None)?;
     unknown.refuse()?;
-    Ok(apply(&guarded, Command::Fence { node, action: action.map(Into::into) }).await)
+    apply(&guarded, Command::Fence { node, action: action.map(Into::into) }).await
 }
 
 /// The result of the latest request to fence a node
@@ -67,5 +67,5 @@ pub(super) async fn forget_fencings(
     let ForgetFencingsRequest { node } = read(&body)?;
     check(node.as_deref().as_slice(), None)?;
     unknown.refuse()?;
-    Ok(apply(&guarded, Command::ForgetFencings { node }).await)
+    apply(&guarded, Command::ForgetFencings { node }).await
 }

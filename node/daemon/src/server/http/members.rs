@@ -127,10 +127,10 @@ async fn transfer(
     if to.is_none() {
         unknown.refuse()?;
     }
-    Ok(match to.map(|who| membership.find(&who)).transpose() {
+    match to.map(|who| membership.find(&who)).transpose() {
         Ok(to) => answer(membership.transfer(to).await),
-        Err(unknown) => problem(StatusCode::NOT_FOUND, unknown, None),
-    })
+        Err(unknown) => Err(problem(StatusCode::NOT_FOUND, unknown, None).into()),
+    }
 }
 
 /// Remove a controller or worker from the cluster for good
@@ -161,12 +161,12 @@ async fn remove(
         NotRemoved::Running(_) => StatusCode::PRECONDITION_FAILED,
         NotRemoved::Remote(_) | NotRemoved::Failed(_) => StatusCode::CONFLICT,
     };
-    Ok(problem(code, why.to_string(), None))
+    Err(problem(code, why.to_string(), None).into())
 }
 
 /// Remove this machine from the cluster for good, and stop its controller
 #[utoipa::path(post, path = "/v1/members/leave", responses((status = 200, body = MemberAnswer)))]
-async fn leave(State(membership): State<Membership>) -> Response {
+async fn leave(State(membership): State<Membership>) -> Handled {
     answer(membership.leave().map(|()| membership.me()))
 }
 
@@ -197,11 +197,9 @@ async fn take_over(
     problem(code, why.to_string(), None)
 }
 
-fn answer(done: Result<NodeId, String>) -> Response {
-    match done {
-        Ok(controller) => Json(MemberAnswer { controller }).into_response(),
-        Err(why) => refused(&why),
-    }
+fn answer(done: Result<NodeId, String>) -> Handled {
+    let controller = done.map_err(|why| refused(&why))?;
+    Ok(Json(MemberAnswer { controller }).into_response())
 }
 
 fn refused(why: &str) -> Response {

@@ -30,12 +30,12 @@ pub(super) async fn request_restart(
     let request: RestartRequest = read(&body)?;
     check(&[], request.hook.as_deref())?;
     unknown.refuse()?;
-    Ok(match guarded.core.ask(|view| command(request, view.cluster())).await {
+    match guarded.core.ask(|view| command(request, view.cluster())).await {
         Some(Ok(Some(command))) => apply(&guarded, command).await,
-        Some(Ok(None)) => Json(AppliedAnswer { index: 0, events: Vec::new() }).into_response(),
-        Some(Err(why)) => problem(StatusCode::CONFLICT, why, None),
-        None => stopping(),
-    })
+        Some(Ok(None)) => Ok(Json(AppliedAnswer { index: 0, events: Vec::new() }).into_response()),
+        Some(Err(why)) => Err(problem(StatusCode::CONFLICT, why, None).into()),
+        None => Err(stopping().into()),
+    }
 }
 
 /// `None` if the same restart is under way.

@@ -10,13 +10,13 @@ use lockstep_engine::patch::{self, COUNTERS};
 use lockstep_engine::places;
 use lockstep_model::cluster::status;
 
-use super::{Then, is_epoch, read};
+use super::{ReplaceArgs, is_epoch, read};
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::cib_file::only_cib;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::{Live, parse_cib};
-use crate::cli::shared::output;
-use crate::cli::shared::revise::{self, revise};
+use crate::cli::shared::revise::revise;
+use crate::cli::shared::{notes, output};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
@@ -77,7 +77,7 @@ pub(super) fn diff(Args { old, new, status, xml, words, target }: &Args) -> Outc
     }
 }
 
-pub(super) fn patch(file: &Path, any_version: bool, then: &Then) -> Outcome {
+pub(super) fn patch(file: &Path, any_version: bool, then: &ReplaceArgs) -> Outcome {
     let diff = document(file)?;
     let of_status = patch::paths(&diff).filter(|path| path.starts_with("/cib/status"));
     let count = of_status.count();
@@ -99,7 +99,7 @@ pub(super) fn patch(file: &Path, any_version: bool, then: &Then) -> Outcome {
         })?;
         Ok(())
     })?;
-    revise::tell(&changed.notes);
+    notes::remark(&changed.notes);
     match changed.index {
         Some(_) if live.is_file() => Ok(()),
         Some(index) => then.finish(&live, &live.brief_status()?.epoch, index),

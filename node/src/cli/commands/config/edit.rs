@@ -12,14 +12,14 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::{Severity, places};
 use lockstep_model::policy;
 
-use super::Then;
+use super::ReplaceArgs;
 use crate::cli::shared::consent::Consent;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::{Live, epoch};
 use crate::cli::shared::notes::not_admitted;
-use crate::cli::shared::{output, review, revise};
+use crate::cli::shared::{notes, output, review, revise};
 
-pub(super) fn run(then: &Then) -> Outcome {
+pub(super) fn run(then: &ReplaceArgs) -> Outcome {
     let live = then.cluster()?;
     let mut cib = live.cib()?;
     let expected = epoch(&cib);
@@ -42,7 +42,7 @@ pub(super) fn run(then: &Then) -> Outcome {
             Ok(None) => return output::print("no changes\n"),
             Ok(Some(caused)) => match live.connection()?.replace(Some(&expected), text) {
                 Ok(answer) => {
-                    revise::tell(&caused);
+                    notes::remark(&caused);
                     return then.finish(&live, &answer.epoch, answer.index);
                 }
                 Err(error @ ClientError::Refused { .. }) => error.into(),

@@ -5,7 +5,7 @@ use lockstep_daemon::analysis::changes;
 use lockstep_daemon::analysis::drill::with_configuration;
 use lockstep_daemon::api::types::{ConfigText, ConfigVersion};
 
-use super::Then;
+use super::ReplaceArgs;
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::confirm::{Unattended, has_terminal};
 use crate::cli::shared::consent::Consent;
@@ -55,7 +55,7 @@ pub(super) fn history(HistoryArgs { name, since, json, target }: &HistoryArgs) -
     output::print(&Look::of_stdout().table(&Vec::from_iter(versions.iter().map(row))))
 }
 
-pub(super) fn revert(version: Option<&str>, then: &Then) -> Outcome {
+pub(super) fn revert(version: Option<&str>, then: &ReplaceArgs) -> Outcome {
     let live = then.cluster()?;
     live.catch_up()?;
     let ConfigText { cib, expected } = live.ask(|client| client.reverted_config(version))?;

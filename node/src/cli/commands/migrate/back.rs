@@ -11,11 +11,11 @@ use lockstep_engine::schema::Version;
 use lockstep_model::cluster::status;
 use lockstep_model::edit::older::to_older;
 
-use super::super::cluster::members;
 use super::pacemaker::Pacemaker;
 use super::system::{System, hand_over, lockstep};
 use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, PACEMAKER};
 use super::{Failure, Outcome, step};
+use crate::cli::commands::cluster::members;
 use crate::cli::shared::arguments::ConfigFile;
 use crate::cli::shared::output;
 use crate::cli::shared::review::DryRun;

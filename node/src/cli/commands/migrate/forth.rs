@@ -5,12 +5,12 @@ use lockstep_daemon::host::config::Timers;
 use lockstep_daemon::server::enrolment::Machine;
 use lockstep_model::edit::option;
 
-use super::super::cluster::machine::{read_token, warn_of_pauses};
-use super::super::cluster::platform::Platform;
 use super::pacemaker::{Here, Pacemaker};
 use super::system::{MAINTENANCE, System, hand_over, lockstep};
 use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, PACEMAKER};
 use super::{Failure, Outcome, is_ours, review, step};
+use crate::cli::commands::cluster::machine::{read_token, warn_of_pauses};
+use crate::cli::commands::cluster::platform::Platform;
 use crate::cli::shared::live::Live;
 use crate::cli::shared::output;
 use crate::cli::shared::review::DryRun;

@@ -47,7 +47,7 @@ pub(super) fn look_at(cib: &Document, force: bool) -> Outcome {
         .map_err(|refused| Failure::new(Exit::Config, format!("{name}: {refused}")))?;
     // Line numbers would be those of a text that the user does not have.
     let notes = admitted.notes.into_iter().map(|note| policy::Note { place: None, ..note });
-    notes::tell(name, &notes.map(Into::into).collect::<Vec<_>>());
+    notes::remark_in(name, &notes.map(Into::into).collect::<Vec<_>>());
     for (agent, tool) in unknown_tools(cib) {
         output::remark(&format!("{agent} calls {tool}, which Lockstep does not have"));
     }

@@ -6,7 +6,7 @@ use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{AppliedAnswer, ConfirmFencedRequest};
 use lockstep_model::cluster::status;
 
-use super::Then;
+use super::StateChangeArgs;
 use crate::cli::shared::confirm::Unattended;
 use crate::cli::shared::consent::Consent;
 use crate::cli::shared::failure::{Failure, Outcome};
@@ -17,7 +17,7 @@ use crate::cli::shared::{output, review};
 /// Time that the cluster may need beyond its timers to notice a loss, in milliseconds.
 const MARGIN_MS: u64 = 2_000;
 
-pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
+pub(super) fn run(node: &str, force: bool, then: &StateChangeArgs) -> Outcome {
     let danger = format!(
         "if {node} is not down, its services will run twice, and their data may be destroyed: make \
          sure that it is off"

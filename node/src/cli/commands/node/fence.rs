@@ -11,7 +11,7 @@ use lockstep_daemon::api::types::{
 use lockstep_model::cluster::attributes::TERMINATE;
 use lockstep_model::edit::{is_true, option};
 
-use super::Then;
+use super::StateChangeArgs;
 use crate::cli::shared::confirm::Unattended;
 use crate::cli::shared::consent::Consent;
 use crate::cli::shared::failure::{Failure, Outcome};
@@ -22,7 +22,7 @@ use crate::cli::shared::{output, review};
 /// Default time limit for a fencing, in seconds. No request waits longer for a quorum unless it says so.
 pub(crate) const TIMEOUT_S: u64 = 120;
 
-pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
+pub(super) fn run(node: &str, force: bool, then: &StateChangeArgs) -> Outcome {
     let danger = format!("{node} is switched off or restarted at once, whatever runs there");
     let live = then.changing.cluster()?;
     review::departure(&live, &live.node_name(node)?, true, Consent::to_all(force))?;

@@ -11,7 +11,7 @@ use lockstep_daemon::api::types::{
 use lockstep_model::cluster::attributes::SHUTDOWN;
 use lockstep_model::cluster::status::has_left_in_order;
 
-use super::Then;
+use super::StateChangeArgs;
 use crate::cli::shared::confirm::Unattended;
 use crate::cli::shared::consent::Consent;
 use crate::cli::shared::failure::{Failure, Outcome};
@@ -23,7 +23,7 @@ const ENDS_WITHIN_MS: u64 = 30_000;
 /// Pause between two queries.
 const AGAIN: Duration = Duration::from_millis(50);
 
-pub(super) fn run(node: &str, force: bool, then: &Then) -> Outcome {
+pub(super) fn run(node: &str, force: bool, then: &StateChangeArgs) -> Outcome {
     let live = then.changing.cluster()?;
     let members = live.members()?;
     let before = live.current_status()?;

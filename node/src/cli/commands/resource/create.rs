@@ -23,7 +23,7 @@ use crate::cli::shared::goal::Goal;
 use crate::cli::shared::live::Live;
 use crate::cli::shared::lookup::find;
 use crate::cli::shared::revise::revise;
-use crate::cli::shared::then::{Then, finish};
+use crate::cli::shared::then::{ChangeArgs, finish};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct CreateArgs {
@@ -57,7 +57,7 @@ pub(crate) struct CreateArgs {
     #[command(flatten)]
     force: Force,
     #[command(flatten)]
-    then: Then,
+    then: ChangeArgs,
 }
 
 /// Checks that the cluster reads these options of a resource. Others are accepted: programs keep
@@ -158,7 +158,7 @@ pub(crate) struct FenceArgs {
     #[command(flatten)]
     force: Force,
     #[command(flatten)]
-    then: Then,
+    then: ChangeArgs,
 }
 
 impl FenceArgs {

@@ -11,7 +11,7 @@ use crate::cli::shared::failure::Outcome;
 use crate::cli::shared::live::Live;
 use crate::cli::shared::output;
 use crate::cli::shared::revise::revise;
-use crate::cli::shared::then::{Then, finish};
+use crate::cli::shared::then::{ChangeArgs, finish};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
@@ -21,7 +21,7 @@ pub(super) struct Args {
     #[command(flatten)]
     force: Force,
     #[command(flatten)]
-    then: Then,
+    then: ChangeArgs,
 }
 
 pub(super) fn run(arguments: &Args) -> Outcome {

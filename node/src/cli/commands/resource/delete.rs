@@ -15,7 +15,7 @@ use crate::cli::shared::goal::Goal;
 use crate::cli::shared::live::{Live, epoch};
 use crate::cli::shared::lookup::find;
 use crate::cli::shared::revise::revise;
-use crate::cli::shared::then::{Then, finish};
+use crate::cli::shared::then::{ChangeArgs, finish};
 use crate::cli::shared::versions;
 
 #[derive(Debug, clap::Args)]
@@ -25,7 +25,7 @@ pub(super) struct Args {
     #[arg(long)]
     force: bool,
     #[command(flatten)]
-    then: Then,
+    then: ChangeArgs,
 }
 
 pub(super) fn run(Args { id, force, then }: &Args) -> Outcome {
@@ -69,7 +69,7 @@ fn runs(cib: &Document, id: &str) -> Result<bool, Failure> {
 }
 
 /// Disables a resource, and waits until it has stopped everywhere.
-fn stop(live: &Live, id: &str, force: Force, then: &Then) -> Outcome {
+fn stop(live: &Live, id: &str, force: Force, then: &ChangeArgs) -> Outcome {
     let disabled = revise(live, force.into(), |cib| {
         let resource = find(cib, id)?;
         disable(cib, resource)

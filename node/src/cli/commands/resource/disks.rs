@@ -15,7 +15,7 @@ use ring::rand::{SystemRandom, generate};
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::Live;
 use crate::cli::shared::output;
-use crate::cli::shared::then::Then;
+use crate::cli::shared::then::ChangeArgs;
 
 /// The default timeout of watchdogs in seconds, as in `sbd`.
 const WATCHDOG_S: u32 = 5;
@@ -108,7 +108,7 @@ fn unusable(path: &str, reason: impl Display) -> Failure {
 }
 
 /// Waits until those of the nodes that are online watch the disks. Fails if one of them cannot.
-pub(super) fn wait_for_watchers(live: &Live, then: &Then, nodes: &[String]) -> Outcome {
+pub(super) fn wait_for_watchers(live: &Live, then: &ChangeArgs, nodes: &[String]) -> Outcome {
     let is_online = |cib: &Document, node: &str| status::member_since(cib, node).is_some();
     let has_answered = |cib: &Document, node: &str| {
         let DiskState { is_watching, trouble } = DiskState::of(cib, node);

@@ -6,7 +6,7 @@ use lockstep_model::edit::group::{self, CannotGroup, Position};
 use crate::cli::shared::consent::Force;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::revise::revise;
-use crate::cli::shared::then::{Then, finish};
+use crate::cli::shared::then::{ChangeArgs, finish};
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \
@@ -36,7 +36,7 @@ enum Command {
         #[command(flatten)]
         force: Force,
         #[command(flatten)]
-        then: Then,
+        then: ChangeArgs,
     },
     /// Take resources out of a group, and keep them
     #[command(after_help = "Example: lockstep resource group remove shop web")]
@@ -47,7 +47,7 @@ enum Command {
         #[command(flatten)]
         force: Force,
         #[command(flatten)]
-        then: Then,
+        then: ChangeArgs,
     },
 }
 
@@ -89,7 +89,7 @@ fn are(resources: &[String]) -> String {
 }
 
 fn change(
-    then: &Then,
+    then: &ChangeArgs,
     force: Force,
     done: &str,
     edit: impl Fn(&mut lockstep_engine::parse::Document) -> Result<Vec<String>, CannotGroup>,

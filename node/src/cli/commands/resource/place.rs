@@ -13,9 +13,9 @@ use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::goal::{Goal, Promoted};
 use crate::cli::shared::live::{Live, until};
 use crate::cli::shared::lookup::{find, find_node};
-use crate::cli::shared::output;
-use crate::cli::shared::revise::{self, revise};
-use crate::cli::shared::then::{Then, finish};
+use crate::cli::shared::revise::revise;
+use crate::cli::shared::then::{ChangeArgs, finish};
+use crate::cli::shared::{notes, output};
 
 // Arguments that `move` and `ban` share.
 #[derive(Clone, Debug, clap::Args)]
@@ -42,7 +42,7 @@ pub(super) struct MoveArgs {
     #[arg(long)]
     force: bool,
     #[command(flatten)]
-    then: Then,
+    then: ChangeArgs,
 }
 
 #[derive(Debug, clap::Args)]
@@ -56,7 +56,7 @@ pub(super) struct BanArgs {
     #[arg(long)]
     force: bool,
     #[command(flatten)]
-    then: Then,
+    then: ChangeArgs,
 }
 
 #[derive(Debug, clap::Args)]
@@ -70,7 +70,7 @@ pub(super) struct ClearArgs {
     #[arg(long)]
     expired: bool,
     #[command(flatten)]
-    then: Then,
+    then: ChangeArgs,
 }
 
 /// The constraint that was created, if any, and the node that it names.
@@ -127,7 +127,7 @@ fn constrain(
     node: Option<&str>,
     limits: &Limits,
     force: bool,
-    then: &Then,
+    then: &ChangeArgs,
     mut make: impl FnMut(&mut Document, &place::Placement<'_>) -> Option<String>,
 ) -> Outcome {
     let until = until(limits.lifetime.as_deref())?;
@@ -215,7 +215,7 @@ pub(super) fn clear(arguments: &ClearArgs) -> Outcome {
             _ => place::clear_expired(cib, resource, node, Live::now()),
         })
     })?;
-    revise::tell(&changed.notes);
+    notes::remark(&changed.notes);
     if !then.json {
         for id in &changed.result {
             output::print(&format!("removed {id}\n"))?;

@@ -9,13 +9,13 @@ use crate::cli::shared::goal::Goal;
 use crate::cli::shared::lookup::find;
 use crate::cli::shared::review;
 use crate::cli::shared::revise::revise;
-use crate::cli::shared::then::{Then, finish};
+use crate::cli::shared::then::{ChangeArgs, finish};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
     resource: String,
     #[command(flatten)]
-    then: Then,
+    then: ChangeArgs,
 }
 
 /// The change that an operator asks for.

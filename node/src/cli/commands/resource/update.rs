@@ -12,7 +12,7 @@ use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::goal::Goal;
 use crate::cli::shared::lookup::find;
 use crate::cli::shared::revise::revise;
-use crate::cli::shared::then::{Then, finish};
+use crate::cli::shared::then::{ChangeArgs, finish};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
@@ -33,7 +33,7 @@ pub(super) struct Args {
     #[command(flatten)]
     force: Force,
     #[command(flatten)]
-    then: Then,
+    then: ChangeArgs,
 }
 
 impl From<CannotUpdate> for Failure {

@@ -12,7 +12,7 @@ use crate::cli::shared::goal::{Goal, check_all};
 use crate::cli::shared::live::Live;
 use crate::cli::shared::lookup::find;
 use crate::cli::shared::status_text::states::whereabouts;
-use crate::cli::shared::then::Then;
+use crate::cli::shared::then::ChangeArgs;
 use crate::cli::shared::wait::Patience;
 use crate::cli::shared::{output, review};
 
@@ -30,7 +30,7 @@ pub(super) struct CleanupArgs {
     #[arg(long, value_name = "MS", default_value_t = 0, requires = "operation")]
     interval: u64,
     #[command(flatten)]
-    then: Then,
+    then: ChangeArgs,
 }
 
 #[derive(Debug, clap::Args)]

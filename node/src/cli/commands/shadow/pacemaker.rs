@@ -15,7 +15,6 @@ use lockstep_engine::simulate::execution_date;
 use tokio::process::Command;
 
 use super::{Compared, Incumbent};
-use crate::cli::commands::drill::read_cib;
 use crate::cli::shared::cib_file::{self, Source};
 use crate::cli::shared::failure::Failure;
 
@@ -132,7 +131,7 @@ impl Incumbent for Pacemaker {
 
     async fn compare(&self, InputFile { path, .. }: &InputFile) -> Result<Compared, String> {
         let clock = Clock::start();
-        let cib = read_cib(path).map_err(|failure| failure.message)?;
+        let cib = cib_file::read_upgraded(path).map_err(|failure| failure.message)?;
         let ours = decide(&cib, execution_date(&cib).map_or_else(|| clock.local(), clock::local))?;
         let our_time = clock.elapsed();
         let theirs = self.simulate(path).await?;
