@@ -113,7 +113,7 @@ pub(crate) fn restart(
     });
     // Even if it is unknown whether the change took effect.
     let starting = match &how {
-        Some(stop) => put_back(&live, id, stop)?,
+        Some(stop) => put_back(live, id, stop)?,
         None => None,
     };
     let before = stopped.map_err(|Failure { exit, message }| match &how {
