@@ -30,9 +30,10 @@ pub(super) struct Absence {
     has_controller: bool,
 }
 
+/// What is known of a silent machine. While that is nothing, a question is due at a time, and needs time for its answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Power {
-    Unknown { ask_at_ms: u64 },
+    Unknown { ask_at_ms: u64, needs_ms: u64 },
     Asked { at_ms: u64 },
     Off,
 }
@@ -79,7 +80,10 @@ impl PowerQuery {
 
 impl Absence {
     pub(super) fn since(now: Moment) -> Self {
-        let power = Power::Unknown { ask_at_ms: now.monotonic_ms.saturating_add(ASK_AFTER_MS) };
+        let power = Power::Unknown {
+            ask_at_ms: now.monotonic_ms.saturating_add(ASK_AFTER_MS),
+            needs_ms: LEAST_ANSWER_MS,
+        };
         Self { since_ms: now.monotonic_ms, power, has_controller: false }
     }
 
@@ -113,9 +117,10 @@ impl Controller {
         let mut switches = None;
         for (node, absence) in &mut self.absences {
             let within_ms = absence.lost_at_ms(self.settings.node_lost_ms).saturating_sub(at_ms);
-            let is_due = matches!(absence.power, Power::Unknown { ask_at_ms } if at_ms >= ask_at_ms)
+            let Power::Unknown { ask_at_ms, needs_ms } = absence.power else { continue };
+            let is_due = at_ms >= ask_at_ms
+                && within_ms >= needs_ms
                 && !absence.has_controller
-                && within_ms >= LEAST_ANSWER_MS
                 && self.cluster.nodes().get(node).is_some_and(|record| record.online);
             if is_due && node != own {
                 absence.power = Power::Asked { at_ms };
@@ -133,10 +138,13 @@ impl Controller {
         self.record_answer(query, Power::Off);
     }
 
-    /// Records any other answer. The devices are asked again after a pause.
+    /// Records any other answer. The devices are asked again after a pause, if enough time is left.
     pub fn machine_may_be_on(&mut self, query: &PowerQuery, now: Moment) {
         let ask_at_ms = now.monotonic_ms.saturating_add(ASK_AGAIN_MS);
-        self.record_answer(query, Power::Unknown { ask_at_ms });
+        // A question that is cut off may keep a device's only session from the fencing.
+        let took_ms = now.monotonic_ms.saturating_sub(query.at_ms);
+        let needs_ms = LEAST_ANSWER_MS.max(took_ms.saturating_mul(2));
+        self.record_answer(query, Power::Unknown { ask_at_ms, needs_ms });
     }
 
     fn record_answer(&mut self, query: &PowerQuery, power: Power) {

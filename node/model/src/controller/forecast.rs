@@ -118,8 +118,12 @@ fn known_fault(operation: &Operation, cluster: &Cluster) -> Option<String> {
 /// Whether every node that may lead could ask a device if this machine is off.
 pub fn can_see_power(cluster: &Cluster, target: &str) -> bool {
     let switches = fencing::Switches::of(cluster);
+    let can_see = |asker| {
+        let found = switches.of_target(target, asker);
+        // An outlet says "on" although its machine has died.
+        !found.exact.is_empty() && found.others.is_empty()
+    };
     let mut others =
         status::members(cluster.cib()).filter(|node| *node != target).take(MAX_VOTERS).peekable();
-    others.peek().is_some()
-        && others.all(|asker| !switches.of_target(target, asker).exact.is_empty())
+    others.peek().is_some() && others.all(can_see)
 }

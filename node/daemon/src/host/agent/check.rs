@@ -1,6 +1,7 @@
 //! Finds out whether a service would start on this machine, or a device would fence, without doing either.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use lockstep_model::checks::{Check, Subject, Verdict};
 use lockstep_model::controller::{PowerQuery, PowerStatus};
@@ -9,6 +10,9 @@ use rustix::process::{Pid, setpriority_pgrp};
 use tokio::time::Instant;
 
 use super::{Agents, Run, secrets};
+
+/// The time for all further devices to say "on", after an exact level has said "off".
+const OBJECTION_TIME: Duration = Duration::from_secs(3);
 
 /// The nice value of agents that only check.
 const NICENESS: i32 = 19;
@@ -19,7 +23,7 @@ const NO_PROGRAM: &str = "couldn't find command";
 impl Agents {
     /// Whether the fence devices prove in time that a machine is off. They are asked in turn, because some take only one
     /// session.
-    pub(crate) async fn is_machine_off(&self, query: &PowerQuery, deadline: Instant) -> bool {
+    pub(crate) async fn is_machine_off(&self, query: &PowerQuery, mut deadline: Instant) -> bool {
         let mut answers = BTreeMap::new();
         for mut call in Vec::from_iter(query.devices().cloned()) {
             call.timeout_ms = deadline.saturating_duration_since(Instant::now()).as_millis() as u64;
@@ -31,6 +35,9 @@ impl Agents {
             answers.insert(call.resource, answer);
             if answer == PowerStatus::On {
                 break;
+            }
+            if query.is_proved_off(&answers) {
+                deadline = deadline.min(Instant::now() + OBJECTION_TIME);
             }
         }
         query.is_proved_off(&answers)

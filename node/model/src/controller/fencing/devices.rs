@@ -140,8 +140,10 @@ fn read_devices(cib: &Document, now: Timestamp) -> Option<Vec<Configured>> {
                 kind: agent.agent.clone(),
             },
             cuts_power,
-            has_exact_status: said(EXACT_STATUS)
-                .unwrap_or_else(|| cuts_power && agents::has_exact_status(&agent.agent)),
+            has_exact_status: match resource.meta_text.get(EXACT_STATUS) {
+                Some(_) => said(EXACT_STATUS) == Some(true),
+                None => cuts_power && agents::has_exact_status(&agent.agent),
+            },
             parameters,
             unfences: is_unfencing || agents::controls_access(&agent.agent),
             nodes: nodes_for(&state, &constraints, id, resource),

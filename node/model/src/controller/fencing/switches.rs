@@ -30,7 +30,8 @@ impl<'c> Switches<'c> {
         Self { cib, devices }
     }
 
-    /// The power switches in those levels of a target's fencing that the node `asker` may use.
+    /// The power switches of a target's fencing. There are none if the node `asker` may not use one of them, which might
+    /// say "on".
     pub(crate) fn of_target(&self, target: &str, asker: &str) -> TargetSwitches {
         let device =
             |call: &Operation| self.devices.iter().find(|device| device.id == call.resource);
@@ -42,12 +43,13 @@ impl<'c> Switches<'c> {
         let switches = |level: Vec<Attempt>| -> Vec<Operation> {
             level.into_iter().map(|attempt| attempt.operation).filter(is_switch).collect()
         };
-        let (exact, others): (Vec<_>, Vec<_>) = levels(self.cib, &self.devices, target, "off")
-            .into_iter()
-            .filter(|level| can_be_had(&self.devices, level, asker))
-            .map(switches)
-            .filter(|level| !level.is_empty())
-            .partition(|level| level.iter().all(is_exact));
+        let mut levels = levels(self.cib, &self.devices, target, "off");
+        levels.retain(|level| level.iter().any(|attempt| is_switch(&attempt.operation)));
+        if !levels.iter().all(|level| can_be_had(&self.devices, level, asker)) {
+            levels.clear();
+        }
+        let (exact, others): (Vec<_>, Vec<_>) =
+            levels.into_iter().map(switches).partition(|level| level.iter().all(is_exact));
         TargetSwitches { exact, others: others.concat() }
     }
 }

@@ -177,3 +177,28 @@ fn a_guest_of_another_host_is_not_a_defect_of_a_hypervisors_device() {
         assert_eq!(first.verdict.is_defect(), is_defect, "{agent}, {other}");
     }
 }
+
+#[test]
+fn a_slow_device_is_not_asked_again_shortly_before_the_fencing() {
+    let mut sim = silent("fence_ipmilan", 10_000);
+    let query = queries_after(&mut sim, 400).remove(0);
+    sim.pass_time(3_000);
+    let (leader, now) = sim.leading_mut();
+    leader.machine_may_be_on(&query, now);
+    assert!((0..60).all(|_| queries_after(&mut sim, 100).is_empty()));
+}
+
+#[test]
+fn no_device_is_believed_in_doubt() {
+    let devices = [
+        device("a", "fence_apc", "plug", None),
+        device("b", "fence_ipmilan", "lanplus", Some(true)),
+    ];
+    let cib = with_devices(&devices, &["a", "b"]);
+    let is_asked = |cib: &str| !queries_after(&mut silent_with(cib, 30_000), 500).is_empty();
+    assert!(is_asked(&cib));
+    assert!(!is_asked(&cib.replace(r#"value="true""#, r#"value="flase""#)), "a mistyped value");
+    let ban =
+        r#"<constraints><rsc_location id="x" rsc="a" node="n1" score="-INFINITY"/></constraints>"#;
+    assert!(!is_asked(&cib.replace("<constraints/>", ban)), "a level that the leader cannot ask");
+}
