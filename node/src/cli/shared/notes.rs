@@ -15,7 +15,6 @@ pub(crate) fn not_admitted(name: &str, refused: &NotAdmitted) -> Failure {
 }
 
 /// Prints notes about an accepted configuration to standard error.
-/// Prints warnings and errors with their places in a text.
 pub(crate) fn remark_in(name: &str, notes: &[NoteText]) {
     for note in notes.iter().filter(|note| note.severity != "notice") {
         eprint!("{}", line(name, note));
