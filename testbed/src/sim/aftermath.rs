@@ -64,8 +64,7 @@ impl Aftermath {
 impl World {
     /// Continues a run that has settled, if it has an aftermath.
     pub(super) fn begin_aftermath(&mut self) {
-        // The older program may have left services behind that no status knows.
-        if self.aftermath.is_none() || self.upgrade.is_some() {
+        if self.aftermath.is_none() {
             return;
         }
         self.phase = Phase::Aftermath;

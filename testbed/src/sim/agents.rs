@@ -271,7 +271,7 @@ impl World {
                 let late = timeout_us + self.random.below(5_000_000);
                 let effect = match kind {
                     0 => None,
-                    1 if operation.task == FENCE => Some(late),
+                    1 if operation.task == FENCE && !is_unfencing(operation) => Some(late),
                     _ => effect,
                 };
                 (effect, timeout_us, Ending::Says(timed_out))
@@ -336,7 +336,7 @@ impl World {
         if run.operation.agent.class == "stonith" {
             let resource = &run.operation.resource;
             match run.operation.task.as_str() {
-                FENCE => self.fence(&run.operation),
+                FENCE => self.fence(machine, &run.operation),
                 "start" => drop(self.machines[machine].devices.insert(resource.clone())),
                 "stop" => drop(self.machines[machine].devices.remove(resource)),
                 _ => {}
@@ -354,23 +354,18 @@ impl World {
             _ => {}
         }
         if is_stateful(&run.operation)
-            && let Some(change) = self.score(machine, &run.operation, present.is_some())
+            && let Some(change) = self.score(machine, &run.operation)
             && let Some(run) = self.runs.get_mut(&number)
         {
             run.attribute = Some((change, self.now + ATTRIBUTE_US));
         }
     }
 
-    /// Sets the promotion score of a stateful service. A probe restores it, as that of Pacemaker's own agent
-    /// `Stateful` does: the cluster forgets a node's attributes when its executor is started again.
-    fn score(&mut self, machine: MachineId, operation: &Operation, runs: bool) -> Option<u64> {
-        let task = match operation.task.as_str() {
-            "monitor" if runs && operation.interval_ms == 0 => "start",
-            task => task,
-        };
+    /// Sets the promotion score of a stateful service. No probe restores it: not every agent does that.
+    fn score(&mut self, machine: MachineId, operation: &Operation) -> Option<u64> {
         let is_favourite = self.agents_have_favourites
             && operation.parameter("favourite") == Some(self.machines[machine].name.as_str());
-        let score = match task {
+        let score = match operation.task.as_str() {
             "start" | "reload-agent" if is_favourite => Some("1000"),
             "start" | "reload-agent" => Some("5"),
             "stop" => None,
@@ -413,7 +408,7 @@ impl World {
     }
 
     /// A fence device does what it was told.
-    fn fence(&mut self, operation: &Operation) {
+    fn fence(&mut self, by: MachineId, operation: &Operation) {
         let Some(switched) = self.switched(operation) else {
             return;
         };
@@ -428,11 +423,18 @@ impl World {
         {
             return;
         }
+        if self.configuration.fences_storage && is_unfencing(operation) {
+            return self.give_storage(by, target);
+        }
         let on = matches!(operation.parameter("action"), Some("reboot" | "on") | None);
         note!(self, "n{} is fenced", target + 1);
         self.summary.fencings += 1;
         self.check_left_alone(target, "the node", "fenced");
+        if self.configuration.fences_storage {
+            return self.take_storage(target);
+        }
         self.power_off(target);
+        self.machines[target].on_predecessor.clear();
         self.machines[target].died_with.clear();
         if on {
             let wait = 500_000 + self.random.below(3_000_000);
@@ -530,6 +532,10 @@ impl World {
 /// The result of an agent that fails.
 fn failure() -> Outcome {
     Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Done, "simulated failure")
+}
+
+fn is_unfencing(operation: &Operation) -> bool {
+    operation.parameter("action") == Some("on")
 }
 
 /// Whether an agent knows promotion, and reloads its parameters.

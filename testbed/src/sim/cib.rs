@@ -46,6 +46,7 @@ pub(super) struct Resource {
     pub(super) can_migrate: bool,
     /// Whether its target role says stopped.
     pub(super) stopped: bool,
+    pub(super) is_managed: bool,
     /// An instance attribute; a change of it is a restart, and every other one is one of the agent, too.
     pub(super) version: u64,
     /// Another, of promotables: the place of the node that the agent would rather have promoted. A change
@@ -66,13 +67,11 @@ struct Constraint {
     xml: String,
     /// The resources that it names.
     about: Vec<String>,
-    /// The resource that another one would rather not run beside.
-    avoided: Option<String>,
 }
 
 impl Constraint {
     fn new(xml: String, about: Vec<String>) -> Self {
-        Self { xml, about, avoided: None }
+        Self { xml, about }
     }
 }
 
@@ -92,6 +91,10 @@ pub(super) struct Configuration {
     fence_in_turn: bool,
     /// Whether each node has two plugs.
     pub(super) double_supplies: bool,
+    /// Whether fence devices take a machine's storage instead of its power.
+    pub(super) fences_storage: bool,
+    /// Whether primitives that do not migrate have `resource-discovery=never` on the node that they prefer.
+    pub(super) skips_probes: bool,
     /// Whether machines reset themselves, and no device fences them.
     pub(super) watchdogs: bool,
     /// The shared disks that replace the fence devices.
@@ -118,6 +121,8 @@ impl Configuration {
             fence_devices: 1 + usize::from(random.per_mille(300)),
             fence_in_turn: random.per_mille(500),
             double_supplies: false,
+            fences_storage: false,
+            skips_probes: false,
             watchdogs: false,
             shared_disks: None,
             without_quorum: policy_without_quorum(random, dated),
@@ -158,6 +163,7 @@ impl Configuration {
             failure_timeout_s: (random.per_mille(250) && self.dated).then(|| 3 + random.below(20)),
             can_migrate: shape == Shape::Primitive && random.per_mille(150),
             stopped: false,
+            is_managed: true,
             version: 0,
             favourite: 0,
             id,
@@ -204,6 +210,7 @@ impl Configuration {
                 failure_timeout_s: None,
                 can_migrate: false,
                 stopped: false,
+                is_managed: true,
                 version: 0,
                 favourite: 0,
             });
@@ -214,15 +221,6 @@ impl Configuration {
         self.resources.retain(|resource| resource.id != id);
         self.constraints.retain(|one| !one.about.iter().any(|other| other == id));
         self.preferences.remove(id);
-    }
-
-    /// Whether a resource would rather avoid a promotable. If that runs everywhere, only its last instance is not avoided.
-    pub(super) fn depends_on_order_of_instances(&self) -> bool {
-        let is_avoided =
-            |id| self.constraints.iter().any(|constraint| constraint.avoided.as_ref() == Some(id));
-        self.resources
-            .iter()
-            .any(|one| matches!(one.shape, Shape::Promotable(_)) && is_avoided(&one.id))
     }
 
     pub(super) fn add_constraint(&mut self, random: &mut Random) {
@@ -244,8 +242,7 @@ impl Configuration {
                 let xml = format!(
                     r#"<rsc_colocation id="{id}" rsc="{b}" with-rsc="{a}" score="{score}"/>"#
                 );
-                let avoided = (score == "-100").then(|| a.clone());
-                self.constraints.push(Constraint { xml, about: vec![a, b], avoided });
+                self.constraints.push(Constraint::new(xml, vec![a, b]));
             }
             2 if a != b => {
                 let kind = ["Mandatory", "Optional"][random.below(2) as usize];
@@ -284,6 +281,9 @@ impl Configuration {
             ("maintenance-mode", &maintenance),
         ];
         pairs(&mut xml, "o", &options);
+        if self.fences_storage {
+            pairs(&mut xml, "o", &[("fencing-action", "off")]);
+        }
         if self.watchdogs {
             pairs(&mut xml, "o", &[("fencing-watchdog-timeout", guard::WAIT)]);
         }
@@ -308,9 +308,14 @@ impl Configuration {
             xml.push_str(&constraint.xml);
         }
         for (resource, (node, score)) in &self.preferences {
+            let is_plain = |one: &Resource| {
+                one.id == *resource && one.shape == Shape::Primitive && !one.can_migrate
+            };
+            let is_skipped = self.skips_probes && self.resources.iter().any(is_plain);
+            let discovery = if is_skipped { "never" } else { "always" };
             let _ = write!(
                 xml,
-                r#"<rsc_location id="p-{resource}" rsc="{resource}" node="{node}" score="{score}"/>"#
+                r#"<rsc_location id="p-{resource}" rsc="{resource}" node="{node}" score="{score}" resource-discovery="{discovery}"/>"#
             );
         }
         let _ = write!(
@@ -331,11 +336,15 @@ impl Configuration {
             .filter(|(at, _)| self.fence_in_turn || at % self.fence_devices == device)
             .map(|(_, node)| node.as_str())
             .collect();
-        let _ = write!(
-            xml,
-            r#"<primitive id="fence{device}" class="stonith" type="fence_sim"><meta_attributes id="fence{device}-o"><nvpair id="fence{device}-o1" name="lockstep-cuts-power" value="true"/><nvpair id="fence{device}-o2" name="lockstep-exact-status" value="true"/></meta_attributes><instance_attributes id="fence{device}-i">"#
-        );
         let id = format!("fence{device}");
+        let _ = write!(xml, r#"<primitive id="{id}" class="stonith" type="fence_sim">"#);
+        let kind = if self.fences_storage {
+            vec![("provides", "unfencing".into())]
+        } else {
+            vec![("lockstep-cuts-power", "true".into()), ("lockstep-exact-status", "true".into())]
+        };
+        meta_attributes(xml, &id, &kind);
+        let _ = write!(xml, r#"<instance_attributes id="{id}-i">"#);
         if self.double_supplies {
             let joins = format!("n{}", self.nodes.len() + 1);
             let more = (device == 0).then_some(joins.as_str());
@@ -378,6 +387,9 @@ impl Resource {
         let mut meta: Vec<(&str, String)> = Vec::new();
         if self.stopped {
             meta.push(("target-role", "Stopped".into()));
+        }
+        if !self.is_managed {
+            meta.push(("is-managed", "false".into()));
         }
         if let Some(threshold) = self.migration_threshold {
             meta.push(("migration-threshold", threshold.to_string()));

@@ -46,8 +46,8 @@ impl World {
         let Some(failed) = &mut self.failed_syncs else {
             return;
         };
-        // An executor that restarts is probed, and its services may move.
-        let is_log = !may_lose_machines || failed.random.per_mille(700);
+        // An executor that ends may stay away until its node is lost.
+        let is_log = !may_lose_machines || failed.random.per_mille(500);
         let among = if is_log { controllers } else { machines };
         let machine = failed.random.below(among as u64) as MachineId;
         let power_cut = (may_lose_machines && failed.random.per_mille(500))

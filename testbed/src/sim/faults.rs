@@ -45,11 +45,10 @@ pub(super) const FAULTS: &[Fault] = &[
         let victim = w.some_machine();
         w.kill_executor(victim, true);
     }),
-    // Its node is taken for empty until it is probed again: nothing is to end because of that.
     fault("an idle executor is started again", 1, true, |w| {
         let victim = w.some_machine();
-        // Its node loses its promotion scores, and with them its place among the instances.
-        let may_move = w.is_quiet_profile() && w.configuration.depends_on_order_of_instances();
+        // At the older level, its node loses its promotion scores.
+        let may_move = w.is_quiet_profile() && !w.has_life_cycle();
         // One that waits for a result cannot know what became of it.
         if !w.is_busy(victim) && w.is_settled_enough() && !may_move {
             w.restart_executor(victim);
@@ -62,6 +61,10 @@ pub(super) const FAULTS: &[Fault] = &[
     fault("a machine loses its power while it writes", 2, false, |w| {
         let victim = w.some_machine();
         w.lose_power(victim, true);
+    }),
+    fault("another machine takes a worker's name", 2, false, |w| {
+        let victim = w.some_machine();
+        w.replace_worker(victim);
     }),
     fault("a controller stands still", 2, true, |w| {
         let victim = w.some_controller();

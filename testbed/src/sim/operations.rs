@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_consensus::group::Input as GroupInput;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_node::cluster::command::{
-    Cleanup, Command, Entry, Lifetime, RequestId, TicketChange, VERSION,
+    Cleanup, Command, Entry, Lifetime, RequestId, TicketChange,
 };
 use lockstep_node::cluster::{Cluster, Refusal, as_patch};
 
@@ -68,15 +68,7 @@ pub(super) const OPERATIONS: &[Operation] = &[
     operation("stop or start a resource", 3, |w| {
         w.change_resource(|resource| resource.stopped = !resource.stopped);
     }),
-    operation("change a parameter", 2, |w| {
-        // At the older level, the target of a migration does not learn with which parameters a resource arrives.
-        let is_older = w.upgrade.is_some() && !w.is_upgraded();
-        w.change_resource(|resource| {
-            if !(is_older && resource.can_migrate) {
-                resource.change_parameter();
-            }
-        });
-    }),
+    operation("change a parameter", 2, |w| w.change_resource(super::cib::Resource::change_parameter)),
     operation("change a monitor", 1, |w| {
         w.change_resource(|resource| resource.monitor_s = 1 + resource.monitor_s % 5);
     }),
@@ -93,9 +85,11 @@ pub(super) const OPERATIONS: &[Operation] = &[
         w.configuration.add_constraint(&mut random);
         w.replace_configuration();
     }),
-    operation("maintenance mode", 1, |w| {
-        w.configuration.maintenance = !w.configuration.maintenance;
-        w.replace_configuration();
+    operation("maintenance mode", 1, |w| _ = w.set_maintenance(!w.configuration.maintenance)),
+    operation("unmanage or manage a resource", 1, |w| {
+        if w.may_leave_services_behind() {
+            w.change_resource(|resource| resource.is_managed = !resource.is_managed);
+        }
     }),
     operation("clean up", 1, |w| {
         let resource = w.some_primitive();
@@ -169,6 +163,7 @@ impl World {
     /// Makes the operators' last changes, once all faults are over.
     pub(super) fn configure_last(&mut self) {
         self.configuration.maintenance = false;
+        self.configuration.resources.iter_mut().for_each(|resource| resource.is_managed = true);
         let cib = self.configuration.to_xml().into_bytes();
         let command = Command::ReplaceConfig { expected: None, cib };
         let change = self.want(command, true);
@@ -357,19 +352,11 @@ impl World {
         self.power_off(machine);
         self.machines[machine].unplugged_until = self.now + 2 * PATIENCE_US;
         self.machines[machine].died_with.clear();
+        self.machines[machine].on_predecessor.clear();
         self.after(1_000, Event::PowerOn(machine));
         let wait = self.random.below(5_000_000);
         let change = self.want(Command::ConfirmFenced { node }, false);
         self.after(wait, Event::ClientAgain(change));
-    }
-
-    /// Whether the group is at this version's level.
-    pub(super) fn is_upgraded(&self) -> bool {
-        let core = self.leader().and_then(|leader| {
-            let controller = self.machines[leader].controller.as_ref()?;
-            Some(&controller.core)
-        });
-        core.is_some_and(|core| core.cluster().versions().level() == VERSION)
     }
 
     pub(super) fn some_node(&mut self) -> String {

@@ -2,6 +2,7 @@
 
 mod addresses;
 mod backups;
+mod maintenance;
 mod stopping;
 
 use lockstep_consensus::random::Random;
@@ -9,7 +10,6 @@ use lockstep_node::cluster::command::{Cleanup, Command};
 use lockstep_node::controller::{ByHand, Input};
 
 use super::members::{FEWEST, Membership};
-use super::operations::OPERATIONS;
 use super::scenario::Scenario;
 use super::world::{Event, MachineId, Part, Process, World, note};
 use backups::Backup;
@@ -38,7 +38,12 @@ const RUNBOOKS: &[Runbook] = &[
     }),
     ("stop a node, and fence it", World::stop_and_fence),
     ("switch a node off, and confirm that with or without a quorum", World::confirm_to_survivor),
-    ("remove a machine that comes back", World::remove_machine),
+    ("remove a machine that comes back", |w| {
+        let machine = w.any_machine();
+        w.remove_machine(machine);
+    }),
+    ("stop all nodes during maintenance", World::stop_cluster_in_maintenance),
+    ("stop a node during maintenance", World::stop_node_in_maintenance),
     ("let held nodes in", World::let_held_nodes_in),
 ];
 
@@ -75,21 +80,22 @@ pub(super) enum RunbookEvent {
     Revoke(Process),
     NewAddress(MachineId),
     Restore,
+    StopAllInMaintenance,
+    /// Refresh all resources, drop a stopped machine from the configuration, or remove it.
+    Tidy(MachineId),
+    EndMaintenance,
 }
 
 impl Runbooks {
     /// Chooses the runbooks of a seed, and makes room for them in its scenario.
-    pub(super) fn new(seed: u64, scenario: &mut Scenario, is_upgrade: bool) -> Self {
+    pub(super) fn new(seed: u64, scenario: &mut Scenario) -> Self {
         let mut random = Random::new(seed ^ 0x0b00_c5ed);
         let mut chosen: Vec<_> = RUNBOOKS.iter().filter(|_| random.per_mille(500)).collect();
-        // The older program knows neither new addresses nor backups.
-        if !is_upgrade && Random::new(seed ^ 0x0bad_1b5e).per_mille(350) {
+        if Random::new(seed ^ 0x0bad_1b5e).per_mille(350) {
             chosen.extend(WHILE_STOPPED);
         }
         scenario.trouble_us += LONGER_US;
         scenario.fault_us *= 3;
-        // A node that leaves while nothing is managed leaves its services running.
-        scenario.operations.retain(|at| OPERATIONS[*at].name != "maintenance mode");
         Self { random, chosen, backup: Backup::default() }
     }
 }
@@ -111,6 +117,9 @@ impl World {
             RunbookEvent::Stop(machine) => self.stop_unit(machine),
             RunbookEvent::Fence(machine) => self.fence_by_hand(machine),
             RunbookEvent::NewAddress(machine) => self.give_new_address(machine),
+            RunbookEvent::StopAllInMaintenance => self.stop_all_in_maintenance(),
+            RunbookEvent::Tidy(machine) => self.tidy(machine),
+            RunbookEvent::EndMaintenance => _ = self.set_maintenance(false),
             RunbookEvent::Restore => self.restore_backup(),
             RunbookEvent::Confirm { target, asked } => self.confirm_without_quorum(target, asked),
         }
@@ -168,8 +177,7 @@ impl World {
     }
 
     /// Removes a worker, or a controller that the group can spare. The machine keeps its data and its programs.
-    fn remove_machine(&mut self) {
-        let machine = self.any_machine();
+    fn remove_machine(&mut self, machine: MachineId) {
         let is_member = self.machines[machine].membership == Membership::Member;
         if !self.configuration.removed.is_empty() || is_member && self.members().len() <= FEWEST {
             return;

@@ -136,11 +136,8 @@ impl Scenario {
             .collect();
         let faults: Vec<usize> =
             candidates.iter().copied().filter(|_| random.per_mille(600)).collect();
-        // A node that leaves while nothing is managed leaves its services running, and who ends
-        // maintenance then starts them elsewhere: as in Pacemaker, operators must know.
-        let not = ["leave", "maintenance mode"][random.below(2) as usize];
         let operations: Vec<usize> = (0..OPERATIONS.len())
-            .filter(|at| !quiet && random.per_mille(700) && OPERATIONS[*at].name != not)
+            .filter(|_| !quiet && random.per_mille(700))
             .collect();
         let large = profile == Profile::Large;
         Self {

@@ -23,6 +23,7 @@ use lockstep_node::cluster::versions::TooEarly;
 use lockstep_node::controller::Controller;
 
 use super::bugs::Bug;
+use super::operations::OPERATIONS;
 use super::world::{Event, MachineId, Part, World, note};
 
 /// The version of the older program, with which an upgrade begins.
@@ -119,6 +120,20 @@ impl World {
                 self.end_process(machine, Part::Controller, true);
             }
         }
+    }
+
+    /// Whether the group has the life cycle of nodes. The older level is known to lose track of what runs on a node.
+    pub(super) fn has_life_cycle(&self) -> bool {
+        let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
+        self.upgrade.is_none()
+            || leader.is_some_and(|leader| leader.core.cluster().versions().level() == VERSION)
+    }
+
+    /// Whether services may be unmanaged now. At the older level, only if no node leaves in this run.
+    pub(super) fn may_leave_services_behind(&self) -> bool {
+        let leaves = |at: &usize| OPERATIONS[*at].name == "leave";
+        self.has_life_cycle()
+            || self.runbooks.is_none() && !self.scenario.operations.iter().any(leaves)
     }
 
     /// A controller's core as the program has it that is installed there.

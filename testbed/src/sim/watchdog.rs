@@ -72,7 +72,8 @@ impl World {
         let known = view::resources_at(cib, self.time_at(machine)).into_iter();
         let known = known.filter(|resource| {
             let mut active = resource.active.iter();
-            active.any(|activity| activity.node == state.name && !activity.failed)
+            !resource.unmanaged
+                && active.any(|activity| activity.node == state.name && !activity.failed)
         });
         let runs = |id: &str| {
             let mut services = state.services.keys();

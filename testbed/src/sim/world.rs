@@ -32,7 +32,7 @@ use super::runbooks::{RunbookEvent, Runbooks, Unit};
 use super::scenario::{Profile, Scenario};
 use super::shared_disks::{DiskEvent, SharedDisks};
 use super::situations::Situations;
-use super::supplies;
+use super::{storage_fencing, supplies};
 use super::trace::Trace;
 use super::upgrade::{Program, Upgrade};
 use super::watchdog::RUNS_DOWN_US;
@@ -51,6 +51,9 @@ const PULSE_US: u64 = 100_000;
 const LOOK_US: u64 = 500_000;
 /// Time until the first ambush, in microseconds: services have to run first.
 const FIRST_AMBUSH_US: u64 = 5_000_000;
+
+/// Runs in which some resources are not probed on the node that they prefer, per thousand.
+const SKIPS_PROBES: u64 = 150;
 
 /// The two processes of a machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -105,6 +108,12 @@ pub(super) struct Machine {
     /// Services that ran here when the power failed and that the cluster may still believe to run:
     /// no node may assume that they have stopped until the machine is fenced or back.
     pub(super) died_with: BTreeMap<String, ServiceRole>,
+    /// Services on an earlier machine of this name, which is cut off and has not been fenced.
+    pub(super) on_predecessor: BTreeMap<String, ServiceRole>,
+    /// Number of earlier machines of this name.
+    pub(super) hardware: u64,
+    /// Whether its services reach their data. A fence device may have taken that away.
+    pub(super) has_storage: bool,
     /// Services that another machine has migrated here since this one began to stop without a leader.
     pub(super) pushed_in: BTreeSet<String>,
     /// Services that another machine has migrated here, and for which no agent has been called here since.
@@ -151,6 +160,9 @@ impl Machine {
             frozen_until: 0,
             services: BTreeMap::new(),
             died_with: BTreeMap::new(),
+            on_predecessor: BTreeMap::new(),
+            hardware: 0,
+            has_storage: true,
             pushed_in: BTreeSet::new(),
             unannounced: BTreeSet::new(),
             booted: false,
@@ -345,7 +357,7 @@ impl World {
         let upgrade = Upgrade::of(simulation.seed).filter(|_| may_upgrade);
         let has_runbooks = setup.operator == Operator::Runbooks;
         let runbooks =
-            has_runbooks.then(|| Runbooks::new(simulation.seed, &mut scenario, upgrade.is_some()));
+            has_runbooks.then(|| Runbooks::new(simulation.seed, &mut scenario));
         let is_aimed = setup.faults == Faults::Aimed;
         let mut clocks = random.fork();
         let count = scenario.controllers + scenario.workers;
@@ -372,6 +384,11 @@ impl World {
             configuration.fill(&mut random.fork());
         }
         configuration.double_supplies = supplies::are_double(simulation.seed);
+        // The older level would unfence a node that still runs its services, and relies on probes after any restart.
+        if upgrade.is_none() {
+            configuration.fences_storage = storage_fencing::is_used(simulation.seed, setup);
+            configuration.skips_probes = Random::new(simulation.seed ^ 0xd15c).per_mille(SKIPS_PROBES);
+        }
         configuration.watchdogs = setup.fencing == Fencing::Watchdogs;
         configuration.shared_disks = shared_disks.as_ref().map(SharedDisks::paths);
         let ambushes = is_aimed.then(|| Ambushes::new(simulation.seed, &mut configuration));

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use lockstep_engine::parse::Document;
 use lockstep_node::agent::Operation;
 use lockstep_node::cluster::command::{Cleanup, Command, Lifetime};
 use lockstep_node::cluster::event::What;
-use lockstep_node::cluster::{Cluster, attributes, status};
+use lockstep_node::cluster::{Cluster, attributes, status, view};
 use lockstep_node::controller::Effect;
 
 use super::super::agents::is_described_by;
@@ -132,9 +133,9 @@ impl World {
                 || state.unannounced.contains(service)
                     && cib.is_some_and(|cib| !is_described_by(cib, service))
         };
-        let left = state.services.keys().find(|service| !is_beyond_reach(service));
-        // The older program forgets services whose agent was changed.
-        if let Some(service) = left.filter(|_| self.upgrade.is_none()) {
+        let may_stay = |service: &String| cib.is_some_and(|cib| is_unmanaged(cib, service));
+        let left = state.services.keys().find(|it| !is_beyond_reach(it) && !may_stay(it));
+        if let Some(service) = left {
             let what = format!("{} has left in order, and {service} still runs there", state.name);
             self.violate(RULE, what);
         }
@@ -153,6 +154,12 @@ impl World {
             );
         }
     }
+}
+
+fn is_unmanaged(cib: &Document, service: &str) -> bool {
+    let is_it = |resource: &view::Resource| service.split(':').next() == Some(&resource.id);
+    status::option(cib, "maintenance-mode") == Some("true")
+        || view::resources(cib).iter().any(|resource| is_it(resource) && resource.unmanaged)
 }
 
 /// Whether the state right after a command shows what the command promises.

@@ -123,11 +123,11 @@ impl World {
         self.check_node_states(machine, effects);
     }
 
-    /// The engine finds the state of a node by its id, and the cluster by its name. Older levels may confuse them.
+    /// The engine finds the state of a node by its id, and the cluster by its name.
     fn check_node_states(&mut self, machine: MachineId, effects: &[Effect]) {
         let is_configured = |effect: &Effect| matches!(effect, Effect::Event(event) if matches!(event.what, What::Configured { .. }));
         let Some(controller) = &self.machines[machine].controller else { return };
-        if self.upgrade.is_some() || !effects.iter().any(is_configured) {
+        if !effects.iter().any(is_configured) {
             return;
         }
         let cib = controller.core.cluster().cib();

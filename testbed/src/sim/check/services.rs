@@ -25,7 +25,8 @@ impl World {
         let mut active = Vec::new();
         let mut promoted = 0;
         for (number, machine) in (1..).zip(&self.machines) {
-            let here = machine.services.iter();
+            let own = machine.services.iter().filter(|_| machine.has_storage);
+            let here = own.chain(&machine.on_predecessor);
             for (_, role) in here.filter(|(name, _)| primitive_of(name) == id) {
                 active.push(format!("n{number}"));
                 promoted += usize::from(*role == ServiceRole::Promoted);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
 use lockstep_engine::simulate;
 use lockstep_engine::time::Timestamp;
@@ -173,14 +174,9 @@ impl World {
     /// A service that runs although the cluster does not know of it: left behind by an agent that
     /// was changed, or by a resource that is not configured any more.
     fn left_behind(&self, leader: MachineId) -> Option<String> {
-        // The older program forgot such things, and decides until the last controller is upgraded.
-        if self.upgrade.is_some() {
-            return None;
-        }
         let cib = self.machines[leader].controller.as_ref()?.core.cluster().cib();
-        let machines = self.machines.iter().filter(|machine| !machine.left);
-        let mut services = machines.flat_map(|machine| {
-            let names = machine.services.keys();
+        let mut services = self.machines.iter().flat_map(|machine| {
+            let names = machine.services.keys().chain(machine.on_predecessor.keys());
             names.map(|name| (machine.name.as_str(), name.as_str()))
         });
         let (node, name) = services.find(|(node, name)| !is_known(cib, node, name))?;
@@ -234,7 +230,7 @@ impl World {
                     (Some(view::Role::Started), Some(ServiceRole::Started)) => true,
                     (Some(view::Role::Promoted), Some(ServiceRole::Promoted)) => true,
                     // Nothing is monitored that is not managed.
-                    _ => maintained,
+                    _ => maintained || resource.unmanaged,
                 };
                 if !same {
                     return Some(format!(
@@ -276,9 +272,17 @@ fn left_to_do(cib: &Document, transition: u64, now: Timestamp) -> Result<Vec<Str
     // A monitor that failed and recovered before the next plan is begun again by every plan, in Lockstep as in
     // Pacemaker, until the failure is cleaned up.
     let actions = planned.graph.synapses.iter().map(|synapse| &synapse.action);
-    let actions =
-        actions.filter(|action| action.task != "monitor" || action.key.ends_with("_monitor_0"));
+    let actions = actions.filter(|action| !is_failed_monitor(cib, action));
     Ok(actions.map(|action| action.key.clone()).collect())
+}
+
+fn is_failed_monitor(cib: &Document, action: &GraphAction) -> bool {
+    let place = action.node.as_ref().zip(action.primitive.as_ref());
+    let history = place.and_then(|(node, it)| status::resource_history(cib, &node.name, &it.id));
+    let is_failure = |entry| cib.id(entry).is_some_and(|id| id.ends_with("_last_failure_0"));
+    action.task == "monitor"
+        && !action.key.ends_with("_monitor_0")
+        && history.is_some_and(|history| cib.children(history).any(is_failure))
 }
 
 /// Whether plans that are carried out one after the other come back to where they were.

@@ -256,12 +256,9 @@ impl World {
             _ => false,
         };
         let machines = self.members().into_iter().map(|machine| &self.machines[machine]);
-        // At the older level, the late result of a shutdown makes a node that has returned count as down.
-        let is_excused =
-            |node: &str| self.upgrade.is_some() && !status::is_expected(cluster.cib(), node);
         machines
             .filter(|machine| {
-                !machine.left && !cluster.is_removed(&machine.name) && !is_excused(&machine.name)
+                !machine.left && !cluster.is_removed(&machine.name)
             })
             .map(|machine| &*machine.name)
             .find(|node| !watches(node))

@@ -1,0 +1,41 @@
+//! Fence devices that only take a machine's storage away, like `fence_scsi`.
+//!
+//! The machine keeps running, and so do its services. They do no harm until the machine is unfenced.
+
+use lockstep_consensus::random::Random;
+
+use super::mode::{Faults, Fencing, Setup, Size};
+use super::world::{MachineId, World, note};
+
+/// Runs with such devices, per thousand of those that can have them.
+const SHARE: u64 = 300;
+
+/// Whether a seed has such devices. Half of the controllers cannot take over with them.
+pub(super) fn is_used(seed: u64, setup: Setup) -> bool {
+    let Setup { size, fencing, faults, .. } = setup;
+    (size, fencing) == (Size::Odd, Fencing::Devices)
+        && faults != Faults::Harmless
+        && Random::new(seed ^ 0x5c51).per_mille(SHARE)
+}
+
+impl World {
+    pub(super) fn take_storage(&mut self, machine: MachineId) {
+        note!(self, "n{} loses its storage", machine + 1);
+        let state = &mut self.machines[machine];
+        state.has_storage = false;
+        state.died_with.clear();
+        state.executors_since_boot.clear();
+    }
+
+    /// Unfences a machine. A machine that is fenced itself has no say about others.
+    pub(super) fn give_storage(&mut self, by: MachineId, machine: MachineId) {
+        if by != machine && !self.machines[by].has_storage {
+            return;
+        }
+        note!(self, "n{} gets its storage", machine + 1);
+        self.machines[machine].has_storage = true;
+        for service in self.machines[machine].services.keys().cloned().collect::<Vec<_>>() {
+            self.check_active_once(&service);
+        }
+    }
+}
