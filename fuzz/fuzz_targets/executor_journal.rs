@@ -362,7 +362,10 @@ impl Running {
                         assert!(*followed >= seen.term);
                     }
                 }
-                FromExecutor::Leaving => panic!("it was not asked to leave"),
+                FromExecutor::Holds(_) | FromExecutor::Expecting(_) => {}
+                FromExecutor::Leaving | FromExecutor::SignedOff(_) => {
+                    panic!("it was not asked to leave")
+                }
             }
         }
     }

@@ -3,11 +3,14 @@
 use arbitrary::Arbitrary;
 use lockstep_node::agent::{Outcome, ResultCode, Status};
 use lockstep_node::cluster::command::{
-    Cleanup, CleanupOperation, Command, Epoch, Lifetime, PowerAction, RolloutJob, RolloutStep,
-    TicketChange, VERSION,
+    Cleanup, CleanupOperation, Command, Epoch, Lifetime, NodeNews, PowerAction, RolloutJob,
+    RolloutStep, TicketChange, VERSION,
 };
+use lockstep_node::cluster::life::Spared;
 use lockstep_node::cluster::{Cluster, as_patch};
 use lockstep_node::executor::{OrderKey, Report};
+use lockstep_node::orders::tenure::{Services, SignOff, Tenant, Tenure};
+use lockstep_node::orders::{AgentName, Remains};
 
 use crate::draft::{self, Draft, Edit};
 use crate::few;
@@ -144,6 +147,16 @@ pub enum AnyCommand {
     ForgetFencings {
         node: Option<Name>,
     },
+    /// News of a tenant whose journal, process, machine and tenure are among the first few.
+    Life {
+        node: Name,
+        news: u8,
+        tenant: [u8; 4],
+        service: Option<Name>,
+    },
+    Found {
+        level: u8,
+    },
 }
 
 /// A new replicated command does not compile until it is listed here. Give [`AnyCommand`] a variant for it first.
@@ -175,6 +188,8 @@ const _: fn(&Command) = |command| match command {
     | Command::Preset
     | Command::ForgetFencings { .. }
     | Command::Rollout { .. }
+    | Command::Life { .. }
+    | Command::Found { .. }
     | Command::AdmitNode { .. } => {}
 };
 
@@ -348,6 +363,13 @@ impl AnyCommand {
                 Command::Ticket { ticket: ticket.text(), change }
             }
             AnyCommand::ConfirmFenced { node } => Command::ConfirmFenced { node: node.text() },
+            AnyCommand::Life { node, news, tenant, service } => Command::Life {
+                node: node.text(),
+                news: news_of(state, *news, *tenant, service.as_ref()),
+            },
+            AnyCommand::Found { level } => {
+                Command::Found { level: u16::from(*level) % (VERSION + 1) }
+            }
             AnyCommand::Fail { node, resource } => {
                 Command::Fail { node: node.text(), resource: resource.text() }
             }
@@ -419,6 +441,26 @@ impl AnyCommand {
                 Command::AdmitNode { node: node.text(), key: [*key; 32] }
             }
         }
+    }
+}
+
+fn news_of(state: &Cluster, kind: u8, tenant: [u8; 4], service: Option<&Name>) -> NodeNews {
+    let [journal, process, machine, number] = tenant.map(|part| u64::from(part % 4));
+    let tenure = (number > 0).then_some(Tenure { machine, boot: 0, number });
+    let tenant = Tenant { journal, process, tenure };
+    let agent =
+        AgentName { class: "ocf".into(), provider: Some("lockstep".into()), kind: "Dummy".into() };
+    let remains = Remains { task: "start".into(), agent, parameters: Vec::new() };
+    let services = Services::from_iter(service.map(|name| (name.text(), remains)));
+    match kind % 5 {
+        0 => NodeNews::Hello { tenant, acknowledged: 0, services },
+        1 => NodeNews::SignOff(SignOff { running: services, ..SignOff::without_services(tenant) }),
+        2 => NodeNews::SignOff(SignOff {
+            stopped: services.into_keys().collect(),
+            ..SignOff::without_services(tenant)
+        }),
+        3 => NodeNews::Spare { tenant, spared: Spared { as_of: state.index(), services } },
+        _ => NodeNews::ConfirmedDown { process },
     }
 }
 

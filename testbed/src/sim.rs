@@ -24,11 +24,12 @@ mod controller;
 mod disk;
 #[cfg(test)]
 mod drills;
+#[cfg(test)]
+mod exceptions;
 mod executor;
 mod failed_syncs;
 mod faults;
 mod founding;
-mod guard;
 mod half_open;
 mod harmless;
 mod members;
@@ -52,6 +53,7 @@ mod situations;
 mod status;
 mod storage_fencing;
 mod supplies;
+mod tenures;
 mod trace;
 mod upgrade;
 mod watchdog;

@@ -182,8 +182,7 @@ impl Door {
             Err(_) => return Err("it said nothing".into()),
         };
         let (_, session) = stream.get_ref();
-        let chosen = session.alpn_protocol();
-        let way = self.ways.iter().find(|(protocol, _)| chosen == Some(protocol.name.as_bytes()));
+        let way = self.ways.iter().find(|(protocol, _)| protocol.is_spoken(&stream));
         let Some((protocol, way)) = way else {
             return Err("it does not say what it wants".into());
         };

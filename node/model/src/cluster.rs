@@ -11,6 +11,8 @@ pub mod event;
 pub mod fencing;
 mod invariants;
 pub mod levels;
+#[doc(hidden)]
+pub mod life;
 pub mod nodes;
 pub mod plans;
 pub mod probes;
@@ -30,7 +32,7 @@ use std::sync::Arc;
 use bincode::{Decode, Encode};
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphActionKind;
-use lockstep_engine::parse::{Document, Limits, Rewriter};
+use lockstep_engine::parse::{Document, Rewriter};
 use lockstep_engine::time::Timestamp;
 
 pub use configuration::as_patch;
@@ -41,11 +43,13 @@ pub use upkeep::base_name;
 use lockstep_base::hex::hex;
 
 use crate::orders::OrderKey;
+use crate::orders::tenure::{Services, Tenant};
 use command::{Command, ControllerId, Entry, Epoch};
 use event::{Event, What};
 use fencing::records::{FencingRecord, Fencings};
 use levels::additions::Additions;
 use levels::versions::{Earlier, Versions};
+use life::Life;
 use plans::action::{carry_out_here, guest_that_goes_down, is_own};
 use plans::agreement::Agreement;
 use plans::history::{Endings, History, SavedPlan};
@@ -114,6 +118,14 @@ pub enum Refusal {
         "'{0}' cannot be the name of a ticket's attribute: use letters, digits, '-', '_' and '.'"
     )]
     NotAnAttribute(String),
+    /// The configuration lacks the connection to a remote node, on which these services may be running.
+    #[doc(hidden)]
+    #[error(
+        "the connection '{node}' has to stay, because {} may still run there: stop that, fence the node, or confirm \
+         that it is down",
+        services.join(", ")
+    )]
+    MayRunServices { node: String, services: Vec<String> },
 }
 
 /// The result of a command.
@@ -155,10 +167,11 @@ pub struct Cluster {
     versions: Versions,
     /// The levels at which earlier plans were decided.
     earlier: Earlier,
-    /// For each node, the last plan before its executor's present process started. Results of
-    /// orders up to that plan say nothing about the node's present state.
-    lives: BTreeMap<String, u64>,
+    /// Below level 6: for each node, the last plan before its executor's present process started.
+    joined_after: BTreeMap<String, u64>,
     additions: Additions,
+    /// From level 6 on: the life of each node that has a record.
+    lives: BTreeMap<String, Life>,
     derived: Derived,
     policy: Arc<dyn Policy>,
 }
@@ -190,11 +203,10 @@ impl Derived {
 impl Cluster {
     /// An empty cluster with this name and number of voting controllers.
     pub fn new(name: &str, voters: usize, policy: Arc<dyn Policy>) -> Self {
-        let cib = Document::parse(status::EMPTY_CIB.as_bytes(), &Limits::default());
         Self {
             name: name.to_owned(),
             voters,
-            cib: cib.unwrap_or_else(|error| unreachable!("a constant: {error}")),
+            cib: status::empty_cib(),
             configured: false,
             clock: 0,
             index: 0,
@@ -211,6 +223,7 @@ impl Cluster {
             endings: Endings::default(),
             versions: Versions::default(),
             earlier: Earlier::default(),
+            joined_after: BTreeMap::new(),
             lives: BTreeMap::new(),
             additions: Additions::default(),
             derived: Derived::new(name),
@@ -241,6 +254,9 @@ impl Cluster {
         let level = change(&mut self.versions)?;
         self.earlier.leaves(former, self.planned);
         self.find_remote_nodes();
+        if self.has_lives() && !levels::feature::Feature::HasLives.is_in(former) {
+            self.derive_lives();
+        }
         // At the new level, the engine may decide differently. A new plan shows that now, and not
         // when something happens.
         self.wanted.get_or_insert_with(|| "all controllers are upgraded".into());
@@ -255,6 +271,11 @@ impl Cluster {
     /// Whether there has been a configuration; before that, there is nothing to plan.
     pub fn is_configured(&self) -> bool {
         self.configured
+    }
+
+    /// Whether the group has done nothing yet at the level of its empty log.
+    pub(crate) fn is_new(&self) -> bool {
+        self.versions.is_first() && self.planned == 0 && self.nodes.is_empty()
     }
 
     /// The log index of the last change of the state: a command, or a change of the voters.
@@ -376,12 +397,22 @@ impl Cluster {
             Command::Preset => self.preset(),
             Command::Disable { resource } => self.disable(&resource, news),
             Command::NodeUp { node, .. } if self.is_removed(&node) => Err(Refusal::Superseded),
+            Command::NodeUp { node, journal, incarnation, acknowledged } if self.has_lives() => {
+                let tenant = Tenant { journal, process: incarnation, tenure: None };
+                self.join(node, tenant, acknowledged, &Services::new(), news)
+            }
             Command::NodeUp { node, journal, incarnation, acknowledged } => {
                 self.node_up(node, journal, incarnation, acknowledged, news)
             }
             Command::NodeLost { node, incarnation, clean } => {
-                self.node_lost(&node, incarnation, clean, news)
+                self.apply_loss(&node, incarnation, clean, news)
             }
+            Command::Life { node, news: what } => self.hear_of_node(node, what, news),
+            Command::Found { level } if self.is_new() => {
+                news.extend(self.rise(|versions| versions.found(level)));
+                Ok(())
+            }
+            Command::Found { .. } => Err(Refusal::Superseded),
             Command::Report { node, journal, report } => self.report(&node, journal, report, news),
             Command::GiveUp { key, reason } => self.give_up(key, &reason, news),
             Command::SetAttribute { node, name, value, lifetime } => {
@@ -403,7 +434,7 @@ impl Cluster {
             }
             Command::Cleanup { what } => self.cleanup(&what, news),
             Command::Ticket { ticket, change } => self.change_ticket(ticket, &change, news),
-            Command::ConfirmFenced { node } => self.confirm_fenced(node, news),
+            Command::ConfirmFenced { node } => self.confirm_down(node, None, news),
             Command::Understands { controller, version } => {
                 news.extend(self.rise(|versions| versions.says(controller, version)));
                 Ok(())
@@ -441,6 +472,20 @@ impl Cluster {
                 news.push(What::Signed { index, user, node });
                 Ok(())
             }
+        }
+    }
+
+    fn apply_loss(
+        &mut self,
+        node: &str,
+        process: u64,
+        clean: bool,
+        news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        if self.has_lives() {
+            self.lose(node, process, clean, news)
+        } else {
+            self.node_lost(node, process, clean, news)
         }
     }
 
@@ -482,11 +527,15 @@ impl Cluster {
         let reason = self.wanted.take().unwrap_or_else(|| "periodic recheck".into());
         self.suspect_removed_arrivals();
         self.hide_excuses_of_lost_nodes();
+        let now = Timestamp { seconds: self.clock, offset: utc_offset };
+        if self.has_lives() {
+            self.show_all_parked_services();
+            self.assume_unprobed_run(now);
+        }
         if self.cib.stale_bytes() > PACK_FROM {
             self.cib.compact();
         }
         let input = self.derived.inputs.share(&self.cib);
-        let now = Timestamp { seconds: self.clock, offset: utc_offset };
         let level = self.versions.level();
         let planned = self.policy.plan(&self.cib, number, now, level);
         let digest = planned.as_ref().ok().map(|planned| planned.digest);

@@ -25,16 +25,21 @@ mod dispatch;
 mod engine_tests;
 pub mod fencing;
 pub mod forecast;
+mod founding;
 mod guard;
 mod invariants;
 mod leading;
 mod limits;
 mod namesakes;
 mod open_orders;
-mod own_fencing;
+mod own_tenure;
 mod quorum_lost;
+mod released;
 mod repeats;
 mod round;
+#[doc(hidden)]
+pub mod self_fencing;
+mod sign_offs;
 mod suspension;
 mod take_over;
 #[doc(hidden)]
@@ -43,6 +48,7 @@ pub mod testing;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU32;
 use std::sync::Arc;
 
 use crate::cluster::command::{Command, ControllerId, Entry, EntryError, RequestId, VERSION};
@@ -50,13 +56,16 @@ use crate::cluster::event::Event;
 use crate::cluster::plans::policy::Policy;
 use crate::cluster::snapshot::SnapshotError;
 use crate::cluster::{self, Cluster, status};
+use crate::orders::tenure::{End, Tenant, Tenure};
 use crate::orders::{Capacity, FromExecutor, OrderKey, ToExecutor};
 use absence::Absence;
 use boot_grace::FollowedTerms;
 use departure::Leaving;
 use leading::Leading;
 use namesakes::Namesake;
+use own_tenure::OwnTenure;
 use round::Cause;
+use sign_offs::PendingSignOff;
 
 pub use absence::{PowerQuery, PowerStatus};
 pub use departure::{Awaited, Departure};
@@ -64,15 +73,21 @@ pub use disk_guard::{DiskAct, DiskGuard, Promise};
 pub use dispatch::Wait;
 pub use fencing::halves;
 pub use guard::{Guard, GuardAct};
-pub use own_fencing::Reaction;
+#[doc(hidden)]
+pub use leading::arrivals::Exclusion;
+#[doc(hidden)]
+pub use own_tenure::Halt;
 use quorum_lost::QuorumLost;
 pub use quorum_lost::{Changed, Patience, WithoutQuorum};
 pub use repeats::Repeated;
+#[doc(hidden)]
+pub use take_over::CONFIRMATION_MS;
 pub use take_over::Outlook;
 pub use take_over::{ByHand, TakeOverAnswer};
 
 // Released paths of these types.
 pub use crate::orders::ConnectionId;
+pub use crate::orders::tenure::Reaction;
 pub use lockstep_base::moment::Moment;
 
 /// The released path of [`assignment`].
@@ -149,7 +164,7 @@ pub enum Input {
         /// The encoded state.
         data: Vec<u8>,
     },
-    /// An executor connected.
+    /// An executor connected that names no tenure.
     Joined { connection: ConnectionId, executor: Joined },
     /// An executor sent a message.
     Heard { connection: ConnectionId, message: FromExecutor },
@@ -165,6 +180,27 @@ pub enum Input {
     ByHand(ByHand),
     /// Time has passed.
     Tick,
+    /// An executor connected in this tenure.
+    #[doc(hidden)]
+    JoinedInTenure { connection: ConnectionId, executor: Joined, tenure: Tenure },
+    /// The tenure of this machine's executor has ended, as its folder says.
+    #[doc(hidden)]
+    TenureEnded(End),
+    /// This controller's own node is to leave the cluster. Later requests change nothing.
+    #[doc(hidden)]
+    Leave { node: String },
+    /// The nodes whose controllers answer now. It comes before each tick.
+    #[doc(hidden)]
+    Answering { nodes: BTreeSet<String> },
+    /// The answer to [`Effect::AskPower`].
+    #[doc(hidden)]
+    Power { query: PowerQuery, is_off: bool },
+    /// New times after which a node, and the quorum, count as lost.
+    #[doc(hidden)]
+    Timeouts { node_lost_ms: u64, quorum_lost_ms: u64 },
+    /// The limit for concurrent actions that a node has set for itself.
+    #[doc(hidden)]
+    ActionLimit { node: String, limit: Option<NonZeroU32> },
 }
 
 /// What the shell has to do.
@@ -219,6 +255,12 @@ pub enum Effect {
         index: u64,
         outcome: Result<(), cluster::Refusal>,
     },
+    /// Ask fence devices whether a silent machine is off, and answer with [`Input::Power`].
+    #[doc(hidden)]
+    AskPower(PowerQuery),
+    /// End the connection to an executor.
+    #[doc(hidden)]
+    Close(ConnectionId),
 }
 
 /// Why a controller has to stop.
@@ -248,6 +290,14 @@ pub enum ControllerError {
 struct Peer {
     connection: ConnectionId,
     executor: Joined,
+    tenure: Option<Tenure>,
+}
+
+impl Peer {
+    fn tenant(&self) -> Tenant {
+        let Joined { journal, incarnation: process, .. } = self.executor;
+        Tenant { journal, process, tenure: self.tenure }
+    }
 }
 
 /// The state machine of one controller.
@@ -281,8 +331,11 @@ pub struct Controller {
     version_reported_ms: Option<u64>,
     /// This controller's own node, if the controller manages it without a quorum.
     own_node: Option<String>,
-    /// The process of that node's executor that was connected last.
-    own_incarnation: Option<u64>,
+    own: OwnTenure,
+    /// The sign-offs that this controller has heard and the log lacks, by node.
+    sign_offs: BTreeMap<String, PendingSignOff>,
+    /// The nodes whose controllers answer.
+    answering: BTreeSet<String>,
     patience: Patience,
     /// Whether this process has ever known a leader.
     has_had_quorum: bool,
@@ -321,7 +374,9 @@ impl Controller {
             version: VERSION,
             version_reported_ms: None,
             own_node: None,
-            own_incarnation: None,
+            own: OwnTenure::default(),
+            sign_offs: BTreeMap::new(),
+            answering: BTreeSet::new(),
             patience: Patience::default(),
             has_had_quorum: false,
             quorum_lost: None,
@@ -337,18 +392,15 @@ impl Controller {
     pub fn on_node(mut self, node: &str, patience: Patience) -> Self {
         self.own_node = Some(node.to_owned());
         self.patience = patience;
+        self.on_machine(node)
+    }
+
+    /// Names the controller's machine. The controller leaves together with an executor of that name.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_machine(mut self, node: &str) -> Self {
+        self.own.node = Some(node.to_owned());
         self
-    }
-
-    /// Records the limit for concurrent actions that a node has set for itself.
-    pub fn set_action_limit(&mut self, node: String, limit: Option<std::num::NonZeroU32>) {
-        self.capacities.own_limits.insert(node, limit);
-    }
-
-    /// Changes the times after which a node, and the quorum, count as lost.
-    pub fn set_timeouts(&mut self, node_lost_ms: u64, quorum_lost_ms: u64) {
-        self.settings.node_lost_ms = node_lost_ms;
-        self.patience.lost_ms = quorum_lost_ms;
     }
 
     /// Makes it behave like a program that understands commands up to version `knows`, in a group
@@ -424,17 +476,18 @@ impl Controller {
                 self.cluster = Cluster::restore(name, &data, Arc::clone(&self.policy))?;
             }
             Input::Joined { connection, executor } => {
-                self.joined(now, connection, executor, &mut out)
+                self.joined(now, Peer { connection, executor, tenure: None }, &mut out);
+            }
+            Input::JoinedInTenure { connection, executor, tenure } => {
+                self.joined(now, Peer { connection, executor, tenure: Some(tenure) }, &mut out);
             }
             Input::Closed(connection) => self.closed(now, connection),
             Input::Capacity { node, capacity } => {
                 self.capacities.measured.insert(node, capacity);
             }
             Input::Heard { connection, message } => {
-                match message {
-                    FromExecutor::Report(_) => cause = Cause::Report,
-                    FromExecutor::Leaving => self.executor_leaves(connection),
-                    _ => {}
+                if let FromExecutor::Report(_) = message {
+                    cause = Cause::Report;
                 }
                 self.heard(now, connection, message, &mut out);
             }
@@ -447,19 +500,45 @@ impl Controller {
             }
             Input::TakeOver(answer) => self.hear_of_take_over(now, answer, &mut out),
             Input::ByHand(said) => self.hear_operator(now, said, &mut out),
+            Input::TenureEnded(end) => self.own_tenure_ended(now, end),
+            Input::Leave { node } => self.begin_departure(&node, now),
+            Input::Answering { nodes } => return Ok(self.look_around(now, nodes)),
+            Input::Power { query, is_off } => self.hear_of_power(now, &query, is_off),
+            Input::Timeouts { node_lost_ms, quorum_lost_ms } => {
+                self.settings.node_lost_ms = node_lost_ms;
+                self.patience.lost_ms = quorum_lost_ms;
+            }
+            Input::ActionLimit { node, limit } => {
+                _ = self.capacities.own_limits.insert(node, limit)
+            }
             Input::Tick => {
+                self.announce_spared(now, &mut out);
                 self.depart(now, &mut out);
                 self.dismiss_without_plan(&mut out);
             }
         }
         self.understands(self.cluster.versions().level())?;
-        self.fill_places(now, &mut out);
-        self.check_eligible(&mut out);
-        self.report_digest(now, &mut out);
-        self.announce_version(now, &mut out);
-        self.lead(now, cause, &mut out);
-        self.act_without_quorum(now, &mut out);
+        self.act(now, cause, &mut out);
         Ok(out)
+    }
+
+    /// Does everything that is due after an input.
+    fn act(&mut self, now: Moment, cause: Cause, out: &mut Vec<Effect>) {
+        self.fill_places(now, out);
+        self.watch_own_tenure(now);
+        self.check_eligible(out);
+        self.report_digest(now, out);
+        self.announce_version(now, out);
+        self.propose_sign_offs(now, out);
+        self.lead(now, cause, out);
+        self.act_without_quorum(now, out);
+    }
+
+    /// Records which controllers answer, and acts on the machines that do not.
+    fn look_around(&mut self, now: Moment, answering: BTreeSet<String>) -> Vec<Effect> {
+        self.set_answering(answering);
+        let queries = self.due_power_queries(now).into_iter().map(Effect::AskPower);
+        queries.chain(self.connections_to_release(now).into_iter().map(Effect::Close)).collect()
     }
 
     fn take_role(&mut self, now: Moment, leads: bool, term: u64, out: &mut Vec<Effect>) {
@@ -491,6 +570,7 @@ impl Controller {
         let applied = self.cluster.apply(index, entry);
         let accepted = applied.outcome.is_ok();
         self.followed.applied(&command);
+        self.own.applied(&command, &self.settings);
         if let Some(leading) = &mut self.leading {
             leading.repeats.applied(&command, &applied.events, &self.cluster, now.monotonic_ms);
         }

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use self::holdings::Holdings;
 pub use self::record::Record;
 pub use self::recovery::Orphan;
+use self::tenancy::{Clearing, Tenancy};
 use lockstep_base::process::Process;
 
 use crate::orders::{
@@ -23,6 +24,8 @@ mod record;
 mod recovery;
 mod repeats;
 mod runs;
+#[doc(hidden)]
+pub mod tenancy;
 #[cfg(test)]
 mod tests;
 
@@ -167,6 +170,8 @@ struct Repeat {
 #[derive(Debug)]
 pub struct Executor {
     identity: Identity,
+    tenancy: Option<Tenancy>,
+    clearing: Option<Clearing>,
     term: u64,
     leader: Option<ConnectionId>,
     /// The open connections to controllers.
@@ -250,12 +255,22 @@ impl Executor {
                 }
             }
         }
+        self.tend_tenancy(now_ms, &mut effects);
         effects
     }
 
     fn hear(&mut self, now_ms: u64, from: ConnectionId, message: ToExecutor, out: &mut Effects) {
         match message {
             ToExecutor::Lead { term } => self.follow(now_ms, from, term, out),
+            ToExecutor::Dismiss { term, why } if term >= self.term => self.dismiss(why, out),
+            ToExecutor::Expect { term, services }
+                if (term, Some(from)) == (self.term, self.leader) =>
+            {
+                self.set_expected(services.clone());
+                out.messages.push((from, FromExecutor::Expecting(services)));
+            }
+            ToExecutor::Dismiss { .. } | ToExecutor::Expect { .. } => {}
+            ToExecutor::Order { .. } | ToExecutor::Alone { .. } if self.is_dismissed() => {}
             ToExecutor::Order { term, order } => {
                 let key = order.key;
                 let refuse = |refusal| (from, FromExecutor::Refused { key, refusal });
@@ -279,8 +294,7 @@ impl Executor {
             ToExecutor::Alone { order: Order { work: Work::Leave, .. } }
                 if self.is_inventory_current && self.leader.is_none_or(|leader| leader == from) =>
             {
-                out.messages.push((from, FromExecutor::Leaving));
-                out.leave = true;
+                self.sign_off(Some(from), out);
             }
             ToExecutor::Alone { order } => {
                 let may = may_alone(&order.work);
@@ -299,7 +313,10 @@ impl Executor {
                 }
             }
             ToExecutor::Acknowledge { upto } => {
-                if upto > self.acknowledged && upto < self.next_sequence {
+                // The leader knows of more reports than a journal that was restored from a backup.
+                let is_restored =
+                    self.tenancy.is_some() && self.leader() == Some(from) && upto < u64::MAX / 2;
+                if upto > self.acknowledged && (upto < self.next_sequence || is_restored) {
                     self.acknowledge(upto);
                     out.records.push(Record::Acknowledged(upto));
                 }
@@ -319,6 +336,7 @@ impl Executor {
             self.alone.clear();
             self.is_inventory_current = false;
             self.plan_looks(now_ms);
+            self.send_services(from, out);
             reports.extend(self.outbox.values().cloned());
         }
         let under_way = self.ledger.iter().filter(|(_, e)| matches!(e, KnownOrder::UnderWay));
@@ -339,9 +357,8 @@ impl Executor {
         match self.ledger.get(&key) {
             Some(KnownOrder::Done(report)) => {
                 out.messages.push((from, FromExecutor::Report(report.clone())));
-                return;
             }
-            Some(KnownOrder::UnderWay) => return,
+            Some(KnownOrder::UnderWay) => {}
             // This holds also without a leader: a controller that missed the latest plans would
             // stop the resources that it knows of, take the node for quiet and disarm its watchdog,
             // while one that it never heard of runs on and is recovered elsewhere. Fencing is let
@@ -349,14 +366,17 @@ impl Executor {
             None if key.transition < self.newest_transition && order.work.task() != FENCE => {
                 let newest = self.newest_transition;
                 out.messages.push(refuse(OrderRefusal::Superseded { newest }));
-                return;
             }
             None if self.waiting >= MAX_WAITING => {
                 out.messages.push(refuse(OrderRefusal::Full));
-                return;
             }
-            None => {}
+            None => self.begin_order(now_ms, order, out),
         }
+    }
+
+    /// Journals an order, and queues it.
+    fn begin_order(&mut self, now_ms: u64, order: Order, out: &mut Effects) {
+        let key = order.key;
         if key.transition > self.newest_transition {
             self.newest_transition = key.transition;
             self.trim_ledger();

@@ -12,6 +12,8 @@ mod operation;
 mod order;
 mod outcome;
 mod remains;
+#[doc(hidden)]
+pub mod tenure;
 
 pub use capacity::Capacity;
 pub use device::{Ask, Device, Reach, lists};

@@ -114,8 +114,9 @@ impl World {
                 operation.task,
                 operation.resource
             );
-            let fences = operation.task == FENCE;
-            if let Err((rule, what)) = self.checks.orders.begins(machine, &order, fences) {
+            let executor = self.process(machine, Part::Executor);
+            if let Err((rule, what)) = self.checks.orders.begins(executor, &order, &operation.task)
+            {
                 self.violate(rule, what);
             }
             self.check_recovery(machine, &operation);
@@ -354,18 +355,23 @@ impl World {
             _ => {}
         }
         if is_stateful(&run.operation)
-            && let Some(change) = self.score(machine, &run.operation)
+            && let Some(change) = self.score(machine, &run.operation, present.is_some())
             && let Some(run) = self.runs.get_mut(&number)
         {
             run.attribute = Some((change, self.now + ATTRIBUTE_US));
         }
     }
 
-    /// Sets the promotion score of a stateful service. No probe restores it: not every agent does that.
-    fn score(&mut self, machine: MachineId, operation: &Operation) -> Option<u64> {
+    /// Sets the promotion score of a stateful service. Where nothing may move, no probe restores it: not every agent
+    /// does that.
+    fn score(&mut self, machine: MachineId, operation: &Operation, runs: bool) -> Option<u64> {
+        let task = match operation.task.as_str() {
+            "monitor" if runs && operation.interval_ms == 0 && !self.is_quiet_profile() => "start",
+            task => task,
+        };
         let is_favourite = self.agents_have_favourites
             && operation.parameter("favourite") == Some(self.machines[machine].name.as_str());
-        let score = match operation.task.as_str() {
+        let score = match task {
             "start" | "reload-agent" if is_favourite => Some("1000"),
             "start" | "reload-agent" => Some("5"),
             "stop" => None,
@@ -382,6 +388,13 @@ impl World {
         if let Some(target) = target.filter(|target| self.machines[*target].on) {
             self.deactivate(machine, &service(operation), "migrated away");
             self.activate(target, &service(operation), role);
+            // Only the older version migrates a service without the consent of its target.
+            let executor = self.machines[target].executor.as_ref();
+            if self.upgrade.is_none()
+                || self.has_life_cycle() && executor.is_some_and(|it| it.core.tenancy().is_some())
+            {
+                return;
+            }
             let state = &mut self.machines[target];
             state.unannounced.insert(service(operation));
             let is_alone = state.controller.as_ref().is_some_and(|one| one.role.leader.is_none());

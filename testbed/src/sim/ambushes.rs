@@ -162,7 +162,6 @@ impl World {
     /// Gives the highest promotion score to an instance that is running unpromoted.
     fn favour_another_instance(&mut self) {
         let at = self.resource_that(|resource| matches!(resource.shape, Shape::Promotable(2..)));
-        // Below this version's level, a reload makes the cluster forget that an instance is promoted.
         let Some(at) = at else { return };
         let instance = format!("{}i:", self.configuration.resources[at].id);
         let is_unpromoted = |node: &String| {

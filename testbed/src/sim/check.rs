@@ -3,7 +3,7 @@
 //! | rule | watched by |
 //! |---|---|
 //! | 1: what may run once is never active on two nodes | `services`: after every change of what really runs |
-//! | 2: nothing of a lost node is recovered before it was fenced | `services`: at every start |
+//! | 2: nothing of a lost node is recovered before it was fenced | `services`: at every start; `lives`: whenever the log ends a tenure |
 //! | 3: what was acknowledged is never lost | `log`: every controller applies the same entries; `orders`: nothing is run twice |
 //! | 4: executors check terms; one leader a term | `orders`, `log` |
 //! | 5: all controllers have the same state and graphs | `log`: at every index, every plan, every snapshot |
@@ -15,6 +15,7 @@
 //! | 11: what `status` says is true | `status`: on every controller, every few seconds; its promises and remedies: [`super::aftermath`] |
 
 mod commands;
+mod lives;
 mod log;
 mod orders;
 mod returned;
@@ -24,6 +25,7 @@ mod status;
 
 pub(super) use commands::CommandChecks;
 pub(super) use commands::RULE as COMMANDS_RULE;
+pub(super) use lives::LifeChecks;
 pub(super) use log::LogChecks;
 pub(super) use orders::OrderChecks;
 pub(super) use status::{RULE as STATUS_RULE, StatusChecks};
@@ -31,6 +33,7 @@ pub(super) use status::{RULE as STATUS_RULE, StatusChecks};
 /// Notes of the checks, for comparisons later in the run.
 pub(super) struct Checks {
     pub(super) commands: CommandChecks,
+    pub(super) lives: LifeChecks,
     pub(super) log: LogChecks,
     pub(super) orders: OrderChecks,
     pub(super) status: StatusChecks,
@@ -40,6 +43,7 @@ impl Checks {
     pub(super) fn new(compare_every: u64) -> Self {
         Self {
             commands: CommandChecks::default(),
+            lives: LifeChecks::default(),
             log: LogChecks::new(compare_every),
             orders: OrderChecks::default(),
             status: StatusChecks::default(),

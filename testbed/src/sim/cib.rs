@@ -6,7 +6,7 @@ use std::fmt::Write;
 
 use lockstep_consensus::random::Random;
 
-use super::{guard, supplies};
+use super::{supplies, watchdog};
 
 /// The provider of the simulator's agents in a CIB.
 pub(super) const PROVIDER: &str = "sim";
@@ -285,7 +285,7 @@ impl Configuration {
             pairs(&mut xml, "o", &[("fencing-action", "off")]);
         }
         if self.watchdogs {
-            pairs(&mut xml, "o", &[("fencing-watchdog-timeout", guard::WAIT)]);
+            pairs(&mut xml, "o", &[("fencing-watchdog-timeout", watchdog::WAIT)]);
         }
         xml.push_str("</cluster_property_set></crm_config><nodes>");
         for (number, node) in

@@ -13,7 +13,8 @@ use lockstep_consensus::group::{Group, GroupConfig, Persist};
 use lockstep_consensus::log::{Identity, LogStore, StoreError};
 use lockstep_consensus::types::RoleChange;
 use lockstep_node::cluster::command::Entry;
-use lockstep_node::controller::{Controller, Guard, Input, Settings};
+use lockstep_node::controller::{Controller, Input, Settings};
+use lockstep_node::executor::tenancy::Tenancy;
 
 use super::bugs::Bug;
 use super::disk::Disk;
@@ -21,6 +22,7 @@ use super::members::Membership;
 use super::network::LinkId;
 use super::policy::SharedClock;
 use super::runbooks::{StartUp, Unit};
+use super::watchdog::SelfFencing;
 use super::world::{Event, MachineId, Part, Process, TICK_US, World, note};
 use writes::open_log;
 
@@ -70,11 +72,12 @@ pub(super) struct ControllerProcess {
     lines: BTreeMap<MachineId, LinkId>,
     snapshot_at: u64,
     incarnation: u64,
-    pub(super) guard: Guard,
+    pub(super) self_fencing: SelfFencing,
+    pub(super) tenancy_at_start: Option<Tenancy>,
     /// Open questions to the group about what is decided: the time of each, by request, in
     /// milliseconds by the machine's own count.
     pub(super) asked: BTreeMap<u64, u64>,
-    /// The latest of these questions that it has answered.
+    /// The latest of these questions that it has answered, until the self-fencing is told.
     pub(super) knows_decided_at_ms: Option<u64>,
     pub(super) start_up: Option<StartUp>,
 }
@@ -145,7 +148,6 @@ impl World {
         let core = Controller::new(settings, self.with_decisions(machine, policy));
         let core = core.on_node(name, self.scenario.without_quorum);
         let core = self.with_version(machine, core);
-        let guard = Guard::new(&self.machines[machine].name, ELECTION_MS);
         self.machines[machine].controller = Some(ControllerProcess {
             group,
             store,
@@ -164,7 +166,8 @@ impl World {
             lines: BTreeMap::new(),
             snapshot_at: 0,
             incarnation,
-            guard,
+            self_fencing: self.self_fencing(machine),
+            tenancy_at_start: self.machines[machine].tenancy.clone(),
             asked: BTreeMap::new(),
             knows_decided_at_ms: None,
             start_up: self.machines[machine].has_restored_file.then(StartUp::default),

@@ -6,17 +6,19 @@ use std::collections::{BTreeMap, VecDeque};
 use lockstep_node::agent::Operation;
 use lockstep_node::controller::Joined;
 use lockstep_node::executor::journal::{Header, Journal, JournalError};
+use lockstep_node::executor::tenancy::{Host, Tenancy};
 use lockstep_node::executor::{
     ConnectionId, Effects, Executor, Identity, Input, Record, ToExecutor, Work,
 };
 use lockstep_node::fabric::ToController;
+use lockstep_node::orders::tenure::Dismissal;
 
 use super::bugs::Bug;
 use super::controller::CLUSTER;
 use super::disk::Disk;
 use super::network::{End, LinkId, Parcel};
 use super::runbooks::Unit;
-use super::world::{Event, MachineId, Part, Process, World, note};
+use super::world::{Event, Machine, MachineId, Part, Process, World, note};
 
 /// A journal longer than this is rewritten at a start, in bytes.
 const COMPACT_FROM: u64 = 16 << 10;
@@ -49,7 +51,10 @@ pub(super) struct ExecutorProcess {
 impl World {
     pub(super) fn start_executor(&mut self, machine: MachineId) {
         let state = &self.machines[machine];
-        if !state.on || state.executor.is_some() || state.left || state.unit != Unit::Running {
+        if !state.on || state.executor.is_some() || state.unit != Unit::Running {
+            return;
+        }
+        if self.has_tenure_ended(machine) || self.machines[machine].left {
             return;
         }
         self.machines[machine].lives[Part::Executor as usize] += 1;
@@ -77,6 +82,13 @@ impl World {
         if std::mem::take(&mut self.machines[machine].booted) {
             core.after_boot();
         }
+        if self.knows_tenures(machine) {
+            let state = &self.machines[machine];
+            core.take_up(
+                state.tenancy.clone(),
+                Host { machine: state.hardware, boot: state.boots },
+            );
+        }
         for orphan in orphans {
             self.kill_run(machine, orphan.process);
         }
@@ -96,6 +108,7 @@ impl World {
             process.life,
             recovered.records.len()
         );
+        self.store_tenancy(machine, core.tenancy().cloned());
         // An executor that is back is asked for the services on its node.
         self.machines[machine].died_with.clear();
         self.machines[machine].executors_since_boot.push(unix_us);
@@ -116,6 +129,11 @@ impl World {
         }
     }
 
+    fn store_tenancy(&mut self, machine: MachineId, tenancy: Option<Tenancy>) {
+        let stored = &mut self.machines[machine].tenancy;
+        *stored = tenancy.or(stored.take());
+    }
+
     fn executor(&mut self, machine: MachineId) -> Option<&mut ExecutorProcess> {
         self.machines[machine].executor.as_mut()
     }
@@ -133,7 +151,8 @@ impl World {
             incarnation: identity.incarnation,
             acknowledged: executor.core.acknowledged(),
         };
-        self.executor_joins(to, link, joined);
+        let tenure = executor.core.tenancy().map(|tenancy| tenancy.tenure);
+        self.executor_joins(to, link, joined, tenure);
     }
 
     /// Ends the executors of removed nodes that a controller no longer admits, as `daemon::listener` has them do.
@@ -212,7 +231,13 @@ impl World {
                     self.violate(rule, what);
                 }
             }
-            ToExecutor::Acknowledge { .. } => {}
+            ToExecutor::Dismiss { why, .. } => {
+                note!(self, "executor n{} is dismissed: {why:?}", machine + 1);
+                if *why == Dismissal::StopServices {
+                    self.checks.orders.dismissed(self.process(machine, Part::Executor));
+                }
+            }
+            ToExecutor::Acknowledge { .. } | ToExecutor::Expect { .. } => {}
         }
         let from = ConnectionId(link);
         self.executor_takes(machine, Input::Message { from, message });
@@ -262,10 +287,12 @@ impl World {
                 let what = format!("the executor of n{}: {rule}", machine + 1);
                 self.violate("9 (no part contradicts itself)", what);
             }
-            let Some(executor) = self.executor(machine) else {
+            let Machine { executor: Some(executor), tenancy, .. } = &mut self.machines[machine]
+            else {
                 return;
             };
-            if effects.records.is_empty() {
+            let is_stored = executor.core.tenancy().is_none_or(|own| Some(own) == tenancy.as_ref());
+            if effects.records.is_empty() && is_stored {
                 self.executor_does(machine, effects);
                 continue;
             }
@@ -350,6 +377,8 @@ impl World {
             // The long journal is as good, until there is room for the short one.
             let _ = executor.journal.compact(&checkpoint);
         }
+        let tenancy = executor.core.tenancy().cloned();
+        self.store_tenancy(machine, tenancy);
         self.executor_does(machine, effects);
         self.pump_executor(machine);
     }
@@ -366,11 +395,7 @@ impl World {
             self.send(connection.0, End::Caller, parcel);
         }
         if effects.leave {
-            note!(self, "executor n{} leaves in order", machine + 1);
-            self.end_process(machine, Part::Executor, true);
-            self.machines[machine].left = true;
-            let wait = 500_000 + self.random.below(6_000_000);
-            self.after(wait, Event::ComeBack(machine));
+            self.executor_leaves(machine);
         }
     }
 
@@ -384,8 +409,10 @@ impl World {
         if let Some(effects) = executor.writing.take() {
             disk.die_after(changes);
             let durable = effects.records.iter().any(Record::is_urgent);
-            // Only how far it gets matters; its answer is dropped.
-            let _ = executor.journal.append(&effects.records, durable);
+            let is_written = executor.journal.append(&effects.records, durable).is_ok();
+            let tenancy =
+                executor.core.tenancy().filter(|_| is_written && changes % 2 == 1).cloned();
+            self.store_tenancy(machine, tenancy);
         }
     }
 }

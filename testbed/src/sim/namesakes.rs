@@ -25,7 +25,7 @@ impl World {
         state.on_predecessor = std::mem::take(&mut state.died_with);
         state.hardware += 1;
         if !is_copy {
-            state.journal_disk = Disk::for_journal(self.bug);
+            (state.journal_disk, state.tenancy) = (Disk::for_journal(self.bug), None);
         }
         self.after_about(1_000_000, Event::PowerOn(machine));
     }

@@ -7,9 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_consensus::group::Input as GroupInput;
 use lockstep_engine::parse::{Document, Limits};
-use lockstep_node::cluster::command::{
-    Cleanup, Command, Entry, Lifetime, RequestId, TicketChange,
-};
+use lockstep_node::cluster::command::{Cleanup, Command, Entry, Lifetime, RequestId, TicketChange};
 use lockstep_node::cluster::{Cluster, Refusal, as_patch};
 
 use super::world::{Event, MachineId, Part, Process, World, note};
@@ -68,7 +66,9 @@ pub(super) const OPERATIONS: &[Operation] = &[
     operation("stop or start a resource", 3, |w| {
         w.change_resource(|resource| resource.stopped = !resource.stopped);
     }),
-    operation("change a parameter", 2, |w| w.change_resource(super::cib::Resource::change_parameter)),
+    operation("change a parameter", 2, |w| {
+        w.change_resource(super::cib::Resource::change_parameter)
+    }),
     operation("change a monitor", 1, |w| {
         w.change_resource(|resource| resource.monitor_s = 1 + resource.monitor_s % 5);
     }),

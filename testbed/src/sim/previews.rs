@@ -97,7 +97,7 @@ fn settle(world: &mut World) -> BTreeSet<String> {
 #[test]
 fn changes_end_as_their_previews_say_and_can_be_reverted() {
     let operations = Vec::from_iter(OPERATIONS.iter().filter(|one| CHANGES.contains(&one.name)));
-    let (mut effective, mut wrong) = (0, Vec::new());
+    let (mut effective, mut restless, mut wrong) = (0, 0, Vec::new());
     for seed in 0..20 {
         let mut random = Random::new(seed);
         let mut world = calm(seed, &mut random);
@@ -121,7 +121,11 @@ fn changes_end_as_their_previews_say_and_can_be_reverted() {
             let told = preview([&before, &after], None, now, &DrillConditions::default()).unwrap();
             let named =
                 BTreeSet::from_iter(told.effects.iter().flat_map(|effect| effect.services.clone()));
-            if promised(were.clone(), &told) != places(&world) || !stopped.is_subset(&named) {
+            // The engine goes round in a circle. Only the timing of agents decides where it gets out.
+            if told.assumptions.iter().any(|text| text.contains("not at rest")) {
+                restless += 1;
+            } else if promised(were.clone(), &told) != places(&world) || !stopped.is_subset(&named)
+            {
                 wrong.push(format!("seed {seed}, {}: {told:?}\n  from {were:?}\n  to {:?}, with stops of {stopped:?}", operation.name, places(&world)));
             }
             effective += usize::from(!named.is_empty());
@@ -134,5 +138,6 @@ fn changes_end_as_their_previews_say_and_can_be_reverted() {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(restless < 5, "{restless} previews do not come to rest");
     assert!(effective > 80, "only {effective} changes had an effect");
 }

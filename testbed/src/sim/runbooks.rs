@@ -7,11 +7,11 @@ mod stopping;
 
 use lockstep_consensus::random::Random;
 use lockstep_node::cluster::command::{Cleanup, Command};
-use lockstep_node::controller::{ByHand, Input};
+use lockstep_node::controller::{ByHand, CONFIRMATION_MS, Input};
 
 use super::members::{FEWEST, Membership};
 use super::scenario::Scenario;
-use super::world::{Event, MachineId, Part, Process, World, note};
+use super::world::{Event, MachineId, Part, World, note};
 use backups::Backup;
 pub(super) use backups::StartUp;
 pub(super) use stopping::Unit;
@@ -22,9 +22,6 @@ const FIRST_US: u64 = 6_000_000;
 const EVERY_US: u64 = 15_000_000;
 /// Additional time with faults and operators, in microseconds.
 const LONGER_US: u64 = 15_000_000;
-/// Time after which an operator gives up a confirmation that has brought no quorum. The plug stays out for longer.
-const CONFIRMATION_US: u64 = 30_000_000;
-
 /// A runbook's name, and its first step.
 type Runbook = (&'static str, fn(&mut World));
 
@@ -76,8 +73,6 @@ pub(super) enum RunbookEvent {
         target: MachineId,
         asked: MachineId,
     },
-    /// Restart this controller if a confirmation has brought it no quorum, because the confirmed machine returns soon.
-    Revoke(Process),
     NewAddress(MachineId),
     Restore,
     StopAllInMaintenance,
@@ -111,7 +106,6 @@ impl World {
     pub(super) fn runbook_event(&mut self, event: RunbookEvent) {
         match event {
             RunbookEvent::Start(machine) => self.start_unit(machine),
-            RunbookEvent::Revoke(process) => self.revoke_confirmation(process),
             _ if self.is_over() => {}
             RunbookEvent::Begin => self.begin_runbook(),
             RunbookEvent::Stop(machine) => self.stop_unit(machine),
@@ -158,21 +152,10 @@ impl World {
         if controller.is_some_and(|controller| controller.role.leader.is_none()) {
             let node = self.machines[target].name.clone();
             note!(self, "controller {} is told that {node} is down", asked + 1);
-            self.after_step(
-                CONFIRMATION_US,
-                RunbookEvent::Revoke(self.process(asked, Part::Controller)),
-            );
+            // The plug stays out for as long as the confirmation holds.
+            let plug = &mut self.machines[target].unplugged_until;
+            *plug = (*plug).max(self.now + CONFIRMATION_MS * 1_100);
             self.core_hears(asked, Input::ByHand(ByHand::IsDown { node }));
-        }
-    }
-
-    fn revoke_confirmation(&mut self, process: Process) {
-        let controller = self.machines[process.machine].controller.as_ref();
-        if self.lives(process)
-            && controller.is_some_and(|controller| controller.role.leader.is_none())
-        {
-            self.end_process(process.machine, Part::Controller, true);
-            self.after(100_000, Event::StartController(process.machine));
         }
     }
 

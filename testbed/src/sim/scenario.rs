@@ -136,9 +136,8 @@ impl Scenario {
             .collect();
         let faults: Vec<usize> =
             candidates.iter().copied().filter(|_| random.per_mille(600)).collect();
-        let operations: Vec<usize> = (0..OPERATIONS.len())
-            .filter(|_| !quiet && random.per_mille(700))
-            .collect();
+        let operations: Vec<usize> =
+            (0..OPERATIONS.len()).filter(|_| !quiet && random.per_mille(700)).collect();
         let large = profile == Profile::Large;
         Self {
             profile,

@@ -19,6 +19,7 @@ use super::scenario::{Profile, Scenario};
 use super::world::{Event, MachineId, Process, World};
 use sender::{Sending, Step};
 use storage::Storage;
+pub(super) use watcher::Disks;
 use watcher::Watcher;
 
 /// Additional time with faults, in virtual microseconds: each fencing takes a quarter of a minute.
@@ -30,8 +31,6 @@ pub(super) struct SharedDisks {
     storage: Storage,
     watchers: Vec<Watcher>,
     sendings: BTreeMap<RunNumber, Sending>,
-    /// The log index of the latest fencing that was checked.
-    checked: u64,
 }
 
 #[derive(Debug)]
@@ -68,7 +67,6 @@ impl SharedDisks {
             storage: Storage::new(1 + random.below(3) as usize),
             watchers: (0..scenario.voters).map(|_| Watcher::default()).collect(),
             sendings: BTreeMap::new(),
-            checked: 0,
             random,
         }
     }

@@ -129,6 +129,11 @@ impl World {
             || leader.is_some_and(|leader| leader.core.cluster().versions().level() == VERSION)
     }
 
+    /// Whether the program that is installed on a machine knows of tenures.
+    pub(super) fn knows_tenures(&self, machine: MachineId) -> bool {
+        self.machines[machine].program == Program::Newer
+    }
+
     /// Whether services may be unmanaged now. At the older level, only if no node leaves in this run.
     pub(super) fn may_leave_services_behind(&self) -> bool {
         let leaves = |at: &usize| OPERATIONS[*at].name == "leave";
@@ -149,8 +154,7 @@ impl World {
                 },
             ),
             Some(_) => core.of_versions(FOUNDED, program.knows()),
-            // The first controller of a new cluster has said what it knows before another one joins.
-            None => core.of_versions(VERSION, program.knows()),
+            None => core,
         }
     }
 

@@ -1,114 +1,215 @@
-//! The watchdog of a controller without quorum. It is armed while services are stopped, as in `daemon::watchdog`, and
-//! resets the machine if the controller stops feeding it.
+//! The watchdogs of machines with a controller. The real [`SelfFencing`] decides what is done with them.
+//!
+//! With `--watchdogs`, the others count on them, and no device fences a machine.
 
-use lockstep_node::cluster::{status, view};
-use lockstep_node::controller::WithoutQuorum;
+use lockstep_consensus::group::Input as GroupInput;
+use lockstep_consensus::random::Random;
+use lockstep_node::cluster::command::Entry;
+use lockstep_node::controller::self_fencing::{self, Device as _, Source};
+use lockstep_node::controller::{Controller, Guard, WithoutQuorum};
 
+use super::bugs::Bug;
+use super::controller::ELECTION_MS;
 use super::moments::Moment;
-use super::world::{Event, MachineId, World, note};
+use super::shared_disks::Disks;
+use super::world::{Event, MachineId, Part, World, note};
 
-/// Time without a sign of life after which a watchdog resets its machine, in virtual microseconds,
-/// unless another time was asked for.
-pub(super) const RUNS_DOWN_US: u64 = 3_000_000;
+/// The least time that the others wait for a reset.
+pub(super) const WAIT: &str = "10s";
+/// The timeout of a watchdog for which none was asked, in milliseconds.
+const DEFAULT_MS: u64 = 3_000;
+/// The timeout of a watchdog that takes no other, in milliseconds.
+const FIXED_MS: u64 = 7_000;
+/// Machines with such a watchdog, per thousand.
+const FIXED: u64 = 150;
+
+pub(super) type SelfFencing = self_fencing::SelfFencing<Device, Disks>;
+
+/// The timer in a machine.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Timer {
+    /// The time at which it resets the machine, if it runs.
+    reset_at: Option<u64>,
+    timeout_ms: u64,
+    is_fixed: bool,
+}
+
+impl Timer {
+    pub(super) fn new(random: &mut Random) -> Self {
+        let is_fixed = random.per_mille(FIXED);
+        Self { reset_at: None, timeout_ms: if is_fixed { FIXED_MS } else { DEFAULT_MS }, is_fixed }
+    }
+
+    pub(super) fn stop(&mut self) {
+        self.reset_at = None;
+    }
+}
+
+/// A process's access to the timer. The world applies what was done to it after each call.
+pub(super) struct Device {
+    timer: Timer,
+    is_open: bool,
+    /// Whether it cannot be opened.
+    is_missing: bool,
+    /// Whether it was fed last, or disarmed.
+    was_fed: Option<bool>,
+}
+
+impl self_fencing::Device for Device {
+    fn name(&self) -> String {
+        "watchdog".to_owned()
+    }
+
+    fn is_armed(&self) -> bool {
+        self.is_open
+    }
+
+    fn arm(&mut self) -> Result<(), String> {
+        match (self.is_open, self.is_missing) {
+            (true, _) => {}
+            (false, true) => return Err("it is busy".to_owned()),
+            (false, false) => (self.is_open, self.was_fed) = (true, Some(true)),
+        }
+        Ok(())
+    }
+
+    fn arm_for(&mut self, timeout_ms: u64) -> Result<u64, String> {
+        let takes_timeout = !self.is_open && !self.timer.is_fixed;
+        self.arm()?;
+        if takes_timeout {
+            self.timer.timeout_ms = timeout_ms;
+        }
+        Ok(self.timer.timeout_ms)
+    }
+
+    fn put_off(&mut self) -> Result<(), String> {
+        if self.is_open {
+            self.was_fed = Some(true);
+        }
+        Ok(())
+    }
+
+    fn disarm(&mut self) -> Result<(), String> {
+        if std::mem::take(&mut self.is_open) {
+            self.was_fed = Some(false);
+        }
+        Ok(())
+    }
+
+    fn take_up(&mut self) -> Result<(), String> {
+        Ok(())
+    }
+
+    fn check_outlasts_process(&self) -> Result<(), String> {
+        Ok(())
+    }
+}
 
 impl World {
-    /// Takes in a controller's news about its node without a quorum.
-    pub(super) fn without_quorum(&mut self, machine: MachineId, fate: WithoutQuorum) {
-        note!(self, "controller {} without quorum: {fate:?}", machine + 1);
-        if matches!(fate, WithoutQuorum::Acts(_)) {
-            self.passes(Moment::QuorumLoss, machine, None);
-        }
-        let let_go = self.machines[machine].reset_at.is_some_and(|at| !at.1);
-        if self.is_watchdog_for_disks(machine) {
-            match fate {
-                WithoutQuorum::FenceSelf(_) => self.give_up_disks(machine),
-                WithoutQuorum::Done => self.check_stopped(machine),
-                _ => {}
-            }
-            return;
-        }
-        if self.is_counted_on(machine) {
-            match fate {
-                WithoutQuorum::FenceSelf(_) if self.is_guarded(machine) => {
-                    let reset_at = &mut self.machines[machine].reset_at;
-                    *reset_at = reset_at.map(|(at, _)| (at, false));
-                }
-                WithoutQuorum::Done => self.check_stopped(machine),
-                _ => {}
-            }
-            return;
-        }
-        match fate {
-            WithoutQuorum::Acts(0) => {}
-            WithoutQuorum::Acts(_) => self.arm(machine, !let_go),
-            WithoutQuorum::FenceSelf(_) => {
-                if !let_go {
-                    self.arm(machine, false);
-                }
-            }
-            WithoutQuorum::Done | WithoutQuorum::Regained => {
-                if fate == WithoutQuorum::Done {
-                    self.check_stopped(machine);
-                }
-                if !let_go {
-                    self.machines[machine].reset_at = None;
-                }
-            }
-        }
-    }
-
-    /// With `no-quorum-policy="stop"`, nothing runs on that the controller knew to run.
-    fn check_stopped(&mut self, machine: MachineId) {
-        let Some(controller) = &self.machines[machine].controller else {
-            return;
-        };
-        let cib = controller.core.cluster().cib();
-        if status::option(cib, "no-quorum-policy") != Some("stop")
-            || status::option(cib, "maintenance-mode") == Some("true")
-        {
-            return;
-        }
+    /// The self-fencing of a controller that starts.
+    pub(super) fn self_fencing(&self, machine: MachineId) -> SelfFencing {
         let state = &self.machines[machine];
-        let known = view::resources_at(cib, self.time_at(machine)).into_iter();
-        let known = known.filter(|resource| {
-            let mut active = resource.active.iter();
-            !resource.unmanaged
-                && active.any(|activity| activity.node == state.name && !activity.failed)
-        });
-        let runs = |id: &str| {
-            let mut services = state.services.keys();
-            services.any(|name| name.split(':').next() == Some(id))
-        };
-        if let Some(resource) = known.map(|resource| resource.id).find(|id| runs(id)) {
-            let number = machine + 1;
-            let what = format!(
-                "controller {number} sees no quorum and says that all is stopped on n{number}, \
-                 where {resource} runs"
-            );
-            self.violate("4 (without quorum: the policy)", what);
+        let device =
+            Device { timer: state.watchdog, is_open: false, is_missing: false, was_fed: None };
+        SelfFencing::new(
+            device,
+            Guard::new(&state.name, ELECTION_MS),
+            Source::Own,
+            self.disks_of(machine),
+        )
+    }
+
+    /// Lets a controller use its hardware, and applies what it did.
+    fn use_hardware<T: Default>(
+        &mut self,
+        machine: MachineId,
+        act: impl FnOnce(&mut SelfFencing, &Controller) -> Result<T, String>,
+    ) -> T {
+        let is_missing = self.lacks_watchdog(machine) || self.is_watchdog_busy(machine);
+        let Some(own) = self.controller(machine) else { return T::default() };
+        own.self_fencing.hardware().0.is_missing = is_missing;
+        // The daemon only logs an error.
+        let result = act(&mut own.self_fencing, &own.core).unwrap_or_default();
+        let device = own.self_fencing.hardware().0;
+        let (timeout_ms, was_fed) = (device.timer.timeout_ms, device.was_fed.take());
+        let reset_at = self.now + self.local(machine, timeout_ms * 1_000);
+        let timer = &mut self.machines[machine].watchdog;
+        let before = *timer;
+        timer.timeout_ms = timeout_ms;
+        timer.reset_at = was_fed.map_or(timer.reset_at, |was_fed| was_fed.then_some(reset_at));
+        match (before.reset_at, timer.reset_at) {
+            (Some(_), None) => note!(self, "the watchdog of n{} is disarmed", machine + 1),
+            (earlier, Some(at)) if earlier.is_none_or(|earlier| at < earlier) => {
+                note!(self, "the watchdog of n{} is armed", machine + 1);
+                self.after(at - self.now, Event::Watchdog(machine));
+            }
+            _ => {}
         }
+        self.use_disks(machine);
+        result
     }
 
-    pub(super) fn arm(&mut self, machine: MachineId, alive: bool) {
-        let runs_down_us = self.machines[machine].runs_down_us;
-        self.machines[machine].reset_at = Some((self.now + runs_down_us, alive));
-        self.after(runs_down_us, Event::Watchdog(machine));
+    /// A controller's core is about to take a tick.
+    pub(super) fn tend_watchdog(&mut self, machine: MachineId) {
+        let (now_ms, bug) = (self.monotonic_us(machine) / 1_000, self.bug);
+        self.use_hardware(machine, |fencing, core| {
+            let blind =
+                if fencing.is_for_disks() { Bug::FeedWithoutLease } else { Bug::TrustItself };
+            if bug == Some(blind) && !fencing.is_let_go() {
+                fencing.hardware().0.put_off()?;
+            }
+            fencing.tick(core, now_ms)
+        });
     }
 
-    /// A controller that is alive says so.
-    pub(super) fn put_off_reset(&mut self, machine: MachineId) {
-        if !self.lets_run(machine) || self.is_watchdog_for_disks(machine) {
+    /// Tells a controller's self-fencing how recent its state is, and asks the group for the current decisions.
+    pub(super) fn keep_in_touch(&mut self, machine: MachineId) {
+        if self.has_fence_devices() || self.stands_still(machine, Part::Controller) {
             return;
         }
-        let state = &mut self.machines[machine];
-        if let Some((at, true)) = &mut state.reset_at {
-            *at = self.now + state.runs_down_us;
+        let (at, now_ms) = (self.date(machine), self.monotonic_us(machine) / 1_000);
+        let (id, process) = (self.number(), self.process(machine, Part::Controller));
+        let Some(controller) = self.controller(machine) else { return };
+        controller.asked.insert(id, now_ms);
+        let has_heard_all = controller.has_heard_all();
+        let asked_ms = controller.knows_decided_at_ms.take_if(|_| has_heard_all);
+        self.after(50, Event::GroupInput(process, GroupInput::ReadIndex { id }));
+        let Some(asked_ms) = asked_ms else { return };
+        self.note_trust(machine, asked_ms);
+        let asked_ms = if self.bug == Some(Bug::IgnoreTrust) { 0 } else { asked_ms };
+        for command in self.use_hardware(machine, |fencing, core| fencing.in_touch(core, asked_ms))
+        {
+            self.propose(machine, Entry { at, request: None, command });
         }
+    }
+
+    /// The group has said what is decided: the core is told all of that before it has time for anything else.
+    pub(super) fn knows_what_is_decided(&mut self, machine: MachineId, reads: &[u64]) {
+        if let Some(controller) = self.controller(machine) {
+            let latest = reads.iter().filter_map(|id| controller.asked.remove(id)).max();
+            controller.knows_decided_at_ms = controller.knows_decided_at_ms.max(latest);
+        }
+    }
+
+    /// Takes in a controller's news about its node without a quorum.
+    pub(super) fn without_quorum(&mut self, machine: MachineId, fate: &WithoutQuorum) {
+        note!(self, "controller {} without quorum: {fate:?}", machine + 1);
+        match fate {
+            WithoutQuorum::Acts(_) => self.passes(Moment::QuorumLoss, machine, None),
+            WithoutQuorum::Done => self.check_stopped(machine),
+            WithoutQuorum::FenceSelf(_) | WithoutQuorum::Regained => {}
+        }
+        self.use_hardware(machine, |fencing, core| fencing.take(core, fate));
+    }
+
+    /// A controller ends. The kernel feeds a watchdog when it is closed.
+    pub(super) fn close_watchdog(&mut self, machine: MachineId) {
+        self.use_hardware(machine, |fencing, _| fencing.hardware().0.put_off());
     }
 
     pub(super) fn watchdog_looks(&mut self, machine: MachineId) {
-        match self.machines[machine].reset_at {
-            Some((at, _)) if at <= self.now => {
+        match self.machines[machine].watchdog.reset_at {
+            Some(at) if at <= self.now => {
                 note!(self, "the watchdog of n{} resets it", machine + 1);
                 self.summary.resets += 1;
                 self.check_reset(machine);
@@ -116,10 +217,7 @@ impl World {
                 let wait = 500_000 + self.random.below(2_000_000);
                 self.after(wait, Event::PowerOn(machine));
             }
-            Some((at, _)) => {
-                let wait = at - self.now;
-                self.after(wait, Event::Watchdog(machine));
-            }
+            Some(at) => self.after(at - self.now, Event::Watchdog(machine)),
             None => {}
         }
     }

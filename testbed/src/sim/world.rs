@@ -8,6 +8,7 @@ use lockstep_consensus::group;
 use lockstep_consensus::message::Message;
 use lockstep_consensus::random::Random;
 use lockstep_node::controller::PowerQuery;
+use lockstep_node::executor::tenancy::Tenancy;
 
 use super::aftermath::Aftermath;
 use super::agents::{AgentRun, RunNumber};
@@ -24,7 +25,7 @@ use super::harmless::Harmless;
 use super::members::Membership;
 use super::mode::{Faults, Fencing, Operator, Setup, Size};
 use super::moments::{Aim, Moment, Target};
-use super::network::{Link, LinkId, Network};
+use super::network::{End, Link, LinkId, Network};
 use super::operations::Client;
 use super::overtaken::Overtaking;
 use super::policy::SharedPlans;
@@ -32,11 +33,11 @@ use super::runbooks::{RunbookEvent, Runbooks, Unit};
 use super::scenario::{Profile, Scenario};
 use super::shared_disks::{DiskEvent, SharedDisks};
 use super::situations::Situations;
-use super::{storage_fencing, supplies};
 use super::trace::Trace;
 use super::upgrade::{Program, Upgrade};
-use super::watchdog::RUNS_DOWN_US;
+use super::watchdog::Timer;
 use super::{Finding, Simulation, Summary};
+use super::{storage_fencing, supplies};
 
 /// Place of a machine in [`World::machines`]. The first ones have controllers, numbered from 1.
 pub(super) type MachineId = usize;
@@ -114,12 +115,16 @@ pub(super) struct Machine {
     pub(super) hardware: u64,
     /// Whether its services reach their data. A fence device may have taken that away.
     pub(super) has_storage: bool,
-    /// Services that another machine has migrated here since this one began to stop without a leader.
+    /// Services that the older version has migrated here since this machine began to stop without a leader.
     pub(super) pushed_in: BTreeSet<String>,
-    /// Services that another machine has migrated here, and for which no agent has been called here since.
+    /// Services that the older version has migrated here, and for which no agent has been called here since.
     pub(super) unannounced: BTreeSet<String>,
     /// Whether the machine was started since an executor last was.
     pub(super) booted: bool,
+    /// Number of times that it was switched on.
+    pub(super) boots: u64,
+    /// What its executor has stored besides the journal.
+    pub(super) tenancy: Option<Tenancy>,
     /// Fence devices that are known here.
     pub(super) devices: BTreeSet<String>,
     /// Its relation to the group of controllers.
@@ -128,11 +133,7 @@ pub(super) struct Machine {
     pub(super) program: Program,
     /// Time until which it cannot be switched on.
     pub(super) unplugged_until: u64,
-    /// The time at which its watchdog resets it unless that is put off, and whether it still is put
-    /// off.
-    pub(super) reset_at: Option<(u64, bool)>,
-    /// Time without a sign of life after which its watchdog resets it.
-    pub(super) runs_down_us: u64,
+    pub(super) watchdog: Timer,
     /// Whether it left the cluster in order. It comes back when its operator wants it.
     pub(super) left: bool,
     pub(super) unit: Unit,
@@ -145,7 +146,7 @@ pub(super) struct Machine {
 }
 
 impl Machine {
-    fn new(name: String, clock: MachineClock, bug: Option<Bug>) -> Self {
+    fn new(name: String, clock: MachineClock, watchdog: Timer, bug: Option<Bug>) -> Self {
         Self {
             name,
             on: false,
@@ -166,12 +167,13 @@ impl Machine {
             pushed_in: BTreeSet::new(),
             unannounced: BTreeSet::new(),
             booted: false,
+            boots: 0,
+            tenancy: None,
             devices: BTreeSet::new(),
             membership: Membership::Spare,
             program: Program::Newer,
             unplugged_until: 0,
-            reset_at: None,
-            runs_down_us: RUNS_DOWN_US,
+            watchdog,
             left: false,
             unit: Unit::Running,
             executors_since_boot: Vec::new(),
@@ -210,6 +212,8 @@ pub(super) enum Event {
     GiveUp(Process, MachineId),
     /// Something on a connection may have arrived.
     Arrival(LinkId),
+    /// A controller ends a connection.
+    HangUp(LinkId),
     Pulse,
     /// A run of an agent goes on.
     Agent(RunNumber),
@@ -356,8 +360,7 @@ impl World {
         let may_upgrade = setup.faults != Faults::Harmless || setup.fencing == Fencing::Devices;
         let upgrade = Upgrade::of(simulation.seed).filter(|_| may_upgrade);
         let has_runbooks = setup.operator == Operator::Runbooks;
-        let runbooks =
-            has_runbooks.then(|| Runbooks::new(simulation.seed, &mut scenario));
+        let runbooks = has_runbooks.then(|| Runbooks::new(simulation.seed, &mut scenario));
         let is_aimed = setup.faults == Faults::Aimed;
         let mut clocks = random.fork();
         let count = scenario.controllers + scenario.workers;
@@ -368,7 +371,7 @@ impl World {
                         - scenario.drift_ppm as i64,
                     offset_s: clocks.below(scenario.clock_offset_s + 1) as i64,
                 };
-                Machine::new(format!("n{number}"), clock, simulation.bug)
+                Machine::new(format!("n{number}"), clock, Timer::new(&mut clocks), simulation.bug)
             })
             .collect();
         for machine in &mut machines[..scenario.voters] {
@@ -387,7 +390,8 @@ impl World {
         // The older level would unfence a node that still runs its services, and relies on probes after any restart.
         if upgrade.is_none() {
             configuration.fences_storage = storage_fencing::is_used(simulation.seed, setup);
-            configuration.skips_probes = Random::new(simulation.seed ^ 0xd15c).per_mille(SKIPS_PROBES);
+            configuration.skips_probes =
+                Random::new(simulation.seed ^ 0xd15c).per_mille(SKIPS_PROBES);
         }
         configuration.watchdogs = setup.fencing == Fencing::Watchdogs;
         configuration.shared_disks = shared_disks.as_ref().map(SharedDisks::paths);
@@ -552,7 +556,7 @@ impl World {
                 }
             }
             Event::PowerAnswer { asker, query, says_off } => {
-                self.device_answers(asker, &query, says_off)
+                self.device_answers(asker, query, says_off)
             }
             Event::CoreWake(process) => {
                 if self.lives(process) {
@@ -571,6 +575,7 @@ impl World {
             Event::Dial(process, to) => self.dial(process, to),
             Event::GiveUp(process, to) => self.give_up(process, to),
             Event::Arrival(link) => self.drain(link),
+            Event::HangUp(link) => self.close(link, End::Callee),
             Event::Pulse => {
                 self.after(PULSE_US, Event::Pulse);
                 self.pulse();
@@ -578,10 +583,7 @@ impl World {
             Event::Agent(run) => self.agent_goes_on(run),
             Event::ClientAgain(change) => self.ask(change),
             Event::Restart(machine) => self.restart_controller(machine),
-            Event::ComeBack(machine) => {
-                self.machines[machine].left = false;
-                self.start_executor(machine);
-            }
+            Event::ComeBack(machine) => self.come_back(machine),
             Event::Install(machine, program) => self.install(machine, program),
             Event::Leave(process) => {
                 if self.lives(process) {
@@ -699,6 +701,7 @@ impl World {
         }
         self.machines[machine].on = true;
         self.machines[machine].booted = true;
+        self.machines[machine].boots += 1;
         self.refuse_repetitions(machine);
         note!(self, "n{} is switched on", machine + 1);
         if machine < self.scenario.controllers {
@@ -733,12 +736,12 @@ impl World {
         state.frozen_until = 0;
         state.disk_slowness = 1;
         state.devices.clear();
-        state.reset_at = None;
+        state.watchdog.stop();
         state.left = false;
         state.unit = Unit::Running;
         state.executors_since_boot.clear();
         let died = std::mem::take(&mut state.services);
-        state.died_with.extend(died);
+        state.died_with.extend(died.into_iter().filter(|_| state.has_storage));
         state.pushed_in.clear();
     }
 
@@ -758,7 +761,7 @@ impl World {
         }
         match part {
             Part::Controller => {
-                self.end_disk_guard(machine);
+                self.close_watchdog(machine);
                 self.machines[machine].controller = None;
                 if self.machines[machine].unit != Unit::Running {
                     self.machines[machine].unit = Unit::Stopped;

@@ -19,7 +19,7 @@ fn sources(folder: &Path) -> String {
 
 /// The names of an enum's variants.
 fn variants<'a>(code: &'a str, name: &str) -> Vec<&'a str> {
-    let begin = format!("pub enum {name} {{\n");
+    let begin = format!(" enum {name} {{\n");
     let (_, body) = code.split_once(&begin).unwrap_or_else(|| {
         panic!("there is no enum {name} any more: name the one that has its messages now")
     });
@@ -36,7 +36,14 @@ fn every_message_is_in_the_reference_of_the_protocol() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let page = fs::read_to_string(root.join("docs/internals/protocol.md")).unwrap();
     let code = sources(&root.join("node"));
-    let enums = ["ToExecutor", "FromExecutor", "OrderRefusal", "ToController", "FromController"];
+    let enums = [
+        "ToExecutor",
+        "FromExecutor",
+        "OrderRefusal",
+        "ToController",
+        "FromController",
+        "PeerRequest",
+    ];
     for name in enums {
         for message in variants(&code, name) {
             // Not a message, but what carries those to and from executors.

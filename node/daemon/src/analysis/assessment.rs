@@ -6,6 +6,7 @@
 mod controllers;
 mod facts;
 mod headline;
+mod level;
 mod links;
 mod placement;
 mod proofs;

@@ -51,6 +51,13 @@ pub struct Status {
     /// Time of its last change, in seconds since the epoch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub configured_at: Option<i64>,
+    /// The highest version of the replicated commands that all voting controllers understand. Older controllers
+    /// do not report it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub level: Option<u16>,
+    /// The version of each voting controller, by the name of its node.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub versions: BTreeMap<String, u16>,
     /// Members of the cluster.
     pub nodes: Vec<NodeStatus>,
     /// Remote nodes and guests; they count as connected if their connection is established.
@@ -159,6 +166,9 @@ pub struct ControllerStatus {
     pub first_order_us: Option<u64>,
     /// Number of connections that were closed because they did not belong to the cluster.
     pub strangers: u64,
+    /// The highest version of the replicated commands that it understands. Older controllers do not report it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<u16>,
 }
 
 /// A node of the cluster.
@@ -501,6 +511,9 @@ pub struct MembersAnswer {
     /// Whether the controller that answers waits for space on its disk.
     pub disk_full: bool,
     pub members: Vec<MemberText>,
+    /// The highest version of the replicated commands that all voting controllers understand, if it is known.
+    #[serde(default)]
+    pub level: Option<u16>,
 }
 
 /// A controller as seen by another one.
@@ -521,6 +534,10 @@ pub struct MemberText {
     pub behind: Option<u64>,
     /// The progress of a snapshot that is being sent to it, if any.
     pub snapshot: Option<SnapshotText>,
+    /// The highest version of the replicated commands that it is known to understand. Unknown for a controller
+    /// without a vote, unless that controller answers.
+    #[serde(default)]
+    pub version: Option<u16>,
 }
 
 /// A snapshot that is being sent.

@@ -14,7 +14,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `journal.rs` | what survives a crash: records in a checksummed file |
-//! | `boot.rs` | whether the machine was restarted since the last run |
+//! | `boot.rs`, `tenancy_file.rs` | which machine and boot this is, and how its latest tenure has ended |
 //! | `callbacks.rs`, `relay.rs` | agents' questions: their local socket, and the way to a controller |
 //! | `cancellation.rs` | how the agent of a pre-empted run is killed |
 //! | `keeper.rs` | attributes that agents set without a quorum |
@@ -43,9 +43,14 @@ mod rollout;
 pub mod shell;
 mod stall;
 mod symptoms;
+pub(crate) mod tenancy_file;
+
+use lockstep_model::orders::tenure::Reaction;
 
 #[cfg(fuzzing)]
 pub use keeper::cut_off;
+#[doc(hidden)]
+pub use lockstep_model::executor::tenancy;
 pub use lockstep_model::executor::{
     Effects, Executor, Identity, Input, Orphan, Record, RunId, StartRun,
 };
@@ -55,3 +60,12 @@ pub use lockstep_model::orders::{
     ConnectionId, FromExecutor, Order, OrderKey, OrderRefusal, REMAINS, Remains, Report,
     ToExecutor, Work,
 };
+
+/// Carries out `fencing-reaction` on a machine that was fenced, and is still running.
+#[doc(hidden)]
+pub fn react(reaction: Reaction) {
+    if reaction == Reaction::Panic {
+        let failed = rustix::system::reboot(rustix::system::RebootCommand::Restart);
+        tracing::error!(?failed, "cannot restart this machine");
+    }
+}

@@ -9,10 +9,10 @@
 pub mod address_book;
 mod frame;
 mod link;
+pub(crate) mod peer_request;
 #[cfg(test)]
 mod tests;
 
-use std::num::NonZeroU32;
 use std::time::Duration;
 
 use bincode::{Decode, Encode};
@@ -25,7 +25,8 @@ pub use link::{Heartbeat, Link};
 
 pub use crate::api::types::Answer;
 use lockstep_base::codec;
-use lockstep_model::orders::{Capacity, FromExecutor, ToExecutor};
+use lockstep_model::orders::tenure::Tenure;
+use lockstep_model::orders::{FromExecutor, ToExecutor};
 
 /// Version of preface, greeting and messages.
 const VERSION: u8 = 1;
@@ -59,6 +60,21 @@ pub enum Greeter {
     },
     /// Another controller of the cluster.
     Controller { id: u64 },
+    /// An executor that names its tenure. Only for a controller that has agreed on the second protocol.
+    #[doc(hidden)]
+    Tenant { node: String, journal: u64, incarnation: u64, acknowledged: u64, tenure: Tenure },
+}
+
+impl Greeter {
+    /// The greeting for a controller that knows nothing of tenures, and the tenure that it lacks.
+    pub(crate) fn without_tenure(self) -> (Self, Option<Tenure>) {
+        match self {
+            Self::Tenant { node, journal, incarnation, acknowledged, tenure } => {
+                (Self::Executor { node, journal, incarnation, acknowledged }, Some(tenure))
+            }
+            Self::Executor { .. } | Self::Controller { .. } => (self, None),
+        }
+    }
 }
 
 /// The answer to a greeting.
@@ -106,7 +122,7 @@ pub enum ToController {
     },
 }
 
-/// A request to the API on behalf of an agent.
+/// A request to the API on behalf of an agent, or an encoded `PeerRequest`.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Asked {
     /// Whether the request changes something (`POST`) or only reads (`GET`).
@@ -115,38 +131,6 @@ pub struct Asked {
     pub path: String,
     /// The body of the request.
     pub body: Vec<u8>,
-}
-
-/// The path under which an executor reports its machine's capacity. It is not part of the API.
-const CAPACITY: &str = "/v1/capacity";
-
-/// The body of that request. Earlier releases neither send nor read the limit.
-#[derive(serde::Serialize, serde::Deserialize)]
-struct CapacityReport {
-    #[serde(flatten)]
-    capacity: Capacity,
-    action_limit: Option<NonZeroU32>,
-}
-
-impl Asked {
-    /// Encodes a machine's capacity as a request. A controller of the first release closes a
-    /// connection on which it receives an unknown message, but answers an unknown request with an
-    /// error.
-    pub(crate) fn telling(capacity: Capacity, action_limit: Option<NonZeroU32>) -> Self {
-        Self {
-            change: true,
-            path: CAPACITY.to_owned(),
-            body: serde_json::to_vec(&CapacityReport { capacity, action_limit })
-                .unwrap_or_default(),
-        }
-    }
-
-    /// The capacity and the limit for concurrent actions, if this request contains them.
-    pub(crate) fn capacity(&self) -> Option<(Capacity, Option<NonZeroU32>)> {
-        let is_told = self.path == CAPACITY;
-        let report: CapacityReport = is_told.then(|| serde_json::from_slice(&self.body).ok())??;
-        Some((report.capacity, report.action_limit))
-    }
 }
 
 /// Requests about the group that only the leader can carry out.

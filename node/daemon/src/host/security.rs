@@ -31,6 +31,8 @@ use lockstep_consensus::types::NodeId;
 
 /// Executors, and controllers that pass something on.
 pub const NODES: Protocol = Protocol { name: "lockstep-node", anonymous: false };
+/// [`NODES`], with the greeting and the messages about tenures. An executor offers both.
+pub(crate) const TENANTS: Protocol = Protocol { name: "lockstep-node-2", anonymous: false };
 
 /// Machines that have a token and no certificate yet.
 pub const JOINS: Protocol = Protocol { name: "lockstep-join", anonymous: true };

@@ -29,7 +29,7 @@ use lockstep_consensus::tls::port::{Connections, Entrance, Port};
 use lockstep_consensus::tls::{Credentials, PEERS};
 use lockstep_consensus::transport::{Peering, RejectedConnections};
 use lockstep_model::cluster::plans::policy::Policy;
-use lockstep_model::controller::{Controller, Patience, Reaction, Settings};
+use lockstep_model::controller::{Controller, Halt, Patience, Reaction, Settings};
 use tokio::net::TcpListener;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
@@ -39,13 +39,15 @@ use self::leave::{End, Why};
 use self::settings::Follower;
 use self::start_up::StartUp;
 use crate::host::config::{Config, ControllerAddress};
+use crate::host::executor::react;
+use crate::host::executor::shell::NAMESAKE;
 use crate::host::fabric::address_book::AddressBook;
 use crate::host::founding::QDEVICE;
 use crate::host::founding::admission::Elsewhere;
 use crate::host::founding::ask::ADMISSIONS;
 use crate::host::security::files::Files;
 use crate::host::security::join::Doorkeeper;
-use crate::host::security::{JOINS, NODES, SecurityError, renew};
+use crate::host::security::{JOINS, NODES, SecurityError, TENANTS, renew};
 use crate::server::driver::links::Links;
 use crate::server::driver::membership::addresses;
 use crate::server::driver::withdrawal::Forwarded;
@@ -95,8 +97,9 @@ pub enum DaemonError {
                 " (is another controller running here? `ss -ltnp` shows who has the port)"
             }
             std::io::ErrorKind::AddrNotAvailable => {
-                " (if this machine has a new address, put it into corosync.conf; without that file, use `lockstep \
-                 cluster address`)"
+                " (if this machine is a copy of another one, move its data folder away, and let it join as a new node. \
+                 If it is the original and has a new address, put that into corosync.conf; without that file, use \
+                 `lockstep cluster address`)"
             }
             _ => "",
         }
@@ -116,6 +119,16 @@ pub enum DaemonError {
          why the fence device left it running, then start Lockstep again"
     )]
     Fenced(Reaction),
+    /// A service from before a fencing could not be stopped.
+    #[doc(hidden)]
+    #[error(
+        "a service is left from before this node was fenced, and cannot be stopped: restart this machine"
+    )]
+    Stuck,
+    /// Another machine is this node.
+    #[doc(hidden)]
+    #[error("{NAMESAKE}")]
+    Namesake,
     /// The others have founded a cluster without this machine, which only waited for them.
     #[error(
         "the machines in corosync.conf have a cluster, and this one waited for another one to begin"
@@ -146,7 +159,7 @@ impl DaemonError {
             Self::NoController { .. } | Self::Identity(IdentityError::OfAnother { .. }) => {
                 Exit::Config
             }
-            Self::Identity(IdentityError::Newer { .. }) => Exit::Config,
+            Self::Identity(IdentityError::Newer { .. }) | Self::Namesake => Exit::Config,
             Self::Security(error) => error.exit(),
             Self::Lock(LockError::Taken { .. }) => Exit::Exists,
             Self::Lock(LockError::Io { .. }) | Self::Identity(IdentityError::Io { .. }) => {
@@ -156,7 +169,7 @@ impl DaemonError {
             Self::Group(StartError::Bind { .. }) | Self::Listen { .. } => Exit::OsError,
             Self::Group(StartError::Store(_)) => Exit::Io,
             Self::Group(_) | Self::Thread(_) => Exit::OsError,
-            Self::Fenced(_) => Exit::Fenced,
+            Self::Fenced(_) | Self::Stuck => Exit::Fenced,
             Self::NotStopped(_) => Exit::Error,
             // The unit does not start it again.
             Self::Removed { .. } => Exit::NoInput,
@@ -203,7 +216,6 @@ pub async fn run(
 
     let clock = lockstep_base::clock::Clock::start();
     let incarnation = clock.unix_us();
-    let began = clock.unix_s();
     let about = core::About {
         config: config.clone(),
         cluster_name: settings.cluster_name.clone(),
@@ -250,7 +262,7 @@ pub async fn run(
     tracing::info!(cluster = config.cluster, node = config.node, controller = me.id,
         address = %me.address, api = %config.api, "controller started");
 
-    let left = match running.wait_for_end(began, &mut core_ended, &mut stop).await {
+    let left = match running.wait_for_end(&mut core_ended, &mut stop).await {
         Ok(why) => {
             staying.send_replace(false);
             running.depart(why, &mut core_ended, stop).await
@@ -274,9 +286,8 @@ fn give_way(config: &Config, reaction: Reaction, is_machine: bool) {
     if let Some(executor) = lockstep_base::lock::holder(&config.executor_dir()) {
         executor.kill();
     }
-    if reaction == Reaction::Panic && is_machine {
-        let failed = rustix::system::reboot(rustix::system::RebootCommand::Restart);
-        tracing::error!(?failed, "cannot restart this machine");
+    if is_machine {
+        react(reaction);
     }
 }
 
@@ -308,12 +319,16 @@ async fn open_ports(
         Some(address) => Some(listen("browsers of other machines (`page`)", address).await?),
         None => None,
     };
-    let mut port = Port::open(listener, credentials, &[PEERS, NODES, JOINS, REPORTS, ADMISSIONS]);
+    // TLS agrees on the first of these that the client offers.
+    let protocols = [PEERS, TENANTS, NODES, JOINS, REPORTS, ADMISSIONS];
+    let mut port = Port::open(listener, credentials, &protocols);
     let connections = std::mem::take(&mut port.connections);
-    let Ok([peers, nodes, joins, reports, admissions]) = <[Connections; 5]>::try_from(connections)
+    let Ok([peers, tenants, nodes, joins, reports, admissions]) =
+        <[Connections; 6]>::try_from(connections)
     else {
-        unreachable!("five protocols have five receivers");
+        unreachable!("each protocol has a receiver");
     };
+    let nodes = [tenants, nodes];
     let rejected = port.rejected.clone();
     let entrance = port.entrance();
     let sockets =
@@ -329,7 +344,7 @@ async fn listen(purpose: &'static str, address: SocketAddr) -> Result<TcpListene
 /// The sockets for all clients except the peers of the group.
 struct Sockets {
     entrance: Entrance,
-    nodes: Connections,
+    nodes: [Connections; 2],
     joins: Connections,
     reports: Connections,
     admissions: Connections,
@@ -412,7 +427,7 @@ impl Running {
             tasks.spawn(http::serve_metrics(listener, core, membership));
         }
         if config.executor {
-            let supervise = supervisor::run(config.clone(), executor, stays);
+            let supervise = supervisor::run(config.clone(), executor, stays, core.clone());
             tasks.spawn(start_up.may_join().then(|()| supervise));
         }
         // The host of a quorum device serves many clusters, and is a node of none.
@@ -433,7 +448,9 @@ impl Running {
     /// Waits until the core ends by itself.
     async fn core_failure(&self, core_ended: &mut CoreEnded) -> DaemonError {
         match core_ended.await.ok().flatten() {
-            Some(core::Ended::Fenced(reaction)) => DaemonError::Fenced(reaction),
+            Some(core::Ended::Halted(Halt::Fenced(reaction))) => DaemonError::Fenced(reaction),
+            Some(core::Ended::Halted(Halt::Stuck)) => DaemonError::Stuck,
+            Some(core::Ended::Halted(Halt::Namesake)) => DaemonError::Namesake,
             Some(core::Ended::Unfit(why)) => DaemonError::Fatal(why),
             Some(core::Ended::Removed) => {
                 DaemonError::Removed { while_running: self.group.status().in_step }
@@ -442,18 +459,16 @@ impl Running {
         }
     }
 
-    /// Waits for a reason to leave; an error if the core ended by itself. The controller `began` then, in
-    /// seconds since the epoch.
+    /// Waits for a reason to leave; an error if the core ended by itself.
     async fn wait_for_end(
         &self,
-        began: i64,
         core_ended: &mut CoreEnded,
         stop: &mut watch::Receiver<u32>,
     ) -> Result<Why, DaemonError> {
         tokio::select! {
             error = self.core_failure(core_ended) => Err(error),
             _ = stop.wait_for(|signals| *signals > 0) => Ok(Why::Stopped),
-            () = leave::asked(&self.config.node, began, &self.core, &self.group) => Ok(Why::Asked),
+            () = self.core.begins_to_leave() => Ok(Why::Asked),
             () = self.membership.wait_for_leave() => Ok(Why::ForGood),
             why = self.admissions.belongs_elsewhere() => Err(DaemonError::Elsewhere(why)),
         }
@@ -475,7 +490,6 @@ impl Running {
         };
         let outcome = leave::outcome(&end, core.is_watchdog_armed().await);
         leave::hand_over(group).await;
-        leave::outlast_request(&config.node, core).await;
         if why == Why::ForGood {
             leave::leave_for_good(config, membership, end == End::InOrder).await?;
         } else if end == End::InOrder {
@@ -525,7 +539,7 @@ fn controller(config: &Config, id: u64, incarnation: u64, policy: Arc<dyn Policy
     };
     let controller = Controller::new(settings, Arc::new(planning::Aside(policy)));
     if !config.executor {
-        return controller;
+        return controller.on_machine(&config.node);
     }
     let patience =
         Patience { lost_ms: config.timers.quorum_lost_ms, stop_ms: config.timers.stop_ms };

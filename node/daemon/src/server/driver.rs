@@ -34,6 +34,7 @@ mod status;
 mod submissions;
 mod take_over;
 mod teller;
+mod versions;
 mod watchdog;
 pub(crate) mod withdrawal;
 
@@ -44,3 +45,4 @@ pub use report::View;
 pub(crate) use silence::Silence;
 pub(crate) use status::{Remedies, assessed};
 pub(crate) use take_over::NotByHand;
+pub(crate) use versions::version_of;

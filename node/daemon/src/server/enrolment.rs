@@ -5,6 +5,7 @@
 
 mod addresses;
 pub mod corosync;
+pub mod data_owner;
 mod machine;
 
 use std::io;
@@ -65,6 +66,13 @@ pub enum EnrolError {
         path.display()
     )]
     Restored { path: PathBuf, refusal: String },
+    #[error(
+        "{} identifies this machine as '{node}', but the data folder {} belongs to '{owner}'. If this machine is a \
+         copy of '{owner}', move that folder away and start Lockstep again: the machine then joins as '{node}'. If it \
+         is '{owner}' itself, correct its host name, its address or that file",
+        conf.display(), data_dir.display()
+    )]
+    ForeignData { conf: PathBuf, node: String, data_dir: PathBuf, owner: String },
     /// `corosync.conf`, or a file that belongs to it, cannot be used. The text names the file and the remedy.
     #[error("{0}")]
     Description(String),
@@ -95,7 +103,7 @@ impl EnrolError {
             Self::Configured(_) => Exit::Exists,
             Self::NoController(_) | Self::CorosyncInstalled | Self::Description(_) => Exit::Config,
             Self::Write { .. } | Self::Identity(_) => Exit::CannotCreate,
-            Self::Restored { .. } => Exit::Config,
+            Self::Restored { .. } | Self::ForeignData { .. } => Exit::Config,
             // The unit does not start it again.
             Self::Destroyed { .. } => Exit::NoInput,
             Self::Threads(_) => Exit::OsError,

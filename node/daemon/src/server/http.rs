@@ -24,7 +24,7 @@ mod author;
 mod behalf;
 mod caller;
 mod change;
-mod checks;
+pub(crate) mod checks;
 mod configuration;
 mod description;
 mod drill;

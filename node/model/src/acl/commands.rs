@@ -43,8 +43,10 @@ impl Rights {
             | Command::Fence { .. }
             | Command::FencedItself { .. }
             | Command::ForgetFencings { .. }
+            | Command::Found { .. }
             | Command::GiveUp { .. }
             | Command::Lead { .. }
+            | Command::Life { .. }
             | Command::NodeLost { .. }
             | Command::NodeUp { .. }
             | Command::Plan { .. }

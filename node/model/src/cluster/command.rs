@@ -7,6 +7,8 @@ use bincode::{Decode, Encode};
 use lockstep_base::codec;
 
 use super::levels::feature::Feature;
+use super::life::Spared;
+use crate::orders::tenure::{Services, SignOff, Tenant};
 use crate::orders::{OrderKey, Outcome, Report};
 
 #[cfg(test)]
@@ -20,7 +22,7 @@ mod tests;
 /// what every controller understands ([`super::levels::versions`]): a group whose controllers are upgraded one
 /// after the other works all the time. What else a version does otherwise, as the layout of a snapshot
 /// or what the engine decides, has to wait for that level as well.
-pub const VERSION: u16 = 5;
+pub const VERSION: u16 = 6;
 
 /// Id of a controller in its group.
 pub type ControllerId = u64;
@@ -220,6 +222,36 @@ pub enum Command {
     Rollout { version: u64, step: RolloutStep },
     /// Delete the fencings of a node, or of all nodes, from the history.
     ForgetFencings { node: Option<String> },
+    /// Something has happened in the life of a node.
+    #[doc(hidden)]
+    Life { node: String, news: NodeNews },
+    /// A new group begins at this level, without waiting for its voters that have not started yet.
+    #[doc(hidden)]
+    Found { level: u16 },
+}
+
+/// The news of [`Command::Life`]. Silence and fencings have older commands.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum NodeNews {
+    /// The node's executor asks to take part.
+    Hello {
+        tenant: Tenant,
+        /// The last report that it knows to be committed.
+        acknowledged: u64,
+        /// The services that may run there.
+        services: Services,
+    },
+    SignOff(SignOff),
+    /// The node's controller announces what its watchdog will not cover.
+    Spare {
+        tenant: Tenant,
+        spared: Spared,
+    },
+    /// An operator has confirmed that the node is down, after it had last joined with this process.
+    ConfirmedDown {
+        process: u64,
+    },
 }
 
 /// What a rolling restart does on each machine.
@@ -285,6 +317,7 @@ impl Command {
             Self::RemoveNode { .. } | Self::AdmitNode { .. } => Feature::RevokesAccess.since(),
             Self::Rollout { .. } => Feature::RollsOut.since(),
             Self::ForgetFencings { .. } => Feature::ForgetsFencings.since(),
+            Self::Life { .. } | Self::Found { .. } => Feature::HasLives.since(),
             Self::Preset => Feature::HasPresets.since(),
             Self::Fence { .. } => Feature::FencesInAnyState.since(),
         }

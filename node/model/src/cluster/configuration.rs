@@ -1,5 +1,7 @@
 //! Changes of the configuration: a whole new one, a patch, or a disabled resource.
 
+use std::collections::BTreeSet;
+
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::{patch, places};
 
@@ -26,7 +28,7 @@ impl Cluster {
                 format!("a <{}> without <configuration> is not a CIB", given.name(given.root()));
             return Err(Refusal::NotACib(message));
         };
-        let has_watchdogs = self.has_noted_watchdogs();
+        let (has_watchdogs, before) = (self.has_noted_watchdogs(), self.cib_with_connections());
         let root = self.cib.root();
         if let Some(old) = self.cib.child(root, "configuration") {
             self.cib.remove(old);
@@ -40,6 +42,7 @@ impl Cluster {
         }
         let admin = status::number(&given, "admin_epoch").max(self.epoch().admin);
         self.cib.set_attr(root, "admin_epoch", &admin.to_string());
+        self.keep_needed_connections(before)?;
         self.adopt_configuration(has_watchdogs, news);
         Ok(())
     }
@@ -57,8 +60,9 @@ impl Cluster {
                 "a patch can only change parts of a configuration".into(),
             ));
         }
-        let has_watchdogs = self.has_noted_watchdogs();
+        let (has_watchdogs, before) = (self.has_noted_watchdogs(), self.cib_with_connections());
         patch::apply(&mut self.cib, &diff).map_err(|error| Refusal::NotACib(error.to_string()))?;
+        self.keep_needed_connections(before)?;
         self.adopt_configuration(has_watchdogs, news);
         Ok(())
     }
@@ -100,11 +104,10 @@ impl Cluster {
                 status::member_is_remote(&mut self.cib, node);
             }
         }
-        // Nodes that are online stay even if the new configuration lacks them. Lost nodes stay,
-        // too: they still have to be fenced.
+        let stays = |node: &&String| self.has_to_stay(node) && !self.is_remote(node);
+        let staying: BTreeSet<String> = self.nodes.keys().filter(stays).cloned().collect();
         for (node, record) in &mut self.nodes {
-            let stays = record.online || status::is_expected(&self.cib, node);
-            if stays && !self.derived.remote_nodes.contains_key(node) {
+            if staying.contains(node) {
                 status::ensure_node(&mut self.cib, node);
             }
             if let Some(id) = status::node_id(&self.cib, node) {

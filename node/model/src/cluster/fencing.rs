@@ -4,5 +4,6 @@ pub mod cause;
 pub mod loops;
 pub mod records;
 pub mod requests;
+mod results;
 pub mod self_fencing;
 pub(super) mod shared_disks;

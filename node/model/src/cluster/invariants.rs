@@ -1,7 +1,8 @@
 //! Invariants of the replicated state between two log entries. The simulator checks them after each
 //! entry.
 
-use super::Cluster;
+use super::life::Phase;
+use super::{Cluster, status};
 
 impl Cluster {
     /// A violated invariant, if there is one.
@@ -30,7 +31,29 @@ impl Cluster {
                 self.configured || self.transition.is_none(),
                 "nothing is planned before there is a configuration",
             ),
+            (
+                !self.has_lives() || self.nodes.keys().eq(self.lives.keys()),
+                "each node with a record has a life",
+            ),
+            (self.shows_lives(), "records and the CIB show the life of each node"),
         ];
         rules.into_iter().find(|(holds, _)| !holds).map(|(_, rule)| rule)
+    }
+
+    fn shows_lives(&self) -> bool {
+        let cib = &self.cib;
+        let is_shown = |(node, state)| {
+            let life = self.lives.get(node).filter(|_| cib.attr(state, "remote_node").is_none());
+            life.is_none_or(|life| match life.phase {
+                // An earlier level shows a node as not expected from its last order on.
+                Phase::Up => status::is_member(cib, state),
+                Phase::Lost => cib.attr(state, "expected") == Some("member"),
+                _ => cib.attr(state, "expected") != Some("member"),
+            })
+        };
+        let mut records = self.nodes.values().zip(self.lives.values());
+        records.all(|(record, life)| {
+            (record.online, record.incarnation) == (life.phase == Phase::Up, life.tenant.process)
+        }) && status::states(cib).all(is_shown)
     }
 }

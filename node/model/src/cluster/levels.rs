@@ -2,4 +2,5 @@
 
 pub(super) mod additions;
 pub mod feature;
+pub(super) mod released;
 pub mod versions;

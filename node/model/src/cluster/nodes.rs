@@ -1,7 +1,9 @@
 //! Nodes that come and go, and their attributes.
 
 pub mod hidden_attributes;
+pub(super) mod lives;
 pub(super) mod membership;
+pub(super) mod parked;
 pub mod remote;
 pub mod removal;
 pub mod rollout;

@@ -4,5 +4,6 @@ pub mod duplicates;
 pub(super) mod expiry;
 pub(crate) mod migrations;
 pub(super) mod remains;
-pub(super) mod sent_as;
+pub(crate) mod sent_as;
+pub(super) mod skipped;
 pub(super) mod unasked;

@@ -64,6 +64,7 @@ impl Sandbox {
             ..Cluster::new("sandbox", voters, policy).founded_at(VERSION)
         };
         cluster.find_remote_nodes();
+        cluster.derive_lives();
         cluster.note_watchdogs();
         Self(cluster)
     }
@@ -73,6 +74,7 @@ impl Sandbox {
         let Self(from) = self;
         let mut cluster = Cluster {
             nodes: from.nodes.clone(),
+            lives: from.lives.clone(),
             cib: from.cib.clone(),
             configured: true,
             clock: from.clock,

@@ -21,6 +21,7 @@ use lockstep_engine::time::Timestamp;
 use super::fencing::records::Fencings;
 use super::levels::additions::Additions;
 use super::levels::versions::{Earlier, Versions};
+use super::life::Life;
 use super::plans::agreement::Agreement;
 use super::plans::history::{Endings, History};
 use super::plans::policy::{Digest, Policy};
@@ -31,7 +32,7 @@ use super::{Cluster, Derived, Leadership, NodeRecord};
 mod tests;
 
 /// The latest layout that this program knows.
-pub(super) const NEWEST: u16 = 7;
+pub(super) const NEWEST: u16 = 8;
 const COMPRESSED: u16 = 6;
 /// The oldest supported layout. Earlier ones were never released.
 const OLDEST: u16 = 4;
@@ -56,12 +57,12 @@ struct Snapshot {
     endings: Endings,
     fencings: Fencings,
     versions: Versions,
-    lives: BTreeMap<String, u64>,
+    joined_after: BTreeMap<String, u64>,
 }
 
-/// Layout 7. Layouts that are still written for older members are shorter: layout 5 lacks the third
-/// part, and layout 4 also the second.
-type Newest = (Snapshot, Earlier, Additions);
+/// Layout 8. Layouts that are still written for older members are shorter: layout 7 lacks the last part, layout 5
+/// also the third, and layout 4 also the second.
+type Newest = (Snapshot, Earlier, Additions, BTreeMap<String, Life>);
 
 #[derive(Encode, Decode)]
 struct SavedTransition {
@@ -133,8 +134,9 @@ impl Cluster {
             endings,
             versions,
             earlier,
-            lives,
+            joined_after,
             additions,
+            lives,
             derived: _,
             policy: _,
         } = self;
@@ -163,7 +165,7 @@ impl Cluster {
             endings: endings.clone(),
             fencings: fencings.clone(),
             versions: versions.clone(),
-            lives: lives.clone(),
+            joined_after: joined_after.clone(),
         };
         let layout = versions.layout();
         let mut bytes = layout.to_le_bytes().to_vec();
@@ -175,6 +177,9 @@ impl Cluster {
             bytes.extend(codec::encode(additions));
         } else {
             debug_assert_eq!(*additions, Additions::default(), "lost in layout {layout}");
+        }
+        if layout >= 8 {
+            bytes.extend(codec::encode(lives));
         }
         bytes
     }
@@ -204,7 +209,10 @@ impl Cluster {
         if layout < 7 {
             whole.extend(codec::encode(&Additions::default()));
         }
-        let (snapshot, earlier, additions): Newest =
+        if layout < 8 {
+            whole.extend(codec::encode(&BTreeMap::<String, Life>::new()));
+        }
+        let (snapshot, earlier, additions, lives): Newest =
             codec::decode(&whole).map_err(|error| malformed(error.to_string()))?;
         if snapshot.name != name {
             return Err(SnapshotError::OfAnother(snapshot.name));
@@ -231,7 +239,8 @@ impl Cluster {
             endings: snapshot.endings,
             fencings: snapshot.fencings,
             versions: snapshot.versions,
-            lives: snapshot.lives,
+            joined_after: snapshot.joined_after,
+            lives,
             earlier,
             additions,
             derived: Derived::new(name),

@@ -13,7 +13,7 @@ pub mod recurring;
 pub mod ticket;
 mod transition_key;
 
-use lockstep_engine::parse::Document;
+use lockstep_engine::parse::{Document, Limits};
 
 use super::command::Epoch;
 pub use lockstep_engine::places::child_or_new;
@@ -22,14 +22,14 @@ pub use configured::{ensure_node, interval_ms, node_id, node_names, option, rech
 pub(super) use configured::{ensure_remote_node, listed};
 pub use configured::{spelled, spelled_among};
 pub(super) use history::{
-    Entry, entries, histories, is_role_known, is_trace, last_change_failed, leave_trace, role_in,
-    suspect,
+    Entry, agent_of, entries, histories, is_role_known, is_trace, last_change_failed, leave_trace,
+    role_in, suspect,
 };
 pub use history::{forget_resource, has_result, resource_history};
 pub use node::has_left_in_order;
 pub(super) use node::{
-    connection_begins, connection_ends, forget_node, forget_unlisted, is_member, mark_departure,
-    member_is_remote, remote_is_fenced, states,
+    connection_begins, connection_ends, forget_node, forget_unlisted, has_connection, is_member,
+    is_remote_state, mark_departure, member_is_remote, remote_is_fenced, states,
 };
 pub use node::{
     find_state, has_history, is_expected, member_since, members, node_is_expected_down,
@@ -42,6 +42,11 @@ pub const EMPTY_CIB: &str = r#"<cib crm_feature_set="3.20.5" validate-with="pace
   <configuration><crm_config/><nodes/><resources/><constraints/></configuration>
   <status/>
 </cib>"#;
+
+pub(super) fn empty_cib() -> Document {
+    let cib = Document::parse(EMPTY_CIB.as_bytes(), &Limits::default());
+    cib.unwrap_or_else(|error| unreachable!("a constant: {error}"))
+}
 
 /// Adds to one of the root's counters.
 pub fn bump(cib: &mut Document, counter: &str) {

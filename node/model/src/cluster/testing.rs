@@ -213,7 +213,13 @@ impl Rig {
 
     /// Replicas with a configuration, two nodes, and a leader.
     pub fn ready(policy: &Arc<Scripted>) -> Self {
+        Self::ready_at(VERSION, policy)
+    }
+
+    /// The same at another level.
+    pub fn ready_at(level: u16, policy: &Arc<Scripted>) -> Self {
         let mut rig = Self::new(policy);
+        rig.replicas = rig.replicas.into_iter().map(|replica| replica.founded_at(level)).collect();
         rig.apply(Command::Lead { controller: 1, term: 2 }).unwrap();
         rig.apply(Command::ReplaceConfig { expected: None, cib: CIB.into() }).unwrap();
         rig.up("n1", 10);

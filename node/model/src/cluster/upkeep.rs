@@ -14,6 +14,7 @@ use super::event::What;
 use super::failures::Failure;
 use super::fencing::records::FencingRecord;
 use super::levels::feature::Feature;
+use super::life::{Phase, Proof, Target};
 use super::plans::action::is_on;
 use super::plans::policy::ActionResult;
 use super::plans::transition::Progress;
@@ -67,6 +68,7 @@ impl Cluster {
             let base = base_name(&resource);
             if what.node.as_ref().is_some_and(|wanted| *wanted != node)
                 || wanted.as_ref().is_some_and(|wanted| !wanted.contains(base))
+                || self.is_out_of_reach(&node)
             {
                 continue;
             }
@@ -99,6 +101,15 @@ impl Cluster {
             self.interrupt(&format!("{of} cleaned up"), news);
         }
         Ok(())
+    }
+
+    /// Whether services may run on a node that cannot be probed. Its history is everything that is known about them.
+    fn is_out_of_reach(&self, node: &str) -> bool {
+        self.lives.get(node).is_some_and(|life| match life.phase {
+            Phase::Parked(_) => true,
+            Phase::Lost => !self.is_remote(node) && self.is_guarded(node),
+            Phase::Up | Phase::Down | Phase::Fenced => false,
+        })
     }
 
     /// Treats a resource as failed, as if a monitor had failed.
@@ -173,9 +184,11 @@ impl Cluster {
     }
 
     /// Handles a confirmed node as if fencing had succeeded.
-    pub(super) fn confirm_fenced(
+    /// `process` is the one with which the node had last joined when the operator asked, if the command names it.
+    pub(super) fn confirm_down(
         &mut self,
         node: String,
+        process: Option<u64>,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
         let online = self.nodes.get(&node).map(|record| record.online);
@@ -188,6 +201,14 @@ impl Cluster {
             }
             _ => {}
         }
+        let last = self.nodes.get(&node).map_or(0, |record| record.incarnation);
+        if self.has_lives() {
+            let target = Target::Process(process.unwrap_or(last));
+            self.fence(&node, target, Proof::Operator, news)
+                .map_err(|_| Refusal::IsOnline(node.clone()))?;
+        } else {
+            self.is_fenced(&node, "off", news);
+        }
         self.fencing_failures.remove(&node);
         self.fencings.add(FencingRecord {
             at: self.clock,
@@ -199,7 +220,6 @@ impl Cluster {
         });
         self.forget_planned_fencing(&node);
         self.fulfil_request(&node, "off", CONFIRMED);
-        self.is_fenced(&node, "off", news);
         status::bump(&mut self.cib, "num_updates");
         news.push(What::ConfirmedFenced { node: node.clone() });
         let waiting = self.fencing_of(&node);

@@ -39,7 +39,7 @@ enum Power {
 }
 
 /// The question whether a silent machine is off.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct PowerQuery {
     pub node: String,
     /// The levels of its fencing whose devices have an exact status.
@@ -106,7 +106,7 @@ impl Controller {
     }
 
     /// The questions that this node has to ask its fence devices now. An absence has one open question at most.
-    pub fn power_queries(&mut self, now: Moment) -> Vec<PowerQuery> {
+    pub(super) fn due_power_queries(&mut self, now: Moment) -> Vec<PowerQuery> {
         let may_take_over =
             self.quorum_lost.is_some() && self.cluster.voter_count().is_multiple_of(2);
         let Some(own) = self.own_node.as_ref().filter(|_| self.is_in_charge() || may_take_over)
@@ -133,13 +133,15 @@ impl Controller {
         queries
     }
 
-    /// Records that the devices have answered "off". The next step acts on it.
-    pub fn machine_is_off(&mut self, query: &PowerQuery) {
+    pub(super) fn record_off(&mut self, query: &PowerQuery) {
         self.record_answer(query, Power::Off);
     }
 
-    /// Records any other answer. The devices are asked again after a pause, if enough time is left.
-    pub fn machine_may_be_on(&mut self, query: &PowerQuery, now: Moment) {
+    /// Records the devices' answer. Unless it is "off", they are asked again after a pause, if enough time is left.
+    pub(super) fn hear_of_power(&mut self, now: Moment, query: &PowerQuery, is_off: bool) {
+        if is_off {
+            return self.record_off(query);
+        }
         let ask_at_ms = now.monotonic_ms.saturating_add(ASK_AGAIN_MS);
         // A question that is cut off may keep a device's only session from the fencing.
         let took_ms = now.monotonic_ms.saturating_sub(query.at_ms);
@@ -155,11 +157,16 @@ impl Controller {
         }
     }
 
-    /// Records the nodes whose controllers answer. They are only asked for while an executor is absent.
-    pub fn set_answering(&mut self, nodes: impl FnOnce() -> BTreeSet<String>) {
-        let nodes = std::cell::LazyCell::new(nodes);
+    pub(super) fn set_answering(&mut self, nodes: BTreeSet<String>) {
         for (node, absence) in &mut self.absences {
             absence.has_controller = nodes.contains(node);
         }
+        self.answering = nodes;
+    }
+
+    /// Whether a machine's controller answers, so that the machine is certainly not off.
+    #[doc(hidden)]
+    pub fn is_answering(&self, node: &str) -> bool {
+        self.answering.contains(node)
     }
 }

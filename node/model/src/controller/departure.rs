@@ -16,7 +16,7 @@ use super::{Controller, Effect, is_report_due, propose, tell};
 use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::{PendingAction, status};
-use crate::orders::{ConnectionId, Order, OrderKey, ToExecutor, Work};
+use crate::orders::{Order, OrderKey, ToExecutor, Work};
 
 /// Time within which the nodes of a cluster that stops as a whole are told to stop, in milliseconds.
 const TOGETHER_MS: u64 = 5_000;
@@ -75,7 +75,7 @@ enum Services {
 #[derive(Clone, Debug)]
 struct Facts {
     services: Services,
-    /// Whether the log shows this node as online.
+    /// Whether the log shows this node as online, or lacks its sign-off.
     is_online: bool,
     /// Whether there is no leader, and an election would be over.
     is_alone: bool,
@@ -119,10 +119,11 @@ pub(super) struct Leaving {
 
 impl Controller {
     /// Begins the departure of `node`, which is this controller's own. Later calls change nothing.
-    pub fn leave(&mut self, node: &str, now: Moment) {
+    pub(super) fn begin_departure(&mut self, node: &str, now: Moment) {
         if self.leaving.is_some() {
             return;
         }
+        self.own.node.get_or_insert_with(|| node.to_owned());
         // Its executor may have been started by hand.
         if self.peers.contains_key(node) {
             self.own_node.get_or_insert_with(|| node.to_owned());
@@ -145,11 +146,14 @@ impl Controller {
         self.leaving.as_ref().map(|leaving| &leaving.next)
     }
 
-    /// Whether this node leaves, has stopped its managed services and its executor, and is not to be fenced. Then its
-    /// watchdog may be disarmed.
+    /// Whether this node's watchdog may be disarmed: the node has stopped its managed services and its executor, the log
+    /// knows the other services, and no plan fences the node.
     pub fn has_stopped(&self) -> bool {
-        let leaving = self.leaving.as_ref().filter(|leaving| leaving.has_stopped);
-        leaving.is_some_and(|leaving| !self.cluster.is_to_be_fenced(&leaving.node))
+        self.leaving.as_ref().is_some_and(|Leaving { node, has_stopped, .. }| {
+            (*has_stopped || self.own.sign_off.is_some())
+                && self.are_remains_known(node)
+                && !self.cluster.is_to_be_fenced(node)
+        })
     }
 
     /// Whether this node may fence the missing ones to continue without them. If it leaves, that is only worth it for
@@ -160,13 +164,6 @@ impl Controller {
                 |node| status::is_expected(self.cluster.cib(), node) && !self.is_leaving(node);
             self.peers.contains_key(&leaving.node) && self.others(&leaving.node).any(stays)
         })
-    }
-
-    /// Records that an executor leaves in order.
-    pub(super) fn executor_leaves(&mut self, connection: ConnectionId) {
-        if let Some(leaving) = &mut self.leaving {
-            leaving.has_stopped |= self.nodes_by_connection.get(&connection) == Some(&leaving.node);
-        }
     }
 
     /// As leader, lets nodes leave while there is no configuration, and so no plan that would.
@@ -219,21 +216,24 @@ impl Controller {
         if pending != leaving.pending.0 {
             leaving.pending = (pending, now.monotonic_ms);
         }
+        leaving.has_stopped |= self.own.sign_off.is_some();
         // An executor that has left earlier, or without a connection to this controller, is only known from the log.
         let node = &leaving.node;
         let Some(absent_since_ms) = self.absent_since_ms(node) else { return };
         // A state that does not know the executor's process may be older than what that process has started.
         let known = self.cluster.nodes().get(node).map(|record| record.incarnation);
-        let has_ended = self.own_incarnation.is_none_or(|own| known == Some(own))
+        let has_ended = self.own.process.is_none_or(|own| known == Some(own))
             || now.monotonic_ms.saturating_sub(absent_since_ms) >= CONNECTS_MS;
-        leaving.has_stopped |= has_ended && !self.may_run_services(node);
+        leaving.has_stopped |= has_ended && !self.may_have_open_tenure(node);
     }
 
     /// Whether the cluster may have started services on this controller's node. A controller that has not got the log
     /// yet cannot rule that out, because its executor follows the leader directly.
-    fn may_run_services(&self, node: &str) -> bool {
-        let is_known = self.cluster.nodes().contains_key(node) || self.cluster.is_removed(node);
-        self.own_incarnation.is_some() && !is_known || status::is_expected(self.cluster.cib(), node)
+    fn may_have_open_tenure(&self, node: &str) -> bool {
+        match self.cluster.life(node) {
+            Some(life) => life.phase.is_open(),
+            None => self.own.process.is_some() && !self.cluster.is_removed(node),
+        }
     }
 
     fn facts(&self, leaving: &Leaving, now: Moment) -> Facts {
@@ -244,7 +244,7 @@ impl Controller {
         let is_needed = voters > 2 && away * 2 >= voters;
         Facts {
             services: self.services(leaving, now),
-            is_online: self.is_online(node),
+            is_online: self.is_online(node) || self.sign_off_command(node).is_some(),
             is_alone: self.is_alone(now),
             is_overdue: now.monotonic_ms >= self.deadline_ms(leaving),
             others_leave: self.others(node).any(|other| self.is_leaving(other)),
@@ -259,7 +259,7 @@ impl Controller {
         let absent_since_ms = self.absent_since_ms(node).or(self.started_ms);
         let absent_ms = now.monotonic_ms.saturating_sub(absent_since_ms.unwrap_or_default());
         let obstacle = self.quorum_lost.as_ref().and_then(|lost| lost.obstacle_to_leaving());
-        let is_expected = self.may_run_services(node);
+        let is_expected = self.may_have_open_tenure(node);
         if leaving.has_stopped {
             Services::Stopped
         } else if let Some(obstacle) = obstacle {

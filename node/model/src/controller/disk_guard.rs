@@ -228,6 +228,7 @@ impl DiskGuard {
     }
 
     /// The node has left the cluster in order.
+    #[deprecated = "`tick` releases the watchdog"]
     pub fn left(&mut self, cluster: &Cluster) -> Option<DiskAct> {
         // Until it is in touch, a controller replays the departures of earlier lives.
         let is_news = self.configured_at.is_some();

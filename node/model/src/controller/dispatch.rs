@@ -70,6 +70,9 @@ pub enum Wait {
     Arrival { node: String },
     /// The target of a fencing is one of two voters, and is about to lose its vote.
     Vote { node: String },
+    /// The target of a migration has yet to record it.
+    #[doc(hidden)]
+    Target { node: String },
 }
 
 impl std::fmt::Display for Wait {
@@ -91,6 +94,7 @@ impl std::fmt::Display for Wait {
             Self::Repeated => write!(f, "it was tried several times, so a pause comes first"),
             Self::Arrival { node } => write!(f, "{node} is about to join"),
             Self::Vote { node } => write!(f, "the controller of {node} gives up its vote first"),
+            Self::Target { node } => write!(f, "{node} has yet to record the migration"),
         }
     }
 }
@@ -121,7 +125,7 @@ impl Dispatch<'_> {
             return Next::Nothing;
         }
         // The probes may show that this is unnecessary, or that another instance is promoted:
-        // after a restart of its executor, a node counts as empty until it is probed.
+        // in a new tenure, a node counts as empty until it is probed.
         if transition.is_probing() && (ends_service(action) || action.to_task() == Task::Promote) {
             return Next::Wait(Wait::Probes);
         }
@@ -130,6 +134,9 @@ impl Dispatch<'_> {
         }
         if forgets_too_early(transition, synapse) {
             return Next::Wait(Wait::Stop);
+        }
+        if let Some(node) = leading.unaware_target(action, self.peers) {
+            return Next::Wait(Wait::Target { node: node.to_owned() });
         }
         // The next plan waits for the rest of an abandoned one.
         if transition.aborted.is_none() && leading.repeats.is_pausing(action, now.monotonic_ms) {

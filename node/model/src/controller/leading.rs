@@ -3,7 +3,8 @@
 //! This state is lost with the leadership, and the next leader does not need it: it queries the
 //! executors, and the log contains the rest.
 
-mod arrivals;
+pub(super) mod arrivals;
+mod migrations;
 
 use std::collections::BTreeMap;
 
@@ -11,6 +12,7 @@ use lockstep_base::moment::Moment;
 use lockstep_engine::config::FEATURE_SET;
 
 use self::arrivals::Arrivals;
+use self::migrations::{Expectation, Migrations};
 use super::connections::Pending;
 use super::delays::Delays;
 use super::fencing::resets::Reset;
@@ -19,10 +21,11 @@ use super::open_orders::OpenOrder;
 use super::repeats::Repeats;
 use super::round::{Cause, Round};
 use super::{Controller, Effect, Joined, Peer, Settings, propose, tell};
-use crate::cluster::command::{Command, ControllerId};
+use crate::cluster::command::{Command, ControllerId, NodeNews};
 use crate::cluster::plans::transition::Transition;
-use crate::cluster::probes::migrations::{self, Origins};
+use crate::cluster::probes::migrations::{Origins, origins};
 use crate::cluster::{Cluster, NodeRecord, status};
+use crate::orders::tenure::Services;
 use crate::orders::{
     ConnectionId, FromExecutor, OrderKey, OrderRefusal, Remains, Report, SENT_FROM, ToExecutor,
     Work,
@@ -36,11 +39,6 @@ const REPORT_LOST_MS: u64 = 2_000;
 /// send all of its reports, all of them would be refused, and each refusal would cause another
 /// query.
 const REFUSED_PAUSE_MS: u64 = 100;
-
-/// Time that a fenced node may stay connected, in milliseconds: it may be about to lose its power,
-/// and it ends by itself when it learns of the fencing. If it is still connected after that, it
-/// takes part again.
-const GOES_WITHIN_MS: u64 = 2_000;
 
 /// An executor connects to a restarted controller within this time, in milliseconds: it tries at
 /// least every 2.5 seconds, and gets two attempts.
@@ -59,12 +57,12 @@ struct Following {
     refused_ms: Option<u64>,
     /// Set while there are reports that have not been applied.
     behind: Option<Behind>,
-    /// Whether it announced that it leaves in order.
-    leaving: bool,
+    /// The services that it holds, once it has named them.
+    services: Option<Services>,
+    expectation: Expectation,
+    is_dismissed: bool,
     /// Whether its arrival or loss has been proposed but not applied.
     proposed_change: bool,
-    /// Since when the node has been connected although it was fenced.
-    survives_since_ms: Option<u64>,
 }
 
 /// Reports that are missing in the log although the executor sent later ones.
@@ -79,8 +77,12 @@ struct Behind {
 /// A leader's state during one term.
 #[derive(Debug)]
 pub(super) struct Leading {
-    since_ms: u64,
+    pub(super) since_ms: u64,
     /// Whether everything committed in earlier terms has been applied.
+    has_read_log: bool,
+    /// When the level of a new group was last proposed.
+    pub(super) founded_ms: Option<u64>,
+    /// Whether it has read the log, and a new group has its level.
     pub(super) in_charge: bool,
     proposed_lead: bool,
     /// Whether the next plan has been proposed but not applied.
@@ -102,6 +104,7 @@ pub(super) struct Leading {
     pub(super) retries: Retries,
     pub(super) repeats: Repeats,
     arrivals: Arrivals,
+    migrations: Migrations,
     pub(super) delays: Delays,
     /// Set while a plan is being carried out.
     pub(super) round: Option<Round>,
@@ -152,6 +155,8 @@ impl Leading {
     pub(super) fn new(now_ms: u64) -> Self {
         Self {
             since_ms: now_ms,
+            has_read_log: false,
+            founded_ms: None,
             in_charge: false,
             proposed_lead: false,
             proposed_plan: false,
@@ -165,6 +170,7 @@ impl Leading {
             retries: Retries::default(),
             repeats: Repeats::default(),
             arrivals: Arrivals::default(),
+            migrations: Migrations::default(),
             delays: Delays::default(),
             round: None,
             announced: BTreeMap::new(),
@@ -187,7 +193,7 @@ impl Leading {
             return;
         }
         let known = self.origins.take_if(|known| known.0 == transition);
-        let known = known.unwrap_or_else(|| (transition, migrations::origins(cluster.cib())));
+        let known = known.unwrap_or_else(|| (transition, origins(cluster.cib())));
         let place = (operation.resource.clone(), node.to_owned());
         if let Some(source) = known.1.get(&place) {
             let origin = (SENT_FROM.to_owned(), source.clone());
@@ -222,6 +228,15 @@ impl Leading {
         self.nodes.get(node).is_some_and(|following| following.standing)
     }
 
+    fn services_of(&self, node: &str) -> Option<&Services> {
+        self.nodes.get(node)?.services.as_ref()
+    }
+
+    /// Records that an executor is dismissed. Returns whether that is new.
+    fn dismisses(&mut self, node: &str) -> bool {
+        !std::mem::replace(&mut self.nodes.entry(node.to_owned()).or_default().is_dismissed, true)
+    }
+
     /// Whether the arrival or loss of a node has been proposed but not applied.
     pub(super) fn is_changing(&self, node: &str) -> bool {
         self.nodes.get(node).is_some_and(|following| following.proposed_change)
@@ -248,7 +263,7 @@ impl Leading {
         self.delays.applied(command, now_ms);
         match command {
             Command::Lead { controller, term } if *controller == me && *term == own_term => {
-                self.in_charge = true;
+                self.has_read_log = true;
                 self.since_ms = now_ms;
             }
             Command::Plan { .. } => {
@@ -258,7 +273,9 @@ impl Leading {
             Command::Understands { controller, version } => {
                 self.announced.insert(*controller, *version);
             }
-            Command::NodeUp { node, .. } | Command::NodeLost { node, .. } => {
+            Command::NodeUp { node, .. }
+            | Command::NodeLost { node, .. }
+            | Command::Life { node, news: NodeNews::Hello { .. } } => {
                 if let Some(following) = self.nodes.get_mut(node) {
                     following.proposed_change = false;
                 }
@@ -272,7 +289,9 @@ impl Leading {
         match command {
             Command::Lead { .. } => self.proposed_lead = false,
             Command::Plan { .. } => self.proposed_plan = false,
-            Command::NodeUp { node, .. } | Command::NodeLost { node, .. } => {
+            Command::NodeUp { node, .. }
+            | Command::NodeLost { node, .. }
+            | Command::Life { node, news: NodeNews::Hello { .. } } => {
                 if let Some(following) = self.nodes.get_mut(node) {
                     following.proposed_change = false;
                 }
@@ -311,19 +330,32 @@ impl Controller {
         message: FromExecutor,
         out: &mut Vec<Effect>,
     ) {
-        if self.heard_of_fencing(now, &message, out) || self.heard_without_quorum(&message) {
-            return;
+        match message {
+            FromExecutor::Leaving => self.executor_leaves(now, connection, None),
+            FromExecutor::SignedOff(said) => self.executor_leaves(now, connection, Some(said)),
+            _ if self.heard_of_fencing(now, &message, out)
+                || self.heard_without_quorum(&message) => {}
+            _ => self.heard_as_leader(now, connection, message, out),
         }
+    }
+
+    fn heard_as_leader(
+        &mut self,
+        now: Moment,
+        connection: ConnectionId,
+        message: FromExecutor,
+        out: &mut Vec<Effect>,
+    ) {
         let peer = self.nodes_by_connection.get(&connection).and_then(|node| self.peers.get(node));
         let (Some(leading), Some(peer)) = (&mut self.leading, peer) else {
             return;
         };
         let node = peer.executor.node.clone();
-        if leading.arrivals.intercepts(&node, &message) {
-            return;
-        }
         let following = leading.nodes.entry(node.clone()).or_default();
         match message {
+            FromExecutor::Holds(services) => following.services = Some(services),
+            FromExecutor::Expecting(services) => following.expectation.confirm(services),
+            _ if leading.arrivals.intercepts(&node, &message) => {}
             // It follows a later leader, which Raft will report. Or the answer is for an earlier term of this
             // controller, and lacks the orders that were sent in that term afterwards.
             FromExecutor::Standing { term, .. } if term != self.term => {}
@@ -332,6 +364,17 @@ impl Controller {
                 for key in under_way {
                     let order = || OpenOrder::found(node.clone(), now);
                     leading.open_orders.entry(key).or_insert_with(order);
+                }
+                // A journal from a backup would number its next reports like those that the log has already.
+                let Joined { journal, acknowledged, .. } = peer.executor;
+                let known = reports.last().map_or(acknowledged, |report| report.sequence);
+                if self
+                    .cluster
+                    .nodes()
+                    .get(&node)
+                    .is_some_and(|it| it.journal == journal && it.applied > known)
+                {
+                    self.acknowledge(&node, out);
                 }
                 for report in reports {
                     self.pass_on(now, &node, report, out);
@@ -352,7 +395,7 @@ impl Controller {
                     out.push(propose(now, Command::GiveUp { key, reason }));
                 }
             },
-            FromExecutor::Leaving => following.leaving = true,
+            FromExecutor::Leaving | FromExecutor::SignedOff(_) => {}
         }
     }
 
@@ -364,8 +407,8 @@ impl Controller {
         let Some(following) = self.leading.as_mut().and_then(|l| l.nodes.get_mut(node)) else {
             return;
         };
-        // When an executor restarts, the history of its node is deleted. A report from before the
-        // log contains the new process would be deleted with it.
+        // When a tenure begins, the history of its node is deleted. A report from before the log contains the new
+        // process would be deleted with it.
         if Remains::of(&report).is_some() && !knows(&self.cluster, &peer.executor) {
             following.request_reports_again(now.monotonic_ms);
             return;
@@ -387,9 +430,12 @@ impl Controller {
 
     /// Does everything that a leader can do now.
     pub(super) fn lead(&mut self, now: Moment, cause: Cause, out: &mut Vec<Effect>) {
+        let is_due = self.leading.as_ref().is_some_and(|it| it.has_read_log && !it.in_charge);
+        let takes_charge = is_due && !self.is_founding(now, out);
         let Some(leading) = &mut self.leading else {
             return;
         };
+        leading.in_charge |= takes_charge;
         let transition = self.cluster.transition();
         let round = leading.round.take();
         let round = round.filter(|round| transition.is_some_and(|t| round.survives(cause, now, t)));
@@ -413,18 +459,19 @@ impl Controller {
 
     fn full_round(&mut self, now: Moment, out: &mut Vec<Effect>) {
         self.inspections += self.cluster.nodes().len() as u64;
-        self.watch_arrivals(out);
+        self.watch_arrivals(now, out);
         self.watch_present_nodes(now, out);
         self.watch_absent_nodes(now, out);
         self.watch_open_orders(now, out);
         self.watch_connections(now, out);
         self.watch_resets(now, out);
         self.watch_delays(now, out);
+        self.watch_migrations(out);
         self.dispatch_all(now, out);
         self.plan_if_due(now, out);
     }
 
-    /// Lets connected nodes join, and those that want to leave leave.
+    /// Lets connected nodes join, and asks for reports that were lost.
     fn watch_present_nodes(&mut self, now: Moment, out: &mut Vec<Effect>) {
         let Some(leading) = &mut self.leading else {
             return;
@@ -438,38 +485,16 @@ impl Controller {
                 Some(following) => following,
                 None => leading.nodes.entry(node.clone()).or_default(),
             };
-            let Peer { executor, connection } = peer;
+            let Peer { executor, connection, .. } = peer;
             let record = self.cluster.nodes().get(node);
-            let known = record.is_some_and(|record| is_of(record, executor));
             let applied = record.map_or(executor.acknowledged, |record| record.applied);
             if following.is_behind(applied, now.monotonic_ms) {
                 out.push(tell(*connection, ToExecutor::Lead { term: self.term }));
             }
-            if following.proposed_change {
-                continue;
-            }
-            if following.leaving {
-                if known {
-                    following.proposed_change = true;
-                    out.push(propose(now, lost(node, executor.incarnation, true)));
-                }
-            } else if !known && !self.cluster.is_removed(node) {
-                let is_fenced = record
-                    .is_some_and(|record| record.incarnation == executor.incarnation)
-                    && !status::is_expected(self.cluster.cib(), node);
-                if is_fenced {
-                    let since_ms = *following.survives_since_ms.get_or_insert(now.monotonic_ms);
-                    if now.monotonic_ms < since_ms.saturating_add(GOES_WITHIN_MS) {
-                        continue;
-                    }
-                }
+            if !following.proposed_change
+                && let Some(command) = arrival(&self.cluster, peer, following.services.as_ref())
+            {
                 following.proposed_change = true;
-                let command = Command::NodeUp {
-                    node: node.clone(),
-                    journal: executor.journal,
-                    incarnation: executor.incarnation,
-                    acknowledged: executor.acknowledged,
-                };
                 out.push(propose(now, command));
             }
         }
@@ -490,7 +515,7 @@ impl Controller {
         let lost_at_ms = |node: &str| {
             if self.peers.contains_key(node) {
                 // An executor that may not join is not the process with which its node is online.
-                return leading.arrivals.is_barred(node).then_some(0);
+                return leading.arrivals.lost_at_ms(node, patience_ms);
             }
             Some(match self.absences.get(node) {
                 Some(absence) if absence.is_off() => absence.since_ms,
@@ -526,7 +551,8 @@ impl Controller {
 
     /// Declares nodes lost that have been absent for too long.
     fn watch_absent_nodes(&mut self, now: Moment, out: &mut Vec<Effect>) {
-        let absent = self.absent_nodes();
+        let mut absent = self.absent_nodes();
+        absent.retain(|(node, _)| self.sign_off_command(node).is_none());
         let Some(leading) = &mut self.leading else {
             return;
         };
@@ -535,7 +561,7 @@ impl Controller {
             let following = leading.nodes.entry(node.clone()).or_default();
             if now.monotonic_ms >= lost_at_ms && !following.proposed_change {
                 following.proposed_change = true;
-                out.push(propose(now, lost(&node, incarnation, false)));
+                out.push(propose(now, Command::NodeLost { node, incarnation, clean: false }));
             }
         }
     }
@@ -591,7 +617,10 @@ impl Controller {
         let Some(leading) = &self.leading else {
             return false;
         };
-        if !leading.is_nothing_under_way() {
+        // A node that is about to join would be part of the plan, with results that the log lacks.
+        if !leading.is_nothing_under_way()
+            || leading.nodes.values().any(|node| node.proposed_change)
+        {
             return false;
         }
         let mut online = self.cluster.nodes().iter().filter(|(_, record)| record.online);
@@ -629,8 +658,22 @@ fn is_of(record: &NodeRecord, executor: &Joined) -> bool {
     record.online && record.incarnation == executor.incarnation
 }
 
-fn lost(node: &str, incarnation: u64, clean: bool) -> Command {
-    Command::NodeLost { node: node.to_owned(), incarnation, clean }
+/// The command that lets an executor join, if the log lacks it. An executor with a tenure names its `services` first.
+fn arrival(cluster: &Cluster, peer: &Peer, services: Option<&Services>) -> Option<Command> {
+    let Joined { node, journal, incarnation, acknowledged } = &peer.executor;
+    let (tenant, has_lives) = (peer.tenant(), cluster.has_lives());
+    let is_known = knows(cluster, &peer.executor)
+        && (!has_lives || cluster.life(node).is_some_and(|life| life.tenant == tenant));
+    if is_known || cluster.is_removed(node) || peer.tenure.is_some() && services.is_none() {
+        return None;
+    }
+    let (node, acknowledged) = (node.clone(), *acknowledged);
+    Some(if has_lives {
+        let services = services.cloned().unwrap_or_default();
+        Command::Life { node, news: NodeNews::Hello { tenant, acknowledged, services } }
+    } else {
+        Command::NodeUp { node, journal: *journal, incarnation: *incarnation, acknowledged }
+    })
 }
 
 /// Time that a node has to connect to a controller that has started and never saw it. While the cluster is at work

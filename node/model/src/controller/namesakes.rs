@@ -1,17 +1,15 @@
 //! Handles two executors that claim to be the same node.
 //!
-//! A restarted executor may connect before the end of its previous connection is noticed. It waits
-//! for that, and then takes the place. Two processes that stay connected are two machines, because
-//! only one executor can run on a data folder: the folder was copied, or both machines were given
-//! the same name. What runs on one of them would be missed on the other, and started there a second
-//! time. So the node is the one that the log knows, or that connected first. The other one gets no
-//! orders until the first has left in order or was fenced: while it is only disconnected, its
-//! services may still be running.
+//! A restarted executor may connect before the end of its previous connection is noticed. It waits for that, and then
+//! takes the place. Two processes that keep answering are two machines, because only one executor can run on a data
+//! folder: the folder was copied, or both machines were given the same name. The node is the one that the log knows,
+//! or that connected first. The leader dismisses the other one.
 
 use lockstep_base::moment::Moment;
 
-use super::{Absence, Controller, Effect, Joined, Peer, tell};
-use crate::cluster::status;
+use super::{Absence, Controller, Effect, Peer, tell};
+use crate::cluster::life::Refusal;
+use crate::orders::tenure::Dismissal;
 use crate::orders::{ConnectionId, ToExecutor};
 
 /// An executor that connected while its node already had one.
@@ -19,9 +17,19 @@ use crate::orders::{ConnectionId, ToExecutor};
 pub(super) struct Namesake {
     peer: Peer,
     pub(super) since_ms: u64,
-    /// Whether the other one was heard long enough after that to rule out that it is an earlier
-    /// process.
-    is_another_machine: bool,
+    standing: Standing,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Standing {
+    /// The other connection may be that of an earlier process.
+    MayBeSuccessor,
+    AnotherMachine,
+    /// The leader of this term has asked the other process for a sign of life.
+    Challenged {
+        term: u64,
+    },
+    Dismissed,
 }
 
 impl Namesake {
@@ -31,53 +39,39 @@ impl Namesake {
 }
 
 impl Controller {
-    pub(super) fn joined(
-        &mut self,
-        now: Moment,
-        connection: ConnectionId,
-        executor: Joined,
-        out: &mut Vec<Effect>,
-    ) {
-        let peer = Peer { connection, executor };
-        let Joined { node, incarnation, .. } = &peer.executor;
-        let record = self.cluster.nodes().get(node);
-        let is_known = record.is_some_and(|r| r.online && r.incarnation == *incarnation);
-        let present = self.peers.get(node);
-        let other = present.filter(|present| present.executor.incarnation != *incarnation);
-        match other.cloned() {
-            Some(_) if !is_known => self.wait(now, peer),
-            other => {
-                if let Some(other) = other {
-                    self.wait(now, other);
-                }
-                self.take_place(peer, out);
-            }
+    pub(super) fn joined(&mut self, now: Moment, peer: Peer, out: &mut Vec<Effect>) {
+        let present = self.peers.get(&peer.executor.node);
+        if present.is_some_and(|present| present.executor.incarnation != peer.executor.incarnation)
+        {
+            self.wait(now, peer);
+        } else {
+            self.take_place(peer, out);
         }
     }
 
     fn wait(&mut self, now: Moment, peer: Peer) {
-        self.namesakes.push(Namesake {
-            peer,
-            since_ms: now.monotonic_ms,
-            is_another_machine: false,
-        });
+        let (since_ms, standing) = (now.monotonic_ms, Standing::MayBeSuccessor);
+        self.namesakes.push(Namesake { peer, since_ms, standing });
     }
 
-    fn take_place(&mut self, peer: Peer, out: &mut Vec<Effect>) {
+    /// Returns the executor that had the place.
+    fn take_place(&mut self, peer: Peer, out: &mut Vec<Effect>) -> Option<Peer> {
         let node = peer.executor.node.clone();
         self.absences.remove(&node);
         if let Some(leading) = &mut self.leading {
             leading.executor_changed(&node);
             out.push(tell(peer.connection, ToExecutor::Lead { term: self.term }));
         }
-        if self.own_node.as_ref() == Some(&node) {
-            self.own_incarnation = Some(peer.executor.incarnation);
+        if self.own.node.as_ref() == Some(&node) {
+            self.own.process = Some(peer.executor.incarnation);
         }
         let connection = peer.connection;
-        if let Some(replaced) = self.peers.insert(node.clone(), peer) {
+        let replaced = self.peers.insert(node.clone(), peer);
+        if let Some(replaced) = &replaced {
             self.nodes_by_connection.remove(&replaced.connection);
         }
         self.nodes_by_connection.insert(connection, node);
+        replaced
     }
 
     pub(super) fn closed(&mut self, now: Moment, connection: ConnectionId) {
@@ -92,38 +86,95 @@ impl Controller {
         self.absences.insert(node, Absence::since(now));
     }
 
-    /// Assigns free places to waiting executors.
+    /// Gives each place to the executor with the best claim.
     pub(super) fn fill_places(&mut self, now: Moment, out: &mut Vec<Effect>) {
-        for namesake in &mut self.namesakes {
-            let node = &namesake.peer.executor.node;
-            let beside_ms = now.monotonic_ms.saturating_sub(namesake.since_ms);
-            // The connection of a process that has ended does not last this long.
-            if !namesake.is_another_machine
-                && self.peers.contains_key(node)
-                && beside_ms >= self.settings.node_lost_ms
-            {
-                namesake.is_another_machine = true;
-                out.push(Effect::TwoMachines { node: node.clone() });
-            }
-        }
         while let Some(at) = self.next_in_turn() {
             let namesake = self.namesakes.swap_remove(at);
-            self.take_place(namesake.peer, out);
+            if let Some(replaced) = self.take_place(namesake.peer, out) {
+                self.wait(now, replaced);
+            }
+        }
+        for at in 0..self.namesakes.len() {
+            self.namesakes[at].standing = self.next_standing(now, at, out);
         }
     }
 
-    /// The latest waiting process that may take a free place.
+    /// The nodes that two running machines claim to be.
+    pub(super) fn claimed_twice(&self) -> impl Iterator<Item = &str> {
+        let others = self.namesakes.iter().filter(|it| it.standing != Standing::MayBeSuccessor);
+        others.map(|namesake| namesake.peer.executor.node.as_str())
+    }
+
+    fn next_standing(&mut self, now: Moment, at: usize, out: &mut Vec<Effect>) -> Standing {
+        let Namesake { peer, since_ms, standing } = &self.namesakes[at];
+        let (node, term) = (&peer.executor.node, self.term);
+        let Some(present) = self.peers.get(node) else { return *standing };
+        let may_dismiss = peer.tenure.is_some() && self.claim(present) == Claim::HasJoined;
+        let leading = self.leading.as_mut().filter(|leading| may_dismiss && leading.in_charge);
+        match (*standing, leading) {
+            // The connection of a process that has ended does not last this long.
+            (Standing::MayBeSuccessor, _)
+                if now.monotonic_ms.saturating_sub(*since_ms) >= self.settings.node_lost_ms =>
+            {
+                out.push(Effect::TwoMachines { node: node.clone() });
+                Standing::AnotherMachine
+            }
+            (Standing::Challenged { term: asked }, Some(leading)) if asked == term => {
+                if !leading.stands(node) {
+                    return *standing;
+                }
+                out.push(tell(
+                    peer.connection,
+                    ToExecutor::Dismiss { term, why: Dismissal::Namesake },
+                ));
+                Standing::Dismissed
+            }
+            // A dismissed machine stays away, so a connection that is merely open is not enough.
+            (Standing::AnotherMachine | Standing::Challenged { .. }, Some(leading)) => {
+                leading.awaits_standing(node);
+                out.push(tell(present.connection, ToExecutor::Lead { term }));
+                Standing::Challenged { term }
+            }
+            (standing, _) => standing,
+        }
+    }
+
+    /// The latest waiting process that has a better claim than the one in its place, if there is one.
     fn next_in_turn(&self) -> Option<usize> {
         let is_in_turn = |namesake: &Namesake| {
             let node = &namesake.peer.executor.node;
-            let record = self.cluster.nodes().get(node);
-            let is_gone = record.is_none_or(|record| !record.online)
-                && !status::is_expected(self.cluster.cib(), node);
-            !self.peers.contains_key(node) && (is_gone || !namesake.is_another_machine)
+            let claim = self.claim(&namesake.peer);
+            match (self.peers.get(node), namesake.standing) {
+                (_, Standing::Dismissed) => false,
+                (Some(present), _) => claim > self.claim(present),
+                (None, Standing::MayBeSuccessor) => true,
+                (None, _) => claim == Claim::HasJoined || !self.cluster.may_run_services(node),
+            }
         };
         let in_turn = self.namesakes.iter().enumerate();
         let in_turn = in_turn.filter(|(_, namesake)| is_in_turn(namesake));
         let latest = in_turn.max_by_key(|(_, namesake)| namesake.peer.executor.incarnation);
         latest.map(|(at, _)| at)
     }
+
+    fn claim(&self, peer: &Peer) -> Claim {
+        let node = &peer.executor.node;
+        let life = self.cluster.life(node).filter(|life| life.phase.is_open());
+        if life.is_some_and(|life| life.tenant.process == peer.executor.incarnation) {
+            return Claim::HasJoined;
+        }
+        match self.cluster.refusal_of(node, peer.tenant(), false) {
+            None | Some(Refusal::Late) => Claim::MayJoin,
+            Some(_) => Claim::IsRefused,
+        }
+    }
+}
+
+/// How good an executor's claim to a node is, the worst first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Claim {
+    IsRefused,
+    MayJoin,
+    /// The node has last joined with this process, and its tenure goes on.
+    HasJoined,
 }

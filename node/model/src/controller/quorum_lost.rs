@@ -33,7 +33,8 @@ use super::take_over::TakeOver;
 use super::{Controller, Effect, tell};
 use crate::cluster::{PendingAction, status};
 use crate::orders::{
-    ConnectionId, FromExecutor, Inventory, Order, OrderKey, OrderRefusal, REMAINS, ToExecutor, Work,
+    ConnectionId, FromExecutor, Inventory, Order, OrderKey, OrderRefusal, REMAINS, Remains,
+    ToExecutor, Work,
 };
 
 /// Pause before an unanswered order is sent again, in milliseconds.
@@ -104,6 +105,8 @@ enum Asked {
     },
     /// The executor has answered, or cannot.
     Over(Option<Inventory>),
+    /// The executor followed a leader then, which may have started more than this controller knows.
+    Refused,
 }
 
 /// The state of a node without quorum.
@@ -162,7 +165,7 @@ impl Controller {
     /// The connections to close now, once for each loss of quorum. Executors follow the last leader until their
     /// connections to it end, and refuse their own controllers meanwhile. That only matters with four voters or more:
     /// otherwise two controllers have a quorum.
-    pub fn release_executors(&mut self, now: Moment) -> Vec<ConnectionId> {
+    pub(super) fn connections_to_release(&mut self, now: Moment) -> Vec<ConnectionId> {
         let has_led =
             self.cluster.leadership().is_some_and(|last| last.controller == self.settings.id);
         let is_due = has_led && self.cluster.voter_count() > 3 && self.is_alone(now);
@@ -221,19 +224,29 @@ impl Controller {
     ) {
         let goal = self.goal();
         let has_joined = self.own_node.as_ref().is_some_and(|node| self.has_joined(node));
+        let own = self.own_node.as_ref().and_then(|node| self.peers.get(node));
+        let knows_migrations =
+            self.cluster.has_lives() && own.is_some_and(|own| own.tenure.is_some());
         let (Some(node), Some(lost)) = (&self.own_node, &mut self.quorum_lost) else {
             return;
         };
         let mut attempt = lost.attempt(self.settings.incarnation, self.cluster.planned());
         lost.ask(goal, attempt, now, executor, out);
-        let Asked::Over(inventory) = &lost.inventory else {
-            return;
+        let inventory = match &lost.inventory {
+            Asked::Over(inventory) => inventory.as_ref(),
+            Asked::Refused => None,
+            Asked::NotYet | Asked::Awaited { .. } => return,
         };
-        let inventory = inventory.as_ref();
         let newest = inventory.map_or(0, |inventory| inventory.newest_transition);
         attempt.transition = attempt.transition.max(newest);
         let is_log_outdated = !has_joined || lost.plans > 0;
-        let situation = Situation { cluster: &self.cluster, node, inventory, is_log_outdated };
+        let situation = Situation {
+            cluster: &self.cluster,
+            node,
+            inventory,
+            is_log_outdated,
+            knows_migrations,
+        };
         let fate = match situation.plan(&*self.policy, goal, attempt, now) {
             Ok(steps) => WithoutQuorum::Acts(lost.work.insert(steps).all.len()),
             Err(reason) => {
@@ -277,6 +290,13 @@ impl Controller {
             let limit_ms = patience.lost_ms.saturating_add(patience.stop_ms);
             if let Some(end) = ended(steps, goal, lost.for_ms(now, patience) >= limit_ms) {
                 let end = match end {
+                    // The executor has taken these steps, so it will answer now.
+                    WithoutQuorum::Done
+                        if matches!(lost.inventory, Asked::Refused) && !steps.all.is_empty() =>
+                    {
+                        lost.plan_again();
+                        return Vec::new();
+                    }
                     WithoutQuorum::Done if is_doomed => {
                         WithoutQuorum::FenceSelf("no-quorum-policy is fence".into())
                     }
@@ -355,7 +375,8 @@ impl Controller {
             // An older version, or it follows a leader, which knows. A leaving node needs the answer, and asks again.
             (FromExecutor::Refused { key, .. }, _) if has_asked(*key) => {
                 if goal == Goal::Policy {
-                    lost.inventory = Asked::Over(None);
+                    lost.inventory =
+                        if lost.plans == 0 { Asked::Refused } else { Asked::Over(None) };
                 }
             }
             (FromExecutor::Report(report), Some(steps)) if steps.has(report.key) => {
@@ -414,11 +435,19 @@ impl QuorumLost {
     pub(super) fn obstacle_to_leaving(&self) -> Option<&str> {
         if self.plans > PLANS {
             Some("its executor refuses orders without a quorum")
+        } else if self.has_ended && self.expects_migration() {
+            Some("another node may be migrating a service here")
         } else if self.has_ended && self.work.as_ref().is_some_and(|steps| steps.is_blocked) {
             Some("a resource is blocked by a failure or by an unmanaged resource")
         } else {
             self.failure.as_deref()
         }
+    }
+
+    /// Whether the executor was told of a migration that has not arrived. No stop can end that service.
+    fn expects_migration(&self) -> bool {
+        let Asked::Over(Some(inventory)) = &self.inventory else { return false };
+        inventory.running.values().any(Remains::is_on_its_way)
     }
 
     fn attempt(&self, incarnation: u64, transition: u64) -> Attempt {
@@ -447,7 +476,7 @@ impl QuorumLost {
         out: &mut Vec<Effect>,
     ) {
         let times = match self.inventory {
-            Asked::Over(_) => return,
+            Asked::Over(_) | Asked::Refused => return,
             _ if !self.may_send(now) => return,
             Asked::NotYet => 0,
             Asked::Awaited { times, .. } => times,

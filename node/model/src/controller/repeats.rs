@@ -201,6 +201,7 @@ fn is_urgent(command: &Command) -> bool {
         | Command::Ticket { .. }
         | Command::Fail { .. }
         | Command::Fence { .. }
+        | Command::Life { .. }
         | Command::NodeUp { .. }
         | Command::NodeLost { .. }
         | Command::SwitchedOff { .. }

@@ -29,7 +29,7 @@ mod outlook;
 #[cfg(test)]
 mod tests;
 
-pub use by_hand::ByHand;
+pub use by_hand::{ByHand, CONFIRMATION_MS};
 use by_hand::{CONFIRMED, Said};
 pub use outlook::Outlook;
 
@@ -204,6 +204,7 @@ impl Controller {
             return false;
         };
         let take_over = &mut lost.take_over;
+        take_over.said.expire(now, |node| self.answering.contains(node));
         match &mut take_over.stage {
             Stage::Waits | Stage::LeftToAnother => {
                 let by_force = take_over.said.is_forced(now);

@@ -35,6 +35,10 @@ struct Member {
     build: Box<dyn Fn(Settings) -> Controller>,
     controller: Option<Controller>,
     starts: u64,
+    /// Numbers of its machine's executors and boots so far, and of earlier machines of its name.
+    executors: u64,
+    boots: u64,
+    machine: u64,
     /// Number of log entries that the controller has got.
     applied: usize,
     exit: Option<(Departure, bool)>,
@@ -127,13 +131,32 @@ impl Sim {
         sim
     }
 
+    /// This many controllers, which are built as the test wants.
+    pub fn of(count: usize, build: impl Fn(Settings) -> Controller + Clone + 'static) -> Self {
+        let mut sim = Self::empty();
+        for at in 0..count {
+            sim.add_member(build.clone());
+            sim.start_controller(at);
+        }
+        sim
+    }
+
     fn empty() -> Self {
         Self { term: 1, now_ms: 10_000, ..Self::default() }
     }
 
     fn add_member(&mut self, build: impl Fn(Settings) -> Controller + 'static) {
         let build = Box::new(build);
-        self.members.push(Member { build, controller: None, starts: 0, applied: 0, exit: None });
+        self.members.push(Member {
+            build,
+            controller: None,
+            starts: 0,
+            executors: 0,
+            boots: 0,
+            machine: 0,
+            applied: 0,
+            exit: None,
+        });
     }
 
     /// Three nodes are up, controller 0 leads, and the first plan has been made.

@@ -22,8 +22,8 @@ pub(super) struct Holdings {
     absent: BTreeMap<String, Holding>,
     /// Resources that an earlier executor had started and that no agent was asked about since.
     unseen: BTreeSet<String>,
-    /// Whether the machine was restarted since that executor.
-    booted: bool,
+    /// Those of them that were started before the machine's latest boot.
+    before_boot: BTreeSet<String>,
 }
 
 /// The agent that gets an operation.
@@ -80,6 +80,22 @@ impl Holdings {
     /// Whether a resource is held.
     pub(super) fn holds(&self, resource: &str) -> bool {
         self.held.contains_key(resource)
+    }
+
+    /// Whether a resource is held, and no boot has ended it.
+    pub(super) fn runs(&self, resource: &str) -> bool {
+        self.holds(resource)
+            && !(self.before_boot.contains(resource) && self.unseen.contains(resource))
+    }
+
+    /// Whether a resource was stopped, or was found not to run.
+    pub(super) fn is_absent(&self, resource: &str) -> bool {
+        !self.holds(resource) && self.absent.contains_key(resource)
+    }
+
+    /// The sequence number of the report since which a resource is held.
+    pub(super) fn since(&self, resource: &str) -> Option<u64> {
+        self.held.get(resource).map(|holding| holding.report.sequence)
     }
 
     /// Takes in how a resource was migrated here, if a new order says so.
@@ -184,8 +200,11 @@ impl Holdings {
         // (its disk is not mounted yet) must not have it stopped, which may fail, and the node fenced
         // for that, again and again.
         let unseen = self.unseen.remove(resource);
-        let runs =
-            if unseen && self.booted { says_running(outcome) } else { !says_stopped(outcome) };
+        let runs = if unseen && self.before_boot.contains(resource) {
+            says_running(outcome)
+        } else {
+            !says_stopped(outcome)
+        };
         if !runs {
             self.held.remove(resource);
         }
@@ -245,8 +264,7 @@ impl Holdings {
 
     /// All resources that are known to run here, as told to the cluster. A boot has ended the earlier ones.
     pub(super) fn running(&self) -> impl Iterator<Item = (String, Remains)> {
-        let held =
-            self.held.iter().filter(|(name, _)| !(self.booted && self.unseen.contains(*name)));
+        let held = self.held.iter().filter(|(name, _)| self.runs(name));
         held.filter_map(|(resource, holding)| {
             Some((resource.clone(), started_by(holding.operation()?)))
         })
@@ -259,7 +277,16 @@ impl Holdings {
 
     /// The machine was started since.
     pub(super) fn booted(&mut self) {
-        self.booted = true;
+        self.before_boot.clone_from(&self.unseen);
+    }
+
+    /// The resources from before the latest boot about which no agent was asked since.
+    pub(super) fn before_boot(&self) -> BTreeSet<String> {
+        &self.before_boot & &self.unseen
+    }
+
+    pub(super) fn set_before_boot(&mut self, resources: BTreeSet<String>) {
+        self.before_boot = resources;
     }
 
     /// Whether there is a resource that no order was about since this executor started.

@@ -7,6 +7,7 @@
 
 use super::holdings::{self, Recipient};
 use super::{Effects, Executor, Job, JobKind, LOOK_AFTER_MS};
+use crate::orders::tenure::Services;
 use crate::orders::{
     Inventory, Order, OrderKey, Outcome, REMAINS, Remains, Report, ResultCode, Status, Work,
 };
@@ -99,18 +100,21 @@ impl Executor {
         }
     }
 
-    /// Lists what runs here, or is about to, for a controller without quorum.
-    pub(super) fn inventory(&self, question: OrderKey) -> Report {
+    /// All resources that run here, or may be about to.
+    pub(super) fn all_running(&self) -> Services {
         let starting = self.jobs().filter_map(|job| match &job.what {
             JobKind::Order(Order { work: Work::Operate(operation), .. }) => {
                 holdings::starting(operation)
             }
             _ => None,
         });
-        let inventory = Inventory {
-            newest_transition: self.newest_transition,
-            running: self.holdings.running().chain(starting).collect(),
-        };
+        self.expected().into_iter().chain(self.holdings.running()).chain(starting).collect()
+    }
+
+    /// Lists them for a controller without quorum.
+    pub(super) fn inventory(&self, question: OrderKey) -> Report {
+        let inventory =
+            Inventory { newest_transition: self.newest_transition, running: self.all_running() };
         Report {
             sequence: 0,
             key: question,

@@ -22,6 +22,8 @@ impl Executor {
     pub fn recover(identity: Identity, records: Vec<Record>) -> (Self, Effects, Vec<Orphan>) {
         let mut executor = Self {
             identity,
+            tenancy: None,
+            clearing: None,
             term: 0,
             leader: None,
             connections: BTreeSet::new(),
@@ -82,9 +84,7 @@ impl Executor {
                 _ => KillScope::Group,
             };
             orphans.extend(orphan.map(|process| Orphan { process, scope }));
-            let outcome =
-                Outcome::error("the executor restarted before it ended: its outcome is unknown");
-            executor.finish(&order, outcome, &mut effects);
+            executor.finish(&order, Outcome::interrupted(), &mut effects);
         }
         executor.holdings.take_over();
         (executor, effects, orphans)

@@ -4,6 +4,7 @@ use super::holdings::{Answer, Recipient};
 use super::{
     Effects, Executor, Job, JobKind, KnownOrder, Record, RepeatKey, RunId, Running, StartRun,
 };
+use crate::orders::tenure::Services;
 use crate::orders::{
     Fencing, FromExecutor, Operation, Order, OrderKey, Outcome, Report, ResultCode, Status, Work,
 };
@@ -90,11 +91,9 @@ impl Executor {
             (Turn::Finish(outcome), JobKind::Order(order)) => self.finish(order, outcome, out),
             (Turn::Leave, JobKind::Order(order)) => {
                 self.finish(order, done(), out);
-                // The node's own controller has to tell this from a crash, also if the leader ends before the log does.
-                let others = self.connections.iter().copied().filter(|to| Some(*to) != self.leader);
-                let all = self.leader.into_iter().chain(others);
-                out.messages.extend(all.map(|to| (to, FromExecutor::Leaving)));
-                out.leave = true;
+                // The plan knew about all migrations.
+                self.set_expected(Services::new());
+                self.sign_off(self.leader, out);
             }
             (Turn::Later, _) => {
                 let not_before_ms = now_ms.saturating_add(LATER_MS);
@@ -215,6 +214,7 @@ impl Executor {
         let what = (order.work.resource().to_owned(), order.work.task().to_owned(), interval_ms);
         let report = self.report(order.key, false, what, outcome, out);
         self.holdings.note(order, &report);
+        self.settle_arrival(order, report.outcome.code);
         self.ledger.insert(order.key, KnownOrder::Done(report));
     }
 

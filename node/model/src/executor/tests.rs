@@ -225,7 +225,7 @@ fn an_order_interrupted_by_a_restart_has_an_unknown_outcome() {
     assert_eq!(rig.restart(), [orphan], "what may still run is named");
     let effects = rig.tell(LEADER, ToExecutor::Lead { term: 1 });
     let key = OrderKey { transition: 1, action: 1 };
-    assert_eq!(reports(&effects), [(1, key, false, ResultCode(1), Status::Error)]);
+    assert_eq!(reports(&effects), [(1, key, false, Outcome::interrupted().code, Status::Error)]);
 }
 
 #[test]

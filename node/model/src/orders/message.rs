@@ -2,6 +2,7 @@
 
 use bincode::{Decode, Encode};
 
+use super::tenure::{Dismissal, Services, SignOff};
 use super::{Order, OrderKey, Report};
 
 /// The id of a connection, assigned by the shell that manages it.
@@ -31,6 +32,12 @@ pub enum ToExecutor {
     /// leave, or fence a node to take over from it. Ignored while another leader is followed.
     /// Repeated until it is answered.
     Alone { order: Order },
+    /// The executor's tenure may not take part. Only for an executor that has named its tenure.
+    #[doc(hidden)]
+    Dismiss { term: u64, why: Dismissal },
+    /// All services that other nodes may migrate here. Only for an executor that has named its tenure.
+    #[doc(hidden)]
+    Expect { term: u64, services: Services },
 }
 
 /// Messages from an executor to a controller.
@@ -53,6 +60,29 @@ pub enum FromExecutor {
     Refused { key: OrderKey, refusal: OrderRefusal },
     /// This executor leaves the cluster in order, and nothing runs on it any more.
     Leaving,
+    /// The services that may run here. It precedes [`Self::Standing`].
+    #[doc(hidden)]
+    Holds(Services),
+    /// The executor has stored what [`ToExecutor::Expect`] said.
+    #[doc(hidden)]
+    Expecting(Services),
+    /// [`Self::Leaving`], with all that the log needs to know.
+    #[doc(hidden)]
+    SignedOff(SignOff),
+}
+
+impl FromExecutor {
+    /// The message for a controller that knows nothing of tenures.
+    #[doc(hidden)]
+    pub fn without_tenure(self) -> Option<Self> {
+        match self {
+            Self::Holds(_) | Self::Expecting(_) => None,
+            Self::SignedOff(_) => Some(Self::Leaving),
+            Self::Standing { .. } | Self::Report(_) | Self::Refused { .. } | Self::Leaving => {
+                Some(self)
+            }
+        }
+    }
 }
 
 /// Why an order is not carried out.

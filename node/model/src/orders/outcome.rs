@@ -12,6 +12,9 @@ const MAX_REASON: usize = 128;
 /// Number of bytes to keep from the end of an agent's output after a failure.
 const MAX_OUTPUT: usize = 2048;
 
+/// The code of a result that is not known. No agent gives it.
+const UNKNOWN: ResultCode = ResultCode(193);
+
 /// Exit code of an agent: the OCF codes have names, any other number is kept as it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ResultCode(pub i32);
@@ -123,6 +126,16 @@ impl Outcome {
     /// The operation failed outside of the agent.
     pub fn error(reason: impl Into<String>) -> Self {
         Self::new(ResultCode::UNKNOWN_ERROR, Status::Error, reason)
+    }
+
+    /// The executor restarted before the operation ended.
+    pub(crate) fn interrupted() -> Self {
+        let reason = "the executor restarted before it ended: its outcome is unknown";
+        Self::new(UNKNOWN, Status::Error, reason)
+    }
+
+    pub(crate) fn is_interrupted(&self) -> bool {
+        (self.code, self.status) == (UNKNOWN, Status::Error)
     }
 
     /// Whether the result describes a state in which a resource may be.

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use super::{AgentName, Operation, Outcome, Report, ResultCode, Status};
@@ -21,7 +22,7 @@ pub const SENT_FROM: &str = "CRM_meta_migrate_source";
 pub const SENT_AS: &str = "CRM_meta_migrated_as";
 
 /// The agent and parameters with which a resource is running.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode, Serialize, Deserialize)]
 pub struct Remains {
     /// The agent's last task: `start`, or `monitor` if the resource was found running.
     pub task: String,
@@ -36,6 +37,16 @@ impl Remains {
     pub(crate) fn told_with(&self, mut outcome: Outcome) -> Outcome {
         outcome.output = serde_json::to_string(self).unwrap_or_default();
         outcome
+    }
+
+    /// Whether another node sends the resource here, and it is not known to have arrived.
+    pub(crate) fn is_on_its_way(&self) -> bool {
+        self.task == "migrate_to"
+    }
+
+    /// Whether it is a fence device, for which nothing runs.
+    pub(crate) fn is_device(&self) -> bool {
+        self.agent.class == "stonith"
     }
 
     /// The value for [`SENT_AS`].

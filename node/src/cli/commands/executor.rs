@@ -6,8 +6,10 @@ use lockstep_base::exit::Exit;
 use lockstep_base::lock::LockError;
 use lockstep_daemon::host::agent::{Services, Site, is_unit_restarting};
 use lockstep_daemon::host::executor::journal::JournalError;
+use lockstep_daemon::host::executor::react;
 use lockstep_daemon::host::executor::shell::{self, ExecutorSettings, StartError};
 use lockstep_daemon::host::security::files::Files;
+use lockstep_daemon::server::enrolment::data_owner;
 use tokio::sync::{oneshot, watch};
 
 use crate::cli::shared::arguments::ConfigFile;
@@ -34,6 +36,7 @@ pub(crate) struct Args {
 pub(crate) fn run(arguments: Args) -> Outcome {
     arguments.logging.start()?;
     let config = arguments.file.read()?;
+    data_owner::check(&arguments.file.config)?;
     let program = std::env::current_exe().map_err(|error| {
         Failure::new(Exit::OsError, format!("cannot find this program: {error}"))
     })?;
@@ -68,6 +71,10 @@ pub(crate) fn run(arguments: Args) -> Outcome {
             std::future::pending::<()>().await;
         });
         let ended = shell::run_worker(settings, stopped, asked_to_leave).await;
+        // A trial shares its machine with others.
+        if let (Err(StartError::Fenced(reaction)), false) = (&ended, arguments.exit_with_stdin) {
+            react(*reaction);
+        }
         ended.map_err(|error| Failure::new(exit_of(&error), error))
     })
 }
@@ -78,7 +85,9 @@ fn exit_of(error: &StartError) -> Exit {
         StartError::Lock(LockError::Io { .. }) => Exit::CannotCreate,
         StartError::Journal(JournalError::Io { .. }) => Exit::Io,
         StartError::Journal(JournalError::Damaged { .. }) => Exit::BadData,
-        StartError::Journal(_) => Exit::Config,
+        StartError::Journal(_) | StartError::Namesake => Exit::Config,
+        StartError::Fenced(_) | StartError::Stuck { .. } => Exit::Fenced,
+        StartError::NotStopped { .. } => Exit::Error,
         StartError::Security(error) => error.exit(),
         StartError::Thread(_) => Exit::OsError,
         // The unit does not start it again.

@@ -1,6 +1,6 @@
 //! Checks that what a command has acknowledged has happened.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::parse::Document;
 use lockstep_node::agent::Operation;
@@ -10,7 +10,6 @@ use lockstep_node::cluster::{Cluster, attributes, status, view};
 use lockstep_node::controller::Effect;
 
 use super::super::agents::is_described_by;
-use super::super::runbooks::Unit;
 use super::super::world::{MachineId, Part, World};
 
 pub(crate) const RULE: &str = "10 (what is acknowledged has happened)";
@@ -21,8 +20,8 @@ pub(crate) struct CommandChecks {
     fencings: Vec<FenceRequest>,
     /// For each removed machine, the last life of its executor that may still get orders.
     removed: BTreeMap<MachineId, u64>,
-    /// For each executor's process whose machine has left, the last index that the controller knew then.
-    left_at: BTreeMap<(MachineId, u64), u64>,
+    /// The services of each machine that were unmanaged when it was last ordered to leave.
+    unmanaged: BTreeMap<MachineId, BTreeSet<String>>,
 }
 
 /// An operator who waits for a fencing.
@@ -33,8 +32,6 @@ struct FenceRequest {
     index: u64,
     /// The executor's process with which the target last joined before the request.
     incarnation: u64,
-    /// Whether the target was lost at the request. Then it cannot know of the request, and may still leave.
-    is_lost: bool,
 }
 
 impl CommandChecks {
@@ -52,29 +49,14 @@ impl World {
         let cluster = controller.core.cluster();
         if let Command::Fence { node, .. } = command
             && let (Some(target), Some(record)) = (self.machine_of(node), cluster.nodes().get(node))
-            && !((record.online || status::is_expected(cluster.cib(), node))
-                && self.may_have_disarmed(target, record.incarnation))
         {
-            let is_lost = !record.online && status::is_expected(cluster.cib(), node);
-            let request = FenceRequest {
-                target,
-                index: cluster.index(),
-                incarnation: record.incarnation,
-                is_lost,
-            };
+            let request =
+                FenceRequest { target, index: cluster.index(), incarnation: record.incarnation };
             self.checks.commands.fencings.push(request);
         }
         if !is_in_effect(command, cluster) {
             self.violate(RULE, format!("{command:?} was accepted, and has no effect"));
         }
-    }
-
-    /// Whether a machine without a fence device has stopped, or is stopping, since it joined with this process. Until the
-    /// log says that it has left, the others rely on a watchdog that may be disarmed. No service runs there by then.
-    fn may_have_disarmed(&self, target: MachineId, incarnation: u64) -> bool {
-        let state = &self.machines[target];
-        let has_restarted = state.executors_since_boot.last() != Some(&incarnation);
-        !self.has_fence_devices() && (state.unit != Unit::Running || has_restarted)
     }
 
     /// A controller has applied an entry, which may end requests for fencing.
@@ -102,38 +84,41 @@ impl World {
     }
 
     /// An operator is told that a node was fenced: the boot in which the node joined must be over.
-    fn check_fenced_by_hand(
-        &mut self,
-        &FenceRequest { target, index, incarnation, is_lost }: &FenceRequest,
-    ) {
-        let has_left_unaware =
-            self.checks.commands.left_at.get(&(target, incarnation)).is_some_and(|at| *at < index);
-        let is_excused =
-            (is_lost || has_left_unaware) && self.may_have_disarmed(target, incarnation);
-        if !is_excused && self.machines[target].executors_since_boot.contains(&incarnation) {
+    fn check_fenced_by_hand(&mut self, &FenceRequest { target, incarnation, .. }: &FenceRequest) {
+        if self.machines[target].executors_since_boot.contains(&incarnation) {
             let what = format!("n{} was fenced on request, and has not been off", target + 1);
             self.violate(RULE, what);
+        }
+    }
+
+    /// A controller orders an executor to leave.
+    pub(crate) fn note_leave_order(&mut self, by: MachineId, machine: MachineId) {
+        let Some(controller) = &self.machines[by].controller else { return };
+        let services = self.machines[machine].services.keys();
+        let unmanaged = services.filter(|it| is_unmanaged(controller.core.cluster().cib(), it));
+        self.checks.commands.unmanaged.insert(machine, unmanaged.cloned().collect());
+    }
+
+    /// An executor has left in order. Its controller may disarm the watchdog before it hears of a request for fencing.
+    pub(crate) fn note_sign_off(&mut self, machine: MachineId) {
+        if !self.has_fence_devices() {
+            self.machines[machine].executors_since_boot.clear();
         }
     }
 
     /// A controller reports that its node has left in order.
     pub(crate) fn check_departed(&mut self, machine: MachineId) {
         let state = &self.machines[machine];
-        if let Some(controller) = &state.controller {
-            let index = controller.core.cluster().index();
-            for incarnation in &state.executors_since_boot {
-                self.checks.commands.left_at.entry((machine, *incarnation)).or_insert(index);
-            }
-        }
-        // No node can refuse a migration that a leader which is cut off from it has ordered. Nor can it ask for the
-        // service without its parameters.
         let cib = state.controller.as_ref().map(|controller| controller.core.cluster().cib());
         let is_beyond_reach = |service: &String| {
             state.pushed_in.contains(service)
                 || state.unannounced.contains(service)
                     && cib.is_some_and(|cib| !is_described_by(cib, service))
         };
-        let may_stay = |service: &String| cib.is_some_and(|cib| is_unmanaged(cib, service));
+        let may_stay = |service: &String| {
+            self.checks.commands.unmanaged.get(&machine).is_some_and(|all| all.contains(service))
+                || cib.is_some_and(|cib| is_unmanaged(cib, service))
+        };
         let left = state.services.keys().find(|it| !is_beyond_reach(it) && !may_stay(it));
         if let Some(service) = left {
             let what = format!("{} has left in order, and {service} still runs there", state.name);

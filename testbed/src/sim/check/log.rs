@@ -119,6 +119,7 @@ impl World {
         if let Err(what) = self.compare(machine, index, effects) {
             self.violate("5 (all controllers agree)", what);
         }
+        self.check_lives(machine, index);
         self.check_fence_requests(machine, effects);
         self.check_node_states(machine, effects);
     }

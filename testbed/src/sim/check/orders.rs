@@ -1,11 +1,11 @@
 //! Checks that every order runs at most once, and only for the leader.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_node::agent::FENCE;
 use lockstep_node::executor::{Order, OrderKey, REMAINS};
 
-use super::super::world::MachineId;
+use super::super::world::{MachineId, Process};
 
 /// Orders that were given, and those that were run.
 #[derive(Debug, Default)]
@@ -14,6 +14,8 @@ pub(crate) struct OrderChecks {
     /// executor had heard.
     ordered: BTreeMap<String, Vec<(MachineId, u64, u64)>>,
     begun: BTreeMap<String, MachineId>,
+    /// The executors that were told to stop all their services.
+    dismissed: BTreeSet<Process>,
 }
 
 impl OrderChecks {
@@ -43,13 +45,22 @@ impl OrderChecks {
         Ok(())
     }
 
+    pub(crate) fn dismissed(&mut self, executor: Process) {
+        self.dismissed.insert(executor);
+    }
+
     /// An order is run.
     pub(crate) fn begins(
         &mut self,
-        machine: MachineId,
+        executor: Process,
         order: &str,
-        fences: bool,
+        task: &str,
     ) -> Result<(), (&'static str, String)> {
+        if task == "stop" && self.dismissed.contains(&executor) && !self.ordered.contains_key(order)
+        {
+            return Ok(());
+        }
+        let (machine, fences) = (executor.machine, task == FENCE);
         let before = self.begun.insert(order.to_owned(), machine);
         // The executor that operates a fence device may be lost; then another one does it.
         if let Some(before) = before.filter(|before| !fences || *before == machine) {

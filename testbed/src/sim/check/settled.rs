@@ -49,6 +49,7 @@ impl World {
             }
             Phase::Healed { .. } => {
                 self.let_held_nodes_in();
+                self.end_late_maintenance();
                 if self.unsettled().is_none() {
                     self.phase = Phase::Done;
                     note!(self, "all is well");
@@ -60,6 +61,16 @@ impl World {
                     self.not_settled();
                 }
             }
+        }
+    }
+
+    /// Of two changes that an operator makes, the first may come last.
+    fn end_late_maintenance(&mut self) {
+        let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
+        if !self.waits_for_last()
+            && leader.is_some_and(|leader| is_maintained(leader.core.cluster().cib()))
+        {
+            self.configure_last();
         }
     }
 
@@ -123,7 +134,9 @@ impl World {
             let here = machine.executor.is_some() && core.is_connected(&machine.name);
             let online = here && record.is_some_and(|record| record.online);
             if cluster.is_removed(&machine.name) {
-                if let Some(service) = machine.services.keys().next() {
+                if let Some(service) =
+                    machine.services.keys().next().filter(|_| machine.has_storage)
+                {
                     return Some(format!("n{number} was removed, and runs {service}"));
                 }
             } else if !machine.left && !online {
@@ -176,7 +189,11 @@ impl World {
     fn left_behind(&self, leader: MachineId) -> Option<String> {
         let cib = self.machines[leader].controller.as_ref()?.core.cluster().cib();
         let mut services = self.machines.iter().flat_map(|machine| {
-            let names = machine.services.keys().chain(machine.on_predecessor.keys());
+            let names = machine
+                .services
+                .keys()
+                .filter(|_| machine.has_storage)
+                .chain(machine.on_predecessor.keys());
             names.map(|name| (machine.name.as_str(), name.as_str()))
         });
         let (node, name) = services.find(|(node, name)| !is_known(cib, node, name))?;
@@ -203,8 +220,6 @@ impl World {
     /// A difference between the cluster's view of its services and the services that really run.
     fn wrong_belief(&self, leader: MachineId) -> Option<String> {
         let core = &self.machines[leader].controller.as_ref()?.core;
-        // As it is in force: of two changes that an operator makes, the first may come last.
-        let maintained = is_maintained(core.cluster().cib());
         let now = self.time_at(leader);
         for resource in view::resources_at(core.cluster().cib(), now) {
             if resource.agent.starts_with("stonith") {
@@ -220,7 +235,8 @@ impl World {
                     continue;
                 }
                 let believed = believed.map(|activity| activity.role);
-                let here = machine.services.iter();
+                let is_fenced = !machine.has_storage && node.is_none_or(|node| !node.online);
+                let here = machine.services.iter().filter(|_| !is_fenced);
                 let real = here
                     .filter(|(name, _)| name.split(':').next() == Some(&resource.id))
                     .map(|(_, role)| *role)
@@ -230,7 +246,7 @@ impl World {
                     (Some(view::Role::Started), Some(ServiceRole::Started)) => true,
                     (Some(view::Role::Promoted), Some(ServiceRole::Promoted)) => true,
                     // Nothing is monitored that is not managed.
-                    _ => maintained || resource.unmanaged,
+                    _ => resource.unmanaged,
                 };
                 if !same {
                     return Some(format!(

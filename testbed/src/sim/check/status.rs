@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use lockstep_node::assessment::Assessment;
 use lockstep_node::http::types::{NodeStatus, ResourceStatus};
 
+use super::super::agents::is_described_by;
 use super::super::bugs::Bug;
 use super::super::scenario::Profile;
 use super::super::world::{MachineId, World, note};
@@ -111,7 +112,7 @@ impl World {
                 if resource.down
                     && is_reached
                     && !has_failed
-                    && self.runs_on(*machine, &resource.id)
+                    && self.runs_as_configured(asked, *machine, &resource.id)
                 {
                     found.push(Untruth::IsDown { service: service(), node: node.name.clone() });
                 }
@@ -143,6 +144,16 @@ impl World {
             let mut primitives =
                 plan.under_way().filter_map(|at| plan.action(at).primitive.as_ref());
             primitives.any(|one| one.id.split(':').next() == Some(resource))
+        })
+    }
+
+    /// With other parameters, an unmanaged service is not the one that its monitor asks for.
+    fn runs_as_configured(&self, asked: MachineId, machine: MachineId, resource: &str) -> bool {
+        let cib = self.machines[asked].controller.as_ref().map(|own| own.core.cluster().cib());
+        let mut services = self.machines[machine].services.keys();
+        services.any(|name| {
+            name.split(':').next() == Some(resource)
+                && cib.is_some_and(|cib| is_described_by(cib, name))
         })
     }
 

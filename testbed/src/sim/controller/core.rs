@@ -4,8 +4,9 @@ use lockstep_consensus::group::Input as GroupInput;
 use lockstep_node::agent::FENCE;
 use lockstep_node::cluster::event::What;
 use lockstep_node::controller::{ConnectionId, ControllerError, Effect, Input, Joined};
-use lockstep_node::executor::{FromExecutor, ToExecutor};
+use lockstep_node::executor::{FromExecutor, ToExecutor, Work};
 use lockstep_node::fabric::FromController;
+use lockstep_node::orders::tenure::Tenure;
 
 use super::super::bugs::Bug;
 use super::super::moments;
@@ -18,11 +19,9 @@ impl World {
         let Some(controller) = self.controller(machine) else {
             return;
         };
-        controller.inbox.push_back(Input::Tick);
-        self.put_off_reset(machine);
-        let Some(controller) = self.controller(machine) else {
-            return;
-        };
+        let answering = controller.lines.keys().chain([&machine]);
+        let nodes = answering.map(|other| format!("n{}", other + 1)).collect();
+        controller.inbox.extend([Input::Answering { nodes }, Input::Tick]);
         let late: Vec<u64> = controller
             .passed_on
             .iter()
@@ -37,25 +36,9 @@ impl World {
         self.record_new_address(machine);
         self.continue_start_up(machine);
         self.pump_core(machine);
-        self.ask_for_power(machine);
-        self.release_executors(machine);
         self.refuse_removed_executors(machine);
-        self.guard(machine);
+        self.keep_in_touch(machine);
         self.watch_departure(machine);
-    }
-
-    /// Closes the connections to executors that a former leader without a quorum lets go.
-    fn release_executors(&mut self, machine: MachineId) {
-        if self.stands_still(machine, Part::Controller) {
-            return;
-        }
-        let now = self.moment(machine);
-        let Some(controller) = self.controller(machine) else {
-            return;
-        };
-        for connection in controller.core.release_executors(now) {
-            self.close(connection.0, End::Callee);
-        }
     }
 
     /// Gives the core what waits for it.
@@ -84,6 +67,10 @@ impl World {
     }
 
     pub(super) fn step_core(&mut self, machine: MachineId, input: Input) {
+        if let Input::Tick = input {
+            self.tend_watchdog(machine);
+        }
+        self.note_input(machine, &input);
         let moment = self.moment(machine);
         let Some(controller) = self.controller(machine) else {
             return;
@@ -122,18 +109,32 @@ impl World {
         for effect in effects {
             self.carry_out(machine, effect);
         }
+        if let Some(halt) = self.controller(machine).and_then(|controller| controller.core.halt()) {
+            self.halt(machine, halt);
+        }
     }
 
     pub(super) fn carry_out(&mut self, machine: MachineId, effect: Effect) {
         self.check_unharmed(machine, &effect);
         match effect {
-            Effect::Propose(entry) => self.propose(machine, entry),
+            Effect::Propose(entry) => {
+                self.check_proposal(machine, &entry.command);
+                self.propose(machine, entry);
+            }
+            Effect::AskPower(query) => self.ask_for_power(machine, query),
+            Effect::Close(connection) => self.after(1, Event::HangUp(connection.0)),
             Effect::Tell { connection, message: ToExecutor::Alone { order } }
                 if self.bug == Some(Bug::TakeOverUnfenced) && order.work.task() == FENCE =>
             {
                 self.pretend_to_fence(machine, connection, &order);
             }
             Effect::Tell { connection, message } => {
+                if let ToExecutor::Order { order, .. } | ToExecutor::Alone { order } = &message
+                    && order.work == Work::Leave
+                    && let Some(link) = self.links.get(&connection.0)
+                {
+                    self.note_leave_order(machine, link.ends[0].machine);
+                }
                 let parcel = Parcel::FromController(FromController::Executor(message));
                 self.send(connection.0, End::Callee, parcel);
             }
@@ -157,8 +158,8 @@ impl World {
                 }
                 if self.is_leader(machine) {
                     note!(self, "[{}] {}", event.index, event.what);
+                    self.call_operator(machine, &event.what);
                 }
-                self.hears_of_nodes(machine, &event.what);
                 if let What::NodeRemoved { node } = &event.what {
                     self.node_is_removed(node);
                 }
@@ -169,7 +170,7 @@ impl World {
                     self.passes(moments::Moment::CleanUp, target, Some(resource));
                 }
             }
-            Effect::WithoutQuorum(fate) => self.without_quorum(machine, fate),
+            Effect::WithoutQuorum(fate) => self.without_quorum(machine, &fate),
             Effect::PrepareTakeOver { by_force } => {
                 let ask = move |id| GroupInput::PrepareTakeOver { id, is_forced: by_force };
                 self.ask_to_take_over(machine, ask);
@@ -211,8 +212,14 @@ impl World {
         machine: MachineId,
         link: LinkId,
         executor: Joined,
+        tenure: Option<Tenure>,
     ) {
-        self.core_hears(machine, Input::Joined { connection: ConnectionId(link), executor });
+        let connection = ConnectionId(link);
+        let input = match tenure.filter(|_| self.knows_tenures(machine)) {
+            Some(tenure) => Input::JoinedInTenure { connection, executor, tenure },
+            None => Input::Joined { connection, executor },
+        };
+        self.core_hears(machine, input);
     }
 
     pub(in super::super) fn executor_says(
@@ -221,7 +228,11 @@ impl World {
         link: LinkId,
         message: FromExecutor,
     ) {
-        self.core_hears(machine, Input::Heard { connection: ConnectionId(link), message });
+        let message =
+            if self.knows_tenures(machine) { Some(message) } else { message.without_tenure() };
+        if let Some(message) = message {
+            self.core_hears(machine, Input::Heard { connection: ConnectionId(link), message });
+        }
     }
 
     pub(in super::super) fn executor_gone(&mut self, machine: MachineId, link: LinkId) {

@@ -152,6 +152,10 @@ impl World {
         let at = self.date(machine);
         let count = self.number();
         let controller = self.controller(machine)?;
+        let command = match command {
+            Command::ConfirmFenced { node } => controller.core.cluster().confirmation(node),
+            command => command,
+        };
         let request = RequestId {
             controller: machine as u64 + 1,
             number: controller.incarnation.wrapping_add(count),

@@ -1,6 +1,6 @@
 //! Stops and starts Lockstep on machines, as systemd and `daemon::leave` do.
 
-use lockstep_node::controller::Departure;
+use lockstep_node::controller::{Departure, Input};
 
 use super::super::world::{Event, MachineId, Part, World, note};
 use super::RunbookEvent;
@@ -64,16 +64,16 @@ impl World {
     }
 
     pub(super) fn stop_unit(&mut self, machine: MachineId) {
-        let now = self.moment(machine);
         let state = &mut self.machines[machine];
-        if let (Unit::Running, Some(controller)) = (state.unit, &mut state.controller) {
-            controller.core.leave(&state.name, now);
+        if state.unit == Unit::Running && state.controller.is_some() {
             state.unit = Unit::Stopping;
-            note!(self, "n{} is told to stop", machine + 1);
+            let node = state.name.clone();
+            note!(self, "{node} is told to stop");
+            self.core_hears(machine, Input::Leave { node });
         }
     }
 
-    pub(super) fn start_unit(&mut self, machine: MachineId) {
+    pub(in crate::sim) fn start_unit(&mut self, machine: MachineId) {
         let state = &mut self.machines[machine];
         match state.unit {
             Unit::Running => {}
@@ -103,6 +103,11 @@ impl World {
         let awaits_successor =
             voters.len() == 1 && !voters.contains(&own) && controller.role.leader.is_none();
         match (state.unit, controller.core.departure().cloned()) {
+            (Unit::Running, Some(_)) => {
+                note!(self, "n{} finds that it is to leave", machine + 1);
+                self.machines[machine].unit = Unit::Stopping;
+                self.come_back_later(machine);
+            }
             (Unit::Stopping, Some(Departure::Done)) => {
                 note!(self, "n{} has left", machine + 1);
                 // The executor of a held node gets no order to leave.

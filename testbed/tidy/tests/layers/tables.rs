@@ -94,6 +94,7 @@ const MODEL: Layers = &[
     ("sbd", "shared disks for fencing"),
     ("edit", "changes of configurations"),
     ("cluster/levels/feature", "what each level of a group brings"),
+    ("cluster/life", "whether anything may still run on a node"),
     ("cluster/command", "what can change the replicated state"),
     ("cluster/status", "the CIB's status section"),
     ("cluster", "the replicated state"),

@@ -5,7 +5,7 @@ use lockstep_engine::Severity;
 use lockstep_engine::explain::quoted;
 use lockstep_model::controller::Outlook;
 
-use super::{Knowledge, Placement, Voters};
+use super::{Knowledge, Placement, Voters, level};
 use crate::analysis::problems::{self, Problem};
 use crate::api::types::{ResourceStatus, Status};
 
@@ -164,6 +164,7 @@ pub fn of_controller(status: &Status) -> Vec<Problem> {
             ),
         );
     }
+    found.extend(level::held_back(status));
     let warnings = status.warnings.iter();
     found.extend(warnings.map(|text| Problem::new(Severity::Warning, text.clone())));
     found

@@ -5,9 +5,10 @@ use std::fmt;
 
 use lockstep_base::moment::Moment;
 use lockstep_base::text::counted;
+use lockstep_engine::explain::quoted;
 use lockstep_model::checks::LITTLE_SPACE;
 use lockstep_model::cluster::nodes::rollout::Rollout;
-use lockstep_model::controller::{Controller, Repeated};
+use lockstep_model::controller::{Controller, Exclusion, Repeated};
 use serde::{Deserialize, Serialize};
 
 use crate::api::types::ControllerLinks;
@@ -49,10 +50,11 @@ impl OwnFacts {
             unconnected: controller.unconnected_nodes(now),
             held: waiting.map(|(order, why)| (order.to_string(), why.to_string())).collect(),
             repeated: controller.repeated(),
-            remarks: Vec::from_iter(
-                Remark::of_rollout(controller.cluster().rollout())
-                    .filter(|_| controller.is_in_charge()),
-            ),
+            remarks: if controller.is_in_charge() {
+                Remark::of_leader(controller)
+            } else {
+                Vec::new()
+            },
             ..Self::default()
         }
     }
@@ -84,7 +86,7 @@ impl LinkNumbers {
     }
 }
 
-/// A difference between the files of a machine and what Lockstep does.
+/// Something that only one controller knows, such as a difference between its files and what it does.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Remark {
     pub(crate) weight: Weight,
@@ -112,6 +114,37 @@ impl Remark {
     ) -> Self {
         let (headline, reason, advice) = (headline.into(), reason.into(), advice.into());
         Self { weight: Weight::Warning, headline, reason, advice, command: None }
+    }
+
+    fn of_leader(controller: &Controller) -> Vec<Self> {
+        let excluded =
+            controller.exclusions().into_iter().map(|(node, why)| Self::of_exclusion(&node, why));
+        excluded.chain(Self::of_rollout(controller.cluster().rollout())).collect()
+    }
+
+    fn of_exclusion(node: &str, why: Exclusion) -> Self {
+        const RENAME: &str = "move its data folder away, and let it join under a name of its own";
+        match why {
+            Exclusion::NameIsTaken => Self::warning(
+                format!("Another machine wants to be {node}"),
+                "it differs in its identity or its data folder, and services may still run on the first one",
+                format!(
+                    "if it is a copy, {RENAME}. Otherwise it joins when {node} is fenced; or, if the first one is \
+                     certainly off or has rebooted:"
+                ),
+            )
+            .with_command(format!("lockstep node confirm-down {}", quoted(node))),
+            Exclusion::TwoMachines => Self::warning(
+                format!("Two running machines are called {node}"),
+                "the second one gets no services",
+                format!("on the second one, {RENAME}"),
+            ),
+            Exclusion::Fenced => Self::warning(
+                format!("{node} was fenced, and is still running"),
+                "it stays out, and its executor is too old to stop its services",
+                format!("restart the machine {node}"),
+            ),
+        }
     }
 
     fn of_rollout(rollout: &Rollout) -> Option<Self> {

@@ -278,6 +278,9 @@ impl<'b> Play<'b> {
             self.sandbox.begin(graph, now);
             self.execute();
         }
+        self.assumptions.insert(format!(
+            "the cluster ends as after {MAX_PLANS} plans, although it is not at rest then"
+        ));
         self.obstacle = Some(format!("the cluster has not settled after {MAX_PLANS} plans"));
         Ok(())
     }

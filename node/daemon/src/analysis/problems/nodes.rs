@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use lockstep_base::text::listed;
 use lockstep_engine::Severity;
 use lockstep_engine::config::Role;
 use lockstep_engine::explain::{NodeExplanation, NodeFact, Why, quoted};
@@ -89,7 +90,11 @@ fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
     // A node that left in order keeps its history; fencing deletes it.
     let latest = past.fencings_of(name).next_back();
     let Some(fencing) = latest.filter(|_| !status::has_history(seen.cib, name)) else {
-        return start(Problem::new(Severity::Notice, format!("{name} is shut down")));
+        let problem = start(Problem::new(Severity::Notice, format!("{name} is shut down")));
+        return match &services_on(seen, name)[..] {
+            [] => problem,
+            left => problem.continued(&format!(", and may still run {}", listed(left))),
+        };
     };
     let by = fencing.device().map_or_else(String::new, |device| format!(" by {device}"));
     let text = match past.cause_of(fencing) {
@@ -122,6 +127,9 @@ fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
 
 /// Why a node has to be fenced; `reason` is what the engine says.
 fn why_unclean(seen: &Seen<'_>, node: &NodeExplanation, reason: &str) -> String {
+    if status::has_left_in_order(seen.cib, &node.node) {
+        return format!("it may have left {} running", listed(&services_on(seen, &node.node)));
+    }
     if status::member_since(seen.cib, &node.node).is_none() {
         return "it was lost".to_owned();
     }
@@ -158,6 +166,16 @@ fn unfenced(seen: &Seen<'_>, node: &NodeExplanation, reason: &str, past: &Past) 
     }
     let cause = Some(format!("{name} is not fenced"));
     Problem { affects: served_only_by(seen, name), cause, ..problem }
+}
+
+/// The services that are active on a node.
+fn services_on(seen: &Seen<'_>, node: &str) -> Vec<String> {
+    let state = &seen.cluster.state;
+    let here = state.resources.enumerate().filter(|(id, resource)| {
+        let mut active_on = state.resource_states[*id].active_on.iter();
+        resource.agent().is_some() && active_on.any(|on| state.nodes[*on].name == node)
+    });
+    here.map(|(_, resource)| resource.config_id.clone()).collect()
 }
 
 /// The services that a node has, and no other: the promoted instance, or else the only one.

@@ -32,6 +32,8 @@ pub const NAME: &str = "fence_lockstep";
 
 /// The file in a node's data folder that exists while the node is off.
 pub const POWERED_OFF: &str = "powered-off";
+/// The file in an executor's folder that changes whenever its node is switched off. It stands in for the id of a boot.
+pub(crate) const POWER_CUTS: &str = "power-cuts";
 /// The variable with the folder of all nodes, for an agent that stands in for another one.
 pub(super) const NODES: &str = "LOCKSTEP_NODES";
 /// The configuration file in a node's data folder.
@@ -157,17 +159,23 @@ impl Switch {
             process.kill();
             wait_until_gone(process)?;
         }
-        match std::fs::remove_dir_all(self.node.join("agents")) {
-            Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(error.to_string()),
-            _ => Ok(()),
-        }
+        let now_us = lockstep_base::clock::Clock::start().unix_us();
+        done_or_absent(std::fs::write(
+            self.node.join("executor").join(POWER_CUTS),
+            now_us.to_string(),
+        ))?;
+        done_or_absent(std::fs::remove_dir_all(self.node.join("agents")))
     }
 
     pub(super) fn on(&self) -> Result<(), String> {
-        match std::fs::remove_file(self.marker()) {
-            Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(error.to_string()),
-            _ => Ok(()),
-        }
+        done_or_absent(std::fs::remove_file(self.marker()))
+    }
+}
+
+fn done_or_absent(result: std::io::Result<()>) -> Result<(), String> {
+    match result {
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(error.to_string()),
+        _ => Ok(()),
     }
 }
 

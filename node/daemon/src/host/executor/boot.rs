@@ -1,14 +1,41 @@
-//! Detects that the machine was restarted since an executor last ran here.
+//! Tells which machine this is, and which of its boots.
 
 use std::fs::read_to_string;
 use std::path::Path;
 
+use lockstep_base::process::Process;
 use lockstep_consensus::durable::{self, Access};
+use lockstep_model::executor::tenancy::Host;
+
+use crate::host::agent::power::POWER_CUTS;
 
 /// Differs from boot to boot.
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
-/// The file for the boot id of the last start, in the executor's folder.
+/// Differs between virtual machines, also between copies.
+const PRODUCT: &str = "/sys/class/dmi/id/product_uuid";
+/// Files in which a copy differs if its maker has taken care of that. An operator may also change them on the original.
+const NAMES: [&str; 2] = ["/etc/machine-id", "/proc/sys/kernel/hostname"];
+/// The file in the executor's folder in which every version notes the boot id of its last start.
 const NOTE: &str = "boot";
+
+/// This machine, for the executor with this folder. Only a worker is also known by its names: a copy of a controller
+/// cannot listen on the address of its original.
+pub(super) fn host(folder: &Path, is_worker: bool) -> Host {
+    let read = |path: &Path| read_to_string(path).unwrap_or_default();
+    // A container shares the kernel's boot id, but has a first process of its own.
+    let first_process = Process::of(1).started.to_string();
+    let boot = [read(BOOT_ID.as_ref()), first_process, read(&folder.join(POWER_CUTS))];
+    let marks = NAMES.into_iter().filter(|_| is_worker).chain([PRODUCT]);
+    Host {
+        machine: digest(&Vec::from_iter(marks.map(|path| read(path.as_ref())))),
+        boot: digest(&boot),
+    }
+}
+
+fn digest(parts: &[String]) -> u64 {
+    let digest = ring::digest::digest(&ring::digest::SHA256, parts.join("\0").as_bytes());
+    digest.as_ref().first_chunk().map_or(0, |bytes| u64::from_le_bytes(*bytes))
+}
 
 /// Whether the machine was restarted since an executor last ran here. Notes the present boot for
 /// the next time. Where nothing is known the answer is no: then services may still run.

@@ -10,18 +10,16 @@ use lockstep_base::clock::Clock;
 use lockstep_base::machine::free_space;
 use lockstep_base::text::for_log;
 use lockstep_model::checks::{
-    Check, Checklist, Demand, Finding, LIST_PATH, LITTLE_SPACE, REPORT_PATH, Report, Subject,
-    Verdict, WATCH_PATH,
+    Check, Checklist, Demand, Finding, LITTLE_SPACE, Report, Subject, Verdict,
 };
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::relay::Relay;
 use crate::api::types::MAX_VALUE;
 use crate::host::agent::Agents;
-use crate::host::fabric::Asked;
+use crate::host::fabric::peer_request::PeerRequest;
 
 /// Time from the last change of the configuration, or from a start, to the checks. An operator may still be copying
 /// files, and a machine that boots has more urgent work.
@@ -117,7 +115,8 @@ impl Checker {
     async fn check(&mut self, request: Option<String>) -> Duration {
         let clock = Clock::start();
         let asked_at = clock.unix_s();
-        let Some(Checklist { now, checks, left_out }) = ask(&self.relay, LIST_PATH, &()).await
+        let Some(Checklist { now, checks, left_out }) =
+            ask(&self.relay, PeerRequest::ListChecks).await
         else {
             return RETRY;
         };
@@ -146,7 +145,8 @@ impl Checker {
         self.again = (self.again * 2).min(DAY);
         if self.sent.as_ref() != Some(&report) {
             self.again = DEFECT_AGAIN;
-            if ask::<serde::de::IgnoredAny>(&self.relay, REPORT_PATH, &report).await.is_none() {
+            let request = PeerRequest::ReportChecks(report.clone());
+            if ask::<IgnoredAny>(&self.relay, request).await.is_none() {
                 return DEFECT_AGAIN;
             }
             self.sent = Some(report);
@@ -170,20 +170,15 @@ impl Checker {
 async fn follow(relay: Relay, demands: watch::Sender<Demand>) {
     loop {
         let known = demands.borrow().clone();
-        match ask(&relay, WATCH_PATH, &known).await {
+        match ask(&relay, PeerRequest::WatchChecks(known)).await {
             Some(demand) => drop(demands.send_replace(demand)),
             None => sleep(RETRY).await,
         }
     }
 }
 
-pub(super) async fn ask<T: DeserializeOwned>(
-    relay: &Relay,
-    path: &str,
-    body: &impl Serialize,
-) -> Option<T> {
-    let asked = Asked { change: true, path: path.to_owned(), body: serde_json::to_vec(body).ok()? };
-    let answer = relay.ask_within(ANSWER_TIME, asked).await;
+pub(super) async fn ask<T: DeserializeOwned>(relay: &Relay, request: PeerRequest) -> Option<T> {
+    let answer = relay.ask_within(ANSWER_TIME, request.encode()).await;
     serde_json::from_slice(&answer.body).ok().filter(|_| answer.code == 200)
 }
 

@@ -66,7 +66,7 @@ impl Departure {
                 tracing::error!(
                     node = self.node,
                     idle_ms,
-                    "the cluster does not move the services off this worker: it ends with them running"
+                    "the cluster does not move the services off this worker"
                 );
                 return;
             }
@@ -113,7 +113,9 @@ fn next(status: &Status, node: &str) -> Next {
         (Some(remote), _) if !remote.online => {
             return Next::End("the cluster has stopped the connection to this remote node");
         }
-        (None, Some(known)) if !known.online => return Next::End("all services have moved"),
+        (None, Some(known)) if !known.online => {
+            return Next::End("the cluster counts it as offline");
+        }
         (None, None) => return Next::End("the cluster does not know this node"),
         _ => {}
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use lockstep_consensus::tls::{ANY_MEMBER, Credentials};
 use lockstep_model::executor::Input;
-use lockstep_model::orders::ConnectionId;
+use lockstep_model::orders::{ConnectionId, FromExecutor};
 use tokio::sync::{broadcast, mpsc, watch};
 
 use super::directory::Directory;
@@ -17,8 +17,8 @@ use crate::host::fabric::address_book::{ANNOUNCEMENT, AddressBook};
 use crate::host::fabric::{
     self, FromController, GreetingError, Heartbeat, Hello, Link, ToController,
 };
-use crate::host::security::NODES;
 use crate::host::security::files::Files;
+use crate::host::security::{NODES, TENANTS};
 
 /// Time limit for making a connection.
 const CONNECT_TIME: Duration = Duration::from_secs(2);
@@ -133,6 +133,27 @@ impl Dialers {
     }
 }
 
+/// A connection whose greeting was accepted.
+struct Line {
+    controller: u64,
+    knows_tenures: bool,
+    link: Link<ToController, FromController>,
+}
+
+/// The sending side of a connection.
+pub(super) struct Outlet {
+    pub(super) send: mpsc::Sender<ToController>,
+    knows_tenures: bool,
+}
+
+impl Outlet {
+    /// Sends a message, as far as the controller understands it. Returns whether the connection keeps up.
+    pub(super) fn tell(&self, message: FromExecutor) -> bool {
+        let message = if self.knows_tenures { Some(message) } else { message.without_tenure() };
+        message.is_none_or(|message| self.send.try_send(ToController::Executor(message)).is_ok())
+    }
+}
+
 /// Keeps a connection to one controller.
 struct Dialer {
     dialling: Dialling,
@@ -159,10 +180,11 @@ impl Dialer {
                 connected = self.connect() => connected,
             };
             match connected {
-                Ok((controller, link)) => {
+                Ok(line) => {
+                    let controller = line.controller;
                     tracing::info!(controller, address = %self.address, "connected");
                     (pause, complained) = (RECONNECT_FIRST, false);
-                    if !self.attend(connection, link, controller, ended).await {
+                    if !self.attend(connection, line, ended).await {
                         return;
                     }
                     tracing::info!(controller, address = %self.address, "connection ended");
@@ -183,19 +205,23 @@ impl Dialer {
         }
     }
 
-    async fn connect(&self) -> Result<(u64, Link<ToController, FromController>), GreetingError> {
+    async fn connect(&self) -> Result<Line, GreetingError> {
         let connect = async {
             let stream = self.links.routes.connect(&self.address).await?;
             // Each message matters now.
             stream.set_nodelay(true)?;
-            self.dialling.credentials.connect(stream, ANY_MEMBER, NODES).await
+            self.dialling.credentials.connect_for_any(stream, ANY_MEMBER, &[TENANTS, NODES]).await
         };
         let connected = tokio::time::timeout(CONNECT_TIME, connect).await;
         let mut stream =
             connected.map_err(|_| GreetingError::Slow)?.map_err(fabric::FrameError::from)?;
-        let hello = self.dialling.hello.borrow().clone();
+        let mut hello = self.dialling.hello.borrow().clone();
+        let knows_tenures = TENANTS.is_spoken(&stream);
+        if !knows_tenures {
+            hello.greeter = hello.greeter.without_tenure().0;
+        }
         let controller = fabric::greet(&mut stream, &hello).await?;
-        Ok((controller, Link::new(stream, self.dialling.heartbeat)))
+        Ok(Line { controller, knows_tenures, link: Link::new(stream, self.dialling.heartbeat) })
     }
 
     /// Passes on what comes; `false` when there is no receiver any more.
@@ -205,13 +231,18 @@ impl Dialer {
     async fn attend(
         &self,
         connection: ConnectionId,
-        link: Link<ToController, FromController>,
-        controller: u64,
+        line: Line,
         mut ended: broadcast::Receiver<u64>,
     ) -> bool {
-        let Link { send, mut receive } = link;
+        let Line { controller, knows_tenures, link: Link { send, mut receive } } = line;
         let _way = self.dialling.relay.opened(connection, &send);
-        if self.dialling.events.send(Event::Opened(connection, send)).await.is_err() {
+        if self
+            .dialling
+            .events
+            .send(Event::Opened(connection, Outlet { send, knows_tenures }))
+            .await
+            .is_err()
+        {
             return false;
         }
         let mut is_wanted = self.is_wanted.clone();
@@ -299,9 +330,9 @@ mod tests {
                 matches!(closed, Some(Event::Input(Input::Closed(at))) if at == connection);
             assert!(is_closed);
         };
-        let link = Link::new(near, heartbeat);
+        let line = Line { controller: 1, knows_tenures: true, link: Link::new(near, heartbeat) };
         let mut ended = dialer.ended.subscribe();
-        let attends = dialer.attend(connection, link, 1, dialer.ended.subscribe());
+        let attends = dialer.attend(connection, line, dialer.ended.subscribe());
         let both = async { tokio::join!(attends, gives_up) };
         let heard = tokio::time::timeout(Duration::from_secs(60), both).await;
         heard.expect("the core heard of it");

@@ -2,8 +2,7 @@
 //!
 //! Pacemaker lets a node set its transient attributes without a quorum, and agents do that in the middle of a stop. So
 //! such a change waits a moment for a controller. Then the executor buffers it, and sends it as soon as there is a
-//! quorum. Until then, agents on this node read the buffered value. The buffer ends with the executor, as all transient
-//! attributes do.
+//! quorum. Until then, agents on this node read the buffered value. The buffer ends with the executor.
 //!
 //! An older value never overwrites a newer one: changes go to the controllers one after the other, and none overtakes a
 //! buffered one.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use lockstep_base::machine::own_unit;
 use lockstep_base::process::Process;
 use lockstep_base::text::for_log;
-use lockstep_model::checks::{Chore, Demand, ROLLOUT_PATH};
+use lockstep_model::checks::{Chore, Demand};
 use lockstep_model::cluster::command::{RolloutJob, RolloutStep};
 use lockstep_model::cluster::nodes::rollout::Stage;
 use tokio::sync::watch;
@@ -16,6 +16,7 @@ use super::checker::ask;
 use super::relay::Relay;
 use crate::analysis::rollout::HOOK_TIMEOUT_S;
 use crate::host::agent::process::{self, Ended, Invocation};
+use crate::host::fabric::peer_request::PeerRequest;
 
 /// Pause after a request that failed.
 const RETRY: Duration = Duration::from_secs(1);
@@ -41,7 +42,8 @@ pub(super) async fn do_chores(relay: Relay, mut demands: watch::Receiver<Demand>
 /// Returns whether the chore was still at this version.
 async fn report(relay: &Relay, version: u64, step: Option<RolloutStep>) -> bool {
     loop {
-        if let Some(is_current) = ask(relay, ROLLOUT_PATH, &(version, &step)).await {
+        let request = PeerRequest::Rollout { version, step: step.clone() };
+        if let Some(is_current) = ask(relay, request).await {
             return is_current;
         }
         tokio::time::sleep(RETRY).await;

@@ -16,6 +16,7 @@ use lockstep_base::lock::{FolderLock, LockError};
 use lockstep_base::process::Process;
 use lockstep_consensus::tls::Credentials;
 use lockstep_model::executor::{Effects, Executor, Identity, Input, Orphan, RunId, StartRun};
+use lockstep_model::orders::tenure::{End, Reaction};
 use lockstep_model::orders::{ConnectionId, FromExecutor};
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -23,16 +24,18 @@ use super::cancellation::{Cancel, Cancellable};
 use super::checker::Checker;
 use super::container::Containers;
 use super::departure::Departure;
-use super::dial::{Dialers, Dialling};
+use super::dial::{Dialers, Dialling, Outlet};
 use super::journal::{Header, Journal, JournalError, PrivateFolder, Record};
 use super::keeper::Keeper;
 use super::relay::Relay;
 use super::stall::Rounds;
 use super::symptoms::Watcher;
+use super::tenancy_file::TenancyFile;
 use super::{boot, callbacks, capacity};
 use crate::host::agent::{Agents, Operation, Outcome, Pending, Run, Site};
 use crate::host::config::addresses::EXECUTOR_LIST;
-use crate::host::fabric::{Asked, Greeter, Heartbeat, Hello, ToController};
+use crate::host::fabric::peer_request::{CapacityReport, PeerRequest};
+use crate::host::fabric::{Greeter, Heartbeat, Hello, ToController};
 use crate::host::security::files::Files;
 use crate::host::security::{SecurityError, renew};
 
@@ -93,7 +96,35 @@ pub enum StartError {
          data folder and configuration file are moved away"
     )]
     Removed,
+    /// The cluster has fenced this node, and started its services elsewhere.
+    #[doc(hidden)]
+    #[error(
+        "this node was FENCED, and is still running. Find out why its fence device left it running, then start \
+         Lockstep again: it first stops the services that are left here"
+    )]
+    Fenced(Reaction),
+    /// A service from before a fencing could not be stopped.
+    #[doc(hidden)]
+    #[error(
+        "{resource} is left from before this node was fenced, and cannot be stopped: restart this machine"
+    )]
+    Stuck { resource: String },
+    /// Another machine is this node.
+    #[doc(hidden)]
+    #[error("{NAMESAKE}")]
+    Namesake,
+    /// A worker was told to end, and the cluster has not stopped these services.
+    #[doc(hidden)]
+    #[error(
+        "this worker did not leave in order, and may still run {}. Start Lockstep again, and see `lockstep status`",
+        services.join(", ")
+    )]
+    NotStopped { services: Vec<String> },
 }
+
+/// The message for the second machine of a name.
+pub(crate) const NAMESAKE: &str = "another running machine has this node's name. If this one is a copy, move its data \
+    folder away, and let it join under a name of its own with `lockstep cluster join`";
 
 /// The folder of the journal within the executor's folder.
 pub fn journal_path(folder: &Path) -> PathBuf {
@@ -103,7 +134,7 @@ pub fn journal_path(folder: &Path) -> PathBuf {
 /// Events for the task that owns the core.
 pub(super) enum Event {
     Input(Input),
-    Opened(ConnectionId, mpsc::Sender<ToController>),
+    Opened(ConnectionId, Outlet),
     /// A controller sends the addresses of all controllers.
     Controllers(ConnectionId, Vec<String>),
     /// The certificate of this node, a worker, is to be renewed.
@@ -128,11 +159,34 @@ pub async fn run_worker(
     mut stop: watch::Receiver<bool>,
     leave: oneshot::Receiver<Duration>,
 ) -> Result<(), StartError> {
-    let clock = Clock::start();
     let _lock = FolderLock::take(&settings.folder)?;
     settings.files.confirm()?;
+    // The request outlasts a tenure.
+    let (ask, asked) = watch::channel(None);
+    let asking = tokio::spawn(async move { ask.send_replace(leave.await.ok()) });
+    let _asking = AbortOnDrop(asking.abort_handle());
+    loop {
+        match run_tenure(settings.clone(), &mut stop, asked.clone()).await? {
+            Some(End::Superseded { .. }) => {
+                tracing::warn!("the cluster has ended this tenure: beginning the next one")
+            }
+            Some(End::Fenced(reaction)) => return Err(StartError::Fenced(reaction)),
+            Some(End::Stuck { resource }) => return Err(StartError::Stuck { resource }),
+            Some(End::Namesake) => return Err(StartError::Namesake),
+            Some(End::SignedOff(_)) | None => return Ok(()),
+        }
+    }
+}
+
+/// Runs until the tenure ends. Returns `None` if only this process has to end.
+async fn run_tenure(
+    settings: ExecutorSettings,
+    stop: &mut watch::Receiver<bool>,
+    leave: watch::Receiver<Option<Duration>>,
+) -> Result<Option<End>, StartError> {
+    let clock = Clock::start();
     let credentials = Arc::new(settings.files.credentials()?);
-    let (core, journal) = recover(&settings, &clock)?;
+    let (core, store) = recover(&settings, &clock)?;
 
     let (events, mut inbox) = mpsc::channel(1024);
     let relay = Relay::default();
@@ -143,7 +197,7 @@ pub async fn run_worker(
     let departed = departed(settings.site.node.clone(), relay.clone(), leave);
     tokio::pin!(departed);
     let folder = settings.folder.clone();
-    let mut shell = Shell::new(settings, core, journal, clock, relay.clone(), credentials, events);
+    let mut shell = Shell::new(settings, core, store, clock, relay.clone(), credentials, events);
     let checker = Checker::new(shell.agents.clone(), relay, folder);
     let _checks = AbortOnDrop(tokio::spawn(checker.run()).abort_handle());
     let mut looks = tokio::time::interval(LOOK_AT_LOAD);
@@ -155,7 +209,7 @@ pub async fn run_worker(
         let event = tokio::select! {
             event = inbox.recv() => match event {
                 Some(event) => event,
-                None => return Ok(()),
+                None => return Ok(None),
             },
             () = wake => Event::Input(Input::Tick),
             Some(symptom) = shell.watcher.next() => {
@@ -171,35 +225,39 @@ pub async fn run_worker(
                 shell.dialers.read_list();
                 continue;
             }
-            () = &mut departed => return Ok(()),
+            () = &mut departed => {
+                let services: Vec<_> = shell.core.services().into_keys().collect();
+                return if services.is_empty() { Ok(None) } else { Err(StartError::NotStopped { services }) };
+            }
             _ = stop.wait_for(|stop| *stop) => {
                 tracing::info!("executor stops; services run on");
-                return Ok(());
+                return Ok(None);
             }
         };
         let _round = rounds.begin();
         shell.handle(event).await?;
         if shell.leaving {
             shell.say_goodbye().await;
-            tracing::info!("executor leaves the cluster in order");
-            return Ok(());
+            let end = shell.core.tenancy().and_then(|tenancy| tenancy.end.clone());
+            if let Some(End::SignedOff(_)) = end {
+                tracing::info!("executor leaves the cluster in order");
+            }
+            return Ok(end);
         }
     }
 }
 
 /// Returns once the cluster has moved all services off this node, after `leave` asked for that.
-async fn departed(node: String, relay: Relay, leave: oneshot::Receiver<Duration>) {
-    match leave.await {
-        Ok(idle_limit) => Departure { node, relay, idle_limit }.complete().await,
-        Err(_) => std::future::pending().await,
+async fn departed(node: String, relay: Relay, mut leave: watch::Receiver<Option<Duration>>) {
+    let idle_limit = leave.wait_for(Option::is_some).await.ok().and_then(|limit| *limit);
+    match idle_limit {
+        Some(idle_limit) => Departure { node, relay, idle_limit }.complete().await,
+        None => std::future::pending().await,
     }
 }
 
 /// Takes up what an earlier executor left, and ends what it left running.
-fn recover(
-    settings: &ExecutorSettings,
-    clock: &Clock,
-) -> Result<(Executor, Journal), JournalError> {
+fn recover(settings: &ExecutorSettings, clock: &Clock) -> Result<(Executor, Store), JournalError> {
     let fresh = Header {
         cluster: settings.cluster.clone(),
         node: settings.site.node.clone(),
@@ -213,11 +271,14 @@ fn recover(
         incarnation: clock.unix_us(),
     };
     let (mut core, recovered, orphans) = Executor::recover(identity, records);
+    let mut tenancy = TenancyFile::open(&settings.folder)?;
     if boot::is_first_start_since(&settings.folder) {
         core.after_boot();
     }
+    core.take_up(tenancy.stored.clone(), boot::host(&settings.folder, is_worker(&settings.files)));
     orphans.iter().for_each(kill_orphan);
     journal.append(&recovered.records, true)?;
+    tenancy.store(core.tenancy())?;
     if journal.size() > COMPACT_FROM
         && let Err(error) = journal.compact(&core.checkpoint())
     {
@@ -230,19 +291,25 @@ fn recover(
         interrupted = recovered.records.len(),
         "executor started"
     );
-    Ok((core, journal))
+    Ok((core, Store { journal, tenancy }))
+}
+
+/// All that an executor keeps on its disk.
+struct Store {
+    journal: Journal,
+    tenancy: TenancyFile,
 }
 
 struct Shell {
     core: Executor,
-    journal: Journal,
+    store: Store,
     agents: Agents,
     watcher: Watcher,
     containers: Containers,
     clock: Clock,
     events: mpsc::Sender<Event>,
     running: BTreeMap<RunId, Cancel>,
-    connections: BTreeMap<ConnectionId, mpsc::Sender<ToController>>,
+    connections: BTreeMap<ConnectionId, Outlet>,
     dialers: Dialers,
     /// What new connections begin with.
     hello: watch::Sender<Hello>,
@@ -259,20 +326,14 @@ impl Shell {
     fn new(
         settings: ExecutorSettings,
         core: Executor,
-        journal: Journal,
+        store: Store,
         clock: Clock,
         relay: Relay,
         credentials: Arc<Credentials>,
         events: mpsc::Sender<Event>,
     ) -> Self {
         let ExecutorSettings { cluster, folder, controllers, files, site, heartbeat } = settings;
-        let greeter = Greeter::Executor {
-            node: site.node.clone(),
-            journal: core.identity().journal,
-            incarnation: core.identity().incarnation,
-            acknowledged: core.acknowledged(),
-        };
-        let (hello, hello_watch) = watch::channel(Hello { cluster, greeter });
+        let (hello, hello_watch) = watch::channel(Hello { cluster, greeter: greeter(&core) });
         let dialling = Dialling {
             relay: relay.clone(),
             hello: hello_watch,
@@ -284,7 +345,7 @@ impl Shell {
         let agents = Agents::new(site.clone());
         Self {
             core,
-            journal,
+            store,
             containers: Containers::new(folder.join("containers"), &site, relay),
             clock,
             events,
@@ -304,8 +365,8 @@ impl Shell {
     async fn handle(&mut self, event: Event) -> Result<(), StartError> {
         match event {
             Event::Input(input) => self.take(input).await?,
-            Event::Opened(connection, send) => {
-                self.connections.insert(connection, send);
+            Event::Opened(connection, outlet) => {
+                self.connections.insert(connection, outlet);
                 self.core.opened(connection);
             }
             Event::Controllers(by, addresses) => self.dialers.hear(by, addresses),
@@ -347,6 +408,10 @@ impl Shell {
         if !records.is_empty() {
             self.write(&records).await?;
         }
+        let (file, tenancy) = (&mut self.store.tenancy, self.core.tenancy());
+        if file.stored.as_ref() != tenancy {
+            write_patiently(|| file.store(tenancy)).await?;
+        }
         for run in kills {
             if let Some(cancel) = self.running.remove(&run) {
                 cancel.now();
@@ -363,50 +428,19 @@ impl Shell {
         if self.told != self.core.leader() {
             self.send_capacity();
         }
-        self.update_hello();
+        // New connections begin with the latest report that was acknowledged.
+        self.hello.send_modify(|hello| hello.greeter = greeter(&self.core));
         Ok(())
-    }
-
-    /// New connections begin with the latest report that was acknowledged.
-    fn update_hello(&self) {
-        let upto = self.core.acknowledged();
-        self.hello.send_if_modified(|present| match &mut present.greeter {
-            Greeter::Executor { acknowledged, .. } if *acknowledged != upto => {
-                *acknowledged = upto;
-                true
-            }
-            _ => false,
-        });
     }
 
     /// Writes records. After an error none of what follows from them may happen, nor anything else.
     async fn write(&mut self, records: &[Record]) -> Result<(), JournalError> {
         let durable = records.iter().any(Record::is_urgent);
-        let mut failures = 0;
-        loop {
-            let journal = &mut self.journal;
-            match tokio::task::block_in_place(|| journal.append(records, durable)) {
-                Ok(()) => break,
-                Err(error) if failures == DISK_RETRIES => {
-                    tracing::error!(%error, "cannot write the journal: this executor ends, and its node is lost until it can");
-                    return Err(error);
-                }
-                Err(error) => {
-                    if failures == 0 {
-                        tracing::error!(%error, "cannot write the journal: nothing runs until it can");
-                    }
-                    failures += 1;
-                    tokio::time::sleep(DISK_RETRY).await;
-                }
-            }
-        }
-        if failures > 0 {
-            tracing::info!("the journal can be written again");
-        }
-        if self.journal.size() > COMPACT_RUNNING_FROM {
+        write_patiently(|| self.store.journal.append(records, durable)).await?;
+        if self.store.journal.size() > COMPACT_RUNNING_FROM {
             let checkpoint = self.core.checkpoint();
             // The long journal is as good, until there is room for the short one.
-            if let Err(error) = self.journal.compact(&checkpoint) {
+            if let Err(error) = self.store.journal.compact(&checkpoint) {
                 tracing::warn!(%error, "cannot compact the journal");
             }
         }
@@ -463,10 +497,7 @@ impl Shell {
     }
 
     fn tell(&mut self, connection: ConnectionId, message: FromExecutor) {
-        let Some(send) = self.connections.get(&connection) else {
-            return;
-        };
-        if send.try_send(ToController::Executor(message)).is_err() {
+        if self.connections.get(&connection).is_some_and(|outlet| !outlet.tell(message)) {
             // It does not keep up, or is gone: it will ask again on its next connection.
             self.connections.remove(&connection);
         }
@@ -476,13 +507,16 @@ impl Shell {
     fn send_capacity(&mut self) {
         let leader = self.core.leader();
         self.told = leader;
-        let Some(send) = leader.and_then(|leader| self.connections.get(&leader)) else {
+        let Some(Outlet { send, .. }) = leader.and_then(|leader| self.connections.get(&leader))
+        else {
             return;
         };
         // The load of this machine says nothing about a simulated one.
         let rested =
             !self.simulates && self.clock.monotonic_ms() >= LOOK_AT_LOAD.as_millis() as u64;
-        let asked = Asked::telling(capacity::of_this_machine(rested), capacity::action_limit());
+        let (capacity, action_limit) =
+            (capacity::of_this_machine(rested), capacity::action_limit());
+        let asked = PeerRequest::Capacity(CapacityReport { capacity, action_limit }).encode();
         let number = NO_ANSWER;
         // It is told again soon.
         let _ = send.try_send(ToController::Ask { number, asked });
@@ -495,7 +529,7 @@ impl Shell {
             Err(error) => return tracing::error!(%error, "cannot renew the certificate"),
         };
         let mut ways = self.connections.values();
-        let asked = ways.any(|send| send.try_send(ToController::Renew { key }).is_ok());
+        let asked = ways.any(|way| way.send.try_send(ToController::Renew { key }).is_ok());
         if !asked {
             tracing::warn!("no controller to renew this node's certificate is connected");
         }
@@ -503,11 +537,47 @@ impl Shell {
 
     /// Waits, with a bound, until what was said is on its way.
     async fn say_goodbye(&mut self) {
-        for send in std::mem::take(&mut self.connections).into_values() {
+        for Outlet { send, .. } in std::mem::take(&mut self.connections).into_values() {
             let capacity = send.max_capacity();
             let sent = send.reserve_many(capacity);
             let _ = tokio::time::timeout(Duration::from_secs(1), sent).await;
         }
+    }
+}
+
+/// Tries a write to the disk for a moment.
+async fn write_patiently(
+    mut write: impl FnMut() -> Result<(), JournalError>,
+) -> Result<(), JournalError> {
+    let mut failures = 0;
+    loop {
+        match tokio::task::block_in_place(&mut write) {
+            Ok(()) => break,
+            Err(error) if failures == DISK_RETRIES => {
+                tracing::error!(%error, "cannot write the journal: this executor ends, and its node is lost until it can");
+                return Err(error);
+            }
+            Err(error) => {
+                if failures == 0 {
+                    tracing::error!(%error, "cannot write the journal: nothing runs until it can");
+                }
+                failures += 1;
+                tokio::time::sleep(DISK_RETRY).await;
+            }
+        }
+    }
+    if failures > 0 {
+        tracing::info!("the journal can be written again");
+    }
+    Ok(())
+}
+
+fn greeter(core: &Executor) -> Greeter {
+    let Identity { node, journal, incarnation } = core.identity().clone();
+    let acknowledged = core.acknowledged();
+    match core.tenancy().map(|tenancy| tenancy.tenure) {
+        Some(tenure) => Greeter::Tenant { node, journal, incarnation, acknowledged, tenure },
+        None => Greeter::Executor { node, journal, incarnation, acknowledged },
     }
 }
 
@@ -520,9 +590,13 @@ impl Drop for AbortOnDrop {
     }
 }
 
+fn is_worker(files: &Files) -> bool {
+    !files.folder().join("authority.key").exists()
+}
+
 /// Shows the newest certificate. A controller on this node renews it; without one, it is asked for.
 async fn keep_fresh(files: Files, credentials: Arc<Credentials>, events: mpsc::Sender<Event>) {
-    let is_worker = !files.folder().join("authority.key").exists();
+    let is_worker = is_worker(&files);
     let clock = Clock::start();
     renew::keep_fresh(files.clone(), credentials, || async {
         if !is_worker {

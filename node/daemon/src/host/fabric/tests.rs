@@ -110,20 +110,3 @@ async fn dropping_a_link_closes_the_connection() {
     let read = tokio::time::timeout(BEAT.silence * 10, near.read_to_end(&mut rest));
     read.await.expect("it ends").unwrap();
 }
-
-#[test]
-fn what_a_machine_can_take_is_told_as_a_question() {
-    let capacity = Capacity { cores: 4, load_percent: Some(150) };
-    let limit = NonZeroU32::new(3);
-    let asked = Asked::telling(capacity, limit);
-    assert_eq!(asked.capacity(), Some((capacity, limit)));
-    assert_eq!(
-        serde_json::from_slice(&asked.body).ok(),
-        Some(capacity),
-        "an earlier release reads it"
-    );
-    let body = serde_json::to_vec(&capacity).expect("plain data");
-    assert_eq!(Asked { body, ..asked.clone() }.capacity(), Some((capacity, None)));
-    let other = Asked { path: "/v1/config".into(), ..asked };
-    assert_eq!(other.capacity(), None);
-}

@@ -79,17 +79,28 @@ impl Described {
     /// This machine in the list: by its host name, or by its address.
     pub(crate) fn own(&self) -> Result<&FirstMember, String> {
         let (members, host) = (&self.members, host_name());
-        let short = host.split('.').next().unwrap_or_default();
-        let by_name = members.named(&host).or_else(|| members.named(short));
-        let has_address =
-            |node: &&FirstMember| self.resolve(&node.address).is_ok_and(|at| is_own(at.ip()));
-        by_name.or_else(|| members.nodes.iter().find(has_address)).ok_or_else(|| {
+        self.named_like(&host).or_else(|| self.with_address(is_own).next()).ok_or_else(|| {
             let names: Vec<&str> = members.nodes.iter().map(|node| node.node.as_str()).collect();
             in_file(
                 &self.path,
                 format!("it lists {}, but not this machine, '{host}'", names.join(", ")),
             )
         })
+    }
+
+    /// The node with this host name, or with its first part.
+    pub(crate) fn named_like(&self, host: &str) -> Option<&FirstMember> {
+        let short = host.split('.').next().unwrap_or_default();
+        self.members.named(host).or_else(|| self.members.named(short))
+    }
+
+    /// The nodes whose first address a machine has.
+    pub(crate) fn with_address(
+        &self,
+        has_address: impl Fn(IpAddr) -> bool,
+    ) -> impl Iterator<Item = &FirstMember> {
+        let nodes = self.members.nodes.iter();
+        nodes.filter(move |node| self.resolve(&node.address).is_ok_and(|at| has_address(at.ip())))
     }
 
     /// Checks that a new node has the name that Pacemaker would give it. Agents and fence devices rely on that.

@@ -50,6 +50,7 @@ mod tests {
             refused: None,
             behind: None,
             snapshot: None,
+            version: None,
         };
         nodes.iter().enumerate().map(member).collect()
     }

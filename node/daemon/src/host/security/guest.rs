@@ -17,29 +17,26 @@ use lockstep_consensus::types::NodeId;
 use super::files::Files;
 use super::join::{Doorkeeper, JoinError, Node, Welcome};
 use crate::host::config::{AgentSettings, Config};
+use crate::host::fabric::peer_request::{BodyError, Decoded, PeerRequest};
 use crate::host::fabric::{Answer, Asked};
 
-/// The path of the executor's request. It has the form of agents' requests, so that older
-/// controllers answer, too.
-const PATH: &str = "/v1/guest";
+pub use crate::host::fabric::peer_request::GuestRequest as Request;
+
 /// The node's folder as the container sees it.
 pub const FOLDER: &str = "/var/lib/lockstep";
 /// Its configuration file there.
 pub const CONFIG: &str = "lockstep.toml";
 
-/// The request of the host's executor for a container.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Request {
-    /// The resource that is the container.
-    pub container: String,
-    /// The public half of the key that it gets.
-    pub(crate) key: [u8; 32],
-}
-
 impl Request {
     /// The request in what an executor asks, if it is one; an error if that cannot be read.
+    ///
+    /// Only kept because it was released. Controllers match on `PeerRequest`.
     pub fn of(asked: &Asked) -> Option<Result<Self, codec::CodecError>> {
-        (asked.change && asked.path == PATH).then(|| codec::decode(&asked.body))
+        match PeerRequest::decode(asked.clone()) {
+            Decoded::Peer(PeerRequest::Guest(request)) => Some(Ok(request)),
+            Decoded::Malformed(BodyError::Guest(error)) => Some(Err(error)),
+            _ => None,
+        }
     }
 }
 
@@ -85,8 +82,7 @@ pub async fn furnish<A: Future<Output = Result<Vec<u8>, String>>>(
     let here = |error: &dyn std::fmt::Display| JoinError::Here(error.to_string());
     let key = KeyPair::generate().map_err(|error| here(&error))?;
     let request = Request { container: container.to_owned(), key: key.public().0 };
-    let answer = ask(Asked { change: true, path: PATH.to_owned(), body: codec::encode(&request) });
-    let answer = answer.await.map_err(JoinError::Refused)?;
+    let answer = ask(PeerRequest::Guest(request).encode()).await.map_err(JoinError::Refused)?;
     let Admitted { node, welcome } = codec::decode(&answer).map_err(|error| here(&error))?;
     match std::fs::remove_dir_all(folder) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(here(&error)),

@@ -297,6 +297,11 @@ pub trait Members: Send + Sync {
     /// Whether a machine with this name takes part in the cluster, and is not about to leave it.
     fn is_online(&self, node: &str) -> impl Future<Output = bool> + Send;
 
+    /// Whether services may still run on a machine of this name, which has to be fenced before they are recovered.
+    fn may_run_services(&self, _node: &str) -> impl Future<Output = bool> + Send {
+        std::future::ready(false)
+    }
+
     /// Node and address of each controller, by number.
     fn all(&self) -> BTreeMap<NodeId, (String, String)>;
 }
@@ -429,6 +434,12 @@ impl Doorkeeper {
             return Err(format!(
                 "a machine that is called '{node}' is in the cluster and online: give this one another \
                  name with `--node`, or stop the other one first"
+            ));
+        }
+        if members.may_run_services(&node).await {
+            return Err(format!(
+                "services may still run on the machine that was called '{node}': if it is off, run `lockstep node \
+                 confirm-down {node}` first. Otherwise give this one another name with `--node`"
             ));
         }
         let failed = |error: &dyn std::fmt::Display| {

@@ -1,14 +1,12 @@
 //! Has a node leave the cluster in order.
 //!
-//! The controller decides each step ([`Departure`]). This module notices requests, waits for the result, and does what
-//! has to follow it.
+//! The controller decides each step ([`Departure`]). This module waits for the result, and does what has to follow it.
 
 use std::time::Duration;
 
 use lockstep_base::lock;
 use lockstep_base::process::Process;
 use lockstep_consensus::runtime;
-use lockstep_model::cluster::attributes;
 use lockstep_model::controller::Departure;
 
 use super::DaemonError;
@@ -21,7 +19,6 @@ use crate::server::driver::{CoreHandle, Membership};
 const POLL: Duration = Duration::from_millis(50);
 /// Time for the executor's process to end after it has left.
 const EXECUTOR_ENDS: Duration = Duration::from_secs(5);
-const SECOND: Duration = Duration::from_secs(1);
 /// Time for which a controller still answers after its node has left. Clients that wait for the shutdown read the
 /// result from it.
 const FAREWELL: Duration = Duration::from_secs(1);
@@ -35,77 +32,6 @@ pub(super) enum Why {
     Asked,
     /// The node ceases to be a member.
     ForGood,
-}
-
-/// Returns when the shutdown of this node was requested. `began` is the time at which its controller started, in
-/// seconds since the epoch.
-///
-/// Requests to an earlier process do not count. A controller that restarts sees them again as it catches up, and they
-/// may still be there after the crash of a whole cluster. So a request counts if it is newer than this process, or if
-/// it arrives after the process has caught up: the client may have another clock.
-pub(super) async fn asked(node: &str, began: i64, core: &CoreHandle, group: &runtime::Handle) {
-    let mut news = core.news();
-    let mut upto = None;
-    let mut earlier = None;
-    loop {
-        if upto.is_none() {
-            upto = group.read_index().await.ok();
-        }
-        news.borrow_and_update();
-        let name = node.to_owned();
-        let seen = core.ask(move |view| {
-            let cluster = view.cluster();
-            (cluster.index(), attributes::shutdown_asked(cluster.cib(), &name))
-        });
-        let Some((index, asked)) = seen.await else {
-            // The core ended; others notice that.
-            return std::future::pending().await;
-        };
-        match upto {
-            Some(upto) if index >= upto => {
-                let is_old = asked.filter(|at| is_of_earlier_life(*at, began));
-                let known = *earlier.get_or_insert(is_old);
-                if asked.is_some() && asked != known {
-                    return;
-                }
-                if news.changed().await.is_err() {
-                    return std::future::pending().await;
-                }
-            }
-            _ => tokio::time::sleep(POLL).await,
-        }
-    }
-}
-
-/// Whether a request made in the second `at` is older than a process that `began` in that one.
-fn is_of_earlier_life(at: i64, began: i64) -> bool {
-    at < began
-}
-
-/// Whether a process that starts `now` would take a request made in the second `at` for its own.
-fn is_present(at: i64, now: i64) -> bool {
-    at == now
-}
-
-/// Waits until the second is over in which the shutdown was requested. A controller that started within it would
-/// take the request for its own.
-pub(super) async fn outlast_request(node: &str, core: &CoreHandle) {
-    let node = node.to_owned();
-    let is_asked_now = || {
-        let node = node.clone();
-        core.ask(move |view| {
-            let asked = attributes::shutdown_asked(view.cluster().cib(), &node);
-            asked.is_some_and(|at| is_present(at, view.now().at))
-        })
-    };
-    let wait = async {
-        let mut polls = tokio::time::interval(POLL);
-        while is_asked_now().await == Some(true) {
-            polls.tick().await;
-        }
-    };
-    // It takes longer only if the clock is set back meanwhile.
-    let _ = tokio::time::timeout(SECOND, wait).await;
 }
 
 /// How a departure ended.
@@ -229,13 +155,5 @@ mod tests {
                 assert_eq!(text.contains("db is busy"), has_given_up, "{text}");
             }
         }
-    }
-
-    #[test]
-    fn when_a_life_is_over_the_next_one_knows_its_request_for_an_old_one() {
-        let at = 7;
-        let over = (at..).find(|now| !is_present(at, *now));
-        assert_eq!(over.map(|next| is_of_earlier_life(at, next)), Some(true));
-        assert!(!is_of_earlier_life(at, at), "its own");
     }
 }

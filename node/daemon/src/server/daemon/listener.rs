@@ -5,11 +5,11 @@
 //! here are executors, controllers that pass something on, and machines that want to join.
 
 mod access;
+mod requests;
 
 use std::sync::Arc;
 
 use lockstep_base::clock::Clock;
-use lockstep_base::codec::CodecError;
 use lockstep_consensus::runtime::Handle;
 use lockstep_consensus::tls::port::{Accepted, Connections};
 use lockstep_consensus::tls::{PublicKey, is_called, member_name, peer_key};
@@ -17,6 +17,7 @@ use lockstep_consensus::transport::RejectedConnections;
 use lockstep_consensus::types::Members;
 use lockstep_model::controller::{Input, Joined};
 use lockstep_model::orders::ConnectionId;
+use lockstep_model::orders::tenure::Tenure;
 use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
@@ -24,16 +25,16 @@ use tokio_rustls::TlsStream;
 
 use self::access::{Applicant, Restrictions};
 use crate::host::fabric::address_book::announce;
+use crate::host::fabric::peer_request::{Decoded, PeerRequest};
 use crate::host::fabric::{
-    self, Answer, Asked, FromController, Greeter, GreetingError, Heartbeat, Link, ToController,
-    Welcome,
+    self, Answer, FromController, Greeter, GreetingError, Heartbeat, Link, ToController, Welcome,
 };
 use crate::host::security::join::Doorkeeper;
 use crate::host::security::{guest, node_name, renew};
 use crate::server::driver::handle::{CoreHandle, Message};
 use crate::server::driver::membership::{self, Membership};
 use crate::server::driver::proposer::{self, NotProposed};
-use crate::server::driver::withdrawal::{Forwarded, Withdrawal};
+use crate::server::driver::withdrawal::Forwarded;
 use crate::server::http;
 
 /// Greatest number of connections at once: all executors of the largest cluster, and some unknown clients.
@@ -56,8 +57,8 @@ pub(super) struct About {
     pub(super) checks: http::Checks,
 }
 
-/// Takes connections for as long as the port is open.
-pub(super) async fn serve(mut connections: Connections, about: About) {
+/// Takes the connections of both versions of the protocol, for as long as the port is open.
+pub(super) async fn serve([mut newer, mut older]: [Connections; 2], about: About) {
     let room = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     let restrictions = Restrictions::default();
     // Aborted when the port is closed.
@@ -68,7 +69,11 @@ pub(super) async fn serve(mut connections: Connections, about: About) {
         let Ok(permit) = Arc::clone(&room).acquire_owned().await else {
             return;
         };
-        let Some(Accepted { stream, from, .. }) = connections.recv().await else {
+        let accepted = tokio::select! {
+            accepted = newer.recv() => accepted,
+            accepted = older.recv() => accepted,
+        };
+        let Some(Accepted { stream, from, .. }) = accepted else {
             return;
         };
         let (about, restrictions) = (about.clone(), restrictions.clone());
@@ -120,20 +125,21 @@ async fn attend(
         return Err(GreetingError::Refused(why));
     }
     let name = match &hello.greeter {
-        Greeter::Executor { node, .. } => node_name(node),
+        Greeter::Executor { node, .. } | Greeter::Tenant { node, .. } => node_name(node),
         Greeter::Controller { id } => member_name(*id),
     };
     let Some(key) = peer_key(&stream).filter(|_| is_called(&stream, &name)) else {
         return Err(GreetingError::CertificateMismatch(name));
     };
-    if let Greeter::Executor { ref node, incarnation, .. } = hello.greeter {
+    let (greeter, tenure) = hello.greeter.without_tenure();
+    if let Greeter::Executor { ref node, incarnation, .. } = greeter {
         let applicant = Applicant { node: node.clone(), key: key.clone(), incarnation };
         if let Some(refusal) = applicant.refusal(&about.core).await {
             fabric::welcome(&mut stream, &refusal).await?;
             return Err(GreetingError::Refused(format!("node '{node}' was removed or replaced")));
         }
     }
-    if let Greeter::Controller { id } = hello.greeter
+    if let Greeter::Controller { id } = greeter
         && !about.group.status().members.contains(id)
     {
         let why = format!("controller {id} is not a member (any more, or yet)");
@@ -146,12 +152,11 @@ async fn attend(
     // Aborted when the connection ends.
     let mut announcing = JoinSet::new();
     announcing.spawn(announce(about.core.links().own.subscribe(), link.send.downgrade()));
-    match hello.greeter {
-        Greeter::Executor { node, journal, incarnation, acknowledged } => {
-            let executor = Joined { node, journal, incarnation, acknowledged };
-            attend_executor(link, connection, executor, key, restrictions, about).await;
-        }
-        Greeter::Controller { .. } => attend_controller(link, about).await,
+    if let Greeter::Executor { node, journal, incarnation, acknowledged } = greeter {
+        let executor = Joined { node, journal, incarnation, acknowledged };
+        attend_executor(link, connection, (executor, tenure), key, restrictions, about).await;
+    } else {
+        attend_controller(link, about).await;
     }
     Ok(())
 }
@@ -159,7 +164,7 @@ async fn attend(
 async fn attend_executor(
     link: Link<FromController, ToController>,
     connection: ConnectionId,
-    executor: Joined,
+    (executor, tenure): (Joined, Option<Tenure>),
     key: PublicKey,
     restrictions: &Restrictions,
     about: &About,
@@ -169,7 +174,7 @@ async fn attend_executor(
     tracing::info!(node, incarnation, "executor connected");
     // The queue is the core's alone: the connection ends when the core drops it.
     let queue = send.downgrade();
-    if !about.core.send(Message::Opened(connection, executor, send)).await {
+    if !about.core.send(Message::Opened(connection, executor, tenure, send)).await {
         return;
     }
     let mut known = Arc::default();
@@ -197,8 +202,13 @@ async fn attend_executor(
                 continue;
             }
             Some(ToController::Ask { number, asked }) => {
-                if let Some((capacity, limit)) = asked.capacity() {
-                    about.core.send(Message::ActionLimit(node.clone(), limit)).await;
+                let request = PeerRequest::decode(asked);
+                if let Decoded::Peer(PeerRequest::Capacity(report)) = request {
+                    let (capacity, limit) = (report.capacity, report.action_limit);
+                    about
+                        .core
+                        .send(Message::Input(Input::ActionLimit { node: node.clone(), limit }))
+                        .await;
                     let node = node.clone();
                     let input = Input::Capacity { node, capacity };
                     if !about.core.send(Message::Input(input)).await {
@@ -206,7 +216,7 @@ async fn attend_executor(
                     }
                     continue;
                 }
-                answer(&node, number, asked, &asking, &queue, about);
+                answer(&node, number, request, &asking, &queue, about);
                 continue;
             }
             _ => break,
@@ -243,7 +253,7 @@ fn offer(queue: &mpsc::WeakSender<FromController>, message: FromController) {
 fn answer(
     node: &str,
     number: u64,
-    asked: Asked,
+    request: Decoded,
     asking: &Arc<Semaphore>,
     queue: &mpsc::WeakSender<FromController>,
     about: &About,
@@ -255,13 +265,7 @@ fn answer(
         return;
     };
     tokio::spawn(async move {
-        let answer = match guest::Request::of(&asked) {
-            Some(request) => admit_guest(&node, request, &about).await,
-            None => match about.checks.answer(&about.core, &node, &asked).await {
-                Some(answer) => answer,
-                None => http::answer_node(about.core, &node, asked).await,
-            },
-        };
+        let answer = requests::answer_executor(&node, request, &about).await;
         // The client may be gone.
         if let Some(send) = queue.upgrade() {
             let _ = send.send(FromController::Answered { number, answer }).await;
@@ -271,15 +275,7 @@ fn answer(
 }
 
 /// Lets the node in a container in, if the plan in force has the asking node start that.
-async fn admit_guest(
-    host: &str,
-    request: Result<guest::Request, CodecError>,
-    about: &About,
-) -> Answer {
-    let request = match request {
-        Ok(request) => request,
-        Err(error) => return Answer::problem(400, &error.to_string()),
-    };
+async fn admit_guest(host: &str, request: guest::Request, about: &About) -> Answer {
     let (container, on) = (request.container.clone(), host.to_owned());
     let found = about.core.ask(move |view| view.cluster().guest_to_begin(&container, &on)).await;
     let container = &request.container;
@@ -341,12 +337,10 @@ async fn attend_controller(link: Link<FromController, ToController>, about: &Abo
         let forwarded = about.forwarded.clone();
         let number = match &message {
             ToController::Ask { number, asked } => {
-                let (number, asked, core) = (*number, asked.clone(), about.core.clone());
+                let (number, about) = (*number, about.clone());
+                let request = PeerRequest::decode(asked.clone());
                 tokio::spawn(async move {
-                    let answer = match Withdrawal::of(&asked) {
-                        Some(withdrawal) => forwarded.answer(withdrawal, &group.status()),
-                        None => core.answer_controller(asked).await,
-                    };
+                    let answer = requests::answer_controller(request, &about).await;
                     let _ = send.send(FromController::Answered { number, answer }).await;
                 });
                 continue;
@@ -464,13 +458,13 @@ mod tests {
         let attending = attend_executor(
             link,
             ConnectionId(1),
-            joined,
+            (joined, None),
             PublicKey([0; 32]),
             &restrictions,
             &about,
         );
         let gives_up = async {
-            let Some(Message::Opened(_, _, send)) = core.recv().await else {
+            let Some(Message::Opened(.., send)) = core.recv().await else {
                 panic!("an executor connected");
             };
             drop(send);

@@ -1,7 +1,8 @@
 //! Starts an executor if this node has none.
 //!
 //! It is a process of its own that a controller starts and does not stop: a controller that was
-//! restarted finds it at work, by the lock on its folder, and leaves it alone.
+//! restarted finds it at work, by the lock on its folder, and leaves it alone. An executor whose tenure has ended is only
+//! replaced if the controller does not end with it.
 
 use std::fs::OpenOptions;
 use std::os::unix::fs::OpenOptionsExt;
@@ -11,10 +12,14 @@ use std::time::Duration;
 
 use lockstep_base::clock::Clock;
 use lockstep_base::lock::{FolderLock, LockError};
+use lockstep_model::controller::Input;
 use tokio::process::Command;
 use tokio::sync::watch;
 
 use crate::host::config::Config;
+use crate::host::executor::tenancy_file::TenancyFile;
+use crate::server::driver::CoreHandle;
+use crate::server::driver::handle::Message;
 
 /// Pause between two looks at a running executor that is not our child.
 const LOOK: Duration = Duration::from_millis(500);
@@ -36,8 +41,16 @@ pub struct ExecutorProgram {
 }
 
 /// Keeps an executor running while this node `stays`.
-pub(super) async fn run(config: Config, executor: ExecutorProgram, stays: watch::Receiver<bool>) {
+pub(super) async fn run(
+    config: Config,
+    executor: ExecutorProgram,
+    stays: watch::Receiver<bool>,
+    core: CoreHandle,
+) {
     let folder = config.executor_dir();
+    // The executor reports a file that cannot be read.
+    let tenancy = || TenancyFile::open(&folder).ok()?.stored;
+    let mut at_start = tenancy();
     let clock = Clock::start();
     let mut pause = AGAIN;
     loop {
@@ -53,6 +66,15 @@ pub(super) async fn run(config: Config, executor: ExecutorProgram, stays: watch:
                 tokio::time::sleep(AGAIN).await;
                 continue;
             }
+        }
+        if let Some(end) =
+            tenancy().and_then(|tenancy| tenancy.end_since(at_start.as_ref()).cloned())
+        {
+            core.send(Message::Input(Input::TenureEnded(end))).await;
+            if core.ask(|view| view.is_leaving()).await != Some(false) {
+                return;
+            }
+            at_start = tenancy();
         }
         if !*stays.borrow() {
             return;

@@ -5,13 +5,12 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use super::handle::CoreHandle;
-use crate::host::fabric::{Answer, Asked};
+use crate::host::fabric::Answer;
+use crate::host::fabric::peer_request::PeerRequest;
 use crate::host::founding::described::LinkNumbers;
 use crate::host::founding::offers::Offer;
 use crate::host::settings::Remark;
 
-/// The path under which a controller answers with its offer. It is not part of the API.
-pub(super) const OFFER_PATH: &str = "/v1/cib-offer";
 /// Time limit for the answers of other controllers.
 const ANSWER_TIME: Duration = Duration::from_secs(2);
 
@@ -38,10 +37,7 @@ impl CoreHandle {
     pub(crate) async fn offers(&self) -> Vec<(String, Offer)> {
         let (group, silent) = (self.group(), self.silent());
         let name = |id| group.members.names.get(&id).cloned().unwrap_or_default();
-        let ask = |id| {
-            let asked = Asked { change: false, path: OFFER_PATH.to_owned(), body: Vec::new() };
-            Some((id, self.others.get()?.question(id, asked)?))
-        };
+        let ask = |id| Some((id, self.others.get()?.question(id, PeerRequest::CibOffer)?));
         let others = group.members.ids().into_iter().filter(|id| !silent.contains(id));
         let answers: Vec<_> = others.filter_map(ask).collect();
         let mut offers = vec![(name(group.node_id), self.board.borrow().offer.clone())];
@@ -55,7 +51,7 @@ impl CoreHandle {
         offers
     }
 
-    pub(super) fn answer_with_offer(&self) -> Answer {
+    pub(crate) fn answer_with_offer(&self) -> Answer {
         Answer {
             code: 200,
             body: serde_json::to_vec(&self.board.borrow().offer).unwrap_or_default(),

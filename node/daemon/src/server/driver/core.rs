@@ -9,7 +9,7 @@ use lockstep_consensus::runtime::{Event as GroupEvent, Handle};
 use lockstep_consensus::types::Role;
 use lockstep_model::cluster::command::{Command, Entry};
 use lockstep_model::cluster::event::{Event, What};
-use lockstep_model::controller::{Controller, Effect, Input, Reaction};
+use lockstep_model::controller::{Controller, Effect, Halt, Input};
 use lockstep_model::orders::ConnectionId;
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -25,9 +25,9 @@ use super::report::{Cached, View};
 use super::snapshots::{self, Schedule};
 use super::submissions::Submissions;
 use super::teller::Alerts;
-use super::watchdog::SelfFencing;
+use super::watchdog::{self, SelfFencing, Touch};
 use super::{Silence, first_cib};
-use crate::host::config::{Config, ControllerAddress};
+use crate::host::config::{Config, ControllerAddress, Timers};
 use crate::host::fabric::FromController;
 use crate::host::priority;
 
@@ -57,8 +57,8 @@ pub(crate) struct About {
 pub(crate) enum Ended {
     /// The controller cannot continue.
     Unfit(String),
-    /// The cluster fenced this node.
-    Fenced(Reaction),
+    /// This machine may not take part.
+    Halted(Halt),
     /// The cluster removed this controller.
     Removed,
 }
@@ -81,11 +81,13 @@ pub(crate) fn start(
     let (proposals, proposed) = mpsc::channel(OUTBOX);
     let (news, news_watch) = watch::channel(0);
     let (leadership, leadership_watch) = watch::channel(Leadership::none_yet(about.clock.unix_s()));
+    let (is_leaving, leaving) = watch::channel(false);
     let events = EventLog::default();
     let handle = CoreHandle {
         inbox: inbox.clone(),
         events: events.clone(),
         news: news_watch.clone(),
+        leaving,
         proposals: Arc::new(Mutex::new(Some(proposed))),
         freshness: Freshness {
             node: about.me.node.clone(),
@@ -102,15 +104,14 @@ pub(crate) fn start(
     };
     let runtime = tokio::runtime::Handle::current();
     let touch = handle.freshness.clone().keep_in_touch(inbox.downgrade());
-    let watchdog =
-        SelfFencing::new(&about.config, about.is_machine, move || drop(runtime.spawn(touch)))?;
     let alerts = Alerts::new(&about, &group);
     let core = Core {
         power: PowerMeter::new(&about.config)?,
         silence: handle.silence(),
-        watchdog,
+        watchdog: watchdog::of(&about.config, about.is_machine)?,
+        touch: Touch::new(move || drop(runtime.spawn(touch))),
         began: about.clock.unix_s(),
-        fenced: None,
+        is_leaving,
         submissions: Submissions::new(about.me.id, about.incarnation),
         about,
         controller,
@@ -184,10 +185,10 @@ pub(super) struct Core {
     offered_first_cib: bool,
     plans: Plans,
     watchdog: Option<SelfFencing>,
+    touch: Touch,
     /// Start of this process, in seconds since the epoch.
     began: i64,
-    /// What to do if this node was fenced but is still running.
-    fenced: Option<Reaction>,
+    is_leaving: watch::Sender<bool>,
     alerts: Alerts,
     power: PowerMeter,
     silence: Silence,
@@ -204,43 +205,34 @@ impl Core {
                 Message::Input(input) => {
                     if let Input::Tick = &input {
                         self.tend_watchdog();
-                        self.watch_absences();
-                        for connection in
-                            self.controller.release_executors(self.about.clock.moment())
-                        {
-                            self.connections.remove(&connection);
-                        }
+                        let nodes = self.silence.answering(&self.group.status().members);
+                        self.step(Input::Answering { nodes })?;
                     }
                     if let Input::Closed(connection) = &input {
                         self.connections.remove(connection);
                     }
                     self.step(input)?;
                 }
-                Message::Opened(connection, executor, send) => {
+                Message::Opened(connection, executor, tenure, send) => {
                     self.connections.insert(connection, send);
-                    self.step(Input::Joined { connection, executor })?;
+                    self.step(match tenure {
+                        Some(tenure) => Input::JoinedInTenure { connection, executor, tenure },
+                        None => Input::Joined { connection, executor },
+                    })?;
                 }
                 Message::Group(event) => self.group_event(event)?,
                 Message::Submit(command, answer) => self.submit(command, answer),
                 Message::Ask(question) => question(&View::new(&self)),
                 Message::NotProposed(entry, reason) => self.not_proposed(entry, reason)?,
                 Message::InTouch(asked_ms) => self.in_touch(asked_ms),
-                Message::IsOff(query) => {
-                    self.controller.machine_is_off(&query);
-                    self.step(Input::Tick)?;
-                }
-                Message::MayBeOn(query) => {
-                    self.controller.machine_may_be_on(&query, self.about.clock.moment())
-                }
                 Message::Leave(reply) => {
-                    self.controller.leave(&self.about.me.node, self.about.clock.moment());
+                    self.step(Input::Leave { node: self.about.me.node.clone() })?;
                     drop(reply.send(self.controller.departure().cloned()));
                 }
                 Message::IsWatchdogArmed(reply) => {
                     self.tend_watchdog();
                     let _ = reply.send(self.watchdog.as_ref().is_some_and(SelfFencing::is_armed));
                 }
-                Message::ActionLimit(node, limit) => self.controller.set_action_limit(node, limit),
                 Message::ReleasePlans => {
                     if let Plans::Deferred(Some(plan)) =
                         std::mem::replace(&mut self.plans, Plans::Released)
@@ -249,7 +241,8 @@ impl Core {
                     }
                 }
                 Message::Timers(timers) => {
-                    self.controller.set_timeouts(timers.node_lost_ms, timers.quorum_lost_ms);
+                    let Timers { node_lost_ms, quorum_lost_ms, .. } = timers;
+                    self.step(Input::Timeouts { node_lost_ms, quorum_lost_ms })?;
                     self.about.config.timers = timers;
                 }
             }
@@ -263,8 +256,11 @@ impl Core {
         for effect in effects {
             self.carry_out(effect);
         }
-        if let Some(reaction) = self.fenced {
-            return Err(Ended::Fenced(reaction));
+        if let Some(halt) = self.controller.halt() {
+            return Err(Ended::Halted(halt));
+        }
+        if self.controller.departure().is_some() {
+            self.is_leaving.send_if_modified(|was| !std::mem::replace(was, true));
         }
         if self.controller.is_in_charge() {
             let now_us = self.about.clock.unix_us();
@@ -276,19 +272,12 @@ impl Core {
         Ok(())
     }
 
-    /// Finds out what it can about the machines whose executors are absent.
-    fn watch_absences(&mut self) {
-        self.controller.set_answering(|| self.silence.answering(&self.group.status().members));
-        for query in self.controller.power_queries(self.about.clock.moment()) {
-            self.runtime.spawn(self.power.clone().ask(query, self.inbox.clone()));
-        }
-    }
-
     /// Feeds or disarms the watchdog, if that is due.
     fn tend_watchdog(&mut self) {
-        let now_ms = self.about.clock.monotonic_ms();
-        let watchdog = self.watchdog.as_mut();
-        warn_of_watchdog(watchdog.map(|watchdog| watchdog.tick(&self.controller, now_ms)));
+        if let Some(watchdog) = &mut self.watchdog {
+            self.touch.start_if_needed(watchdog, self.controller.cluster());
+            warn_of_watchdog(watchdog.tick(&self.controller, self.about.clock.monotonic_ms()));
+        }
     }
 
     /// Resets the watchdog's timer, if the cluster trusts this node.
@@ -303,7 +292,7 @@ impl Core {
                     self.propose(Entry { at, request: None, command });
                 }
             }
-            Err(error) => warn_of_watchdog(Some(Err(error))),
+            Err(error) => warn_of_watchdog(Err(error)),
         }
     }
 
@@ -404,11 +393,14 @@ impl Core {
             Effect::WithoutQuorum(fate) => {
                 let has_watchdog = self.watchdog.as_ref().is_some_and(SelfFencing::is_in_use);
                 without_quorum(&fate, has_watchdog, self.controller.departure().is_some());
-                let counted_on = self.controller.cluster().counts_on_watchdogs().is_some();
-                let watchdog = self.watchdog.as_mut();
-                let taken = watchdog.map(|watchdog| watchdog.take(&fate, counted_on));
-                warn_of_watchdog(taken);
+                if let Some(watchdog) = &mut self.watchdog {
+                    warn_of_watchdog(watchdog.take(&self.controller, &fate));
+                }
             }
+            Effect::AskPower(query) => {
+                self.runtime.spawn(self.power.clone().ask(query, self.inbox.clone()));
+            }
+            Effect::Close(connection) => drop(self.connections.remove(&connection)),
             Effect::PrepareTakeOver { by_force } => self.prepare_take_over(by_force),
             Effect::TakeOver { attempt, ended } => self.take_over(attempt, ended),
             Effect::FencesToTakeOver { nodes } => tracing::error!(
@@ -428,20 +420,12 @@ impl Core {
         }
     }
 
-    /// Counts, announces and logs an event, and reacts if it concerns this node.
+    /// Counts, announces and logs an event.
     fn note_event(&mut self, event: Event) {
         self.metrics.count(&event.what);
         // If this controller did not see the change, it was earlier than everything else it knows.
         if matches!(event.what, What::Configured { .. }) || self.configured_at.is_none() {
             self.configured_at = Some(event.at);
-        }
-        // Older events belong to an earlier run.
-        if event.at >= self.began {
-            self.fenced = self.fenced.or(self.controller.reaction_to(&event.what));
-        }
-        if self.controller.cluster().releases_watchdog(&event.what, &self.about.me.node) {
-            let (cluster, now_ms) = (self.controller.cluster(), self.about.clock.monotonic_ms());
-            warn_of_watchdog(self.watchdog.as_mut().map(|watchdog| watchdog.left(cluster, now_ms)));
         }
         self.alerts.tell(&event, &self.controller);
         let event = Event { what: event.what.abridged(), ..event };

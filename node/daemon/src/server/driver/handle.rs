@@ -8,8 +8,9 @@ use lockstep_model::cluster::Refusal;
 use lockstep_model::cluster::command::{Command, Entry};
 use lockstep_model::cluster::event::Event;
 use lockstep_model::cluster::levels::versions::TooEarly;
-use lockstep_model::controller::{Departure, Input, Joined, PowerQuery};
+use lockstep_model::controller::{Departure, Input, Joined};
 use lockstep_model::orders::ConnectionId;
+use lockstep_model::orders::tenure::Tenure;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::Silence;
@@ -55,23 +56,17 @@ pub(crate) enum Message {
     Input(Input),
     Group(GroupEvent),
     /// An executor has connected; the last field takes messages for it.
-    Opened(ConnectionId, Joined, mpsc::Sender<FromController>),
+    Opened(ConnectionId, Joined, Option<Tenure>, mpsc::Sender<FromController>),
     Submit(Command, Reply),
     Ask(Box<dyn FnOnce(&View<'_>) + Send>),
     NotProposed(Entry, String),
     /// This controller has applied everything that was committed at this time, in milliseconds by
     /// its clock.
     InTouch(u64),
-    /// Fence devices have answered that a silent machine is off.
-    IsOff(PowerQuery),
-    /// They have answered anything else.
-    MayBeOn(PowerQuery),
     /// The timers have changed.
     Timers(Timers),
     /// The start-up has applied everything that the next plan must respect.
     ReleasePlans,
-    /// A node has reported its own limit for concurrent actions.
-    ActionLimit(String, Option<std::num::NonZeroU32>),
     /// This node is to leave. The answer says how far it is.
     Leave(oneshot::Sender<Option<Departure>>),
     /// Asks whether the machine is reset if this process ends now.
@@ -84,6 +79,8 @@ pub struct CoreHandle {
     pub(super) inbox: mpsc::Sender<Message>,
     pub(super) events: EventLog,
     pub(super) news: watch::Receiver<u64>,
+    /// Whether this node has begun to leave.
+    pub(super) leaving: watch::Receiver<bool>,
     /// Taken once, by the proposer.
     pub(super) proposals: Arc<Mutex<Option<mpsc::Receiver<Entry>>>>,
     pub(super) freshness: Freshness,
@@ -106,6 +103,7 @@ impl CoreHandle {
             inbox,
             events: EventLog::default(),
             news: news.clone(),
+            leaving: watch::channel(false).1,
             proposals: Arc::default(),
             freshness: Freshness::played(news),
             silence: Silence::default(),
@@ -147,6 +145,13 @@ impl CoreHandle {
         let ask = move |view: &View<'_>| drop(reply.send(question(view)));
         self.inbox.send(Message::Ask(Box::new(ask))).await.ok()?;
         answer.await.ok()
+    }
+
+    /// Returns once the controller has found that its node leaves. It never does if the core ends first.
+    pub(crate) async fn begins_to_leave(&self) {
+        if self.leaving.clone().wait_for(|leaves| *leaves).await.is_err() {
+            std::future::pending::<()>().await;
+        }
     }
 
     /// Begins or continues the departure of this node. Returns its next step; `None` if the core has ended.

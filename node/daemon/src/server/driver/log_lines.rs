@@ -6,13 +6,6 @@ use lockstep_model::controller::WithoutQuorum;
 
 use crate::api::types::EventText;
 
-/// Logs a problem with the watchdog.
-pub(super) fn warn_of_watchdog(outcome: Option<std::io::Result<()>>) {
-    if let Some(Err(error)) = outcome {
-        tracing::error!(%error, "cannot use the watchdog: this node cannot fence itself");
-    }
-}
-
 pub(super) fn without_quorum(fate: &WithoutQuorum, watchdog: bool, is_leaving: bool) {
     match fate {
         WithoutQuorum::Acts(count) if is_leaving => {
@@ -52,4 +45,11 @@ pub(super) fn log(event: &Event, began: i64) {
         "{age}{}",
         for_log(&text)
     );
+}
+
+/// Logs a problem with the watchdog.
+pub(super) fn warn_of_watchdog(outcome: Result<(), String>) {
+    if let Err(error) = outcome {
+        tracing::error!(%error, "cannot use the watchdog: this node cannot fence itself");
+    }
 }

@@ -15,6 +15,8 @@ use std::time::Duration;
 use lockstep_consensus::runtime::{GroupStatus, Handle};
 use lockstep_consensus::tls::PublicKey;
 use lockstep_consensus::types::{MemberStep, Members, MembersChange, NodeId, Role};
+use lockstep_model::cluster::Cluster;
+use lockstep_model::cluster::levels::versions::Versions;
 use tokio::sync::watch;
 
 use super::handle::CoreHandle;
@@ -66,6 +68,11 @@ impl Membership {
     /// The controllers that do not answer this one.
     pub(crate) fn silent(&self) -> BTreeSet<NodeId> {
         self.core.silent()
+    }
+
+    /// The level and the announced versions; `None` if the core does not answer in time.
+    pub(crate) async fn versions(&self) -> Option<Versions> {
+        self.core.versions().await
     }
 
     /// Removes this node from the cluster for good. The daemon does the work, and ends.
@@ -338,21 +345,32 @@ impl join::Members for Membership {
     }
 
     async fn is_online(&self, node: &str) -> bool {
-        let is_online = || {
-            let node = node.to_owned();
-            self.core.ask(move |view| {
-                let record = view.cluster().nodes().get(&node);
-                record.is_some_and(|record| record.online)
-            })
-        };
-        let mut news = self.core.news();
-        let gone =
-            async { while is_online().await == Some(true) && news.changed().await.is_ok() {} };
-        tokio::time::timeout(GOES, gone).await.is_err()
+        self.stays(node, |cluster, node| {
+            cluster.nodes().get(node).is_some_and(|record| record.online)
+        })
+        .await
+    }
+
+    async fn may_run_services(&self, node: &str) -> bool {
+        self.stays(node, |cluster, node| cluster.may_run_services(node) && cluster.is_guarded(node))
+            .await
     }
 
     fn all(&self) -> BTreeMap<NodeId, (String, String)> {
         named(&self.group.status().members)
+    }
+}
+
+impl Membership {
+    /// Whether something holds for a node, and still does after the time that a node takes to go.
+    async fn stays(&self, node: &str, holds: fn(&Cluster, &str) -> bool) -> bool {
+        let ask = || {
+            let node = node.to_owned();
+            self.core.ask(move |view| holds(view.cluster(), &node))
+        };
+        let mut news = self.core.news();
+        let ends = async { while ask().await == Some(true) && news.changed().await.is_ok() {} };
+        tokio::time::timeout(GOES, ends).await.is_err()
     }
 }
 

@@ -8,15 +8,14 @@ use std::time::Duration;
 use lockstep_base::machine::free_space;
 use lockstep_model::cluster::levels::feature::Feature;
 
-use super::board::{Findings, OFFER_PATH};
+use super::board::Findings;
 use super::handle::CoreHandle;
 use super::proposer::Forwarder;
 use crate::analysis::assessment::OwnFacts;
-use crate::host::fabric::{Answer, Asked};
+use crate::host::fabric::Answer;
+use crate::host::fabric::peer_request::PeerRequest;
 use crate::host::security::files::Files;
 
-/// The path of the request. It is not part of the API.
-const PATH: &str = "/v1/own-facts";
 /// Time limit for the answers of other controllers.
 const ANSWER_TIME: Duration = Duration::from_millis(500);
 
@@ -33,12 +32,8 @@ impl CoreHandle {
         let others = self.others.get().filter(|_| Feature::ControllersAsk.is_in(level));
         let silent = self.silent();
         let ids = self.group().members.ids().into_iter().filter(|id| !silent.contains(id));
-        let answers: Vec<_> = ids
-            .filter_map(|id| {
-                let asked = Asked { change: false, path: PATH.to_owned(), body: Vec::new() };
-                others?.question(id, asked)
-            })
-            .collect();
+        let answers: Vec<_> =
+            ids.filter_map(|id| others?.question(id, PeerRequest::OwnFacts)).collect();
         let mut facts = vec![self.own_facts().await];
         let until = tokio::time::Instant::now() + ANSWER_TIME;
         for answer in answers {
@@ -80,14 +75,7 @@ impl CoreHandle {
         }
     }
 
-    /// Answers another controller.
-    pub(crate) async fn answer_controller(&self, asked: Asked) -> Answer {
-        if asked.path == OFFER_PATH {
-            return self.answer_with_offer();
-        }
-        if asked.change || asked.path != PATH {
-            return Answer { code: 404, body: Vec::new() };
-        }
+    pub(crate) async fn answer_with_facts(&self) -> Answer {
         let body = serde_json::to_vec(&self.own_facts().await).unwrap_or_default();
         Answer { code: 200, body }
     }

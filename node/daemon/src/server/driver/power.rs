@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use lockstep_model::controller::PowerQuery;
+use lockstep_model::controller::{Input, PowerQuery};
 use tokio::sync::{Semaphore, mpsc};
 
 use super::handle::Message;
@@ -33,15 +33,14 @@ impl PowerMeter {
         let _turn = self.room.acquire().await;
         let node = &query.node;
         tracing::info!(node, "silent: asking its fence device whether it is off");
-        let message = if self.agents.is_machine_off(&query, deadline).await {
+        let is_off = self.agents.is_machine_off(&query, deadline).await;
+        if is_off {
             tracing::warn!(node, "its fence device says that it is off");
-            Message::IsOff(query)
         } else {
             tracing::info!(node, "not known to be off: the timers apply");
-            Message::MayBeOn(query)
-        };
+        }
         if let Some(core) = core.upgrade() {
-            let _ = core.send(message).await;
+            let _ = core.send(Message::Input(Input::Power { query, is_off })).await;
         }
     }
 }

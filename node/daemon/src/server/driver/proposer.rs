@@ -23,11 +23,11 @@ use tokio::task::AbortHandle;
 use super::Silence;
 use super::handle::{CoreHandle, Message};
 use super::links::{self, Links};
-use super::withdrawal::{Forwarded, WITHDRAWN, Withdrawal};
+use super::withdrawal::{Forwarded, WITHDRAWN};
 use crate::host::fabric::address_book::ANNOUNCEMENT;
+use crate::host::fabric::peer_request::{PeerRequest, Withdrawal};
 use crate::host::fabric::{
-    self, Answer, Asked, FromController, Greeter, GroupRequest, Heartbeat, Hello, Link,
-    ToController,
+    self, Answer, FromController, Greeter, GroupRequest, Heartbeat, Hello, Link, ToController,
 };
 use crate::host::security::NODES;
 
@@ -241,7 +241,7 @@ impl Forwarder {
         }
         let answer = async {
             loop {
-                if let Some(pending) = self.question(leader, withdrawal.asked())
+                if let Some(pending) = self.question(leader, PeerRequest::Withdrawal(withdrawal))
                     && let Ok(answer) = pending.await
                 {
                     return answer.code;
@@ -258,7 +258,12 @@ impl Forwarder {
     }
 
     /// Asks another controller for what is not in the log; `None` without a connection.
-    pub(super) fn question(&self, to: NodeId, asked: Asked) -> Option<oneshot::Receiver<Answer>> {
+    pub(super) fn question(
+        &self,
+        to: NodeId,
+        request: PeerRequest,
+    ) -> Option<oneshot::Receiver<Answer>> {
+        let asked = request.encode();
         self.request(to, |number| ToController::Ask { number, asked }, |line| &mut line.asked)
     }
 

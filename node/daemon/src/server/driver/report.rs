@@ -9,15 +9,17 @@ use lockstep_base::moment::Moment;
 use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
+use lockstep_model::cluster::command::VERSION;
 use lockstep_model::cluster::event::short;
 use lockstep_model::cluster::plans::transition::{Progress, Transition};
 use lockstep_model::cluster::{Cluster, digest_of};
-use lockstep_model::controller::{Outlook, halves};
+use lockstep_model::controller::{Exclusion, Outlook, halves};
 use lockstep_model::orders::OrderKey;
 
 use super::core::Core;
 use super::metrics::Metrics;
 use super::status::Draft;
+use super::versions::version_of;
 use crate::analysis::assessment::{Knowledge, Observation, OwnFacts, Whereabouts};
 use crate::api::types::{ActionStatus, ControllerStatus, PlanStatus, StateDigest, Status};
 use crate::host::config::Config;
@@ -138,6 +140,15 @@ impl<'c> View<'c> {
         StateDigest { index, digest }
     }
 
+    /// Whether another machine waits to become this node.
+    pub(super) fn is_name_taken(&self, node: &str) -> bool {
+        self.core.controller.exclusions().get(node) == Some(&Exclusion::NameIsTaken)
+    }
+
+    pub(crate) fn is_leaving(&self) -> bool {
+        self.core.controller.departure().is_some()
+    }
+
     /// Whether this controller leads.
     pub(super) fn leads(&self) -> bool {
         self.core.milestones.leads_since_us.is_some()
@@ -181,6 +192,8 @@ impl<'c> View<'c> {
             epoch: cluster.epoch().to_string(),
             configured: cluster.is_configured(),
             configured_at: self.core.configured_at,
+            level: Some(cluster.versions().level()),
+            versions: self.versions_of_voters(),
             nodes: Vec::new(),
             remote_nodes: Vec::new(),
             resources: Vec::new(),
@@ -199,6 +212,16 @@ impl<'c> View<'c> {
             amiss: None,
             reserve: None,
         }
+    }
+
+    fn versions_of_voters(&self) -> BTreeMap<String, u16> {
+        let (members, me) = (self.core.group.status().members, self.core.about.me.id);
+        let named = members.voters.iter().filter_map(|id| {
+            let version = version_of(*id, me, &members, Some(self.cluster().versions()))?;
+            let name = members.names.get(id).cloned();
+            Some((name.unwrap_or_else(|| format!("controller {id}")), version))
+        });
+        named.collect()
     }
 
     /// Whether half of the controllers could not continue without the others.
@@ -234,6 +257,10 @@ impl<'c> View<'c> {
         }];
         said.extend(self.core.controller.on_lost_quorum());
         said.extend(self.core.controller.policy_without_quorum(self.now()));
+        let is_worker = |node: &&str| group.members.names.values().all(|name| name != node);
+        if self.core.controller.connected().any(|node| is_worker(&node)) {
+            said.push("workers keep their services, whatever no-quorum-policy says".to_owned());
+        }
         Some(said.join("; "))
     }
 
@@ -263,6 +290,7 @@ impl<'c> View<'c> {
             in_charge_since_us: milestones.in_charge_since_us,
             first_order_us: milestones.first_order_us,
             strangers: group.network.strangers,
+            version: Some(VERSION),
         }
     }
 

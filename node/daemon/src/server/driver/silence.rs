@@ -5,14 +5,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use lockstep_consensus::types::{Members, NodeId};
 
 use super::handle::CoreHandle;
+use super::report::View;
 use crate::analysis::assessment::Voters;
 
 /// A controller that restarts answers again within this time, in seconds.
 const SILENT_S: i64 = 3;
+/// Pause between two looks whether a controller still answers.
+const LOOK: Duration = Duration::from_millis(50);
+/// Time that noticing a silence may take beyond its timer.
+const MARGIN: Duration = Duration::from_secs(1);
 
 /// A controller that does not answer.
 #[derive(Clone, Debug)]
@@ -75,6 +81,24 @@ impl CoreHandle {
     /// Where connections record which controllers do not answer.
     pub(crate) fn silence(&self) -> Silence {
         self.silence.clone()
+    }
+
+    /// Whether a node's controller answers, also after the time that it takes to notice its end. The controller of a
+    /// machine that waits to take the node's name says nothing about the earlier one.
+    pub(crate) async fn keeps_answering(&self, node: &str) -> bool {
+        let name = node.to_owned();
+        let limit = move |view: &View<'_>| {
+            (!view.is_name_taken(&name)).then(|| view.config().timers.silence_ms)
+        };
+        let Some(silence_ms) = self.ask(limit).await.flatten() else { return false };
+        let falls_silent = async {
+            while self.silence.answering(&self.group().members).contains(node) {
+                tokio::time::sleep(LOOK).await;
+            }
+        };
+        tokio::time::timeout(Duration::from_millis(silence_ms) + MARGIN, falls_silent)
+            .await
+            .is_err()
     }
 
     /// The ids of the controllers that do not answer this one.

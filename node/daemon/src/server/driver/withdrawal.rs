@@ -6,40 +6,18 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use bincode::{Decode, Encode};
-use lockstep_base::codec;
 use lockstep_consensus::runtime::GroupStatus;
 use lockstep_model::cluster::command::{ControllerId, RequestId};
 
-use crate::host::fabric::{Answer, Asked};
+use crate::host::fabric::Answer;
+use crate::host::fabric::peer_request::Withdrawal;
 
-/// The path of the request. It is not part of the API.
-const PATH: &str = "/v1/withdrawal";
 /// The code of the answer if the command is withdrawn.
 pub(super) const WITHDRAWN: u16 = 200;
 /// The code of the answer if the command may have been received.
 const TOO_LATE: u16 = 409;
 /// Number of requests that are remembered for each controller.
 const REMEMBERED: usize = 4096;
-
-/// A request to withdraw a command.
-#[derive(Clone, Copy, Debug, Encode, Decode)]
-pub(crate) struct Withdrawal {
-    /// The term of the leader to which the command was sent.
-    pub(super) term: u64,
-    pub(super) request: RequestId,
-}
-
-impl Withdrawal {
-    pub(super) fn asked(&self) -> Asked {
-        Asked { change: true, path: PATH.to_owned(), body: codec::encode(self) }
-    }
-
-    /// The withdrawal, if this request is one.
-    pub(crate) fn of(asked: &Asked) -> Option<Self> {
-        (asked.path == PATH).then(|| codec::decode(&asked.body).ok())?
-    }
-}
 
 /// The commands that other controllers have recently forwarded to this process.
 #[derive(Clone, Debug, Default)]

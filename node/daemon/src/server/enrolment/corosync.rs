@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use lockstep_base::clock::Clock;
 
-use super::{EnrolError, Machine, addresses, block_on};
+use super::{EnrolError, Machine, addresses, block_on, data_owner};
 use crate::host::config::{Config, ControllerAddress, Timers};
 use crate::host::founding::admission::{Answer, Past, Step, next_step};
 use crate::host::founding::ask::{AskError, Question, ask_all};
@@ -35,6 +35,7 @@ pub(super) fn describes(conf: &Path) -> bool {
 /// Makes this machine a member if a `corosync.conf` says so and it is none. Waits as long as the others have no quorum.
 pub fn ensure_member(path: &Path, conf: &Path) -> Result<(), EnrolError> {
     enrol(path, conf)?;
+    data_owner::check(path)?;
     addresses::follow(path, conf);
     check_restored_cib(path)
 }

@@ -67,7 +67,7 @@ async fn answer_as(
     author: Option<Author>,
 ) -> Answer {
     if !asked.change && asked.path.split('?').next() == Some("/v1/members") {
-        return members::for_agent(&core.group());
+        return members::for_agent(&core).await;
     }
     // Generating the description takes longer than an answer.
     static ROUTES: LazyLock<Router<CoreHandle>> = LazyLock::new(|| {

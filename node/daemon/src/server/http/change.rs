@@ -9,6 +9,7 @@ use axum::response::{IntoResponse, Response};
 use lockstep_model::cluster::command::{Command, TicketChange};
 use lockstep_model::cluster::levels::feature::Feature;
 use lockstep_model::cluster::{Refusal, attributes};
+use lockstep_model::controller::CONFIRMATION_MS;
 use serde::de::DeserializeOwned;
 
 use super::author::Changed;
@@ -163,14 +164,24 @@ pub(super) async fn ticket(
 pub(super) async fn confirm_fenced(guarded: Guarded, body: Bytes) -> Handled {
     let ConfirmFencedRequest { node } = read(&body)?;
     let core = &guarded.core;
+    if core.keeps_answering(&node).await {
+        let text = format!("{node} is not down: its controller answers");
+        let hint = format!("Switch the machine off first, or use `lockstep node fence {node}`.");
+        return Err(problem(StatusCode::PRECONDITION_FAILED, text, Some(&hint)).into());
+    }
     match core.hear_that_it_is_down(&node).await {
         // The group writes it to the log itself.
         Ok(true) => Ok(Json(AppliedAnswer { index: *core.news().borrow(), events: Vec::new() })
             .into_response()),
-        Ok(false) => apply(&guarded, Command::ConfirmFenced { node }).await,
+        Ok(false) => {
+            let name = node.clone();
+            let command = core.ask(move |view| view.cluster().confirmation(name)).await;
+            apply(&guarded, command.unwrap_or(Command::ConfirmFenced { node })).await
+        }
         Err(why) => {
             let text = format!(
-                "the confirmation for {node} was noted here, but there is still no quorum: {why}"
+                "the confirmation for {node} holds for {} s, but there is still no quorum: {why}",
+                CONFIRMATION_MS / 1_000
             );
             let hint = "`lockstep cluster take-over` continues without all missing controllers.";
             Err(problem(StatusCode::SERVICE_UNAVAILABLE, text, Some(hint)).into())
@@ -223,7 +234,9 @@ pub(super) fn not_applied(error: &NotDone, is_disk_full: bool) -> Response {
         SubmitError::Refused(
             Refusal::UnknownNode(_) | Refusal::UnknownResource(_) | Refusal::UnknownTicket(_),
         ) => StatusCode::NOT_FOUND,
-        SubmitError::Refused(Refusal::IsOnline(_)) => StatusCode::PRECONDITION_FAILED,
+        SubmitError::Refused(Refusal::IsOnline(_) | Refusal::MayRunServices { .. }) => {
+            StatusCode::PRECONDITION_FAILED
+        }
         SubmitError::Refused(_) | SubmitError::TooEarly(_) => StatusCode::UNPROCESSABLE_ENTITY,
         SubmitError::Slow => StatusCode::GATEWAY_TIMEOUT,
         SubmitError::NotProposed(_) | SubmitError::Stopping => StatusCode::SERVICE_UNAVAILABLE,

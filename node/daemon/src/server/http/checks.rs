@@ -1,13 +1,10 @@
-//! Answers the executors that check their machines.
+//! Answers the executors that check their machines. An answer is `None` if it cannot be given now.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use lockstep_model::checks::{
-    Check, Checklist, Chore, Demand, LIST_PATH, REPORT, REPORT_PATH, REQUEST, ROLLOUT_PATH, Report,
-    WATCH_PATH,
-};
+use lockstep_model::checks::{Check, Checklist, Chore, Demand, REPORT, REQUEST, Report};
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::{Command, RolloutStep};
 use lockstep_model::cluster::nodes::hidden_attributes;
@@ -16,7 +13,7 @@ use tokio::sync::{Mutex, watch};
 
 use super::change;
 use crate::analysis::checklist;
-use crate::host::fabric::{Answer, Asked};
+use crate::host::fabric::Answer;
 use crate::server::driver::{Asker, CoreHandle};
 
 /// Least time between two looks at the replicated state.
@@ -53,33 +50,15 @@ impl Checks {
         }
     }
 
-    /// The answer to a node's request; `None` if that is not about checks.
-    pub(crate) async fn answer(
-        &self,
-        core: &CoreHandle,
-        node: &str,
-        asked: &Asked,
-    ) -> Option<Answer> {
-        let answer = match asked.path.as_str() {
-            WATCH_PATH => self.watch(node, &asked.body).await,
-            LIST_PATH => self.list(core, node).await,
-            REPORT_PATH => record(core, node, &asked.body).await,
-            ROLLOUT_PATH => step_rollout(core, node, &asked.body).await,
-            _ => return None,
-        };
-        Some(answer.unwrap_or_else(|| Answer::problem(400, "this cannot be answered now")))
-    }
-
     /// Answers once the demand differs from the one that the node knows.
-    async fn watch(&self, node: &str, known: &[u8]) -> Option<Answer> {
-        let known: Demand = serde_json::from_slice(known).ok()?;
+    pub(crate) async fn watch(&self, node: &str, known: Demand) -> Option<Answer> {
         let mut demands = self.demands.subscribe();
         let news = demands.wait_for(|all| all.get(node).is_some_and(|demand| *demand != known));
         let _ = tokio::time::timeout(WATCH_TIME, news).await;
         json(self.demands.borrow().get(node).unwrap_or(&known))
     }
 
-    async fn list(&self, core: &CoreHandle, node: &str) -> Option<Answer> {
+    pub(crate) async fn list(&self, core: &CoreHandle, node: &str) -> Option<Answer> {
         if core.behind(Asker::Operator).await.is_some() {
             return None;
         }
@@ -117,8 +96,8 @@ fn demands(cluster: &Cluster) -> BTreeMap<String, Demand> {
 }
 
 /// Replicates a node's report.
-async fn record(core: &CoreHandle, node: &str, body: &[u8]) -> Option<Answer> {
-    let text = serde_json::to_string(&serde_json::from_slice::<Report>(body).ok()?).ok()?;
+pub(crate) async fn record(core: &CoreHandle, node: &str, report: &Report) -> Option<Answer> {
+    let text = serde_json::to_string(report).ok()?;
     change::check(&[], Some(&text)).ok()?;
     let (node, name) = (node.to_owned(), REPORT.to_owned());
     let command = Command::HoldAttribute { node, name, value: Some(text), delay_ms: None };
@@ -126,9 +105,13 @@ async fn record(core: &CoreHandle, node: &str, body: &[u8]) -> Option<Answer> {
 }
 
 /// Confirms that a node's chore is still at this version, and takes the step that the node reports, if any.
-async fn step_rollout(core: &CoreHandle, node: &str, body: &[u8]) -> Option<Answer> {
-    change::check(&[], std::str::from_utf8(body).ok()).ok()?;
-    let (version, step): (u64, Option<RolloutStep>) = serde_json::from_slice(body).ok()?;
+pub(crate) async fn step_rollout(
+    core: &CoreHandle,
+    node: &str,
+    version: u64,
+    step: Option<RolloutStep>,
+) -> Option<Answer> {
+    change::check(&[], Some(&serde_json::to_string(&step).ok()?)).ok()?;
     if core.behind(Asker::Operator).await.is_some() {
         return None;
     }

@@ -42,7 +42,7 @@ impl Guarded {
     /// Has a command applied, if the sender may give it. Returns its index.
     pub(super) async fn submit(&self, mut command: Command) -> Result<u64, NotDone> {
         // A confirmation may be what brings the quorum back.
-        if !matches!(command, Command::ConfirmFenced { .. })
+        if !matches!(command, Command::ConfirmFenced { .. } | Command::Life { .. })
             && let Some(why) = self.core.lasting_loss_of_quorum().await
         {
             let why = format!("nothing was changed, because there is no quorum: {why}");

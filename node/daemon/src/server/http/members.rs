@@ -8,6 +8,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use lockstep_consensus::runtime::{GroupStatus, PeerStatus};
 use lockstep_consensus::types::{Members, NodeId};
+use lockstep_model::cluster::levels::versions::Versions;
 use lockstep_model::cluster::nodes::removal::Obstacle;
 use serde::Deserialize;
 use utoipa::IntoParams;
@@ -23,7 +24,7 @@ use crate::api::types::{
 };
 use crate::host::fabric::Answer;
 use crate::server::driver::membership::removal::{NotRemoved, Removed};
-use crate::server::driver::{Membership, NotByHand};
+use crate::server::driver::{CoreHandle, Membership, NotByHand, version_of};
 
 pub(super) fn routes() -> OpenApiRouter<Membership> {
     OpenApiRouter::new()
@@ -37,21 +38,27 @@ pub(super) fn routes() -> OpenApiRouter<Membership> {
 /// List the controllers
 #[utoipa::path(get, path = "/v1/members", extensions(("x-open" = json!(true))), responses((status = 200, body = MembersAnswer)))]
 async fn list(State(membership): State<Membership>) -> Response {
-    Json(describe(&membership)).into_response()
+    let versions = membership.versions().await;
+    Json(describe(&membership, versions.as_ref())).into_response()
 }
 
 /// The same for an agent.
-pub(super) fn for_agent(status: &GroupStatus) -> Answer {
-    let members = described(status, &BTreeSet::new());
+pub(super) async fn for_agent(core: &CoreHandle) -> Answer {
+    let versions = core.versions().await;
+    let members = described(&core.group(), &BTreeSet::new(), versions.as_ref());
     Answer { code: 200, body: serde_json::to_vec(&members).unwrap_or_default() }
 }
 
-pub(super) fn describe(membership: &Membership) -> MembersAnswer {
-    described(&membership.status(), &membership.silent())
+pub(super) fn describe(membership: &Membership, versions: Option<&Versions>) -> MembersAnswer {
+    described(&membership.status(), &membership.silent(), versions)
 }
 
 /// The members; `silent` are those that do not answer, although there may be a connection.
-fn described(status: &GroupStatus, silent: &BTreeSet<NodeId>) -> MembersAnswer {
+fn described(
+    status: &GroupStatus,
+    silent: &BTreeSet<NodeId>,
+    versions: Option<&Versions>,
+) -> MembersAnswer {
     let members = &status.members;
     let member = |id: NodeId| {
         let peer = status.peers.iter().find(|peer| peer.id == id);
@@ -66,6 +73,7 @@ fn described(status: &GroupStatus, silent: &BTreeSet<NodeId>) -> MembersAnswer {
                 .and_then(|peer| peer.matched)
                 .map(|matched| status.last_index.saturating_sub(matched)),
             snapshot: peer.and_then(snapshot),
+            version: version_of(id, status.node_id, members, versions),
         }
     };
     MembersAnswer {
@@ -75,6 +83,7 @@ fn described(status: &GroupStatus, silent: &BTreeSet<NodeId>) -> MembersAnswer {
         changing: members.is_joint(),
         disk_full: status.disk_full,
         members: members.ids().into_iter().map(member).collect(),
+        level: versions.map(Versions::level),
     }
 }
 

@@ -79,7 +79,7 @@ async fn answer(State((core, membership)): State<(CoreHandle, Membership)>) -> R
     let Some(status) = assessed(Status { behind, ..status }, known, Remedies::Untried).await else {
         return stopping();
     };
-    let members = describe(&membership);
+    let members = describe(&membership, None);
     // On a thread of its own, because a large cluster takes some time.
     let written = tokio::task::spawn_blocking(move || {
         let files = crate::host::security::files::Files::of_config(&config);

@@ -113,6 +113,7 @@ fn shown(mut status: Status, view: &Document, all: bool) -> Status {
     }
     status.fencing.clear();
     status.diverged.clear();
+    status.versions.clear();
     status.wanted = status.wanted.map(|_| "something happened".to_owned());
     if let Some(plan) = &mut status.plan {
         plan.actions.clear();

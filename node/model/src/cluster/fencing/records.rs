@@ -8,6 +8,7 @@ use lockstep_engine::graph::GraphAction;
 
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
+use crate::cluster::life::Target;
 use crate::cluster::plans::action::parameter;
 use crate::cluster::{Cluster, Refusal, attributes, status};
 use crate::orders::fencing_device;
@@ -97,7 +98,7 @@ impl Cluster {
             return Err(Refusal::Superseded);
         }
         if record.online {
-            self.node_lost(&node, incarnation, false, news)?;
+            self.apply_loss(&node, incarnation, false, news)?;
         }
         self.note_take_over(&node);
         news.push(What::SwitchedOff {
@@ -106,9 +107,17 @@ impl Cluster {
             by: fencing.by.clone().unwrap_or_default(),
         });
         self.fencing_failures.remove(&node);
-        self.is_fenced(&node, &fencing.action, news);
-        self.count_fencing(&node, news);
-        self.fulfil_request(&node, &fencing.action, &fencing.detail);
+        let is_proved = if self.has_lives() {
+            let proof = self.proof_of(&node, &fencing.detail);
+            self.fence(&node, Target::Process(incarnation), proof, news).is_ok()
+        } else {
+            self.is_fenced(&node, &fencing.action, news);
+            true
+        };
+        if is_proved {
+            self.count_fencing(&node, news);
+            self.fulfil_request(&node, &fencing.action, &fencing.detail);
+        }
         self.fencings.add(fencing);
         status::bump(&mut self.cib, "num_updates");
         self.interrupt(&format!("{node} was switched off"), news);

@@ -12,11 +12,12 @@ use lockstep_engine::value::{boolean, duration_ms};
 
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
+use crate::cluster::life::Proof;
 use crate::cluster::plans::action::{is_on, parameter};
 use crate::cluster::plans::transition::Progress;
-use crate::cluster::{Cluster, Refusal, attributes, status};
-use crate::edit;
-use crate::orders::{OrderKey, Outcome, ResultCode, Status, WATCHDOG_AGENT};
+use crate::cluster::{Cluster, Refusal, attributes, base_name, status};
+use crate::orders::{OrderKey, Outcome, ResultCode, Status, WATCHDOG_AGENT, fencing_device};
+use crate::{edit, sbd};
 
 /// The transient attribute with which a node announces its armed watchdog. Its value is the time in
 /// milliseconds within which the node is off once it is no longer trusted.
@@ -53,6 +54,21 @@ impl Cluster {
         attributes::of_last_life(&self.cib, node, OFF_WITHIN)?.parse().ok()
     }
 
+    /// Whether the cluster may rely on a node's own watchdog, with or without shared disks.
+    pub(crate) fn may_reset_itself(&self, node: &str) -> bool {
+        self.off_within_ms(node).is_some() || self.disk_announcement(node).is_some()
+    }
+
+    /// What a successful fencing with this report proves. A pill on a shared disk also relies on the target's watchdog.
+    pub(in crate::cluster) fn proof_of(&self, target: &str, report: &str) -> Proof {
+        let device =
+            fencing_device(report, target).and_then(|id| edit::resource(&self.cib, base_name(id)));
+        let agent = device.and_then(|device| self.cib.attr(device, "type"));
+        let uses_disks =
+            agent.map_or_else(|| self.disk_announcement(target).is_some(), sbd::is_agent);
+        if report == reset_report(target) || uses_disks { Proof::Watchdog } else { Proof::Device }
+    }
+
     /// Whether a node takes part and no plan fences it. A plan that fences it counts until the next
     /// one, even if it was abandoned, because the leader may still be waiting for the node.
     pub fn is_trusted(&self, node: &str) -> bool {
@@ -72,6 +88,7 @@ impl Cluster {
     }
 
     /// Whether an event lets a node disarm its watchdog: the node has left in order, and no plan waits for its reset.
+    #[deprecated = "ask `Controller::has_stopped`"]
     pub fn releases_watchdog(&self, what: &What, node: &str) -> bool {
         matches!(what, What::NodeLost { node: left, clean: true } if left == node)
             && !self.is_to_be_fenced(node)
@@ -88,7 +105,7 @@ impl Cluster {
             return Err(Refusal::Superseded);
         };
         let node = action.node.as_ref().map_or("", |node| &node.name);
-        let reason = format!("{node} was reset by its own watchdog");
+        let reason = reset_report(node);
         let mut outcome = Outcome::new(ResultCode::OK, Status::Done, reason);
         outcome.began_at = self.clock;
         self.result(node, synapse, &action, key, outcome, news);
@@ -121,6 +138,11 @@ impl Cluster {
             edit::option::set(&mut self.cib, HAVE_WATCHDOG, "true");
         }
     }
+}
+
+/// The report of a fencing by a node's own watchdog. The log and snapshots contain it, so its form stays the same.
+fn reset_report(node: &str) -> String {
+    format!("{node} was reset by its own watchdog")
 }
 
 /// Whether an action cuts a node's power.

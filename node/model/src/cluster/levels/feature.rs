@@ -89,6 +89,9 @@ pub enum Feature {
     ForgetsFencings,
     /// A lost node is fenced, even if it has the attribute `shutdown` or `terminate`.
     FencesDespiteAttributes,
+    /// Each node has a [life](crate::cluster::life), which says whether anything may still run there.
+    #[doc(hidden)]
+    HasLives,
 }
 
 impl Feature {
@@ -136,6 +139,7 @@ impl Feature {
             | Self::FencesDespiteAttributes
             | Self::EndsFencingLoops
             | Self::FencesInAnyState => 5,
+            Self::HasLives => 6,
         }
     }
 

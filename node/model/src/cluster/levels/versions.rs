@@ -23,8 +23,7 @@ use bincode::{Decode, Encode};
 
 use crate::cluster::command::{Command, ControllerId};
 
-/// The level of a new group: the commands of the first release, with which its log also began. It
-/// rises when the first member has announced its version.
+/// The level of an empty log: the commands of the first release. The first leader raises it by [`Command::Found`].
 pub const FIRST: u16 = 2;
 
 /// The versions of commands that the voters understand.
@@ -75,7 +74,8 @@ impl Versions {
             0 | 1 => 4,
             2..=4 => 5,
             // Layout 6 stands for compression.
-            _ => 7,
+            5 => 7,
+            _ => 8,
         }
     }
 
@@ -116,6 +116,30 @@ impl Versions {
         version: u16,
     ) -> Option<u16> {
         self.said.insert(controller, version);
+        self.rise()
+    }
+
+    /// Whether a new group may begin at this level: a majority understands it, and no voter is known not to. `None`
+    /// while too few voters have announced their versions.
+    pub(crate) fn may_be_founded_at(&self, level: u16) -> Option<bool> {
+        let said = || self.voters.iter().filter_map(|id| self.said.get(id));
+        if said().any(|version| *version < level) {
+            return Some(false);
+        }
+        (said().count() * 2 > self.voters.len()).then_some(true)
+    }
+
+    /// Whether the group has voters, and is still at the level of its empty log.
+    pub(in crate::cluster) fn is_first(&self) -> bool {
+        self.level == FIRST && !self.voters.is_empty()
+    }
+
+    /// Counts all voters as understanding this version. Returns the new level, if it rises.
+    pub(in crate::cluster) fn found(&mut self, level: u16) -> Option<u16> {
+        for voter in &self.voters {
+            let said = self.said.entry(*voter).or_default();
+            *said = level.max(*said);
+        }
         self.rise()
     }
 

@@ -52,7 +52,7 @@ impl Restriction {
 pub enum Obstacle {
     /// The node takes part in the cluster.
     Online,
-    /// The node was lost, and has not been fenced.
+    /// The node was lost or has left services behind, and has not been fenced.
     Unfenced,
 }
 
@@ -89,12 +89,9 @@ impl Cluster {
     /// Whether a node was a remote node or guest, and its connection is deleted and stopped. Its executor may still be
     /// connected, but no plan has anything for it.
     pub fn is_former_remote(&self, node: &str) -> bool {
-        !self.is_remote(node) && self.has_remote_state(node) && self.connection(node).is_none()
-    }
-
-    fn has_remote_state(&self, node: &str) -> bool {
-        let state = status::find_state(&self.cib, node);
-        state.is_some_and(|state| self.cib.attr(state, "remote_node") == Some("true"))
+        !self.is_remote(node)
+            && status::is_remote_state(&self.cib, node)
+            && self.connection(node).is_none()
     }
 
     /// Why a node has to stay in the configuration; `None` if no service can be running there.
@@ -106,7 +103,7 @@ impl Cluster {
             return Some(Obstacle::Online);
         }
         let fences = status::option(&self.cib, "fencing-enabled").and_then(boolean) != Some(false);
-        let is_lost = status::is_expected(&self.cib, node) || self.connection(node).is_some();
+        let is_lost = self.has_to_stay(node) || self.connection(node).is_some();
         (fences && is_lost).then_some(Obstacle::Unfenced)
     }
 
@@ -161,6 +158,7 @@ impl Cluster {
         self.interrupt(&format!("node {node} was removed"), news);
         self.nodes.remove(node);
         self.lives.remove(node);
+        self.joined_after.remove(node);
         self.fencing_failures.remove(node);
         self.additions.fencing_loops.forget(node);
         if let Some(state) = status::find_state(&self.cib, node) {

@@ -1,10 +1,11 @@
 //! Queries about one action of a graph.
 
 use lockstep_engine::action::Task;
-use lockstep_engine::graph::{GraphAction, GraphActionKind, NodeRef};
+use lockstep_engine::graph::{GraphAction, GraphActionKind, GraphPrimitive, NodeRef};
 use lockstep_engine::parse::Document;
 
 use crate::cluster::{failures, status};
+use crate::orders::AgentName;
 
 /// Whether an action only changes this state, without an agent.
 pub fn is_own(action: &GraphAction) -> bool {
@@ -38,6 +39,12 @@ pub fn is_on_connection(action: &GraphAction) -> bool {
 pub fn resource(action: &GraphAction) -> Option<&str> {
     let id = action.primitive.as_ref()?.id.as_str();
     Some(id.split_once(':').map_or(id, |(id, _)| id))
+}
+
+/// The agent of an action's resource.
+pub(in crate::cluster) fn agent(action: &GraphAction) -> Option<AgentName> {
+    let GraphPrimitive { class, provider, agent: kind, .. } = action.primitive.clone()?;
+    Some(AgentName { class, provider, kind })
 }
 
 /// Whether it is a probe.

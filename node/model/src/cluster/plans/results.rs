@@ -6,18 +6,15 @@ use lockstep_engine::action::Task;
 use lockstep_engine::config::Role;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 
-use super::action::{expected_code, interval_ms, meta, parameter};
+use super::action::{expected_code, interval_ms, is_on_connection, meta};
 use super::policy::ActionResult;
 use super::transition::Transition;
 use crate::cluster::event::What;
 use crate::cluster::failures::{self, Failure};
-use crate::cluster::fencing::records::FencingRecord;
-use crate::cluster::fencing::requests::UNFORESEEN;
-use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::levels::feature::Feature;
-use crate::cluster::probes::migrations;
-use crate::cluster::{Cluster, Refusal, attributes, event, recurring, status};
-use crate::orders::{FENCE, OrderKey, Outcome, Report, ResultCode};
+use crate::cluster::probes::{migrations, unasked};
+use crate::cluster::{Cluster, Refusal, event, recurring, status};
+use crate::orders::{FENCE, OrderKey, Outcome, REMAINS, Remains, Report, ResultCode};
 
 impl Cluster {
     pub(in crate::cluster) fn report(
@@ -44,7 +41,7 @@ impl Cluster {
         report.outcome.began_at = self.clock;
         status::bump(&mut self.cib, "num_updates");
         if report.repeated {
-            self.observe(node, &report, news);
+            self.observe_in_tenure(node, &report, news);
             return Ok(());
         }
         let number = report.key.transition;
@@ -57,7 +54,7 @@ impl Cluster {
             self.result(node, synapse, &action, report.key, report.outcome, news);
         } else if let Some((_, action)) = synapse_in(&self.previous) {
             // The leader stopped waiting for it, but the result still describes the present state.
-            self.record(node, &action, report.key, &report.outcome, news);
+            self.record(node, &action, report.key, &mut report.outcome, news);
             self.interrupt(&format!("{} ended late", action.key), news);
         } else if report.task == FENCE && Feature::TakesOver.is_in(self.versions.level()) {
             // For example the fencing for a take-over, which is reported separately. It did not
@@ -83,10 +80,10 @@ impl Cluster {
         synapse: u32,
         action: &GraphAction,
         order: OrderKey,
-        outcome: Outcome,
+        mut outcome: Outcome,
         news: &mut Vec<What>,
     ) {
-        let expected = self.record(node, action, order, &outcome, news);
+        let expected = self.record(node, action, order, &mut outcome, news);
         let Some(transition) = &mut self.transition else {
             return;
         };
@@ -105,13 +102,14 @@ impl Cluster {
         }
     }
 
-    /// Writes a result to the status. Returns whether it is the expected one.
+    /// Writes a result to the status. Returns whether it is the expected one. A fencing that proves too little becomes
+    /// a failure.
     pub(in crate::cluster) fn record(
         &mut self,
         node: &str,
         action: &GraphAction,
         order: OrderKey,
-        outcome: &Outcome,
+        outcome: &mut Outcome,
         news: &mut Vec<What>,
     ) -> bool {
         let wanted = expected_code(action);
@@ -119,12 +117,23 @@ impl Cluster {
         let resource = action.primitive.as_ref().map(|primitive| primitive.id.as_str());
         match (action.kind, action.to_task(), resource) {
             (GraphActionKind::Cluster, Task::Fence, _) => {
-                self.fencing_ended(node, action, order, success, &outcome.reason, news);
+                return self.fencing_ended(node, action, order, outcome, news);
             }
             // The node came up since, and all that was known about it was forgotten: it is probed.
             (GraphActionKind::Resource, ..)
                 if (success || Feature::ForgetsEarlierLives.is_in(self.versions.level()))
                     && self.is_earlier_life(node, order) => {}
+            (GraphActionKind::Resource, _, Some(_))
+                if self.is_void(node, action, order, outcome) => {}
+            // Its executor has restarted. Only a probe can tell how far it got.
+            (GraphActionKind::Resource, task, Some(_))
+                if outcome.is_interrupted()
+                    && self.has_lives()
+                    && !matches!(task, Task::MigrateTo | Task::MigrateFrom)
+                    && !self.may_skip_probes() =>
+            {
+                self.doubt_result(node, action, news);
+            }
             // It was cleaned up meanwhile, and a reload does not say in which role it runs: it is probed.
             (GraphActionKind::Resource, Task::Reload | Task::ReloadAgent, Some(resource))
                 if success
@@ -141,6 +150,8 @@ impl Cluster {
             (GraphActionKind::Resource, Task::Notify, Some(resource))
                 if Feature::ProbesAfterCleanup.is_in(self.versions.level())
                     && !status::is_role_known(&self.cib, node, resource) => {}
+            // Only its sign-off says that a node has left.
+            (GraphActionKind::Cluster, Task::Shutdown, _) if self.has_lives() => {}
             // The node came up again before the result arrived. If it is lost now, it has to be fenced.
             (GraphActionKind::Cluster, Task::Shutdown, _)
                 if Feature::IgnoresLateShutdowns.is_in(self.versions.level())
@@ -191,6 +202,34 @@ impl Cluster {
         success
     }
 
+    /// Whether a restart of the executor has left a result without meaning: of a recurring operation that is no longer
+    /// repeated, or of an interrupted one that changes nothing.
+    fn is_void(
+        &self,
+        node: &str,
+        action: &GraphAction,
+        order: OrderKey,
+        outcome: &Outcome,
+    ) -> bool {
+        let Some(life) = self.lives.get(node) else {
+            return false;
+        };
+        let has_ended = interval_ms(action) > 0
+            && order.transition <= life.resumed_after
+            && !is_on_connection(action);
+        let only_looks =
+            matches!(action.to_task(), Task::Monitor | Task::Notify | Task::Cancel | Task::Delete);
+        has_ended || outcome.is_interrupted() && only_looks
+    }
+
+    fn doubt_result(&mut self, node: &str, action: &GraphAction, news: &mut Vec<What>) {
+        if let Some(primitive) = &action.primitive {
+            news.append(&mut migrations::forget_targets(&mut self.cib, node, &primitive.id));
+        }
+        unasked::suspect(&mut self.cib, node, action);
+        self.suspect_unasked();
+    }
+
     /// The action under which a result is recorded. Pacemaker records a reload as a start, which
     /// replaces the entry of a promotion. Until the next monitor, the instance then counts as
     /// unpromoted, and another one may be promoted beside it. A reload does not change the role, so
@@ -214,80 +253,24 @@ impl Cluster {
         Cow::Borrowed(action)
     }
 
-    fn fencing_ended(
-        &mut self,
-        by: &str,
-        action: &GraphAction,
-        order: OrderKey,
-        success: bool,
-        detail: &str,
-        news: &mut Vec<What>,
-    ) {
-        let Some(target) = &action.node else { return };
-        let operation = parameter(action, "stonith_action").unwrap_or("reboot");
-        self.fencings.add(FencingRecord {
-            at: self.clock,
-            target: target.name.clone(),
-            action: operation.to_owned(),
-            // After a timeout, the target stands in for the node that did it.
-            by: (by != target.name).then(|| by.to_owned()),
-            succeeded: success,
-            detail: detail.to_owned(),
-        });
-        if (success || Feature::ForgetsEarlierLives.is_in(self.versions.level()))
-            && self.is_earlier_life(&target.name, order)
-        {
-            // The node restarted before the result arrived, and may be lost again: this result does
-            // not say whether it can be fenced after that.
-            return;
+    /// Whether an order was given to an earlier tenure of a node, or to one that has ended.
+    pub(in crate::cluster) fn is_earlier_life(&self, node: &str, order: OrderKey) -> bool {
+        match self.lives.get(node) {
+            Some(life) => order.transition <= life.joined_after || !life.phase.is_open(),
+            None => self.joined_after.get(node).is_some_and(|last| order.transition <= *last),
         }
-        if !success {
-            *self.fencing_failures.entry(target.name.clone()).or_default() += 1;
-            if is_switching_off(action) {
-                self.count_failed_request(&target.name, action, detail);
+    }
+
+    /// Applies a report that answers no order, unless its tenure or its recurring operation has ended.
+    fn observe_in_tenure(&mut self, node: &str, report: &Report, news: &mut Vec<What>) {
+        match self.lives.get(node) {
+            Some(life) if !life.phase.is_open() => {}
+            Some(_) if report.task == REMAINS && Remains::of(report).is_none() => {
+                self.learn_what_is_gone(node, &report.resource, news);
             }
-            return;
-        }
-        self.fencing_failures.remove(&target.name);
-        if operation.eq_ignore_ascii_case("on") && self.is_let_in(&target.name, action) {
-            return;
-        }
-        self.is_fenced(&target.name, operation, news);
-        if let Some(record) = self.nodes.get_mut(&target.name) {
-            record.online = false;
-        }
-        if is_switching_off(action) {
-            self.count_fencing(&target.name, news);
-            self.fulfil_request(&target.name, operation, detail);
-        }
-        if meta(action, UNFORESEEN).is_some() {
-            self.interrupt(&format!("{} was fenced on request", target.name), news);
-        }
-    }
-
-    /// Whether an order was given before a node's executor last started.
-    fn is_earlier_life(&self, node: &str, order: OrderKey) -> bool {
-        let before = self.lives.get(node);
-        before.is_some_and(|last| order.transition <= *last)
-    }
-
-    /// Records that a node was fenced, and deletes its history.
-    pub(in crate::cluster) fn is_fenced(
-        &mut self,
-        node: &str,
-        operation: &str,
-        news: &mut Vec<What>,
-    ) {
-        let goes = !operation.eq_ignore_ascii_case("on");
-        if goes && self.before_forgetting(node, news) {
-            // The present plan took for granted what now has to be probed.
-            self.interrupt(&format!("{node} was fenced while it sent something away"), news);
-        }
-        self.policy.record_fencing(&mut self.cib, node, operation);
-        if goes {
-            attributes::take_back(&mut self.cib, node, false);
-            self.forget_arrivals(node);
-            self.remote_is_down(node);
+            Some(life) if report.task != REMAINS && report.key.transition <= life.resumed_after => {
+            }
+            _ => self.observe(node, report, news),
         }
     }
 

@@ -9,6 +9,7 @@ use lockstep_engine::config::Role;
 use lockstep_engine::graph::{GraphAction, GraphActionKind, GraphPrimitive, NodeRef};
 use lockstep_engine::parse::Document;
 
+use super::migrations;
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::policy::ActionResult;
@@ -35,6 +36,10 @@ impl Cluster {
             return true;
         }
         let resource = &report.resource;
+        if self.has_lives() && status::last_change_failed(&self.cib, node, resource) {
+            // The failure says more, and may call for a fencing.
+            return true;
+        }
         // The answer to a probe came from this agent, not from the configured one.
         status::forget_resource(&mut self.cib, node, resource);
         self.record_what_remains(node, report, &remains);
@@ -73,6 +78,37 @@ impl Cluster {
         };
         let remains = Remains { task: task.to_owned(), ..remains.clone() };
         self.record_remaining(node, &report.resource, &remains, report.key, &result);
+    }
+
+    /// Makes the state say that a resource runs on a node.
+    pub(in crate::cluster) fn show_as_running(
+        &mut self,
+        node: &str,
+        resource: &str,
+        remains: &Remains,
+    ) {
+        let mut cib = std::mem::replace(&mut self.cib, status::empty_cib());
+        self.assume_running(&mut cib, node, resource, remains);
+        self.cib = cib;
+    }
+
+    /// Has a resource probed that a restarted executor has not found any more, although the history says that it runs.
+    pub(in crate::cluster) fn learn_what_is_gone(
+        &mut self,
+        node: &str,
+        resource: &str,
+        news: &mut Vec<What>,
+    ) {
+        let history = status::resource_history(&self.cib, node, resource);
+        let level = self.versions.level();
+        if history
+            .is_some_and(|history| status::role_in(&self.cib, history, level) != Role::Stopped)
+            && !status::last_change_failed(&self.cib, node, resource)
+        {
+            news.append(&mut migrations::forget_targets(&mut self.cib, node, resource));
+            status::forget_resource(&mut self.cib, node, resource);
+            self.interrupt(&format!("{resource} no longer runs on {node}"), news);
+        }
     }
 
     /// Makes `cib`, a copy of the present state, say that a resource runs on a node if it does not say so already.

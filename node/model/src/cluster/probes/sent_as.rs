@@ -11,8 +11,8 @@ use lockstep_engine::graph::GraphAction;
 
 use crate::cluster::Cluster;
 use crate::cluster::levels::feature::Feature;
-use crate::cluster::plans::action::{meta, resource};
-use crate::orders::{AgentName, Remains, ResultCode};
+use crate::cluster::plans::action::{agent, meta, resource};
+use crate::orders::{Remains, ResultCode};
 
 /// Resources that may have arrived unnoticed, by target node and resource. The values are those of
 /// [`SENT_AS`](crate::orders::SENT_AS).
@@ -23,6 +23,13 @@ impl Cluster {
     pub(crate) fn sent_as(&self, node: &str, resource: &str) -> Option<&str> {
         let arrivals = &self.additions.arrivals;
         arrivals.get(&(node.to_owned(), resource.to_owned())).map(String::as_str)
+    }
+
+    /// All such resources: the node, the resource, and how it was sent.
+    pub(crate) fn arrivals(&self) -> impl Iterator<Item = (&str, &str, Remains)> {
+        self.additions.arrivals.iter().filter_map(|((node, resource), sent)| {
+            Some((node.as_str(), resource.as_str(), serde_json::from_str(sent).ok()?))
+        })
     }
 
     /// The same for a migration that has no result yet. Only a node without a quorum acts before it has one.
@@ -64,15 +71,16 @@ impl Cluster {
     }
 }
 
-/// The agent and parameters of an action.
 fn sent_as(action: &GraphAction) -> Option<String> {
-    let primitive = action.primitive.as_ref()?;
-    let agent = AgentName {
-        class: primitive.class.clone(),
-        provider: primitive.provider.clone(),
-        kind: primitive.agent.clone(),
-    };
+    service_of(action).map(|sent| sent.to_parameter())
+}
+
+/// The agent and parameters of an action.
+pub(crate) fn service_of(action: &GraphAction) -> Option<Remains> {
     let own = action.attributes.iter().filter(|(name, _)| !name.starts_with("CRM_meta_"));
-    let sent = Remains { task: action.task.clone(), agent, parameters: own.cloned().collect() };
-    Some(sent.to_parameter())
+    Some(Remains {
+        task: action.task.clone(),
+        agent: agent(action)?,
+        parameters: own.cloned().collect(),
+    })
 }

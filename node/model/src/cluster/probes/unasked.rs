@@ -17,7 +17,7 @@ use lockstep_engine::parse::{Document, ElementId};
 use super::migrations;
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
-use crate::cluster::plans::action::{is_on, is_on_connection};
+use crate::cluster::plans::action::{agent, is_on, is_on_connection};
 use crate::cluster::plans::policy::ActionResult;
 use crate::cluster::{Cluster, status, upkeep};
 use crate::orders::{AgentName, OrderKey, Remains, ResultCode};
@@ -70,9 +70,7 @@ impl Cluster {
         }
         let open = transition.ready().map(|synapse| transition.action(synapse));
         let starts = open.filter(|action| is_start_on(action, node));
-        for primitive in starts.filter_map(|action| action.primitive.as_ref()) {
-            status::suspect(&mut self.cib, node, primitive);
-        }
+        starts.for_each(|start| suspect(&mut self.cib, node, start));
     }
 
     /// After a new configuration: marks removed resources that were not probed as running.
@@ -128,6 +126,13 @@ impl Cluster {
     }
 }
 
+/// Replaces what is known about the resource of an action by the mark that it may be running.
+pub(in crate::cluster) fn suspect(cib: &mut Document, node: &str, action: &GraphAction) {
+    if let Some((primitive, agent)) = action.primitive.as_ref().zip(agent(action)) {
+        status::suspect(cib, node, &primitive.id, &agent);
+    }
+}
+
 fn is_start_on(action: &GraphAction, node: &str) -> bool {
     action.kind == GraphActionKind::Resource
         && matches!(action.to_task(), Task::Start | Task::MigrateFrom)
@@ -141,9 +146,7 @@ fn unasked(cib: &Document, node: &str, configured: &BTreeSet<String>) -> Vec<(St
     let histories = state.flat_map(|state| status::histories(cib, state));
     let traces = histories.filter(|(_, history)| status::is_trace(cib, *history));
     let removed = traces.filter_map(|(resource, trace)| {
-        let text = |name| cib.attr(trace, name).map(str::to_owned);
-        let agent =
-            AgentName { class: text("class")?, provider: text("provider"), kind: text("type")? };
+        let agent = status::agent_of(cib, trace)?;
         let is_removed = !configured.contains(upkeep::base_name(resource));
         is_removed.then(|| (resource.to_owned(), agent))
     });

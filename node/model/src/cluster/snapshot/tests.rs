@@ -17,7 +17,7 @@ fn a_snapshot_that_is_none_is_refused_whatever_it_is() {
     for (layout, expected) in [
         (
             9,
-            "the snapshot has layout 9, and this version only knows layouts up to 7: upgrade this controller and start it again",
+            "the snapshot has layout 9, and this version only knows layouts up to 8: upgrade this controller and start it again",
         ),
         (3, "the snapshot cannot be read: no release has written layout 3"),
     ] {
@@ -65,9 +65,12 @@ fn snapshots_in_all_layouts_of_releases_are_read() {
     let mut rig = Rig::ready(&policy);
     rig.plan();
     let good = rig.cluster().snapshot();
-    let (_, earlier, additions): Newest = codec::decode(&good[2..]).unwrap();
+    let (_, earlier, additions, lives): Newest = codec::decode(&good[2..]).unwrap();
     let (earlier, additions) = (codec::encode(&earlier).len(), codec::encode(&additions).len());
-    for (layout, later) in [(OLDEST, earlier + additions), (5, additions), (NEWEST, 0)] {
+    let lives = codec::encode(&lives).len();
+    let cuts =
+        [(OLDEST, earlier + additions + lives), (5, additions + lives), (7, lives), (NEWEST, 0)];
+    for (layout, later) in cuts {
         let mut older = good[..good.len() - later].to_vec();
         older[..2].copy_from_slice(&layout.to_le_bytes());
         let restored = Cluster::restore("test", &older, policy.clone()).unwrap();

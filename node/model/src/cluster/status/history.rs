@@ -4,13 +4,12 @@
 //! `lrm_rsc_op` for each [`Entry`].
 
 use lockstep_engine::config::Role;
-use lockstep_engine::graph::GraphPrimitive;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
 
 use super::{TransitionKey, find_state};
 use crate::cluster::levels::feature::Feature;
-use crate::orders::{OrderKey, ResultCode};
+use crate::orders::{AgentName, OrderKey, ResultCode};
 
 /// The latest result of an operation.
 #[derive(Clone, Copy)]
@@ -124,6 +123,12 @@ pub fn resource_history(cib: &Document, node: &str, resource: &str) -> Option<El
     history_or_trace(cib, node, resource).filter(|history| !is_trace(cib, *history))
 }
 
+/// The agent that a history names.
+pub(in crate::cluster) fn agent_of(cib: &Document, history: ElementId) -> Option<AgentName> {
+    let text = |name| cib.attr(history, name).map(str::to_owned);
+    Some(AgentName { class: text("class")?, provider: text("provider"), kind: text("type")? })
+}
+
 /// The entries of a resource's history.
 pub(in crate::cluster) fn entries(
     cib: &Document,
@@ -167,15 +172,20 @@ pub(in crate::cluster) fn leave_trace(cib: &mut Document, history: ElementId) {
 }
 
 /// Replaces what is known about a resource on a node by the mark that it may be running there.
-pub(in crate::cluster) fn suspect(cib: &mut Document, node: &str, primitive: &GraphPrimitive) {
+pub(in crate::cluster) fn suspect(
+    cib: &mut Document,
+    node: &str,
+    resource: &str,
+    agent: &AgentName,
+) {
     let Some(state) = find_state(cib, node) else {
         return;
     };
     let histories = places::histories_or_new(cib, state);
-    let trace = places::child_with_or_new(cib, histories, "lrm_resource", ("id", &primitive.id));
-    let provider = primitive.provider.as_deref().map(|provider| ("provider", provider));
-    let agent = [("class", &*primitive.class), ("type", &*primitive.agent)];
-    for (name, value) in agent.into_iter().chain(provider) {
+    let trace = places::child_with_or_new(cib, histories, "lrm_resource", ("id", resource));
+    let provider = agent.provider.as_deref().map(|provider| ("provider", provider));
+    let names = [("class", &*agent.class), ("type", &*agent.kind)];
+    for (name, value) in names.into_iter().chain(provider) {
         cib.set_attr(trace, name, value);
     }
     leave_trace(cib, trace);

@@ -217,11 +217,22 @@ fn remote_state(cib: &mut Document, name: &str) -> ElementId {
     find_state(cib, name).unwrap_or_else(|| node_state(cib, name, name))
 }
 
+/// Whether a node's state is that of a remote node or guest.
+pub(in crate::cluster) fn is_remote_state(cib: &Document, name: &str) -> bool {
+    find_state(cib, name).is_some_and(|state| cib.attr(state, "remote_node") == Some("true"))
+}
+
+/// Whether the connection to a remote node was established, and was neither stopped nor fenced since.
+pub(in crate::cluster) fn has_connection(cib: &Document, name: &str) -> bool {
+    let since = find_state(cib, name).and_then(|state| cib.attr(state, "in_ccm"));
+    !matches!(since, None | Some("0" | "false"))
+}
+
 /// Marks the connection to a remote node as established. Returns whether it is a new one: then the
 /// state of the node is unknown.
 pub(in crate::cluster) fn connection_begins(cib: &mut Document, name: &str, since: i64) -> bool {
     let state = remote_state(cib, name);
-    let went_on = !matches!(cib.attr(state, "in_ccm"), None | Some("0" | "false"));
+    let went_on = has_connection(cib, name);
     if !went_on {
         forget_life(cib, state);
     }

@@ -6,8 +6,8 @@
 
 use lockstep_engine::parse::{Document, ElementId};
 
-use super::history::{entries, entry_by_id};
-use super::resource_history;
+use super::history::{entries, entry_by_id, histories};
+use super::{find_state, resource_history};
 use crate::orders::{Report, ResultCode};
 
 /// The effect of a report on the history.
@@ -72,6 +72,18 @@ pub fn forget(cib: &mut Document, node: &str, resource: &str, key: &str) {
     let recurring = all.filter(|e| e.operation_key() == Some(key) && e.interval_ms() != Some(0));
     let recurring: Vec<_> = recurring.map(|entry| entry.element).collect();
     for entry in recurring {
+        cib.remove(entry);
+    }
+}
+
+/// Deletes all recurring operations of a node, so that the next plan begins them again. Their failures stay.
+pub(in crate::cluster) fn forget_all(cib: &mut Document, node: &str) {
+    let histories = find_state(cib, node).into_iter().flat_map(|state| histories(cib, state));
+    // Remote nodes connect to the controllers, whichever node holds the connection.
+    let agents = histories.filter(|(_, history)| cib.attr(*history, "type") != Some("remote"));
+    let all = agents.flat_map(|(_, history)| entries(cib, history));
+    let recurring = all.filter(|entry| entry.interval_ms() != Some(0) && !entry.has_failed());
+    for entry in recurring.map(|entry| entry.element).collect::<Vec<_>>() {
         cib.remove(entry);
     }
 }

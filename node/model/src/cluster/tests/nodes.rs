@@ -26,7 +26,8 @@ fn a_node_that_is_lost_is_still_expected_and_one_that_left_is_not() {
 fn a_node_that_returns_before_the_result_of_its_shutdown_is_still_expected() {
     let shutdown = graph(&[cluster_step("do_shutdown", "n1", &[])]);
     for has_returned in [false, true] {
-        let mut rig = Rig::ready(&Scripted::new(vec![shutdown.clone()]));
+        // Later levels wait for the node's sign-off.
+        let mut rig = Rig::ready_at(5, &Scripted::new(vec![shutdown.clone()]));
         rig.plan();
         if has_returned {
             rig.apply(node_up("n1", 10, 11)).unwrap();
@@ -37,6 +38,7 @@ fn a_node_that_returns_before_the_result_of_its_shutdown_is_still_expected() {
 }
 
 #[test]
+#[expect(deprecated, reason = "it was released")]
 fn a_node_that_leaves_while_it_is_to_be_fenced_keeps_its_watchdog() {
     let mut rig = Rig::ready(&Scripted::new(vec![graph(&[cluster_step("stonith", "n2", &[])])]));
     let left = What::NodeLost { node: "n2".into(), clean: true };
@@ -103,7 +105,7 @@ fn a_node_that_is_back_in_the_same_life_has_its_attributes_again() {
     lose(&mut rig, 21);
     rig.plan();
     rig.report("n1", (1, 1), 0).unwrap();
-    rig.apply(node_up("n2", 20, 21)).unwrap();
+    rig.apply(node_up("n2", 20, 22)).unwrap();
     assert!(all(&rig).is_empty());
 }
 

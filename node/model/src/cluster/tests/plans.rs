@@ -1,5 +1,6 @@
 //! Plans are carried out, and kept.
 
+use crate::cluster::testing::node_up;
 use std::sync::Arc;
 
 use crate::cluster::Refusal;
@@ -84,7 +85,7 @@ fn who_is_lost_is_told_nothing_and_the_others_are() {
     rig.report("n1", (1, 4), 0).unwrap();
     assert!(rig.transition().is_over());
     // A node that returns is not notified of earlier actions either.
-    rig.up("n2", 21);
+    rig.apply(node_up("n2", 20, 21)).unwrap();
     assert!(rig.transition().is_over());
 }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use lockstep_engine::parse::Document;
 use lockstep_engine::places;
 
+use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::event::What;
 use crate::cluster::plans::policy::Policy;
 use crate::cluster::{attributes, status};
@@ -63,6 +64,33 @@ fn state(sim: &Sim) -> &Document {
 fn failed(sim: &Sim, wanted: &str) -> bool {
     let observed = |what: &What| matches!(what, What::Observed { key, .. } if key == wanted);
     sim.events.iter().any(observed)
+}
+
+#[test]
+fn the_connection_to_a_node_that_may_run_a_service_cannot_be_deleted() {
+    let mut sim = with_remote_node();
+    sim.power_off("n4");
+    sim.pass_time(1_100);
+    let without = cib(r#"<primitive id="power" class="stonith" type="fence_story"/>"#, "");
+    sim.configure_as(&without);
+    assert!(sim.leading().cluster().is_remote("n4"));
+    sim.play();
+    sim.configure_as(&without);
+    assert!(!sim.leading().cluster().is_remote("n4"), "it was fenced");
+}
+
+#[test]
+fn a_remote_node_that_was_stopped_in_order_is_connected_when_it_returns() {
+    let mut sim = with_remote_node();
+    let (node, name, value) = ("n4".into(), attributes::SHUTDOWN.into(), Some("1".into()));
+    sim.propose(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
+    sim.play();
+    sim.power_off("n4");
+    sim.pass_time(1_100);
+    assert_eq!(sim.leading().cluster().connection("n4"), None);
+    sim.boot("n4", 2);
+    sim.play();
+    assert!(runs(&sim, "n4", "db"));
 }
 
 /// Until there is a configuration, every machine that connects is taken for a member.

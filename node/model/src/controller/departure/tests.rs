@@ -192,7 +192,7 @@ fn unmanaged_services_are_left_running_only_by_a_controller_that_has_missed_no_p
         if has_missed_end_of_maintenance {
             assert!(matches!(end, Some((Departure::GivesUp(_), false))), "{end:?}");
         } else {
-            assert_eq!(end, Some((Departure::Done, true)));
+            assert_eq!(end, Some((Departure::Done, false)), "the log lacks what stays");
         }
     }
 }

@@ -194,7 +194,7 @@ fn a_node_that_has_stopped_releases_its_watchdog_without_a_majority() {
     machine.is_in_touch = false;
     machine.restart(machine.guard.promise.clone());
     let now = Moment { monotonic_ms: machine.now_ms, at: 1, utc_offset: 0 };
-    machine.controller.leave("n2", now);
+    machine.controller.step(now, Input::Leave { node: "n2".into() }).unwrap();
     assert!(machine.feeds_after(4));
     let goodbye = Input::Heard { connection: ConnectionId(1), message: FromExecutor::Leaving };
     machine.controller.step(now, goodbye).unwrap();

@@ -1,16 +1,21 @@
 //! Keeps executors waiting whose nodes must not join yet.
 //!
-//! A node waits while it is [held](crate::cluster::Cluster::is_held). A restarted node also waits while its
-//! fencing is under way: otherwise it would join, lose its power, and be fenced again as a lost node. Waiting is always
+//! An executor waits while its node's [life](crate::cluster::life) refuses it, and is told what it can do about that. A
+//! node waits while it is [held](crate::cluster::Cluster::is_held). A restarted node also waits while its fencing is
+//! under way: otherwise it would join, lose its power, and be fenced again as a lost node. Waiting is always
 //! safe, because the rest of the cluster cannot tell it from a slow connection.
 
 use std::collections::BTreeMap;
 
+use lockstep_base::moment::Moment;
+
 use super::{Leading, knows};
 use crate::cluster::Cluster;
 use crate::cluster::fencing::self_fencing::is_switching_off;
+use crate::cluster::life::{Phase, Refusal};
 use crate::cluster::plans::action::is_on;
-use crate::controller::{Controller, Effect, Joined, tell};
+use crate::controller::{Controller, Effect, Joined, Peer, own_tenure, tell};
+use crate::orders::tenure::Dismissal;
 use crate::orders::{FromExecutor, OrderKey, ToExecutor};
 
 /// The executors that wait, by node. The leader ignores their reports.
@@ -20,6 +25,10 @@ pub(super) struct Arrivals(BTreeMap<String, Stage>);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
     Barred,
+    /// The node's life refuses the executor. Another one may be about to connect.
+    Refused {
+        since_ms: u64,
+    },
     /// The node may join once its executor answers. The connection of a machine that lost its power stays open for a
     /// while.
     Asked,
@@ -31,8 +40,13 @@ impl Arrivals {
         self.0.contains_key(node)
     }
 
-    pub(super) fn is_barred(&self, node: &str) -> bool {
-        self.0.get(node) == Some(&Stage::Barred)
+    /// The time at which an online node counts as lost, if its connected executor may not join.
+    pub(super) fn lost_at_ms(&self, node: &str, node_lost_ms: u64) -> Option<u64> {
+        match self.0.get(node)? {
+            Stage::Barred => Some(0),
+            Stage::Refused { since_ms } => Some(since_ms.saturating_add(node_lost_ms)),
+            Stage::Asked | Stage::Answered => None,
+        }
     }
 
     /// Forgets an executor whose connection began or ended.
@@ -54,13 +68,30 @@ impl Arrivals {
 
 impl Controller {
     /// Decides which connected executors have to wait, and which may go on.
-    pub(super) fn watch_arrivals(&mut self, out: &mut Vec<Effect>) {
+    pub(super) fn watch_arrivals(&mut self, now: Moment, out: &mut Vec<Effect>) {
         let Some(leading) = &mut self.leading else {
             return;
         };
         for (node, peer) in &self.peers {
             let has_joined = knows(&self.cluster, &peer.executor);
             let stage = leading.arrivals.0.get(node).copied();
+            let has_services = leading.services_of(node).is_some_and(|all| !all.is_empty());
+            if !has_joined
+                && let Some(refusal) = self.cluster.refusal_of(node, peer.tenant(), has_services)
+            {
+                if !matches!(stage, Some(Stage::Refused { .. })) {
+                    leading
+                        .arrivals
+                        .0
+                        .insert(node.clone(), Stage::Refused { since_ms: now.monotonic_ms });
+                }
+                let why =
+                    dismissal(&self.cluster, peer, refusal).filter(|_| leading.dismisses(node));
+                out.extend(why.map(|why| {
+                    tell(peer.connection, ToExecutor::Dismiss { term: self.term, why })
+                }));
+                continue;
+            }
             if !has_joined && must_wait(&self.cluster, leading, &peer.executor) {
                 if stage != Some(Stage::Barred) {
                     leading.arrivals.0.insert(node.clone(), Stage::Barred);
@@ -69,7 +100,7 @@ impl Controller {
             }
             match stage {
                 None => continue,
-                Some(Stage::Barred) if !has_joined => {
+                Some(Stage::Barred | Stage::Refused { .. }) if !has_joined => {
                     leading.arrivals.0.insert(node.clone(), Stage::Asked);
                 }
                 Some(Stage::Asked) if !has_joined => continue,
@@ -81,6 +112,54 @@ impl Controller {
             // The executor answers with its orders under way, and with all reports that were ignored.
             out.push(tell(peer.connection, ToExecutor::Lead { term: self.term }));
         }
+    }
+
+    /// The connected executors that are kept out for longer than a moment, by node. Every controller can tell.
+    #[doc(hidden)]
+    pub fn exclusions(&self) -> BTreeMap<String, Exclusion> {
+        let refused = self.peers.iter().filter_map(|(node, peer)| {
+            let exclusion = match self.cluster.refusal_of(node, peer.tenant(), false)? {
+                Refusal::NameIsTaken => Exclusion::NameIsTaken,
+                Refusal::Ended if peer.tenure.is_none() && !self.cluster.is_held(node) => {
+                    Exclusion::Fenced
+                }
+                _ => return None,
+            };
+            Some((node.clone(), exclusion))
+        });
+        let twice = self.claimed_twice().map(|node| (node.to_owned(), Exclusion::TwoMachines));
+        refused.chain(twice).collect()
+    }
+}
+
+/// Why a connected executor does not take part.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Exclusion {
+    /// Services may still run on another machine of its name.
+    NameIsTaken,
+    /// Two machines of this name are running.
+    TwoMachines,
+    /// Its process was fenced, and is of a version that cannot be told so.
+    Fenced,
+}
+
+/// What to tell an executor that is refused.
+fn dismissal(cluster: &Cluster, peer: &Peer, refusal: Refusal) -> Option<Dismissal> {
+    let node = &peer.executor.node;
+    let life = cluster.life(node).filter(|_| peer.tenure.is_some())?;
+    // No controller runs on a remote node, and the cluster connects to it again after its fencing.
+    let has_lived_through =
+        life.tenant.process == peer.executor.incarnation && !cluster.is_remote(node);
+    let number = life.tenant.tenure.map_or(0, |tenure| tenure.number);
+    match (refusal, &life.phase) {
+        (Refusal::Ended, Phase::Fenced | Phase::Parked(_)) if has_lived_through => {
+            Some(Dismissal::Fenced(own_tenure::reaction(cluster)))
+        }
+        (Refusal::Ended, Phase::Fenced) | (Refusal::HasServices, _) => {
+            Some(Dismissal::StopServices)
+        }
+        (Refusal::Ended | Refusal::Outdated, _) => Some(Dismissal::Outdated { number }),
+        (Refusal::NameIsTaken | Refusal::Late | Refusal::IsUp, _) => None,
     }
 }
 

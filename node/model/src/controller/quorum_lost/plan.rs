@@ -27,6 +27,8 @@ pub(super) struct Situation<'a> {
     pub(super) inventory: Option<&'a Inventory>,
     /// Whether resources may have stopped without the log's knowledge, for example by a boot.
     pub(super) is_log_outdated: bool,
+    /// Whether the executor is told of each migration to this node before it begins.
+    pub(super) knows_migrations: bool,
 }
 
 impl Situation<'_> {
@@ -38,7 +40,7 @@ impl Situation<'_> {
         attempt: Attempt,
         now: Moment,
     ) -> Result<Steps, String> {
-        let Self { cluster, node, inventory, is_log_outdated } = *self;
+        let Self { cluster, node, inventory, is_log_outdated, knows_migrations } = *self;
         // A controller may have missed the first configuration, under which its executor has started services.
         let runs_nothing = inventory.is_none_or(|inventory| inventory.running.is_empty());
         if !cluster.is_configured() && runs_nothing && goal == Goal::Leave
@@ -49,12 +51,14 @@ impl Situation<'_> {
         let mut cib = seen_from(cluster, node, now);
         let time = Timestamp { seconds: now.at, offset: now.utc_offset };
         let mut may_have_arrived = BTreeMap::new();
-        if goal == Goal::Leave {
+        if goal == Goal::Leave && !knows_migrations {
             // A plan that this controller has missed may have sent them here, without an order for this executor.
             may_have_arrived = migratable(&cib, node, time, is_log_outdated);
             may_have_arrived
                 .retain(|name, _| inventory.is_none_or(|all| !all.running.contains_key(name)));
             may_have_arrived.keys().for_each(|name| status::forget_resource(&mut cib, node, name));
+        }
+        if goal == Goal::Leave {
             // First, because the state may not know this node yet.
             shut_down_as_last_node(&mut cib, cluster, node, now);
         }

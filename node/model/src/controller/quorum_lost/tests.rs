@@ -33,8 +33,17 @@ fn planned(without_quorum: &[Written]) -> Sim {
 fn planned_in_life(incarnation: u64, without_quorum: &[Written]) -> Sim {
     // The scripted policy gives the same graph for the same number, with and without quorum.
     let mut sim = follower(incarnation, Scripted::new(vec![graph(without_quorum)]));
+    sim.inventory = Some(inventory());
     sim.commit_plan();
     sim
+}
+
+/// An executor's answer that agrees with the plans here.
+fn inventory() -> Inventory {
+    let agent = AgentName { class: "ocf".into(), provider: Some("p".into()), kind: "T".into() };
+    let remains = Remains { task: "start".into(), agent, parameters: Vec::new() };
+    let running = ["web", "db", "cache"].map(|name| (name.to_owned(), remains.clone()));
+    Inventory { newest_transition: 0, running: running.into() }
 }
 
 fn after(sim: &mut Sim, ms: u64) -> Shown {
@@ -303,6 +312,16 @@ fn what_only_the_executor_knows_to_run_is_stopped() {
     let lost = sim.controller(0).quorum_lost.as_ref().unwrap();
     let key = lost.work.as_ref().unwrap().all[0].key;
     assert_eq!(key.transition, 9, "the executor refuses orders of earlier plans");
+}
+
+#[test]
+fn an_executor_that_still_followed_a_leader_is_asked_again() {
+    let mut sim = planned(&[step("db_stop_0", "n1", &[])]);
+    sim.inventory = None;
+    assert_eq!(lose_quorum(&mut sim).0, ["stop db"]);
+    sim.inventory = Some(inventory());
+    assert!(!end(&mut sim, 1, 0).1.contains(&WithoutQuorum::Done));
+    assert_eq!(after(&mut sim, AGAIN_MS).1, [WithoutQuorum::Acts(1)]);
 }
 
 #[test]

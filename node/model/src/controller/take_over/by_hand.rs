@@ -4,7 +4,7 @@
 //! - This controller shall continue without all missing ones, whatever that loses. The group then requires neither half
 //!   of the controllers, nor that this one knows everything that was committed.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use lockstep_base::moment::Moment;
 
@@ -14,6 +14,9 @@ use crate::controller::{Controller, Effect};
 /// Time for which an order to continue by force is valid, in milliseconds: after that, the command
 /// has stopped waiting.
 const FORCE_MS: u64 = 5_000;
+
+/// Time for which the confirmation of one machine is valid, in milliseconds. The machine may be started again later.
+pub const CONFIRMATION_MS: u64 = 60_000;
 
 /// A confirmation that missing machines are off, and will stay off until there is a quorum.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,7 +30,8 @@ pub enum ByHand {
 /// The confirmations since quorum was lost.
 #[derive(Debug, Default)]
 pub(super) struct Said {
-    down: BTreeSet<String>,
+    /// Until when each of these machines counts as down.
+    down: BTreeMap<String, u64>,
     force_until_ms: u64,
 }
 
@@ -37,7 +41,12 @@ impl Said {
     }
 
     pub(super) fn is_down(&self, node: &str) -> bool {
-        self.down.contains(node)
+        self.down.contains_key(node)
+    }
+
+    /// Drops the confirmations that have expired, and those of machines that are known to run.
+    pub(super) fn expire(&mut self, now: Moment, is_running: impl Fn(&str) -> bool) {
+        self.down.retain(|node, until_ms| now.monotonic_ms < *until_ms && !is_running(node));
     }
 }
 
@@ -68,7 +77,7 @@ impl Controller {
                         self.switched_off.extend(target.ended(own, CONFIRMED));
                     }
                 }
-                take_over.said.down.insert(node);
+                take_over.said.down.insert(node, now.monotonic_ms.saturating_add(CONFIRMATION_MS));
             }
             ByHand::GoOn => {
                 take_over.said.force_until_ms = now.monotonic_ms.saturating_add(FORCE_MS);

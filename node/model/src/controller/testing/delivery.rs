@@ -2,7 +2,7 @@
 
 use super::Sim;
 use crate::cluster::attributes::SHUTDOWN;
-use crate::cluster::command::{Command, Entry};
+use crate::cluster::command::{Command, Entry, NodeNews};
 use crate::controller::{Effect, Input, WithoutQuorum};
 use crate::executor::Input as ExecutorInput;
 
@@ -97,6 +97,12 @@ impl Sim {
             Effect::Eligible(eligible) => drop(self.eligible.insert(from, eligible)),
             Effect::Event(event) if Some(from) == self.leader => self.events.push(event.what),
             Effect::Dispatched { order, .. } => self.dispatched.push((from, order)),
+            Effect::Close(connection) => {
+                if let Some((_, node)) = self.links.get(&connection).cloned() {
+                    self.close_links(|at, other| at == from && other == node);
+                    self.connect(from, &node);
+                }
+            }
             Effect::TwoMachines { node } => self.seen_twice.push(node),
             Effect::WithoutQuorum(WithoutQuorum::FenceSelf(why)) => self.fence_reasons.push(why),
             Effect::PrepareTakeOver { .. } if self.has_machines() => self.prepare_take_over(from),
@@ -140,6 +146,8 @@ impl Sim {
 fn is_open_to_followers(command: &Command) -> bool {
     match command {
         Command::Digest { .. } | Command::Understands { .. } => true,
+        Command::Life { news, .. } => !matches!(news, NodeNews::Hello { .. }),
+        Command::NodeLost { clean, .. } => *clean,
         Command::SetAttribute { name, .. } => name == SHUTDOWN,
         _ => false,
     }

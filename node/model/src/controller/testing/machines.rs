@@ -2,12 +2,15 @@
 //!
 //! Machine 0 is node n1. The last running voter leads while a majority of the voters runs.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::agents::describe;
 use super::{Parcel, Sim};
 use crate::cluster::command::{Command, Lifetime, VERSION};
 use crate::controller::{Controller, Departure, Input, Patience, Settings, TakeOverAnswer};
+use crate::executor::tenancy::Host;
+use crate::orders::tenure::End;
 use crate::policy::Engine;
 
 /// Interval between two rounds of [`Sim::run`], in milliseconds.
@@ -42,7 +45,7 @@ impl Sim {
             for at in 0..self.members.len() {
                 self.end_due_agents(&name(at));
                 if self.is_running(at) {
-                    self.release_executors(at);
+                    self.deliver(at, Input::Answering { nodes: BTreeSet::new() });
                     self.exit_if_departed(at);
                 }
             }
@@ -55,21 +58,46 @@ impl Sim {
         if count > 2 {
             self.deliver(at, Input::VotingNodes { nodes: (0..count).map(name).collect() });
         }
-        self.start_executor(&name(at), self.members[at].starts).after_boot();
-        (0..count).for_each(|controller| self.connect(controller, &name(at)));
+        self.run_executor(at);
         self.elect_by_majority();
+    }
+
+    /// Starts a machine's executor, which continues its tenure or begins the next one.
+    pub fn run_executor(&mut self, at: usize) {
+        let stored = self.nodes.get(&name(at)).and_then(|node| node.executor.tenancy().cloned());
+        let member = &mut self.members[at];
+        member.executors += 1;
+        let (process, host) =
+            (member.executors, Host { machine: member.machine, boot: member.boots });
+        self.start_executor(&name(at), process).take_up(stored, host);
+        (0..self.members.len()).for_each(|controller| self.connect(controller, &name(at)));
+    }
+
+    /// Makes the next boot of a machine that of a copy of its disk.
+    pub fn copy_machine(&mut self, at: usize) {
+        self.members[at].machine += 1;
+    }
+
+    /// Leaves only the first records in a machine's journal.
+    pub fn restore_journal(&mut self, at: usize, records: usize) {
+        self.node_mut(&name(at)).journal.truncate(records);
+    }
+
+    /// How the tenure of a machine's executor has ended.
+    pub fn end_of_tenure(&self, at: usize) -> Option<End> {
+        self.nodes[&name(at)].executor.tenancy()?.end.clone()
     }
 
     /// Asks a machine to leave the cluster.
     pub fn stop_machine(&mut self, at: usize) {
-        let now = self.now();
-        self.controller_mut(at).leave(&name(at), now);
+        self.deliver(at, Input::Leave { node: name(at) });
     }
 
     /// Switches these machines off at the same moment.
     pub fn cut_power(&mut self, machines: &[usize]) {
         for &at in machines {
             self.members[at].controller = None;
+            self.members[at].boots += 1;
             self.close_links(|controller, _| controller == at);
             self.exit_executor(&name(at));
             self.node_mut(&name(at)).running.clear();
@@ -127,15 +155,6 @@ impl Sim {
         } else {
             self.mail
                 .push_back(Parcel::ToController(at, Input::TakeOver(TakeOverAnswer::NoHalves)));
-        }
-    }
-
-    fn release_executors(&mut self, at: usize) {
-        let now = self.now();
-        for connection in self.controller_mut(at).release_executors(now) {
-            let Some((_, node)) = self.links.get(&connection).cloned() else { continue };
-            self.disconnect(|c, n| c == at && n == node);
-            self.connect(at, &node);
         }
     }
 

@@ -50,8 +50,13 @@ impl Sim {
         let executor = &mut self.node_mut(node).executor;
         executor.opened(connection);
         let Identity { node, journal, incarnation } = executor.identity().clone();
+        let tenure = executor.tenancy().map(|tenancy| tenancy.tenure);
         let executor = Joined { node, journal, incarnation, acknowledged: executor.acknowledged() };
-        self.deliver(controller, Input::Joined { connection, executor });
+        let input = match tenure {
+            Some(tenure) => Input::JoinedInTenure { connection, executor, tenure },
+            None => Input::Joined { connection, executor },
+        };
+        self.deliver(controller, input);
     }
 
     pub fn disconnect(&mut self, cut: impl Fn(usize, &str) -> bool) {

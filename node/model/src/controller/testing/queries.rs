@@ -29,11 +29,6 @@ impl Sim {
         self.controller(self.leader.expect("there is a leader"))
     }
 
-    pub fn leading_mut(&mut self) -> (&mut Controller, Moment) {
-        let now = Moment { at: 0, ..self.now() };
-        (self.controller_mut(self.leader.expect("there is a leader")), now)
-    }
-
     pub fn planned(&self) -> u64 {
         self.leading().cluster().planned()
     }

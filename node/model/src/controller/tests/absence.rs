@@ -13,17 +13,17 @@ fn silent_with(cib: &str, node_lost_ms: u64) -> Sim {
     sim.upgrade();
     sim.configure_as(cib);
     ["n1", "n2", "n3"].iter().for_each(|node| sim.boot(node, 1));
-    let (leader, _) = sim.leading_mut();
-    leader.own_node = Some("n1".into());
-    leader.set_timeouts(node_lost_ms, node_lost_ms);
+    sim.controller_mut(0).own_node = Some("n1".into());
+    sim.deliver(0, Input::Timeouts { node_lost_ms, quorum_lost_ms: node_lost_ms });
     sim.disconnect(|_, node| node == "n3");
     sim
 }
 
 fn queries_after(sim: &mut Sim, milliseconds: u64) -> Vec<PowerQuery> {
     sim.pass_time(milliseconds);
-    let (leader, now) = sim.leading_mut();
-    leader.power_queries(now)
+    let nodes = sim.leading().answering.clone();
+    let query = |effect| if let Effect::AskPower(query) = effect { Some(query) } else { None };
+    sim.deliver(0, Input::Answering { nodes }).into_iter().filter_map(query).collect()
 }
 
 fn is_lost_after(sim: &mut Sim, milliseconds: u64) -> bool {
@@ -37,7 +37,7 @@ fn a_machine_that_is_off_is_lost_at_once() {
     assert!(queries_after(&mut sim, 300).is_empty());
     let query = queries_after(&mut sim, 200).remove(0);
     assert!(queries_after(&mut sim, 200).is_empty() && !is_lost_after(&mut sim, 50));
-    sim.leading_mut().0.machine_is_off(&query);
+    sim.deliver(0, Input::Power { query, is_off: true });
     assert!(is_lost_after(&mut sim, 50));
 }
 
@@ -48,7 +48,7 @@ fn an_answer_about_an_earlier_absence_does_not_count() {
     sim.connect(0, "n3");
     sim.disconnect(|_, node| node == "n3");
     assert_eq!(queries_after(&mut sim, 500).len(), 1);
-    sim.leading_mut().0.machine_is_off(&earlier);
+    sim.deliver(0, Input::Power { query: earlier, is_off: true });
     assert!(!is_lost_after(&mut sim, 29_000) && is_lost_after(&mut sim, 1_000));
 }
 
@@ -70,7 +70,7 @@ fn only_credible_power_switches_are_asked_and_only_if_that_can_save_time() {
 #[test]
 fn an_executor_gets_more_time_while_its_controller_answers() {
     let mut sim = silent("fence_ipmilan", 1_000);
-    sim.leading_mut().0.set_answering(|| ["n3".to_owned()].into());
+    sim.deliver(0, Input::Answering { nodes: ["n3".to_owned()].into() });
     assert!(queries_after(&mut sim, 500).is_empty());
     assert!(!is_lost_after(&mut sim, 4_000) && is_lost_after(&mut sim, 1_000));
 }
@@ -145,8 +145,7 @@ fn devices_are_asked_again_until_the_timer_ends() {
     for tenths in 1..50 {
         for query in queries_after(&mut sim, 100) {
             asked_at.push(tenths);
-            let (leader, now) = sim.leading_mut();
-            leader.machine_may_be_on(&query, now);
+            sim.deliver(0, Input::Power { query, is_off: false });
         }
     }
     assert_eq!(asked_at, [4, 14, 24, 34], "no question gets in the way of the fencing");
@@ -183,8 +182,7 @@ fn a_slow_device_is_not_asked_again_shortly_before_the_fencing() {
     let mut sim = silent("fence_ipmilan", 10_000);
     let query = queries_after(&mut sim, 400).remove(0);
     sim.pass_time(3_000);
-    let (leader, now) = sim.leading_mut();
-    leader.machine_may_be_on(&query, now);
+    sim.deliver(0, Input::Power { query, is_off: false });
     assert!((0..60).all(|_| queries_after(&mut sim, 100).is_empty()));
 }
 

@@ -76,7 +76,7 @@ fn fencing_that_was_lost_track_of_is_not_taken_for_done() {
 
 /// One that is cut off its disks only hears of it, and ends.
 #[test]
-fn a_node_that_survives_its_fencing_has_a_moment_to_go() {
+fn a_process_that_survives_its_fencing_never_joins_again() {
     let fence = [cluster_step("stonith", "n3", &[])];
     let mut sim = Sim::new(&[&fence, &[]]);
     sim.elect(0);
@@ -86,10 +86,11 @@ fn a_node_that_survives_its_fencing_has_a_moment_to_go() {
     }
     sim.end("n1", "1:1", 0);
     let is_online = |sim: &Sim| sim.leading().cluster().nodes()["n3"].online;
-    sim.pass_time(1_900);
+    sim.pass_time(60_000);
     assert!(!is_online(&sim));
-    sim.pass_time(200);
-    assert!(is_online(&sim), "it got no orders");
+    assert_eq!(sim.leading().exclusions(), [("n3".to_owned(), Exclusion::Fenced)].into());
+    sim.boot("n3", 2);
+    assert!(is_online(&sim));
 }
 
 /// Another node would register itself with the disk, and the target would run without it.

@@ -163,12 +163,17 @@ fn a_node_leaves_only_when_nothing_is_to_be_found_out_there_any_more() {
 }
 
 #[test]
-fn an_executor_without_its_journal_is_a_new_one() {
-    let mut sim = Sim::running(&[&[step("a_start_0", "n1", &[])], &[step("b_start_0", "n1", &[])]]);
+fn an_executor_without_its_journal_is_another_machine() {
+    let start = [step("a_start_0", "n1", &[])];
+    let mut sim = Sim::running(&[&start, &[], &[], &start]);
     sim.wipe("n1");
     sim.boot("n1", 2);
-    assert_eq!(sim.planned(), 2, "the order that it does not know is void");
-    sim.end("n1", "2:1", 0);
+    sim.pass_time(2_000);
+    assert_eq!(sim.leading().exclusions(), [("n1".to_owned(), Exclusion::NameIsTaken)].into());
+    sim.propose(Command::ConfirmFenced { node: "n1".into() });
+    sim.pass_time(2_000);
+    let order = sim.running_orders().remove(0);
+    sim.end("n1", &order, 0);
     assert!(
         sim.leading().cluster().transition().unwrap().is_over(),
         "its reports are counted from 1 again"

@@ -56,12 +56,18 @@ fn write_text(out: &mut String, answer: &MembersAnswer) -> std::fmt::Result {
     let width = |text: fn(&MemberText) -> usize| answer.members.iter().map(text).max();
     let node = width(|member| member.node.len()).unwrap_or(0).max(4);
     let address = width(|member| member.address.len()).unwrap_or(0).max(7);
-    writeln!(out, "{:>4}  {:node$}  {:address$}  {:8} STATE", "ID", "NODE", "ADDRESS", "ROLE")?;
+    let states = width(|member| state(member).chars().count()).unwrap_or(0).max(5);
+    writeln!(
+        out,
+        "{:>4}  {:node$}  {:address$}  {:8} {:states$}  VERSION",
+        "ID", "NODE", "ADDRESS", "ROLE", "STATE"
+    )?;
     for member in &answer.members {
         let MemberText { id, node: name, address: at, role, .. } = member;
-        let state = state(member);
-        writeln!(out, "{id:>4}  {name:node$}  {at:address$}  {role:8} {state}")?;
+        let (state, version) = (state(member), or_unknown(member.version));
+        writeln!(out, "{id:>4}  {name:node$}  {at:address$}  {role:8} {state:states$}  {version}")?;
     }
+    writeln!(out, "The cluster's level is {}.", or_unknown(answer.level))?;
     if answer.changing {
         writeln!(out, "A change of the members is under way.")?;
     }
@@ -72,6 +78,10 @@ fn write_text(out: &mut String, answer: &MembersAnswer) -> std::fmt::Result {
         writeln!(out, "The disk of controller {} is full.", answer.controller)?;
     }
     Ok(())
+}
+
+fn or_unknown(version: Option<u16>) -> String {
+    version.map_or_else(|| "unknown".to_owned(), |version| version.to_string())
 }
 
 fn state(member: &MemberText) -> String {
@@ -233,4 +243,39 @@ pub(crate) fn is_last(config: &Config) -> Result<bool, Failure> {
 /// Whether the machine whose data folder this is belongs to a cluster.
 fn is_node(data_dir: &Path) -> bool {
     Files::of(data_dir).ensure_new().is_err()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// The answer of a controller that reports no versions.
+    fn older_answer() -> MembersAnswer {
+        let members = json!([
+            {"id": 1, "node": "n1", "address": "10.0.0.1:4748", "role": "leader", "connected": null},
+            {"id": 2, "node": "n2", "address": "10.0.0.2:4748", "role": "learner", "connected": true},
+        ]);
+        let answer = json!({"controller": 1, "leader": 1, "term": 1, "changing": false, "disk_full": false, "members": members});
+        serde_json::from_value(answer).expect("a list of members")
+    }
+
+    #[test]
+    fn the_version_is_the_last_column() {
+        let mut answer = older_answer();
+        (answer.level, answer.members[0].version) = (Some(7), Some(8));
+        let expected = [
+            "  ID  NODE  ADDRESS        ROLE     STATE            VERSION",
+            "   1  n1    10.0.0.1:4748  leader   this controller  8",
+            "   2  n2    10.0.0.2:4748  learner  connected        unknown",
+            "The cluster's level is 7.",
+        ];
+        assert_eq!(Vec::from_iter(text(&answer).lines()), expected);
+    }
+
+    #[test]
+    fn an_older_controller_leaves_the_level_and_all_versions_unknown() {
+        assert_eq!(text(&older_answer()).matches("unknown").count(), 3);
+    }
 }

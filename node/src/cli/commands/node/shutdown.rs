@@ -8,8 +8,9 @@ use lockstep_base::process::Process;
 use lockstep_daemon::api::types::{
     AttributeRequest, LifetimeText, MemberText, MembersAnswer, Status,
 };
+use lockstep_engine::parse::Document;
 use lockstep_model::cluster::attributes::SHUTDOWN;
-use lockstep_model::cluster::status::has_left_in_order;
+use lockstep_model::cluster::status::{has_left_in_order, is_expected};
 
 use super::StateChangeArgs;
 use crate::cli::shared::confirm::Unattended;
@@ -47,6 +48,7 @@ pub(super) fn run(node: &str, force: bool, then: &StateChangeArgs) -> Outcome {
         return Err(Failure::new(Exit::NoSuch, format!("there is no node '{node}'")));
     };
     if !known.online {
+        refuse_if_lost(&live.cib()?, &node)?;
         return output::print(&format!("node {node} is already offline\n"));
     }
     let consent = Consent { outages: force || too_few.is_some(), ..Consent::to_all(force) };
@@ -72,18 +74,44 @@ pub(super) fn run(node: &str, force: bool, then: &StateChangeArgs) -> Outcome {
         left = running_on(status, &node);
         !is_online(status, &node)
     });
-    match ended {
-        Ok(_) => {}
+    match ended.and_then(|_| live.cib()) {
+        Ok(cib) => check_departure(&cib, &node)?,
         Err(_) if before.controller.node == node && is_gone(&live) && left == 0 => {}
         Err(failure) => return Err(failure),
     }
     // It cannot be started again until its controller has ended.
     let clock = Clock::start();
     let is_there = || own.map_or_else(|| is_reached(&live, &node), Process::is_running);
-    while is_there() && !clock.until_ms(ENDS_WITHIN_MS).is_zero() {
+    while is_there() {
+        if clock.until_ms(ENDS_WITHIN_MS).is_zero() {
+            let text = format!(
+                "{node} has left, but its controller is still running: see `lockstep status`"
+            );
+            return Err(Failure::new(Exit::Timeout, text));
+        }
         live.pause(AGAIN);
     }
     output::print(&format!("node {node} is shut down\n"))
+}
+
+fn refuse_if_lost(cib: &Document, node: &str) -> Outcome {
+    if is_expected(cib, node) {
+        let text = format!("{node} is lost, and may still run services: see `lockstep status`");
+        return Err(Failure::new(Exit::Error, text));
+    }
+    Ok(())
+}
+
+/// Fails unless an offline node has left in order.
+fn check_departure(cib: &Document, node: &str) -> Outcome {
+    refuse_if_lost(cib, node)?;
+    if !has_left_in_order(cib, node) {
+        let text = format!(
+            "{node} was fenced before it had shut down, and may start again: see `lockstep status`"
+        );
+        return Err(Failure::new(Exit::Error, text));
+    }
+    Ok(())
 }
 
 /// Whether the node has a controller that this one can reach.

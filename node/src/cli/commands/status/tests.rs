@@ -82,6 +82,17 @@ fn nodes_are_shown_with_all_that_is_to_be_said_of_them() {
 }
 
 #[test]
+fn the_level_and_the_versions_are_only_in_the_verbose_text() {
+    let verbose =
+        |status: &Status| super::text(status, &Focus { verbose: true, name: None }, PLAIN);
+    let versions = [("n1".to_owned(), 8), ("n2".to_owned(), 7)].into();
+    let newer = Status { level: Some(7), versions, ..status() };
+    assert!(verbose(&newer).contains("\nLevel 7; n1 has version 8, n2 has version 7\n"));
+    assert_eq!(text(&newer, &PLAIN), text(&status(), &PLAIN));
+    assert!(!verbose(&status()).contains("Level"), "an older controller does not report it");
+}
+
+#[test]
 fn places_are_told_by_role_and_with_what_is_being_done() {
     let status = status();
     let shown: Vec<_> = status.resources.iter().map(|one| whereabouts(one, &status)).collect();

@@ -19,7 +19,7 @@ pub(super) struct Focus {
     /// Only this resource, or this node and its services
     #[arg(conflicts_with_all = ["json", "output_as", "check"], value_parser = name)]
     pub(super) name: Option<String>,
-    /// Fold nothing, and add the controllers' term, log index and digests
+    /// Fold nothing, and add the controllers' term, log index, versions and digests
     #[arg(short, long)]
     pub(super) verbose: bool,
 }
@@ -109,6 +109,7 @@ fn cluster(status: &Status, verbose: bool) -> Vec<String> {
     } else {
         vec![format!("Cluster {cluster}: {leader} leads, configuration {epoch}")]
     };
+    lines.extend(level(status).filter(|_| verbose));
     lines.extend(
         status
             .reserve
@@ -117,6 +118,16 @@ fn cluster(status: &Status, verbose: bool) -> Vec<String> {
             .map(|reserve| format!("The cluster {}", reserve.text)),
     );
     lines
+}
+
+/// `Level 7; n1 has version 8, n2 has version 7`.
+fn level(status: &Status) -> Option<String> {
+    let mut line = format!("Level {}", status.level?);
+    for (at, (node, version)) in status.versions.iter().enumerate() {
+        let separator = if at == 0 { ';' } else { ',' };
+        line += &format!("{separator} {node} has version {version}");
+    }
+    Some(line)
 }
 
 fn is_healthy(node: &NodeStatus) -> bool {

@@ -105,6 +105,7 @@ mod tests {
                 refused: None,
                 behind: None,
                 snapshot: None,
+                version: None,
             };
             new_addresses(&listed, &[member], IpVersion::Any).concat()
         };

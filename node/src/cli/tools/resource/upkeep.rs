@@ -108,7 +108,12 @@ fn clean_up(all: &super::Args, answer: &mut Answer) -> Outcome {
     let resources = edit::primitives(&cib, find(&cib, id)?);
     let mut text = String::new();
     for resource in resources {
-        for node in &nodes {
+        // An absent node that may run the resource keeps its history.
+        let is_kept = |node: &&String| {
+            status::member_since(&cib, node).is_none()
+                && status::resource_history(&cib, node, resource).is_some()
+        };
+        for node in nodes.iter().filter(|node| !is_kept(node)) {
             text += &format!("Cleaned up {resource} on {node}\n");
         }
     }

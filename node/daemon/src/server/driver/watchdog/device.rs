@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
+use lockstep_model::controller::self_fencing;
 use rustix::fs::{major, minor};
 use watchdog_device::Watchdog;
 
@@ -49,7 +50,7 @@ fn driver_number(path: &Path) -> Option<String> {
 
 /// A watchdog device, or a file that stands in for one.
 #[derive(Debug)]
-pub(super) struct Device {
+pub(in crate::server::driver) struct Device {
     path: PathBuf,
     /// The folder in which the kernel describes devices (`/sys`).
     sys: PathBuf,
@@ -71,33 +72,13 @@ impl Device {
         self
     }
 
-    pub(super) fn path(&self) -> &Path {
-        &self.path
-    }
-
-    /// Refuses a device that stops when its process dies. Older kernels do not report that.
-    pub(super) fn check_outlasts_process(&self) -> io::Result<()> {
-        let options = self.says("options").unwrap_or_default();
-        let options = u32::from_str_radix(options.trim().trim_start_matches("0x"), 16);
-        if options.is_ok_and(|options| options & HAS_MAGIC_CLOSE == 0) && !self.runs_for_good() {
-            return Err(io::Error::other(
-                "it stops when it is closed; load its driver with nowayout=1",
-            ));
-        }
-        Ok(())
-    }
-
     /// Whether this is a watchdog of the kernel, and not a stand-in.
     pub(super) fn is_real(&self) -> bool {
         let kind = std::fs::metadata(&self.path).map(|metadata| metadata.file_type());
         kind.is_ok_and(|kind| kind.is_char_device()) && self.timeout_ms().is_ok()
     }
 
-    pub(super) fn is_armed(&self) -> bool {
-        self.open.is_some()
-    }
-
-    pub(super) fn arm(&mut self) -> io::Result<()> {
+    fn open(&mut self) -> io::Result<()> {
         if self.open.is_none() {
             // `ipmi_watchdog` only starts when it is fed.
             if let Open::Driver(driver) = self.open.insert(Open::new(&self.path)?) {
@@ -109,14 +90,14 @@ impl Device {
 
     /// Arms the device and, if possible, sets its timeout. Returns the actual timeout, in
     /// milliseconds.
-    pub(super) fn arm_for(&mut self, timeout_ms: u64) -> io::Result<u64> {
+    fn open_for(&mut self, timeout_ms: u64) -> io::Result<u64> {
         // An open device keeps its timeout: the cluster may count on it.
         if self.open.is_none() {
             // Only a driver has to be open to tell its timeout. A wrong path is not written to.
             if driver_number(&self.path).is_none() {
                 self.timeout_ms()?;
             }
-            self.arm()?;
+            self.open()?;
             let seconds = i32::try_from(timeout_ms / 1_000).unwrap_or(i32::MAX);
             if let Some(Open::Driver(driver)) = &self.open
                 && let Err(error) = driver.set_timeout(seconds)
@@ -136,7 +117,7 @@ impl Device {
     }
 
     /// Resets the timer.
-    pub(super) fn put_off(&mut self) -> io::Result<()> {
+    fn feed(&mut self) -> io::Result<()> {
         match &mut self.open {
             Some(Open::Driver(driver)) => Ok(driver.keep_alive()?),
             Some(Open::File(file)) => file.write_all(ALIVE),
@@ -146,7 +127,7 @@ impl Device {
 
     /// Disarms the device. Some drivers do not support that (`nowayout`); such a device stays in
     /// use until the machine is off.
-    pub(super) fn disarm(&mut self) -> io::Result<()> {
+    fn close(&mut self) -> io::Result<()> {
         if self.open.is_some() && self.runs_for_good() {
             tracing::warn!(
                 path = %self.path.display(),
@@ -158,19 +139,6 @@ impl Device {
             Some(Open::Driver(mut driver)) => driver.magic_close(),
             Some(Open::File(mut file)) => file.write_all(MAGIC_CLOSE),
             None => Ok(()),
-        }
-    }
-
-    /// Takes over a device that an earlier process could not disarm.
-    pub(super) fn take_up(&mut self) -> io::Result<()> {
-        let is_running = |device: &Self| {
-            let state = device.says("state").unwrap_or_default();
-            state.trim() == "active" && device.runs_for_good()
-        };
-        if !std::mem::replace(&mut self.looked, true) && is_running(self) {
-            self.arm()
-        } else {
-            Ok(())
         }
     }
 
@@ -199,5 +167,53 @@ impl Device {
         let path = folder.join(what);
         std::fs::read_to_string(&path)
             .map_err(|error| io::Error::other(format!("{}: {error}", path.display())))
+    }
+}
+
+impl self_fencing::Device for Device {
+    fn name(&self) -> String {
+        self.path.display().to_string()
+    }
+
+    fn is_armed(&self) -> bool {
+        self.open.is_some()
+    }
+
+    fn arm(&mut self) -> Result<(), String> {
+        self.open().map_err(|error| error.to_string())
+    }
+
+    fn arm_for(&mut self, timeout_ms: u64) -> Result<u64, String> {
+        self.open_for(timeout_ms).map_err(|error| error.to_string())
+    }
+
+    fn put_off(&mut self) -> Result<(), String> {
+        self.feed().map_err(|error| error.to_string())
+    }
+
+    fn disarm(&mut self) -> Result<(), String> {
+        self.close().map_err(|error| error.to_string())
+    }
+
+    fn take_up(&mut self) -> Result<(), String> {
+        let is_running = |device: &Self| {
+            let state = device.says("state").unwrap_or_default();
+            state.trim() == "active" && device.runs_for_good()
+        };
+        if !std::mem::replace(&mut self.looked, true) && is_running(self) {
+            self.arm()
+        } else {
+            Ok(())
+        }
+    }
+
+    fn check_outlasts_process(&self) -> Result<(), String> {
+        // Older kernels do not report that.
+        let options = self.says("options").unwrap_or_default();
+        let options = u32::from_str_radix(options.trim().trim_start_matches("0x"), 16);
+        if options.is_ok_and(|options| options & HAS_MAGIC_CLOSE == 0) && !self.runs_for_good() {
+            return Err("it stops when it is closed; load its driver with nowayout=1".to_owned());
+        }
+        Ok(())
     }
 }

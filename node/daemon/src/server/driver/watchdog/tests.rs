@@ -1,11 +1,16 @@
 //! The bytes that are written to the device.
 
+use lockstep_model::cluster::command::Command;
 use lockstep_model::cluster::testing::{CIB, Rig, Scripted};
+use lockstep_model::controller::WithoutQuorum;
+use lockstep_model::controller::self_fencing::Device as _;
 
 use super::*;
 
+type Watchdog = self_fencing::Watchdog<Device>;
+
 fn watchdog(path: &Path) -> Watchdog {
-    Watchdog::new(path, Guard::new("n1", 1_000))
+    Watchdog::new(Device::new(path), Guard::new("n1", 1_000))
 }
 
 /// The bytes that a stand-in for the device was sent after some fates, with a chance to put off the

@@ -1,0 +1,55 @@
+//! Passes each request of an executor or another controller to the code that answers it.
+
+use super::{About, admit_guest};
+use crate::host::fabric::Answer;
+use crate::host::fabric::peer_request::{Decoded, PeerRequest};
+use crate::server::http::{self, checks};
+
+/// Answers the executor of a node, or an agent there.
+pub(super) async fn answer_executor(node: &str, request: Decoded, about: &About) -> Answer {
+    let core = &about.core;
+    let request = match request {
+        Decoded::Peer(request) => request,
+        Decoded::Malformed(error) => return Answer::problem(400, &error.to_string()),
+        Decoded::Other(asked) => return http::answer_node(core.clone(), node, asked).await,
+    };
+    let answer = match request {
+        PeerRequest::Guest(request) => Some(admit_guest(node, request, about).await),
+        PeerRequest::WatchChecks(known) => about.checks.watch(node, known).await,
+        PeerRequest::ListChecks => about.checks.list(core, node).await,
+        PeerRequest::ReportChecks(report) => checks::record(core, node, &report).await,
+        PeerRequest::Rollout { version, step } => {
+            checks::step_rollout(core, node, version, step).await
+        }
+        // The connection takes a capacity itself, and only controllers send the other requests.
+        PeerRequest::Capacity(_)
+        | PeerRequest::OwnFacts
+        | PeerRequest::CibOffer
+        | PeerRequest::Withdrawal(_) => Some(unknown()),
+    };
+    answer.unwrap_or_else(|| Answer::problem(400, "this cannot be answered now"))
+}
+
+/// Answers another controller.
+pub(super) async fn answer_controller(request: Decoded, about: &About) -> Answer {
+    let Decoded::Peer(request) = request else { return unknown() };
+    match request {
+        PeerRequest::OwnFacts => about.core.answer_with_facts().await,
+        PeerRequest::CibOffer => about.core.answer_with_offer(),
+        PeerRequest::Withdrawal(withdrawal) => {
+            about.forwarded.answer(withdrawal, &about.group.status())
+        }
+        // Only executors send these requests.
+        PeerRequest::Capacity(_)
+        | PeerRequest::Guest(_)
+        | PeerRequest::WatchChecks(_)
+        | PeerRequest::ListChecks
+        | PeerRequest::ReportChecks(_)
+        | PeerRequest::Rollout { .. } => unknown(),
+    }
+}
+
+/// The body stays empty: a controller would read any JSON object as [`crate::analysis::assessment::OwnFacts`].
+fn unknown() -> Answer {
+    Answer { code: 404, body: Vec::new() }
+}

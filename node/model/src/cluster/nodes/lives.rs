@@ -1,0 +1,303 @@
+//! Applies the events of a node's [life], and writes what follows from them.
+//!
+//! A node's record and its `node_state` are outputs: the engine and the tools read them, and no decision about the life
+//! does.
+
+use std::borrow::Cow;
+
+use lockstep_engine::value::boolean;
+
+use super::hidden_attributes;
+use crate::cluster::command::{Command, NodeNews};
+use crate::cluster::event::What;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::life::{self, Event, Hello, Life, Phase, Proof, Target};
+use crate::cluster::plans::policy::Reached;
+use crate::cluster::plans::transition::Transition;
+use crate::cluster::{Cluster, NodeRecord, Refusal, attributes, status};
+use crate::orders::tenure::{Services, SignOff, Tenant};
+
+impl From<life::Refusal> for Refusal {
+    fn from(_: life::Refusal) -> Self {
+        Self::Superseded
+    }
+}
+
+impl Cluster {
+    /// The life of a node; `None` if it has never joined.
+    #[doc(hidden)]
+    pub fn life(&self, node: &str) -> Option<Cow<'_, Life>> {
+        if self.has_lives() {
+            self.lives.get(node).map(Cow::Borrowed)
+        } else {
+            self.derive_life(node).map(Cow::Owned)
+        }
+    }
+
+    /// Whether a service may be running on a node.
+    #[doc(hidden)]
+    pub fn may_run_services(&self, node: &str) -> bool {
+        self.life(node).is_some_and(|life| life.phase.may_run_services())
+    }
+
+    /// Whether a node that may run services keeps its name and its place in the configuration until it is fenced.
+    #[doc(hidden)]
+    pub fn is_guarded(&self, node: &str) -> bool {
+        let is_ours = match self.derived.remote_nodes.get(node) {
+            None => !status::is_remote_state(&self.cib, node),
+            Some(Reached::Remote) => status::has_connection(&self.cib, node),
+            // The cluster itself stops such a machine.
+            Some(Reached::Guest | Reached::Container) => false,
+        };
+        self.configured && self.is_fencing_enabled() && is_ours
+    }
+
+    pub(super) fn is_fencing_enabled(&self) -> bool {
+        status::option(&self.cib, "fencing-enabled").and_then(boolean) != Some(false)
+    }
+
+    /// Why an executor would be refused now. An executor that has joined is refused as late.
+    pub(crate) fn refusal_of(
+        &self,
+        node: &str,
+        tenant: Tenant,
+        has_services: bool,
+    ) -> Option<life::Refusal> {
+        life::next(self.life(node).as_deref(), &self.hello(node, tenant, has_services)).err()
+    }
+
+    /// The command for an operator's confirmation that a node is down. It does not apply to a later tenure.
+    #[doc(hidden)]
+    pub fn confirmation(&self, node: String) -> Command {
+        match self.lives.get(&node).map(|life| life.tenant.process) {
+            Some(process) => Command::Life { node, news: NodeNews::ConfirmedDown { process } },
+            None => Command::ConfirmFenced { node },
+        }
+    }
+
+    pub(crate) fn has_lives(&self) -> bool {
+        Feature::HasLives.is_in(self.versions.level())
+    }
+
+    fn hello(&self, node: &str, tenant: Tenant, has_services: bool) -> Event {
+        let is_guarded = self.is_guarded(node);
+        Event::Hello(Hello { tenant, has_services, plan: self.planned, is_guarded })
+    }
+
+    /// The only place that changes a life. Returns the previous one, and the new one.
+    fn live(&mut self, node: &str, event: &Event) -> Result<(Option<Life>, Life), life::Refusal> {
+        let life = life::next(self.lives.get(node), event)?;
+        if let Some(record) = self.nodes.get_mut(node) {
+            record.online = life.phase == Phase::Up;
+        }
+        Ok((self.lives.insert(node.to_owned(), life.clone()), life))
+    }
+
+    pub(in crate::cluster) fn hear_of_node(
+        &mut self,
+        node: String,
+        what: NodeNews,
+        news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        match what {
+            _ if !self.has_lives() => Err(Refusal::Superseded),
+            NodeNews::Hello { tenant, acknowledged, services } => {
+                self.join(node, tenant, acknowledged, &services, news)
+            }
+            NodeNews::SignOff(sign_off) => self.sign_off(&node, &sign_off, news),
+            NodeNews::Spare { tenant, spared } => {
+                self.live(&node, &Event::Spare { tenant, spared })?;
+                Ok(())
+            }
+            NodeNews::ConfirmedDown { process } => self.confirm_down(node, Some(process), news),
+        }
+    }
+
+    pub(in crate::cluster) fn join(
+        &mut self,
+        node: String,
+        tenant: Tenant,
+        acknowledged: u64,
+        services: &Services,
+        news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        if self.is_removed(&node) || self.is_held(&node) {
+            return Err(Refusal::Superseded);
+        }
+        let (before, life) = self.live(&node, &self.hello(&node, tenant, !services.is_empty()))?;
+        let was_up = before.as_ref().is_some_and(|before| before.phase == Phase::Up);
+        let is_new_process = before.as_ref().is_none_or(|it| it.tenant.process != tenant.process);
+        if was_up && !is_new_process {
+            // It has joined before the group knew of tenures.
+            return Ok(());
+        }
+        let is_new_tenure = before.is_none_or(|before| before.count != life.count);
+        self.list_node(&node, tenant, acknowledged, news);
+        if is_new_tenure {
+            self.begin_tenure(&node, services, news);
+        } else if is_new_process {
+            status::recurring::forget_all(&mut self.cib, &node);
+        }
+        if is_new_tenure || !was_up {
+            self.show_arrival(&node, is_new_tenure);
+        }
+        // A remote node without a connection is not part of any plan. The next one may connect to it.
+        if !self.is_remote(&node) || is_new_process && self.connection(&node).is_some() {
+            self.interrupt(&format!("node {node} came up"), news);
+            if is_new_tenure {
+                self.give_up_on(&node, news);
+            }
+        } else if self.connection(&node).is_none()
+            && self.transition.as_ref().is_none_or(Transition::is_over)
+        {
+            self.interrupt(&format!("node {node} came up"), news);
+        }
+        news.push(What::NodeUp { node });
+        Ok(())
+    }
+
+    /// Gives a node that joins its place in the configuration, and its record.
+    fn list_node(&mut self, node: &str, tenant: Tenant, acknowledged: u64, news: &mut Vec<What>) {
+        // An earlier level may have left some.
+        status::forget_unlisted(&mut self.cib);
+        let (id, is_new) = if self.is_remote(node) {
+            (node.to_owned(), false)
+        } else {
+            status::ensure_node(&mut self.cib, node)
+        };
+        if is_new {
+            self.configuration_changed(news);
+        }
+        // Reports of one journal are numbered across restarts of its executor.
+        let known = self.nodes.get(node).filter(|known| known.journal == tenant.journal);
+        let applied = known.map_or(acknowledged, |known| known.applied);
+        let (journal, incarnation) = (tenant.journal, tenant.process);
+        let record = NodeRecord { id, journal, incarnation, applied, online: true };
+        self.nodes.insert(node.to_owned(), record);
+    }
+
+    /// Forgets what the last tenure did, so that the node is probed.
+    fn begin_tenure(&mut self, node: &str, services: &Services, news: &mut Vec<What>) {
+        self.count_restart(node);
+        self.before_forgetting(node, news);
+        status::forget_node(&mut self.cib, node);
+        if !self.is_remote(node) {
+            for (resource, service) in services {
+                status::suspect(&mut self.cib, node, resource, &service.agent);
+            }
+        }
+    }
+
+    fn show_arrival(&mut self, node: &str, is_new_tenure: bool) {
+        if !self.is_remote(node) {
+            status::node_joined(&mut self.cib, &self.nodes[node].id, node, self.clock, false);
+        }
+        attributes::take_back(&mut self.cib, node, !is_new_tenure);
+        attributes::show_excuses(&mut self.cib, node);
+        hidden_attributes::forget(&mut self.cib, node);
+        self.show_request_to_engine(node);
+        self.fencing_failures.remove(node);
+    }
+
+    /// Applies [`Command::NodeLost`].
+    pub(in crate::cluster) fn lose(
+        &mut self,
+        node: &str,
+        process: u64,
+        is_in_order: bool,
+        news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        let life = self.lives.get(node).ok_or_else(|| Refusal::UnknownNode(node.to_owned()))?;
+        if is_in_order {
+            let tenant = Tenant { process, tenure: None, ..life.tenant };
+            return self.sign_off(node, &SignOff::without_services(tenant), news);
+        }
+        self.live(node, &Event::Silence { process })?;
+        self.suspect_open_starts(node);
+        self.show_absence(node, false, news);
+        Ok(())
+    }
+
+    fn sign_off(
+        &mut self,
+        node: &str,
+        said: &SignOff,
+        news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        let mut services = self.known_services(node);
+        services.retain(|resource, _| !said.stopped.contains(resource));
+        services.extend(said.running.clone());
+        self.live(node, &Event::SignOff { tenant: said.tenant, services })?;
+        self.forget_stopped(node, &said.stopped);
+        self.show_absence(node, true, news);
+        Ok(())
+    }
+
+    fn show_absence(&mut self, node: &str, clean: bool, news: &mut Vec<What>) {
+        hidden_attributes::forget(&mut self.cib, node);
+        news.push(What::NodeLost { node: node.to_owned(), clean });
+        if let Some(reached) = self.derived.remote_nodes.get(node) {
+            // A virtual machine restarts for that, so it gets time until its connection is checked again. A container
+            // only lives as long as its executor.
+            if *reached != Reached::Guest {
+                self.connection_lost(node, news);
+            }
+            return self.give_up_on(node, news);
+        }
+        self.note_open_migrations(node);
+        if clean {
+            self.show_departure(node);
+        } else {
+            attributes::put_aside(&mut self.cib, node);
+            status::node_is_gone(&mut self.cib, &self.nodes[node].id, node, false);
+        }
+        status::bump(&mut self.cib, "num_updates");
+        let is_parked = clean && self.may_run_services(node);
+        if !clean || is_parked || !self.leaves_as_planned(node) {
+            self.interrupt(
+                &format!("node {node} {}", if clean { "left" } else { "was lost" }),
+                news,
+            );
+        }
+    }
+
+    /// Shows a node as gone in order. Its promises have ended, and the services that it has left behind are active.
+    fn show_departure(&mut self, node: &str) {
+        attributes::take_back(&mut self.cib, node, false);
+        status::node_is_gone(&mut self.cib, &self.nodes[node].id, node, true);
+        status::mark_departure(&mut self.cib, node);
+        self.show_parked_services(node);
+    }
+
+    /// Applies a successful fencing. An error says why it does not prove that nothing runs there.
+    pub(in crate::cluster) fn fence(
+        &mut self,
+        node: &str,
+        target: Target,
+        proof: Proof,
+        news: &mut Vec<What>,
+    ) -> Result<(), NotFenced> {
+        let phase = match self.live(node, &Event::Fenced { target, proof }) {
+            Ok((_, life)) => life.phase,
+            Err(_) if !self.lives.contains_key(node) => Phase::Fenced,
+            Err(life::Refusal::IsUp) => return Err(NotFenced::IsUp),
+            Err(_) => return Err(NotFenced::Late),
+        };
+        self.is_fenced(node, "off", news);
+        let Phase::Parked(services) = phase else {
+            return Ok(());
+        };
+        self.show_departure(node);
+        Err(NotFenced::Parked(services.into_keys().collect()))
+    }
+}
+
+/// Why a node does not count as fenced.
+#[derive(Debug)]
+pub(in crate::cluster) enum NotFenced {
+    /// The fencing was meant for an earlier tenure.
+    Late,
+    IsUp,
+    /// These services may still run there.
+    Parked(Vec<String>),
+}

@@ -1,0 +1,132 @@
+//! Services that stay on a node which has left.
+
+use std::collections::BTreeSet;
+
+use lockstep_engine::config::Role;
+use lockstep_engine::parse::{Document, ElementId};
+use lockstep_engine::time::Timestamp;
+
+use crate::cluster::life::Phase;
+use crate::cluster::plans::policy::{Reached, guarded};
+use crate::cluster::{Cluster, Refusal, base_name, status};
+use crate::orders::Remains;
+use crate::orders::tenure::Services;
+
+impl Cluster {
+    /// The services that run on a node according to its history, or that were migrated there.
+    pub(crate) fn known_services(&self, node: &str) -> Services {
+        let mut services = self.active_resources(node);
+        services.retain(|_, service| !service.is_device());
+        services.extend(
+            self.arrivals()
+                .filter(|(target, ..)| *target == node)
+                .map(|(_, name, sent)| (name.to_owned(), sent)),
+        );
+        services
+    }
+
+    fn active_resources(&self, node: &str) -> Services {
+        let (cib, level) = (&self.cib, self.versions.level());
+        let histories = status::find_state(cib, node)
+            .into_iter()
+            .flat_map(|state| status::histories(cib, state));
+        let active =
+            histories.filter(|(_, history)| status::role_in(cib, *history, level) != Role::Stopped);
+        active
+            .filter_map(|(name, history)| Some((name.to_owned(), service_of(cib, history)?)))
+            .collect()
+    }
+
+    /// The services on a node that its shutdown would leave running, because an operator has asked for that.
+    pub(crate) fn unmanaged_services(&self, node: &str) -> Services {
+        let mut services = self.known_services(node);
+        if services.is_empty() {
+            return services;
+        }
+        let read = || lockstep_engine::Cluster::read(&self.cib, Timestamp::utc(self.clock)).ok();
+        let Some(read) = guarded(read).flatten() else {
+            return services;
+        };
+        let state = &read.state;
+        let unmanaged = state.resources.enumerate().filter(|(id, resource)| {
+            let seen = &state.resource_states[*id];
+            // A resource that is only blocked by its failure keeps its node from leaving.
+            let is_left_alone = !seen.blocked || seen.maintenance || !resource.meta.managed;
+            !seen.managed
+                && is_left_alone
+                && seen.active_on.iter().any(|on| state.nodes[*on].name == node)
+        });
+        let unmanaged: BTreeSet<&str> =
+            unmanaged.map(|(_, resource)| base_name(&resource.config_id)).collect();
+        services.retain(|name, _| unmanaged.contains(base_name(name)));
+        services
+    }
+
+    /// A copy of the CIB for [`Self::keep_needed_connections`], if that has anything to check.
+    pub(in crate::cluster) fn cib_with_connections(&self) -> Option<Document> {
+        let has_remote = self.derived.remote_nodes.values().any(|how| *how == Reached::Remote);
+        (has_remote && self.has_lives()).then(|| self.cib.clone())
+    }
+
+    /// Undoes a new configuration that lacks the connection to a remote node with services which no plan can stop.
+    /// Without its connection, the node could not be fenced either.
+    pub(in crate::cluster) fn keep_needed_connections(
+        &mut self,
+        before: Option<Document>,
+    ) -> Result<(), Refusal> {
+        let Some(before) = before.filter(|_| self.is_fencing_enabled()) else { return Ok(()) };
+        let kept = self.remote_nodes_in_force();
+        let after = std::mem::replace(&mut self.cib, before);
+        for (node, how) in &self.derived.remote_nodes {
+            let services = match self.lives.get(node).map(|life| &life.phase) {
+                _ if *how != Reached::Remote || kept.contains_key(node) => continue,
+                None | Some(Phase::Down | Phase::Fenced) => continue,
+                Some(Phase::Up) => self.unmanaged_services(node),
+                Some(Phase::Lost | Phase::Parked(_)) => self.known_services(node),
+            };
+            if !services.is_empty() {
+                return Err(Refusal::MayRunServices {
+                    node: node.clone(),
+                    services: services.into_keys().collect(),
+                });
+            }
+        }
+        self.cib = after;
+        Ok(())
+    }
+
+    /// Deletes the histories that would make a node which has signed off look busy: of resources that it has stopped
+    /// without a quorum, and of fence devices.
+    pub(super) fn forget_stopped(&mut self, node: &str, stopped: &BTreeSet<String>) {
+        for (resource, service) in self.active_resources(node) {
+            if service.is_device() || stopped.contains(&resource) {
+                status::forget_resource(&mut self.cib, node, &resource);
+            }
+        }
+    }
+
+    /// Makes sure that the engine sees the services of all parked nodes, whatever has happened to their histories.
+    pub(in crate::cluster) fn show_all_parked_services(&mut self) {
+        let parked = self.lives.iter().filter(|(_, life)| matches!(life.phase, Phase::Parked(_)));
+        for node in parked.map(|(node, _)| node.clone()).collect::<Vec<_>>() {
+            self.show_parked_services(&node);
+        }
+    }
+
+    pub(super) fn show_parked_services(&mut self, node: &str) {
+        let Some(Phase::Parked(services)) = self.lives.get(node).map(|life| life.phase.clone())
+        else {
+            return;
+        };
+        for (resource, service) in &services {
+            if !status::last_change_failed(&self.cib, node, resource) {
+                self.show_as_running(node, resource, service);
+            }
+        }
+    }
+}
+
+fn service_of(cib: &Document, history: ElementId) -> Option<Remains> {
+    let agent = status::agent_of(cib, history)?;
+    Some(Remains { task: "start".to_owned(), agent, parameters: Vec::new() })
+}

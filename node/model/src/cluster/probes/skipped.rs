@@ -1,0 +1,81 @@
+//! Services that may run where the configuration forbids a probe.
+//!
+//! The cluster marks a resource whose state it does not know, and leaves the rest to the next plan's probe. With
+//! `resource-discovery` or `enable-startup-probes=false`, the engine would take the resource for stopped instead.
+
+use std::collections::BTreeSet;
+
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::Graph;
+use lockstep_engine::time::Timestamp;
+use lockstep_engine::value::boolean;
+
+use crate::cluster::plans::action::{is_probe, resource};
+use crate::cluster::{Cluster, base_name, status};
+use crate::edit;
+use crate::orders::{AgentName, Remains};
+
+impl Cluster {
+    /// Whether the configuration forbids any probe.
+    pub(in crate::cluster) fn may_skip_probes(&self) -> bool {
+        let cib = &self.cib;
+        let mut constraints =
+            edit::section(cib, "constraints").into_iter().flat_map(|all| cib.children(all));
+        status::option(cib, "enable-startup-probes").and_then(boolean) == Some(false)
+            || constraints
+                .any(|one| cib.attr(one, "resource-discovery").is_some_and(|how| how != "always"))
+    }
+
+    /// Before a plan: makes the marked resources count as running that the plan would not probe.
+    pub(in crate::cluster) fn assume_unprobed_run(&mut self, now: Timestamp) {
+        let marked = self.marked_resources();
+        if marked.is_empty() || !self.may_skip_probes() {
+            return;
+        }
+        let Ok(trial) = self.policy.plan(&self.cib, self.planned, now, self.versions.level())
+        else {
+            return;
+        };
+        let probed = probes(&trial.graph);
+        for (node, name, agent) in marked {
+            if !probed.contains(&(node.as_str(), base_name(&name))) {
+                let parameters = configured_parameters(&trial.graph, &name);
+                self.show_as_running(
+                    &node,
+                    &name,
+                    &Remains { task: "start".into(), agent, parameters },
+                );
+            }
+        }
+    }
+
+    /// The resources on members that may be running and wait for a probe, each with its node and its agent.
+    fn marked_resources(&self) -> Vec<(String, String, AgentName)> {
+        let cib = &self.cib;
+        let members = status::states(cib).filter(|(_, state)| status::is_member(cib, *state));
+        let marked = members.flat_map(|(node, state)| {
+            let traces = status::histories(cib, state).filter(|(_, it)| status::is_trace(cib, *it));
+            traces.filter_map(move |(name, trace)| {
+                Some((node.to_owned(), name.to_owned(), status::agent_of(cib, trace)?))
+            })
+        });
+        marked.collect()
+    }
+}
+
+/// The node and the resource of each probe.
+fn probes(graph: &Graph) -> BTreeSet<(&str, &str)> {
+    let probes = graph.synapses.iter().map(|synapse| &synapse.action).filter(|it| is_probe(it));
+    probes
+        .filter_map(|probe| Some((probe.node.as_ref()?.name.as_str(), resource(probe)?)))
+        .collect()
+}
+
+/// The parameters with which a plan would start a resource. With others in its history, the resource would be restarted.
+fn configured_parameters(graph: &Graph, name: &str) -> Vec<(String, String)> {
+    let mut actions = graph.synapses.iter().map(|synapse| &synapse.action);
+    let start =
+        actions.find(|it| it.to_task() == Task::Start && resource(it) == Some(base_name(name)));
+    let attributes = start.into_iter().flat_map(|start| &start.attributes);
+    attributes.filter(|(name, _)| !name.starts_with("CRM_meta_")).cloned().collect()
+}

@@ -1,0 +1,31 @@
+use std::sync::Arc;
+
+use crate::cluster::command::VERSION;
+use crate::cluster::levels::versions::FIRST;
+use crate::controller::Controller;
+use crate::controller::testing::Sim;
+use crate::policy::Engine;
+
+/// The level of a new group of three. The second controller knows this version, and the third never starts.
+fn level_with(version: u16) -> u16 {
+    let mut sim = Sim::of(3, move |settings| {
+        let knows = if settings.id == 2 { version } else { VERSION };
+        Controller::new(settings, Arc::new(Engine)).of_versions(FIRST, knows)
+    });
+    sim.kill_controller(2);
+    sim.upgrade();
+    sim.elect(0);
+    sim.pass_time(1_000);
+    assert!(sim.leading().is_in_charge());
+    sim.leading().cluster().versions().level()
+}
+
+#[test]
+fn a_new_group_does_not_wait_for_a_founder_that_has_never_started() {
+    assert_eq!(level_with(VERSION), VERSION);
+}
+
+#[test]
+fn a_new_group_does_not_leave_an_older_founder_behind() {
+    assert!(level_with(VERSION - 1) < VERSION);
+}

@@ -1,0 +1,189 @@
+//! What a controller does about the tenure of its own machine. It reads the node's life, and guesses nothing.
+//!
+//! - When the tenure ends in order, the controller leaves, too. But an operator who has started it after the request
+//!   wants the node back: then another executor is started.
+//! - When the node is fenced and lives, the controller ends. The device has only cut the node off its disks or its
+//!   network, or has said what is not true. As under Pacemaker, an operator starts it again, or it restarts the machine.
+//! - The watchdog is disarmed only if the log knows all services that stay. Otherwise the others would wait for a
+//!   reset, and then start these services a second time.
+
+use lockstep_base::moment::Moment;
+
+use super::{Controller, Effect, Reaction, Settings, is_report_due, propose};
+use crate::cluster::command::{Command, NodeNews};
+use crate::cluster::life::{Phase, Spared};
+use crate::cluster::{Cluster, attributes, status};
+use crate::orders::tenure::{End, Services, SignOff};
+
+#[cfg(test)]
+mod tests;
+
+/// Why a controller has to end at once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Halt {
+    /// Its node was fenced, and lives.
+    Fenced(Reaction),
+    /// A service from before its fencing cannot be stopped.
+    Stuck,
+    /// Another machine is this node.
+    Namesake,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct OwnTenure {
+    /// The name of this machine.
+    pub(super) node: Option<String>,
+    /// The process of its executor that was connected last.
+    pub(super) process: Option<u64>,
+    /// The last such process that the log has shown while it was connected.
+    joined: Option<u64>,
+    /// Whether this controller has applied everything that was committed before it started.
+    is_caught_up: bool,
+    /// The request to shut this node down that it found then, if any.
+    first_request: Option<Option<i64>>,
+    /// The process of an executor that has left at such an earlier request.
+    outlived: Option<u64>,
+    pub(super) sign_off: Option<SignOff>,
+    halt: Option<Halt>,
+    sparing: Sparing,
+}
+
+/// The announcement of the services that this node may leave behind.
+#[derive(Debug, Default)]
+struct Sparing {
+    /// The plan for which `wanted` was found, and whether it was over.
+    found_for: Option<(u64, bool)>,
+    wanted: Services,
+    /// The latest announcement. An earlier one may still reach the log, so the node relies on no other.
+    proposed: Option<Spared>,
+    proposed_ms: Option<u64>,
+}
+
+impl OwnTenure {
+    pub(super) fn applied(&mut self, command: &Command, own: &Settings) {
+        if let Command::Digest { controller, incarnation, .. } = command {
+            self.is_caught_up |= (*controller, *incarnation) == (own.id, own.incarnation);
+        }
+    }
+}
+
+/// The option `fencing-reaction`.
+pub(super) fn reaction(cluster: &Cluster) -> Reaction {
+    match status::option(cluster.cib(), "fencing-reaction") {
+        Some(reaction) if reaction.eq_ignore_ascii_case("panic") => Reaction::Panic,
+        _ => Reaction::Stop,
+    }
+}
+
+impl Controller {
+    /// The reason for which this controller has to end at once, if there is one.
+    #[doc(hidden)]
+    pub fn halt(&self) -> Option<Halt> {
+        self.own.halt
+    }
+
+    pub(super) fn own_tenure_ended(&mut self, now: Moment, end: End) {
+        match (end, self.own.node.clone()) {
+            (End::SignedOff(sign_off), Some(node)) => self.hear_sign_off(now, node, sign_off),
+            (End::Fenced(reaction), _) => self.own.halt = Some(Halt::Fenced(reaction)),
+            (End::Stuck { .. }, _) => self.own.halt = Some(Halt::Stuck),
+            (End::Namesake, _) => self.own.halt = Some(Halt::Namesake),
+            (End::SignedOff(_) | End::Superseded { .. }, _) => {}
+        }
+    }
+
+    /// Acts on the life of this node, if that is about an executor which this controller has known.
+    pub(super) fn watch_own_tenure(&mut self, now: Moment) {
+        let Some(node) = self.own.node.as_deref() else { return };
+        let Some(life) = self.cluster.life(node) else { return };
+        if self.has_joined(node) {
+            self.own.joined = Some(life.tenant.process);
+        }
+        let process = life.tenant.process;
+        if self.own.joined != Some(process) || self.own.outlived == Some(process) {
+            return;
+        }
+        // An ended tenure never returns. But a request can be withdrawn, and earlier levels let a fenced process back in.
+        let is_final = self.own.is_caught_up || self.cluster.has_lives();
+        let leaves = match life.phase {
+            Phase::Up if self.leaving.is_none() && self.own.is_caught_up => {
+                let request = attributes::shutdown_asked(self.cluster.cib(), node);
+                request != *self.own.first_request.get_or_insert(request) && request.is_some()
+            }
+            Phase::Up | Phase::Lost => false,
+            Phase::Down | Phase::Parked(_) => is_final && !self.is_connected(node),
+            Phase::Fenced => {
+                if is_final && self.own.sign_off.is_none() && self.own_node.is_some() {
+                    self.own.halt.get_or_insert(Halt::Fenced(reaction(&self.cluster)));
+                }
+                false
+            }
+        };
+        let (node, has_ended) = (leaves.then(|| node.to_owned()), !life.phase.is_open());
+        if let Some(node) = node
+            && (!has_ended || self.leaves_with(process))
+        {
+            self.begin_departure(&node, now);
+        }
+    }
+
+    /// Decides whether this controller leaves together with this process of its executor.
+    pub(super) fn leaves_with(&mut self, process: u64) -> bool {
+        let is_earlier_request = match self.own.first_request {
+            Some(request) => request.is_some(),
+            // Without a configuration, there is no plan by which a controller could catch up.
+            None => !self.has_had_quorum || self.cluster.is_configured(),
+        };
+        if is_earlier_request && self.leaving.is_none() {
+            // If the request is permanent, the next executor meets it again. Then it counts.
+            (self.own.outlived, self.own.first_request) = (Some(process), Some(None));
+        }
+        self.leaving.is_some() || self.own.outlived != Some(process)
+    }
+
+    /// Whether the log knows all services that this node's executor has left behind.
+    pub(super) fn are_remains_known(&self, node: &str) -> bool {
+        let Some(left) = self.own.sign_off.as_ref().filter(|left| !left.running.is_empty()) else {
+            return true;
+        };
+        let announced = self.own.sparing.proposed.as_ref();
+        self.cluster
+            .life(node)
+            .is_some_and(|life| life.knows_remains(&left.tenant, &left.running, announced))
+    }
+
+    /// Keeps the log up to date about the unmanaged services here, while the cluster relies on this node's watchdog.
+    pub(super) fn announce_spared(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let may_announce =
+            self.cluster.has_lives() && self.own.is_caught_up && self.own.sign_off.is_none();
+        let Some(node) =
+            self.own_node.as_deref().filter(|node| may_announce && self.has_joined(node))
+        else {
+            return;
+        };
+        let Some(life) = self.cluster.life(node).filter(|life| life.phase == Phase::Up) else {
+            return;
+        };
+        let (cluster, sparing) = (&self.cluster, &mut self.own.sparing);
+        let plan = cluster.transition().map(|plan| (plan.number, plan.is_over()));
+        let plan = plan.filter(|_| cluster.may_reset_itself(node));
+        if std::mem::replace(&mut sparing.found_for, plan) != plan {
+            sparing.wanted = plan.map(|_| cluster.unmanaged_services(node)).unwrap_or_default();
+        }
+        let is_known = match &sparing.proposed {
+            Some(proposed) => *proposed == life.spared && proposed.services == sparing.wanted,
+            None => sparing.wanted.is_empty() && life.spared.services.is_empty(),
+        };
+        if is_known || self.quorum_lost.is_some() || !is_report_due(&mut sparing.proposed_ms, now) {
+            return;
+        }
+        let pending = sparing.proposed.take();
+        let pending =
+            pending.filter(|it| it.services == sparing.wanted && it.as_of > life.spared.as_of);
+        let spared = pending
+            .unwrap_or_else(|| Spared { as_of: cluster.index(), services: sparing.wanted.clone() });
+        sparing.proposed = Some(spared.clone());
+        let news = NodeNews::Spare { tenant: life.tenant, spared };
+        out.push(propose(now, Command::Life { node: node.to_owned(), news }));
+    }
+}

@@ -1,0 +1,196 @@
+//! Ends and resumes tenures, with real cores and the real engine.
+
+use super::*;
+use crate::cluster::command::Cleanup;
+use crate::cluster::fencing::self_fencing::OFF_WITHIN;
+use crate::controller::testing::Sim;
+use crate::controller::{Departure, Exclusion};
+
+const DEVICE: &str = r#"<primitive id="power" class="stonith" type="fence_x"><instance_attributes id="i">
+    <nvpair id="l" name="pcmk_host_list" value="n1 n2 n3"/></instance_attributes></primitive>"#;
+
+/// `db` prefers n1, and is never probed there.
+fn cib(option: &str, device: &str) -> String {
+    format!(
+        r#"<cib epoch="1" num_updates="0" admin_epoch="0" validate-with="pacemaker-4.0"><configuration><crm_config>
+        <cluster_property_set id="o">{option}</cluster_property_set></crm_config>
+        <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/><node id="3" uname="n3"/></nodes>
+        <resources>{device}<primitive id="db" class="ocf" provider="p" type="T"/></resources><constraints>
+        <rsc_location id="d" rsc="db" node="n1" score="100" resource-discovery="never"/>
+        </constraints></configuration></cib>"#
+    )
+}
+
+fn configure(sim: &mut Sim, cib: &str) {
+    sim.commit(Command::ReplaceConfig { expected: None, cib: cib.into() });
+    sim.run(4_000);
+}
+
+/// `db` runs on n1, and every fencing fails.
+fn running() -> Sim {
+    let mut sim = Sim::machines(3);
+    sim.codes.insert("fence power", 1);
+    configure(&mut sim, &cib("", DEVICE));
+    assert_eq!(hosts(&sim), ["n1"]);
+    sim
+}
+
+fn hosts(sim: &Sim) -> Vec<&str> {
+    sim.services.iter().filter(|(_, name)| name == "db").map(|(node, _)| node.as_str()).collect()
+}
+
+fn phase(sim: &Sim) -> Phase {
+    sim.leading().cluster().life("n1").unwrap().phase.clone()
+}
+
+/// n1 has stopped during maintenance.
+fn parked() -> Sim {
+    let mut sim = running();
+    configure(&mut sim, &cib(r#"<nvpair id="m" name="maintenance-mode" value="true"/>"#, DEVICE));
+    sim.stop_machine(0);
+    sim.run(8_000);
+    assert!(matches!(phase(&sim), Phase::Parked(services) if services.keys().eq(["db"])));
+    sim
+}
+
+#[test]
+fn no_command_makes_the_cluster_forget_a_parked_service() {
+    let refresh = Cleanup { everything: true, ..Cleanup::default() };
+    let unlisted = cib("", DEVICE).replace(r#"<node id="1" uname="n1"/>"#, "").into();
+    for command in [
+        Command::Cleanup { what: refresh },
+        Command::ReplaceConfig { expected: None, cib: unlisted },
+        Command::RemoveNode { node: "n1".into() },
+    ] {
+        let mut sim = parked();
+        sim.commit(command.clone());
+        configure(&mut sim, &cib("", DEVICE));
+        assert!(
+            sim.operations(1).iter().chain(&sim.operations(2)).all(|it| it != "start db"),
+            "{command:?}"
+        );
+        sim.commit(sim.leading().cluster().confirmation("n1".into()));
+        sim.run(4_000);
+        assert!(hosts(&sim).iter().any(|host| *host != "n1"), "{command:?}");
+    }
+}
+
+#[test]
+fn a_restart_of_the_executor_changes_nothing() {
+    let mut sim = running();
+    sim.set_attribute(0, "rack", "7");
+    sim.run(1_000);
+    sim.forget_operations();
+    sim.kill_executor(0);
+    sim.run_executor(0);
+    sim.run(4_000);
+    assert_eq!(attributes::of_last_life(sim.leading().cluster().cib(), "n1", "rack"), Some("7"));
+    let mut operations = (0..3).flat_map(|at| sim.operations(at));
+    assert_eq!(operations.find(|it| it.starts_with("start") || it.starts_with("stop")), None);
+}
+
+#[test]
+fn a_fenced_machine_ends_and_stops_its_services_before_it_joins_again() {
+    let mut sim = running();
+    sim.disconnect(|at, node| at != 0 && node == "n1");
+    sim.run(2_000);
+    sim.commit(sim.leading().cluster().confirmation("n1".into()));
+    assert_eq!(sim.controller(0).halt(), Some(Halt::Fenced(Reaction::Stop)));
+    sim.connect(2, "n1");
+    sim.run(2_000);
+    assert_eq!(sim.end_of_tenure(0), Some(End::Fenced(Reaction::Stop)));
+    sim.start_controller(0);
+    sim.run_executor(0);
+    sim.run(2_000);
+    assert!(phase(&sim) == Phase::Fenced && !hosts(&sim).contains(&"n1"));
+    assert!(matches!(sim.end_of_tenure(0), Some(End::Superseded { .. })));
+    sim.run_executor(0);
+    assert_eq!(phase(&sim), Phase::Up);
+}
+
+#[test]
+fn a_controller_does_not_leave_again_for_a_request_that_its_predecessor_gave_up() {
+    let mut sim = running();
+    sim.codes.insert("stop db", 1);
+    sim.set_attribute(0, attributes::SHUTDOWN, "1");
+    sim.run(200_000);
+    assert!(matches!(sim.exit_of(0), Some((Departure::GivesUp(_), false))));
+    sim.start_controller(0);
+    sim.run(4_000);
+    assert_eq!(sim.controller(0).departure(), None);
+}
+
+#[test]
+fn a_controller_stays_if_its_executor_leaves_at_a_request_from_before_its_start() {
+    let mut sim = running();
+    sim.durations_ms.insert("stop", 2_000);
+    sim.kill_controller(0);
+    sim.set_attribute(0, attributes::SHUTDOWN, "1");
+    sim.start_controller(0);
+    sim.run(8_000);
+    assert_eq!((phase(&sim), sim.controller(0).departure()), (Phase::Down, None));
+    sim.run_executor(0);
+    sim.run(8_000);
+    assert_eq!((phase(&sim), sim.controller(0).departure()), (Phase::Up, None));
+}
+
+#[test]
+fn the_results_of_a_journal_from_a_backup_count() {
+    let mut sim = running();
+    sim.cut_power(&[0]);
+    sim.restore_journal(0, 1);
+    sim.boot_machine(0);
+    sim.run(4_000);
+    assert!(sim.leading().cluster().transition().unwrap().is_over());
+    assert_eq!(hosts(&sim), ["n1"]);
+}
+
+#[test]
+fn a_copy_waits_until_the_original_is_fenced() {
+    let mut sim = running();
+    sim.cut_power(&[0]);
+    sim.copy_machine(0);
+    sim.boot_machine(0);
+    sim.run(4_000);
+    assert_eq!(sim.leading().exclusions(), [("n1".to_owned(), Exclusion::NameIsTaken)].into());
+    assert!(hosts(&sim).is_empty());
+    sim.commit(sim.leading().cluster().confirmation("n1".into()));
+    sim.run(4_000);
+    assert_eq!((phase(&sim), hosts(&sim).len()), (Phase::Up, 1));
+}
+
+#[test]
+fn a_confirmation_does_not_apply_to_a_later_tenure() {
+    let mut sim = running();
+    sim.cut_power(&[0]);
+    sim.run(2_000);
+    let late = sim.leading().cluster().confirmation("n1".into());
+    sim.boot_machine(0);
+    sim.run(4_000);
+    sim.kill_executor(0);
+    sim.run(2_000);
+    sim.commit(late);
+    assert_eq!(phase(&sim), Phase::Lost);
+}
+
+#[test]
+fn a_watchdog_proves_nothing_about_what_the_last_node_was_allowed_to_leave() {
+    const WATCHDOG: &str = r#"<nvpair id="w" name="fencing-watchdog-timeout" value="10s"/>"#;
+    let mut sim = Sim::machines(3);
+    (0..3).for_each(|at| sim.set_attribute(at, OFF_WITHIN, "15000"));
+    configure(&mut sim, &cib(WATCHDOG, ""));
+    configure(
+        &mut sim,
+        &cib(&format!(r#"{WATCHDOG}<nvpair id="m" name="maintenance-mode" value="true"/>"#), ""),
+    );
+    for at in [2, 1, 0] {
+        sim.stop_machine(at);
+        sim.run(12_000);
+        assert_eq!(sim.exit_of(at), Some((Departure::Done, true)));
+    }
+    [1, 2].into_iter().for_each(|at| sim.boot_machine(at));
+    configure(&mut sim, &cib(WATCHDOG, ""));
+    sim.run(120_000);
+    assert!(matches!(phase(&sim), Phase::Parked(_)));
+    assert_eq!(hosts(&sim), ["n1"]);
+}

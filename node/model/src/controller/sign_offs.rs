@@ -1,0 +1,97 @@
+//! Gets the sign-offs of executors into the log.
+//!
+//! An executor tells every controller that it leaves, and each of them proposes that until the log has it. Otherwise a
+//! leader that ends at this moment would have a node fenced that has left in order.
+
+use lockstep_base::moment::Moment;
+
+use super::{Controller, Effect, is_report_due, propose};
+use crate::cluster::command::{Command, NodeNews};
+use crate::cluster::life::Phase;
+use crate::orders::ConnectionId;
+use crate::orders::tenure::SignOff;
+
+#[derive(Debug)]
+pub(super) struct PendingSignOff {
+    sign_off: SignOff,
+    proposed_ms: Option<u64>,
+}
+
+impl Controller {
+    /// Handles the last message of an executor that leaves. An older version sends no sign-off with it.
+    pub(super) fn executor_leaves(
+        &mut self,
+        now: Moment,
+        connection: ConnectionId,
+        said: Option<SignOff>,
+    ) {
+        let Some(node) = self.nodes_by_connection.get(&connection).cloned() else { return };
+        match said {
+            Some(sign_off) => self.hear_sign_off(now, node, sign_off),
+            None => {
+                let running = self.cluster.unmanaged_services(&node);
+                let sign_off =
+                    SignOff { running, ..SignOff::without_services(self.peers[&node].tenant()) };
+                // The log would not learn what has stopped without a quorum.
+                if self.quorum_lost.is_some() {
+                    self.note_own_sign_off(now, &node, &sign_off);
+                } else {
+                    self.hear_sign_off(now, node, sign_off);
+                }
+            }
+        }
+    }
+
+    pub(super) fn hear_sign_off(&mut self, now: Moment, node: String, sign_off: SignOff) {
+        self.note_own_sign_off(now, &node, &sign_off);
+        // The leader goes first.
+        let proposed_ms = self.leading.is_none().then_some(now.monotonic_ms);
+        self.sign_offs.insert(node, PendingSignOff { sign_off, proposed_ms });
+    }
+
+    fn note_own_sign_off(&mut self, now: Moment, node: &str, sign_off: &SignOff) {
+        if self.own.node.as_deref() == Some(node) && self.leaves_with(sign_off.tenant.process) {
+            self.own.sign_off = Some(sign_off.clone());
+            self.begin_departure(node, now);
+        }
+    }
+
+    /// The command for a node's sign-off, if the log lacks it.
+    pub(super) fn sign_off_command(&self, node: &str) -> Option<Command> {
+        let sign_off = &self.sign_offs.get(node)?.sign_off;
+        let life = self.cluster.life(node).filter(|life| life.is_open_for(&sign_off.tenant))?;
+        let node = node.to_owned();
+        if self.cluster.has_lives() {
+            return Some(Command::Life { node, news: NodeNews::SignOff(sign_off.clone()) });
+        }
+        // Earlier levels believe the history.
+        let is_possible = life.phase == Phase::Up && sign_off.stopped.is_empty();
+        is_possible.then_some(Command::NodeLost {
+            node,
+            incarnation: sign_off.tenant.process,
+            clean: true,
+        })
+    }
+
+    pub(super) fn propose_sign_offs(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let cluster = &self.cluster;
+        // A controller that is behind keeps the sign-off of a tenure that it does not know yet.
+        self.sign_offs.retain(|node, pending| {
+            let life = cluster
+                .life(node)
+                .filter(|life| life.tenant.process == pending.sign_off.tenant.process);
+            life.is_none_or(|life| life.phase.is_open())
+        });
+        if self.quorum_lost.is_some() {
+            return;
+        }
+        for node in self.sign_offs.keys().cloned().collect::<Vec<_>>() {
+            if let Some(command) = self.sign_off_command(&node)
+                && let Some(pending) = self.sign_offs.get_mut(&node)
+                && is_report_due(&mut pending.proposed_ms, now)
+            {
+                out.push(propose(now, command));
+            }
+        }
+    }
+}

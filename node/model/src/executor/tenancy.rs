@@ -1,0 +1,230 @@
+//! Begins and ends an executor's [tenure](crate::orders::tenure).
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Effects, Executor, KnownOrder};
+use crate::orders::tenure::{Dismissal, End, Services, SignOff, Tenant, Tenure};
+use crate::orders::{ConnectionId, FromExecutor, Operation, Order, OrderKey, ResultCode, Work};
+
+#[cfg(test)]
+mod tests;
+
+/// The least time limit for the stop of a service from before a fencing, in milliseconds. The configured one is not
+/// known here.
+const STOP_MS: u64 = 120_000;
+
+/// What an executor has to remember about its tenure. Whenever it changes, the shell makes it durable: after the
+/// records of that step, and before the other effects.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tenancy {
+    journal: u64,
+    pub tenure: Tenure,
+    pub end: Option<End>,
+    /// The resources that the journal holds from an earlier boot, and about which no agent was asked since.
+    before_boot: BTreeSet<String>,
+    /// The services that other nodes may migrate here.
+    expected: Services,
+}
+
+/// The state of an executor that stops the services of a dismissed tenure.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Clearing {
+    /// The order for the latest stop.
+    last: Option<OrderKey>,
+}
+
+/// The machine on which an executor starts.
+#[derive(Clone, Copy, Debug)]
+pub struct Host {
+    pub machine: u64,
+    pub boot: u64,
+}
+
+impl Tenancy {
+    /// The end that keeps a node's controller from starting another executor. `at_start` is what that controller first
+    /// found: an operator who starts Lockstep wants a new tenure.
+    pub fn end_since(&self, at_start: Option<&Self>) -> Option<&End> {
+        let is_final = |end: &&End| !matches!(end, End::Superseded { .. });
+        self.end.as_ref().filter(is_final).filter(|_| Some(self) != at_start)
+    }
+
+    fn next_number(&self) -> u64 {
+        let known = match self.end {
+            Some(End::Superseded { number }) => number,
+            _ => 0,
+        };
+        known.max(self.tenure.number).saturating_add(1)
+    }
+}
+
+impl Executor {
+    /// Continues the stored tenure, or begins the next one. Call it before the first step.
+    #[doc(hidden)]
+    pub fn take_up(&mut self, stored: Option<Tenancy>, host: Host) {
+        let journal = self.identity.journal;
+        let stored = stored.filter(|stored| stored.journal == journal);
+        let number = stored.as_ref().map_or(1, Tenancy::next_number);
+        let tenancy = match stored {
+            Some(stored) if stored.tenure.boot == host.boot => {
+                self.holdings.set_before_boot(stored.before_boot.clone());
+                let tenure = match stored.end {
+                    Some(_) => Tenure { number, ..stored.tenure },
+                    None => stored.tenure,
+                };
+                Tenancy { tenure, end: None, ..stored }
+            }
+            stored => {
+                if stored.is_some() {
+                    self.after_boot();
+                }
+                Tenancy {
+                    journal,
+                    tenure: Tenure { machine: host.machine, boot: host.boot, number },
+                    end: None,
+                    before_boot: self.holdings.before_boot(),
+                    expected: Services::new(),
+                }
+            }
+        };
+        self.tenancy = Some(tenancy);
+    }
+
+    /// `None` unless [`Self::take_up`] was called.
+    #[doc(hidden)]
+    pub fn tenancy(&self) -> Option<&Tenancy> {
+        self.tenancy.as_ref()
+    }
+
+    /// Whether the tenure has ended, or is about to.
+    pub(super) fn is_dismissed(&self) -> bool {
+        self.clearing.is_some() || self.tenancy.as_ref().is_some_and(|own| own.end.is_some())
+    }
+
+    /// The services that other nodes may migrate here.
+    pub(super) fn expected(&self) -> Services {
+        self.tenancy.as_ref().map(|own| own.expected.clone()).unwrap_or_default()
+    }
+
+    pub(super) fn set_expected(&mut self, services: Services) {
+        if let Some(own) = &mut self.tenancy {
+            own.expected = services;
+        }
+    }
+
+    /// Records that a planned stop has ended well. The plan knew about any migration of that resource.
+    pub(super) fn settle_arrival(&mut self, order: &Order, code: ResultCode) {
+        if let Some(own) = &mut self.tenancy
+            && order.key.is_planned()
+            && (order.work.task(), code) == ("stop", ResultCode::OK)
+        {
+            own.expected.remove(order.work.resource());
+        }
+    }
+
+    /// Tells a leader what the journal's reports do not.
+    pub(super) fn send_services(&self, to: ConnectionId, out: &mut Effects) {
+        let Some(own) = &self.tenancy else { return };
+        out.messages.push((to, FromExecutor::Holds(self.services())));
+        if !own.expected.is_empty() {
+            out.messages.push((to, FromExecutor::Expecting(own.expected.clone())));
+        }
+    }
+
+    /// The services that may run here.
+    #[doc(hidden)]
+    pub fn services(&self) -> Services {
+        let mut services = self.all_running();
+        services.retain(|_, service| !service.is_device());
+        services
+    }
+
+    /// Ends the tenure in order. Every controller is told, because the leader may end before the log has the news.
+    pub(super) fn sign_off(&mut self, asker: Option<ConnectionId>, out: &mut Effects) {
+        let sign_off = self.tenancy.as_ref().map(|own| {
+            let running = self.services();
+            let unacknowledged = self.outbox.values().map(|report| &report.resource);
+            let has_stopped = |name: &&String| self.holdings.is_absent(name);
+            let (journal, process) = (self.identity.journal, self.identity.incarnation);
+            SignOff {
+                tenant: Tenant { journal, process, tenure: Some(own.tenure) },
+                stopped: unacknowledged.filter(has_stopped).cloned().collect(),
+                running,
+            }
+        });
+        let message = sign_off.clone().map_or(FromExecutor::Leaving, FromExecutor::SignedOff);
+        let others = self.connections.iter().copied().filter(|to| Some(*to) != asker);
+        out.messages.extend(asker.into_iter().chain(others).map(|to| (to, message.clone())));
+        out.leave = true;
+        if let Some(sign_off) = sign_off {
+            self.end(End::SignedOff(sign_off), out);
+        }
+    }
+
+    pub(super) fn dismiss(&mut self, why: Dismissal, out: &mut Effects) {
+        match why {
+            _ if self.tenancy.is_none() || self.is_dismissed() => {}
+            Dismissal::Fenced(reaction) => self.end(End::Fenced(reaction), out),
+            Dismissal::Namesake => self.end(End::Namesake, out),
+            Dismissal::Outdated { number } => self.end(End::Superseded { number }, out),
+            Dismissal::StopServices => self.clearing = Some(Clearing { last: None }),
+        }
+    }
+
+    fn end(&mut self, end: End, out: &mut Effects) {
+        if let Some(own) = &mut self.tenancy {
+            own.end.get_or_insert(end);
+        }
+        self.clearing = None;
+        out.leave = true;
+    }
+
+    /// Brings the tenancy up to date after a step.
+    pub(super) fn tend_tenancy(&mut self, now_ms: u64, out: &mut Effects) {
+        self.clear(now_ms, out);
+        let Some(own) = &mut self.tenancy else { return };
+        own.expected.retain(|resource, _| !self.holdings.runs(resource));
+        if !own.before_boot.is_empty() {
+            own.before_boot = self.holdings.before_boot();
+        }
+    }
+
+    /// Stops the services of a dismissed tenure one after the other, the latest first.
+    fn clear(&mut self, now_ms: u64, out: &mut Effects) {
+        let is_busy = || self.ledger.values().any(|order| matches!(order, KnownOrder::UnderWay));
+        let Some(clearing) = self.clearing.filter(|_| !is_busy()) else {
+            return;
+        };
+        if let Some(KnownOrder::Done(report)) = clearing.last.and_then(|key| self.ledger.get(&key))
+        {
+            let resource = report.resource.clone();
+            if report.outcome.code.effective() != ResultCode::OK {
+                return self.end(End::Stuck { resource }, out);
+            }
+            let mut expected = self.expected();
+            expected.remove(&resource);
+            self.set_expected(expected);
+        }
+        let Some(stop) = self.next_stop() else {
+            return self.end(End::Superseded { number: 0 }, out);
+        };
+        // The sequence number grows with each stop, also across restarts.
+        let [a, b, c, d, ..] = self.next_sequence.to_le_bytes();
+        let key = OrderKey::unplanned(self.newest_transition, [a, b, c, d]);
+        self.clearing = Some(Clearing { last: Some(key) });
+        self.begin_order(now_ms, Order { key, work: Work::Operate(stop) }, out);
+    }
+
+    fn next_stop(&self) -> Option<Operation> {
+        let (resource, service) =
+            self.services().into_iter().max_by_key(|(name, _)| self.holdings.since(name))?;
+        let started = self.holdings.question(&resource).unwrap_or_else(|| Operation {
+            resource,
+            parameters: service.parameters,
+            ..Operation::alone(service.agent, "stop")
+        });
+        let timeout_ms = started.timeout_ms.max(STOP_MS);
+        Some(Operation { task: "stop".to_owned(), timeout_ms, ..started })
+    }
+}

@@ -1,0 +1,66 @@
+use super::*;
+use crate::executor::{Identity, Input};
+use crate::orders::ToExecutor;
+use crate::orders::tenure::Reaction;
+
+const HERE: Host = Host { machine: 1, boot: 1 };
+
+fn start(journal: u64, stored: Option<&Tenancy>, host: Host) -> Executor {
+    let (mut executor, ..) =
+        Executor::recover(Identity { node: "n1".into(), journal, incarnation: 1 }, Vec::new());
+    executor.take_up(stored.cloned(), host);
+    executor
+}
+
+/// What the first executor of a machine has stored after this dismissal.
+fn stored_after(why: Option<Dismissal>) -> Tenancy {
+    let (mut executor, from) = (start(1, None, HERE), ConnectionId(1));
+    executor.opened(from);
+    let dismissal = why.map(|why| ToExecutor::Dismiss { term: 1, why });
+    for message in [ToExecutor::Lead { term: 1 }].into_iter().chain(dismissal) {
+        executor.step(0, Input::Message { from, message });
+    }
+    executor.tenancy().cloned().unwrap()
+}
+
+#[test]
+fn only_a_boot_or_an_end_begins_the_next_tenure() {
+    let booted = Host { boot: 2, ..HERE };
+    for (why, host, number) in [
+        (None, HERE, 1),
+        (None, booted, 2),
+        (Some(Dismissal::Fenced(Reaction::Stop)), HERE, 2),
+        (Some(Dismissal::StopServices), HERE, 2),
+        (Some(Dismissal::Outdated { number: 7 }), HERE, 8),
+        (Some(Dismissal::Outdated { number: 7 }), booted, 8),
+    ] {
+        let next = start(1, Some(&stored_after(why)), host);
+        assert_eq!(
+            next.tenancy().unwrap().tenure,
+            Tenure { machine: 1, boot: host.boot, number },
+            "{why:?}"
+        );
+    }
+}
+
+#[test]
+fn a_machine_that_is_renamed_while_it_runs_keeps_its_tenure() {
+    let stored = stored_after(None);
+    assert_eq!(start(1, Some(&stored), Host { machine: 2, ..HERE }).tenancy(), Some(&stored));
+}
+
+#[test]
+fn the_tenancy_of_another_journal_is_ignored() {
+    let stored = stored_after(Some(Dismissal::Outdated { number: 7 }));
+    assert_eq!(start(2, Some(&stored), HERE).tenancy().unwrap().tenure.number, 1);
+}
+
+#[test]
+fn a_controller_acts_only_on_a_final_end_that_came_after_its_own_start() {
+    let (open, fenced) =
+        (stored_after(None), stored_after(Some(Dismissal::Fenced(Reaction::Stop))));
+    assert_eq!(fenced.end_since(Some(&open)), Some(&End::Fenced(Reaction::Stop)));
+    assert_eq!(fenced.end_since(Some(&fenced)), None);
+    assert_eq!(open.end_since(None), None);
+    assert_eq!(stored_after(Some(Dismissal::StopServices)).end_since(None), None);
+}

@@ -1,0 +1,145 @@
+//! Checks that the replicated state is right about what may run on each node.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_node::cluster::command::Command;
+use lockstep_node::cluster::life::Phase;
+use lockstep_node::cluster::{status, view};
+use lockstep_node::controller::Input;
+use lockstep_node::executor::{ConnectionId, FromExecutor};
+
+use super::super::world::{MachineId, Part, Process, World};
+
+const RULE: &str = "2 (fenced before it is recovered)";
+
+#[derive(Debug, Default)]
+pub(crate) struct LifeChecks {
+    /// The latest index of the log that was checked.
+    index: u64,
+    /// The ended tenures at that index: each with its last process, and its phase.
+    ended: BTreeMap<MachineId, (u64, Phase)>,
+    /// The journals and processes of executors whose sign-off a controller has taken in.
+    heard: BTreeSet<(Process, u64, u64)>,
+}
+
+impl World {
+    /// Compares the tenures that have just ended with their machines, when the first controller applies an entry.
+    pub(crate) fn check_lives(&mut self, by: MachineId, index: u64) {
+        let Some(controller) =
+            self.machines[by].controller.as_ref().filter(|_| index > self.checks.lives.index)
+        else {
+            return;
+        };
+        self.checks.lives.index = index;
+        let ended = self.machines.iter().enumerate().filter_map(|(machine, state)| {
+            let life =
+                controller.core.cluster().life(&state.name).filter(|life| !life.phase.is_open())?;
+            Some((machine, (life.tenant.process, life.phase.clone())))
+        });
+        let before = std::mem::replace(&mut self.checks.lives.ended, ended.collect());
+        for (machine, end) in self.checks.lives.ended.clone() {
+            if before.get(&machine) != Some(&end) {
+                self.check_end_of_tenure(machine, end.0, &end.1);
+            }
+        }
+    }
+
+    fn check_end_of_tenure(&mut self, machine: MachineId, process: u64, phase: &Phase) {
+        let has_devices = self.has_fence_devices();
+        let state = &mut self.machines[machine];
+        let is_listed = |service: &str| {
+            let id = |name: &str| name.split(':').next().map(str::to_owned);
+            matches!(phase, Phase::Parked(services) if services.keys().any(|name| id(name) == id(service)))
+        };
+        let own = state
+            .services
+            .keys()
+            .filter(|it| state.has_storage && !state.unannounced.contains(*it));
+        let unknown = own.chain(state.on_predecessor.keys()).find(|service| !is_listed(service));
+        let executor =
+            state.executor.as_ref().filter(|_| state.has_storage && *phase == Phase::Fenced);
+        let what = match (unknown, executor) {
+            (Some(service), _) => Some(format!("and runs {service}")),
+            (None, Some(it)) if it.core.identity().incarnation == process => {
+                Some("and was never off".to_owned())
+            }
+            (None, _) => None,
+        };
+        if *phase == Phase::Fenced && !has_devices {
+            self.summary.fencings += 1;
+        }
+        // A device that has switched the machine off has seen to that. Otherwise the check above has.
+        if !has_devices || *phase != Phase::Fenced {
+            state.died_with.retain(|service, _| is_listed(service));
+        }
+        if let Some(what) = what {
+            let phase = format!("{phase:?}");
+            let phase = phase.split('(').next().unwrap_or_default();
+            self.violate(RULE, format!("n{} counts as {phase}, {what}", machine + 1));
+        }
+    }
+
+    /// A controller is about to take an input.
+    pub(crate) fn note_input(&mut self, machine: MachineId, input: &Input) {
+        if let Input::Heard { message: FromExecutor::SignedOff(sign_off), .. } = input {
+            self.checks.lives.heard.insert((
+                self.process(machine, Part::Controller),
+                sign_off.tenant.journal,
+                sign_off.tenant.process,
+            ));
+        }
+    }
+
+    /// Checks that a controller does not call a node lost which has told it that it leaves.
+    pub(crate) fn check_proposal(&mut self, machine: MachineId, command: &Command) {
+        if let Command::NodeLost { node, incarnation, clean: false } = command
+            && let Some(record) = self.machines[machine]
+                .controller
+                .as_ref()
+                .and_then(|own| own.core.cluster().nodes().get(node))
+            && self.checks.lives.heard.contains(&(
+                self.process(machine, Part::Controller),
+                record.journal,
+                *incarnation,
+            ))
+            && self.has_life_cycle()
+        {
+            let what =
+                format!("controller {} calls {node} lost, which has left in order", machine + 1);
+            self.violate(super::COMMANDS_RULE, what);
+        }
+    }
+
+    /// With `no-quorum-policy="stop"`, no managed service runs on when a controller says that all have stopped.
+    pub(crate) fn check_stopped(&mut self, machine: MachineId) {
+        let state = &self.machines[machine];
+        let Some(cib) = state.controller.as_ref().map(|controller| controller.core.cluster().cib())
+        else {
+            return;
+        };
+        let is_stopping = status::option(cib, "no-quorum-policy") == Some("stop")
+            && status::option(cib, "maintenance-mode") != Some("true");
+        // An executor that follows a leader has a quorum.
+        let is_alone = state.executor.as_ref().is_some_and(|executor| {
+            let own = executor.links.get(&machine).map(|link| ConnectionId(*link));
+            own.is_some() && executor.core.leader().is_none_or(|leader| Some(leader) == own)
+        });
+        let resources = view::resources_at(cib, self.time_at(machine));
+        let has_to_stop = |service: &&String| {
+            let resource = resources.iter().find(|it| service.split(':').next() == Some(&it.id));
+            let is_known = |it: &view::Resource| {
+                it.active.iter().any(|on| on.node == state.name && !on.failed)
+            };
+            resource.is_some_and(|it| {
+                !it.unmanaged && (is_known(it) || is_alone && !state.unannounced.contains(*service))
+            })
+        };
+        if let Some(service) = state.services.keys().find(has_to_stop).filter(|_| is_stopping) {
+            let number = machine + 1;
+            let what = format!(
+                "controller {number} sees no quorum and says that all is stopped on n{number}, where {service} runs"
+            );
+            self.violate("4 (without quorum: the policy)", what);
+        }
+    }
+}

@@ -1,0 +1,199 @@
+//! Everything that the simulator leaves out or excuses. The manual shows this table.
+
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/internals/simulation.md");
+const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/sim");
+const HEADER: &str = "| exception | reason | place |\n|---|---|---|\n";
+
+#[derive(Clone, Copy)]
+enum Reason {
+    Unknowable,
+    /// The cluster needs time to notice it.
+    NotYetKnown,
+    /// The cluster does what an operator or a configuration has asked for.
+    AskedFor,
+    /// The previous version is known to do it, and cannot be changed.
+    OlderVersion,
+    /// The manual names it as a limit of the product.
+    Limit,
+}
+
+impl Reason {
+    fn text(self) -> &'static str {
+        match self {
+            Self::Unknowable => "no cluster could know",
+            Self::NotYetKnown => "not known yet",
+            Self::AskedFor => "asked for",
+            Self::OlderVersion => "the older version",
+            Self::Limit => "a limit",
+        }
+    }
+}
+
+use Reason::{AskedFor, Limit, NotYetKnown, OlderVersion, Unknowable};
+
+/// Each exception with its reason, its file, and a name in that file.
+const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
+    (
+        "A stop or a fence device never reports a success that it did not have. A monitor never misses a service.",
+        Unknowable,
+        "agents.rs",
+        "play_wrong",
+    ),
+    (
+        "A watchdog runs on while its machine stands still.",
+        Unknowable,
+        "watchdog.rs",
+        "watchdog_looks",
+    ),
+    (
+        "An operator only confirms a machine that is off, and keeps it off while the confirmation holds.",
+        Unknowable,
+        "operations.rs",
+        "confirm_down",
+    ),
+    (
+        "A copy of a worker differs from its original in its product UUID, machine id or host name.",
+        Unknowable,
+        "namesakes.rs",
+        "hardware",
+    ),
+    (
+        "A fencing may run again on another executor, if the first one is lost.",
+        Unknowable,
+        "check/orders.rs",
+        "fences",
+    ),
+    (
+        "A node that signs off while its watchdog is to fence it need not be reset. What runs there is checked.",
+        Unknowable,
+        "check/commands.rs",
+        "note_sign_off",
+    ),
+    (
+        "A service whose agent has reported a failure is not compared with the status.",
+        Unknowable,
+        "check/status.rs",
+        "has_failed",
+    ),
+    (
+        "A service that a leader has started need not stop without a quorum while its executor follows that leader.",
+        Unknowable,
+        "check/lives.rs",
+        "is_alone",
+    ),
+    (
+        "`status` may be wrong for 6 or 12 s, while it says that it is behind, and during an action.",
+        NotYetKnown,
+        "check/status.rs",
+        "tolerance_us",
+    ),
+    (
+        "A confirmation ends a request for fencing.",
+        AskedFor,
+        "check/commands.rs",
+        "is_confirmation",
+    ),
+    (
+        "Unmanaged services may stay on a node that leaves, and are not compared with the state.",
+        AskedFor,
+        "check/commands.rs",
+        "may_stay",
+    ),
+    (
+        "A configuration whose plans go round in a circle, also in `crm_simulate`, need not come to rest.",
+        AskedFor,
+        "check/settled.rs",
+        "has_no_rest",
+    ),
+    (
+        "A monitor that has failed is begun again by each plan until a cleanup, as in Pacemaker.",
+        AskedFor,
+        "check/settled.rs",
+        "is_failed_monitor",
+    ),
+    (
+        "After the faults, an operator ends maintenance and lets held nodes in.",
+        AskedFor,
+        "check/settled.rs",
+        "end_late_maintenance",
+    ),
+    ("A later change voids a promise of `status`.", AskedFor, "aftermath.rs", "changes"),
+    (
+        "Rule 7 does not apply to watchdogs, halves and runbooks, which end services on purpose.",
+        AskedFor,
+        "scenario.rs",
+        "ends_services",
+    ),
+    ("Harmless runs have no departures and no restarts.", AskedFor, "harmless.rs", "DISRUPTIVE"),
+    (
+        "A learner, or a program that was put back, may be too old.",
+        OlderVersion,
+        "upgrade.rs",
+        "is_too_old",
+    ),
+    (
+        "Below the new level: no namesakes, and no unmanaged services if nodes leave.",
+        OlderVersion,
+        "upgrade.rs",
+        "may_leave_services_behind",
+    ),
+    (
+        "Runs with an upgrade have no devices that only take storage, and no forbidden probes.",
+        OlderVersion,
+        "world.rs",
+        "skips_probes",
+    ),
+    (
+        "Below the new level, no executor restarts where nothing may move.",
+        OlderVersion,
+        "faults.rs",
+        "may_move",
+    ),
+    (
+        "A service that was migrated without its target's knowledge may stay there.",
+        OlderVersion,
+        "agents.rs",
+        "unannounced",
+    ),
+    ("Runs with watchdogs or shared disks have no workers.", Limit, "scenario.rs", "has_watchdogs"),
+    (
+        "In such runs, an operator confirms a machine whose controller was removed.",
+        Limit,
+        "tenures.rs",
+        "call_operator",
+    ),
+    ("Halves have no devices that only take storage.", Limit, "storage_fencing.rs", "is_used"),
+    (
+        "Rule 4 checks `no-quorum-policy=stop` on controllers. Workers have no policy.",
+        Limit,
+        "check/lives.rs",
+        "check_stopped",
+    ),
+];
+
+#[test]
+fn each_exception_is_where_the_table_says() {
+    for (_, _, file, name) in EXCEPTIONS {
+        let source = std::fs::read_to_string(format!("{SOURCES}/{file}")).expect(file);
+        assert!(source.contains(name), "{file} has no {name}");
+    }
+}
+
+#[test]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the developer who runs the test wants the page written"
+)]
+fn the_manual_shows_the_table() {
+    let row = |(what, reason, file, _): &(&str, Reason, &str, &str)| {
+        format!("| {what} | {} | `{file}` |\n", reason.text())
+    };
+    let rows: String = EXCEPTIONS.iter().map(row).collect();
+    let page = std::fs::read_to_string(PAGE).expect("the page");
+    let (before, rest) = page.split_once(HEADER).expect("the table");
+    let (shown, after) = rest.split_at(rest.find("\n\n").expect("its end") + 1);
+    if std::env::var_os("LOCKSTEP_UPDATE").is_some() {
+        return std::fs::write(PAGE, format!("{before}{HEADER}{rows}{after}")).expect("the page");
+    }
+    assert_eq!(shown, rows, "LOCKSTEP_UPDATE=1 writes the table again");
+}
