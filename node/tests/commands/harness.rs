@@ -1,6 +1,7 @@
 //! Runs the program, starts clusters of it, and waits for them.
 
 mod cluster;
+pub(crate) mod machines;
 
 use std::io::Write;
 use std::process::{Command, Output, Stdio};

@@ -15,6 +15,7 @@ mod full_disk;
 mod guards;
 mod harness;
 mod linking;
+mod lives;
 mod members;
 mod names;
 mod nodes;

@@ -80,7 +80,7 @@ run_machine() {
 machines=(n1 n2 n3)
 declare -A first container
 
-# boot_machines: n1 to n3, at 10.77.0.1 to 3. `prepare MACHINE ROOT` may put something there before.
+# boot_machines: those in `machines`; n1 is at 10.77.0.1. `prepare MACHINE ROOT` may put something there before.
 boot_machines() {
     local machine root
     ip link set lo up
@@ -96,7 +96,7 @@ boot_machines() {
         mount -t overlay overlay "$root" \
             -o "lowerdir=$LOCKSTEP_DEBIAN,upperdir=$work/$machine/upper,workdir=$work/$machine/work"
         echo "$machine" >"$root/etc/hostname"
-        printf '127.0.0.1 localhost\n10.77.0.1 n1\n10.77.0.2 n2\n10.77.0.3 n3\n' >"$root/etc/hosts"
+        { echo '127.0.0.1 localhost'; printf '%s\n' "${machines[@]}" | sed -E 's/^n(.*)/10.77.0.\1 &/'; } >"$root/etc/hosts"
         rm -f "$root/etc/machine-id"
         prepare "$machine" "$root"
         boot "$machine"

@@ -110,12 +110,17 @@ impl TestCluster {
         })
     }
 
-    pub(crate) fn start(config: LocalClusterConfig) -> Self {
+    /// Writes the files of all nodes, and runs `program` in place of each of their processes.
+    pub(super) fn launch(config: LocalClusterConfig, program: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let config = LocalClusterConfig { program: Some(PROGRAM.into()), ..config };
+        let config = LocalClusterConfig { program: Some(program.into()), ..config };
         let local = LocalCluster::start(folder.path(), &config).unwrap();
-        let cluster = Self { local, folder };
-        install_tools(&cluster.path("bin"));
+        install_tools(&folder.path().join("bin"));
+        Self { local, folder }
+    }
+
+    pub(crate) fn start(config: LocalClusterConfig) -> Self {
+        let cluster = Self::launch(config, PROGRAM);
         for node in &cluster.local.nodes {
             cluster.until(&format!("lockstep node list | grep '^{node} *online'"));
         }

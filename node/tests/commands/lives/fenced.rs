@@ -1,0 +1,59 @@
+//! Machines that keep running although they are fenced, or are said to be down.
+
+use lockstep_node::config::Timers;
+
+use crate::harness::machines::{DB, Machines, Setup, device, pair};
+
+#[test]
+fn a_fenced_machine_stops_its_old_service_before_it_is_unfenced() {
+    let nodes = ["n1", "n2", "n3", "w1"];
+    let storage = device(&nodes, &pair("switch", "provides", "unfencing"));
+    let setup = Setup { resources: storage + DB, ..Setup::new(&nodes, "n1") };
+    let mut machines = Machines::prepare(&setup);
+    for node in nodes {
+        machines.wire(node);
+    }
+    machines.start_all();
+
+    // The controller of n3 is down during the fencing, and so misses it.
+    for (node, is_daemon_down) in [("w1", false), ("n2", false), ("n3", true)] {
+        machines.ok(&format!("lockstep resource move db {node}"));
+        machines.until_db_runs_on(&[node]);
+        machines.ok("lockstep resource update db --option resource-stickiness=100");
+        machines.ok("lockstep resource clear db");
+        machines.settle();
+        let executor = machines.executor(node);
+        if is_daemon_down {
+            machines.kill(node);
+        }
+        machines.ok(&format!(": >calls; lockstep node fence {node} --force --wait"));
+        machines.until_db_runs_on(&["n1", node]);
+        if !is_daemon_down {
+            assert_eq!(machines.exit_code(node), Some(100), "{node}");
+        }
+        machines.wait_until("the executor ends", || !executor.is_running());
+        assert!(machines.is_fenced(node));
+
+        machines.start(node);
+        machines.wait_until("the node is unfenced", || !machines.is_fenced(node));
+        machines.settle();
+        assert_eq!(machines.calls(), format!("start db on n1\nstop db on {node} while fenced\n"));
+    }
+}
+
+#[test]
+fn a_machine_whose_controller_answers_cannot_be_confirmed_down() {
+    let timers = Timers { silence_ms: 1_000, node_lost_ms: 5_000, ..Timers::default() };
+    let mut machines =
+        Machines::running(&Setup { timers, ..Setup::new(&["n1", "n2", "n3"], "n2") });
+    let executor = machines.executor("n2");
+    machines.ok(&format!("kill -STOP {}", executor.id));
+    machines.until_fencing_fails("n2");
+    machines.ends("lockstep node confirm-down n2 --force", 107, "its controller answers");
+    assert_eq!(machines.db_hosts(), ["n2"]);
+
+    machines.kill("n2");
+    executor.kill();
+    machines.until("rm -f n2/db.runs; lockstep node confirm-down n2 --force");
+    machines.wait_until("db starts again", || !machines.db_hosts().is_empty());
+}
