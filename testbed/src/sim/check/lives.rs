@@ -37,6 +37,14 @@ impl World {
             Some((machine, (life.tenant.process, life.phase.clone())))
         });
         let before = std::mem::replace(&mut self.checks.lives.ended, ended.collect());
+        // The entry that ends the tenure of a removed node also deletes its life.
+        let cluster = controller.core.cluster();
+        let is_gone = |at: &MachineId| {
+            let name = &self.machines[*at].name;
+            cluster.is_removed(name) && cluster.life(name).is_none()
+        };
+        let gone = Vec::from_iter((0..self.machines.len()).filter(is_gone));
+        self.checks.lives.ended.extend(gone.into_iter().map(|machine| (machine, (0, Phase::Down))));
         for (machine, end) in self.checks.lives.ended.clone() {
             if before.get(&machine) != Some(&end) {
                 self.check_end_of_tenure(machine, end.0, &end.1);
