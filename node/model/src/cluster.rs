@@ -582,10 +582,12 @@ impl Cluster {
         let Some(transition) = &mut self.transition else {
             return;
         };
-        let (mut went_down, mut clearings) = (Vec::new(), Vec::new());
+        let (mut went_down, mut clearings, mut erased) = (Vec::new(), Vec::new(), None);
         while let Some(synapse) = transition.next_own() {
             let action = transition.action(synapse).clone();
-            carry_out_here(&mut self.cib, &action);
+            if carry_out_here(&mut self.cib, &action) {
+                erased = Some(action.clone());
+            }
             transition.confirm(synapse, true);
             went_down.extend(guest_that_goes_down(&action));
             if action.to_task() == Task::ClearFailCount {
@@ -601,6 +603,9 @@ impl Cluster {
             self.remote_is_down(&guest);
         }
         self.probe_unhandled(&clearings, news);
+        if let Some(action) = erased {
+            self.plan_after(&action);
+        }
     }
 }
 

@@ -19,6 +19,7 @@ use crate::orders::{
 mod holdings;
 mod invariants;
 mod looks;
+mod notifications;
 mod preemption;
 mod record;
 mod recovery;
@@ -143,9 +144,18 @@ struct Running {
     resource: String,
     started_at_ms: u64,
     process: Option<Process>,
-    /// Whether a later order pre-empted it. Its result no longer counts.
-    is_cancelled: bool,
+    /// Why it was ended early, if it was. Its result then no longer counts.
+    cut: Option<Cut>,
     is_fence_agent: bool,
+}
+
+/// The reason for which a run is ended early.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Cut {
+    /// A later order has pre-empted it.
+    Cancelled,
+    /// It gives way to a notification, and runs again afterwards.
+    Postponed,
 }
 
 /// Resource, task, interval.
@@ -223,7 +233,8 @@ impl Executor {
         let repeats = self.repeats.values().filter(|r| !r.busy).map(|r| r.next_at_ms);
         let heads = self.lanes.values().filter(|lane| lane.running.is_none());
         let delayed = heads.filter_map(|lane| lane.waiting.front()).map(|job| job.not_before_ms);
-        repeats.chain(delayed).chain(self.look_at_ms).min()
+        let in_the_way = self.lanes.values().filter_map(|lane| self.gives_way_at_ms(lane));
+        repeats.chain(delayed).chain(in_the_way).chain(self.look_at_ms).min()
     }
 
     /// Takes one input. `now_ms` is a clock that never goes back.

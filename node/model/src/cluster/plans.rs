@@ -3,6 +3,7 @@
 pub mod action;
 pub mod agreement;
 pub mod history;
+pub(crate) mod kind;
 pub(super) mod pending;
 pub mod policy;
 pub(super) mod results;

@@ -7,7 +7,7 @@
 
 use std::collections::VecDeque;
 
-use super::{Effects, Executor, Job, JobKind};
+use super::{Cut, Effects, Executor, Job, JobKind};
 use crate::orders::{Operation, Outcome, ResultCode, Status, Work};
 
 impl Executor {
@@ -27,12 +27,11 @@ impl Executor {
         self.waiting -= cancelled.len();
         if let Some(run) = lane.running
             && let Some(running) = self.running.get_mut(&run)
-            && !running.is_cancelled
             && preempts(order, &running.job.what)
         {
-            running.is_cancelled = true;
+            let was_cut = running.cut.replace(Cut::Cancelled).is_some();
             // Some power switches accept one session at a time. A killed agent would leave its session open.
-            if !running.is_fence_agent {
+            if !was_cut && !running.is_fence_agent {
                 out.kills.push(run);
             }
         }

@@ -2,7 +2,7 @@
 
 use super::holdings::{Answer, Recipient};
 use super::{
-    Effects, Executor, Job, JobKind, KnownOrder, Record, RepeatKey, RunId, Running, StartRun,
+    Cut, Effects, Executor, Job, JobKind, KnownOrder, Record, RepeatKey, RunId, Running, StartRun,
 };
 use crate::orders::tenure::Services;
 use crate::orders::{
@@ -42,7 +42,8 @@ impl Turn {
 impl Executor {
     pub(super) fn enqueue(&mut self, resource: String, job: Job) {
         self.waiting += 1;
-        self.lanes.entry(resource).or_default().waiting.push_back(job);
+        let waiting = &mut self.lanes.entry(resource).or_default().waiting;
+        waiting.insert(job.place_in(waiting), job);
     }
 
     /// Starts the next run of a lane, if it can start.
@@ -52,7 +53,7 @@ impl Executor {
                 return;
             };
             if lane.running.is_some() {
-                return;
+                return self.make_way(now_ms, resource, out);
             }
             match lane.waiting.front() {
                 None => {
@@ -82,7 +83,7 @@ impl Executor {
                     resource: resource.to_owned(),
                     started_at_ms: now_ms,
                     process: None,
-                    is_cancelled: false,
+                    cut: None,
                     is_fence_agent: operation.agent.class == "stonith",
                 };
                 self.running.insert(run, running);
@@ -159,14 +160,18 @@ impl Executor {
         let Some(running) = self.running.remove(&run) else {
             return;
         };
-        let Running { job, resource, started_at_ms, is_cancelled, .. } = running;
+        let Running { job, resource, started_at_ms, cut, .. } = running;
         if let Some(lane) = self.lanes.get_mut(&resource) {
             lane.running = None;
         }
         outcome.exec_ms = now_ms.saturating_sub(started_at_ms);
         outcome.queue_ms = started_at_ms.saturating_sub(job.queued_at_ms);
         match &job.what {
-            _ if is_cancelled => self.end_cancelled(&job, out),
+            _ if cut == Some(Cut::Cancelled) => self.end_cancelled(&job, out),
+            // A run that ended by itself before the kill has a result.
+            _ if cut == Some(Cut::Postponed) && outcome.status == Status::Cancelled => {
+                self.enqueue(resource.clone(), job);
+            }
             JobKind::Order(order) => match self.recipient(order) {
                 Recipient::Final | Recipient::Nobody => {
                     self.repeat(now_ms, order, &outcome);

@@ -6,6 +6,7 @@ use super::*;
 use crate::orders::{AgentName, Inventory, ResultCode, Status};
 
 mod holdings;
+mod notifications;
 mod symptoms;
 
 const LEADER: ConnectionId = ConnectionId(1);

@@ -15,6 +15,9 @@ const MAX_OUTPUT: usize = 2048;
 /// The code of a result that is not known. No agent gives it.
 const UNKNOWN: ResultCode = ResultCode(193);
 
+/// The code of a timeout after which a killed process still lives. No agent gives it.
+const UNKILLABLE: ResultCode = ResultCode(198);
+
 /// Exit code of an agent: the OCF codes have names, any other number is kept as it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ResultCode(pub i32);
@@ -130,12 +133,28 @@ impl Outcome {
 
     /// The executor restarted before the operation ended.
     pub(crate) fn interrupted() -> Self {
-        let reason = "the executor restarted before it ended: its outcome is unknown";
+        Self::unknown("the executor restarted before it ended: its outcome is unknown")
+    }
+
+    /// The operation may or may not have run.
+    pub(crate) fn unknown(reason: &str) -> Self {
         Self::new(UNKNOWN, Status::Error, reason)
     }
 
     pub(crate) fn is_interrupted(&self) -> bool {
         (self.code, self.status) == (UNKNOWN, Status::Error)
+    }
+
+    /// The operation has failed, and a process of this or an earlier operation of the resource survives its kill.
+    #[doc(hidden)]
+    pub fn unkillable(task: &str, process: u32) -> Self {
+        let reason =
+            format!("the agent's {task} cannot be killed (process {process}): storage may hang");
+        Self::new(UNKILLABLE, Status::Timeout, reason)
+    }
+
+    pub(crate) fn is_unkillable(&self) -> bool {
+        (self.code, self.status) == (UNKILLABLE, Status::Timeout)
     }
 
     /// Whether the result describes a state in which a resource may be.

@@ -92,6 +92,9 @@ pub enum Feature {
     /// Each node has a [life](crate::cluster::life), which says whether anything may still run there.
     #[doc(hidden)]
     HasLives,
+    /// A plan goes on after a failed notification, and another plan follows one that has erased a history or failures.
+    #[doc(hidden)]
+    JudgesOutcomesByKind,
 }
 
 impl Feature {
@@ -139,7 +142,7 @@ impl Feature {
             | Self::FencesDespiteAttributes
             | Self::EndsFencingLoops
             | Self::FencesInAnyState => 5,
-            Self::HasLives => 6,
+            Self::HasLives | Self::JudgesOutcomesByKind => 6,
         }
     }
 

@@ -82,20 +82,26 @@ pub(crate) fn fencing(cib: &Document, node: &str) -> GraphAction {
     }
 }
 
-pub(in crate::cluster) fn carry_out_here(cib: &mut Document, action: &GraphAction) {
+/// Carries out an action that needs no agent. Returns whether it erased a fail count or a history.
+pub(in crate::cluster) fn carry_out_here(cib: &mut Document, action: &GraphAction) -> bool {
     let (Some(node), Some(primitive)) = (&action.node, &action.primitive) else {
-        return;
+        return false;
     };
     match action.to_task() {
         Task::ClearFailCount => {
             let operation = meta(action, "operation");
             let operation = operation.map(|task| (task, interval_ms(action)));
-            failures::clear(cib, &node.name, &primitive.id, operation);
+            let had_failed = failures::clear(cib, &node.name, &primitive.id, operation);
             // Otherwise the engine would count it as a failure that has to be cleared, forever.
             failures::forget_last(cib, &node.name, &primitive.id, operation);
+            had_failed
         }
-        Task::LrmDelete => status::forget_resource(cib, &node.name, &primitive.id),
-        _ => {}
+        Task::LrmDelete => {
+            let was_known = status::resource_history(cib, &node.name, &primitive.id).is_some();
+            status::forget_resource(cib, &node.name, &primitive.id);
+            was_known
+        }
+        _ => false,
     }
 }
 

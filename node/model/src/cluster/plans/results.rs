@@ -7,6 +7,7 @@ use lockstep_engine::config::Role;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 
 use super::action::{expected_code, interval_ms, is_on_connection, meta};
+use super::kind::{Effect, Kind, Then};
 use super::policy::ActionResult;
 use super::transition::Transition;
 use crate::cluster::event::What;
@@ -14,7 +15,7 @@ use crate::cluster::failures::{self, Failure};
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::probes::{migrations, unasked};
 use crate::cluster::{Cluster, Refusal, event, recurring, status};
-use crate::orders::{FENCE, OrderKey, Outcome, REMAINS, Remains, Report, ResultCode};
+use crate::orders::{FENCE, OrderKey, Outcome, REMAINS, Remains, Report, ResultCode, Status};
 
 impl Cluster {
     pub(in crate::cluster) fn report(
@@ -84,14 +85,16 @@ impl Cluster {
         news: &mut Vec<What>,
     ) {
         let expected = self.record(node, action, order, &mut outcome, news);
+        let then = self.then(action, &outcome, expected);
         let Some(transition) = &mut self.transition else {
             return;
         };
-        transition.confirm(synapse, expected);
+        transition.confirm(synapse, then != Then::Recover);
         let (key, node) = (action.key.clone(), node.to_owned());
         let reason = format!("{key} on {node}: {}", event::describe(&outcome));
         news.push(What::Done { order, key, node, outcome, expected });
-        if expected {
+        if then != Then::Recover {
+            self.plan_after(action);
             self.advance(news);
         } else if self.gives_up_fencing(action) {
             self.withdraw_request(action);
@@ -99,6 +102,29 @@ impl Cluster {
         } else {
             self.wanted.get_or_insert_with(|| reason.clone());
             self.interrupt(&reason, news);
+        }
+    }
+
+    /// What follows a result. An action whose outcome is unknown may not have run, so it is planned again.
+    fn then(&self, action: &GraphAction, outcome: &Outcome, expected: bool) -> Then {
+        let row = Kind::of(action).row();
+        if expected {
+            row.success
+        } else if self.judges_by_kind() && !outcome.is_interrupted() {
+            row.failure
+        } else {
+            Then::Recover
+        }
+    }
+
+    fn judges_by_kind(&self) -> bool {
+        Feature::JudgesOutcomesByKind.is_in(self.versions.level())
+    }
+
+    /// Asks for another plan, if one has to follow this action.
+    pub(in crate::cluster) fn plan_after(&mut self, action: &GraphAction) {
+        if self.judges_by_kind() && Kind::of(action).row().success == Then::PlanAfterwards {
+            self.wanted.get_or_insert_with(|| format!("{} has changed the status", action.key));
         }
     }
 
@@ -134,6 +160,13 @@ impl Cluster {
             {
                 self.doubt_result(node, action, news);
             }
+            // The engine would ignore this failure, and start the service elsewhere. Instead, the action is repeated.
+            (GraphActionKind::Resource, ..)
+                if outcome.is_unkillable()
+                    && self.judges_by_kind()
+                    && Kind::of(action).row().effect == Effect::Ends
+                    && meta(action, "on_fail")
+                        .is_some_and(|on| on.eq_ignore_ascii_case("ignore")) => {}
             // It was cleaned up meanwhile, and a reload does not say in which role it runs: it is probed.
             (GraphActionKind::Resource, Task::Reload | Task::ReloadAgent, Some(resource))
                 if success
@@ -166,11 +199,15 @@ impl Cluster {
                 recurring::forget(&mut self.cib, node, resource, &action.key);
             }
             (GraphActionKind::Resource, task, Some(resource)) => {
+                // The engine would recover from a failure in the history.
+                let is_forgiven = !success && self.then(action, outcome, false) == Then::GoOn;
+                let done = Outcome::new(ResultCode(wanted), Status::Done, "");
+                let shown = if is_forgiven { &done } else { &*outcome };
                 let result = ActionResult {
-                    rc: outcome.code.0,
-                    op_status: i32::from(outcome.status as u8),
+                    rc: shown.code.0,
+                    op_status: i32::from(shown.status as u8),
                     expected_rc: wanted,
-                    exit_reason: outcome.reason.clone(),
+                    exit_reason: shown.reason.clone(),
                     transition_key: self.transition_key(order, wanted),
                     last_rc_change: outcome.began_at,
                     exec_ms: outcome.exec_ms,
@@ -217,9 +254,7 @@ impl Cluster {
         let has_ended = interval_ms(action) > 0
             && order.transition <= life.resumed_after
             && !is_on_connection(action);
-        let only_looks =
-            matches!(action.to_task(), Task::Monitor | Task::Notify | Task::Cancel | Task::Delete);
-        has_ended || outcome.is_interrupted() && only_looks
+        has_ended || outcome.is_interrupted() && Kind::of(action).row().effect == Effect::None
     }
 
     fn doubt_result(&mut self, node: &str, action: &GraphAction, news: &mut Vec<What>) {
@@ -312,7 +347,11 @@ impl Cluster {
             return Err(Refusal::Superseded);
         };
         let node = action.node.as_ref().map_or(String::new(), |node| node.name.clone());
+        // Only a failure of the agent lets the plan go on. Here the agent may not have been called.
         let mut outcome = Outcome::error(reason);
+        if self.then(&action, &outcome, false) == Then::GoOn {
+            outcome = Outcome::unknown(reason);
+        }
         outcome.began_at = self.clock;
         self.result(&node, synapse, &action, key, outcome, news);
         Ok(())

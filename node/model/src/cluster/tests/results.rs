@@ -3,6 +3,7 @@
 use lockstep_engine::graph::{Graph, GraphActionKind};
 
 use crate::cluster::command::{Cleanup, Command, VERSION};
+use crate::cluster::event::What;
 use crate::cluster::plans::transition::Progress;
 use crate::cluster::testing::{
     CIB, Rig, Scripted, cluster_step, graph, monitor_report, node_up, probe, step,
@@ -365,4 +366,42 @@ fn what_an_old_plan_did_to_a_service_that_was_removed_does_not_hide_it() {
     let cib = rig.cluster().cib();
     let failed = cib.subtree(cib.root()).any(|entry| cib.attr(entry, "rc-code") == Some("1"));
     assert!(failed, "so that the engine has it stopped");
+}
+
+#[test]
+fn a_plan_goes_on_after_a_failed_notification() {
+    for (level, goes_on) in [(5, false), (VERSION, true)] {
+        let start = step("db_start_0", "n1", &[]);
+        let steps = [step("db_notify_0", "n1", &[2]), step("db_stop_0", "n1", &[0]), start];
+        let mut rig = Rig::ready_at(level, &Scripted::new(vec![graph(&steps)]));
+        rig.plan();
+        rig.report("n1", (1, 3), 0).unwrap();
+        rig.report("n1", (1, 1), 1).unwrap();
+        assert!(matches!(rig.events[0], What::Done { expected: false, .. }), "it is logged");
+        assert_eq!(rig.ready_actions() == [2], goes_on);
+        assert_eq!(rig.cluster().wanted().is_none(), goes_on);
+        assert_eq!(rig.cluster().cib().to_xml().contains(r#"rc-code="1""#), !goes_on);
+    }
+}
+
+#[test]
+fn a_notification_without_a_result_is_planned_again() {
+    let steps = [step("db_notify_0", "n1", &[]), step("db_stop_0", "n1", &[0])];
+    let mut rig = Rig::ready(&Scripted::new(vec![graph(&steps)]));
+    rig.plan();
+    let key = OrderKey { transition: 1, action: 1 };
+    rig.apply(Command::GiveUp { key, reason: "no result".into() }).unwrap();
+    assert!(rig.ready_actions().is_empty() && rig.cluster().wanted().is_some());
+}
+
+#[test]
+fn a_plan_follows_the_deletion_of_a_history() {
+    for (level, follows) in [(5, false), (VERSION, true)] {
+        let steps = [step("db_delete_0", "n1", &[]), step("web_start_0", "n1", &[0])];
+        let mut rig = Rig::ready_at(level, &Scripted::new(vec![graph(&steps)]));
+        rig.plan();
+        rig.report("n1", (1, 1), 0).unwrap();
+        assert_eq!(rig.transition().aborted, None);
+        assert_eq!(rig.cluster().wanted().is_some(), follows);
+    }
 }
