@@ -12,11 +12,11 @@ start_client() {
     await test -s "$output"
 }
 
-# await_client: waits until the latest client has been served a few more times.
+# await_client [COUNT]: waits until the latest client has been served COUNT more times, by default 5.
 await_client() {
     local output=$work/client$((${#clients[@]} - 1))
     has_lines() { (($(wc -l <"$output") >= $1)); }
-    await has_lines $(($(wc -l <"$output") + 5))
+    await has_lines $(($(wc -l <"$output") + ${1:-5}))
 }
 
 # stop_client: waits until the latest client is served, and prints its result. Fails if it has lost a write.

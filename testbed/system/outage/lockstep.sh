@@ -12,7 +12,13 @@ set_up() {
     unit) add_site systemd:nginx ;;
     agent) add_site ocf:heartbeat:nginx ;;
     esac
+    quietly on n1 lockstep option set load-threshold=0%
+    quietly on n1 lockstep resource create slow ocf:bench:slow --option target-role=Stopped
 }
+
+start_slow() { on "$1" sh -ec "lockstep resource clear slow; lockstep resource move slow $1; lockstep resource enable slow --wait"; }
+stop_slow() { on "$1" lockstep resource disable slow; }
+await_idle() { on "$1" lockstep resource wait --quiet || true; }
 
 is_ready() {
     { [ "$service" != db ] || has_two_replicas; } && says n1 'survives the loss' lockstep status &&
@@ -22,7 +28,7 @@ is_ready() {
 # Without it, a machine that loses its power three times in a row would be held out of the cluster.
 tidy_up() { await on n1 lockstep resource cleanup --wait >/dev/null 2>&1; }
 
-interval() { case $1-$service in power-*) echo 1 ;; killed-unit) echo 60 ;; killed-db) echo 15 ;; *) echo 10 ;; esac }
+interval() { case $1-$service in power-*) echo 1 ;; killed-unit) echo 60 ;; *-db) echo 5 ;; *) echo 10 ;; esac }
 
 keep_logs() {
     for machine in "${machines[@]}"; do

@@ -27,7 +27,8 @@ set_up() {
     done
     if [ "$service" = db ]; then
         configure resource create db ocf:heartbeat:pgsqlms bindir=/usr/lib/postgresql/15/bin pgdata=/srv/db \
-            --promotable --option notify=true --op monitor:Promoted.timeout=60s --op monitor:Unpromoted.timeout=60s
+            --promotable --option notify=true --op monitor:Unpromoted.timeout=60s \
+            --op monitor:Promoted.interval=5s --op monitor:Promoted.timeout=35s --op monitor:Promoted.on-fail=fence
         configure resource create db-address ocf:heartbeat:IPaddr2 ip=10.77.0.50 cidr_netmask=24
         configure constraint colocation db-address db --promoted
         configure constraint order db db-address --promoted
@@ -37,12 +38,19 @@ set_up() {
         configure resource create address ocf:heartbeat:IPaddr2 ip=10.77.0.100 cidr_netmask=24 --group web
         configure resource create server $agent --group web
     fi
+    configure option set load-threshold=0%
+    configure resource create slow ocf:bench:slow --option target-role=Stopped
     on n1 cibadmin --replace --scope configuration --xml-file /root/cib.xml
 }
+
+set_slow_role() { on "$1" crm_resource --resource slow --meta --set-parameter target-role --parameter-value "$2"; }
+start_slow() { on "$1" crm_resource --resource slow --move --node "$1" && set_slow_role "$1" Started && await_idle "$1"; }
+stop_slow() { set_slow_role "$1" Stopped; }
+await_idle() { on "$1" crm_resource --wait; }
 
 has_scores() { [ "$(on n1 cibadmin --query | grep -c 'name="master-db" value="[1-9]')" = 3 ]; }
 is_ready() {
     sleep 1
     has_all_nodes && { [ "$service" != db ] || { has_two_replicas && has_scores; }; } && on n1 crm_resource --wait
 }
-interval() { case $1-$service in power-*) echo 1 ;; killed-unit) echo 60 ;; killed-db) echo 15 ;; *) echo 10 ;; esac }
+interval() { case $1-$service in power-*) echo 1 ;; killed-unit) echo 60 ;; *-db) echo 5 ;; *) echo 10 ;; esac }
