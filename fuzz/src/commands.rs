@@ -4,7 +4,7 @@ use arbitrary::Arbitrary;
 use lockstep_node::agent::{Outcome, ResultCode, Status};
 use lockstep_node::cluster::command::{
     Cleanup, CleanupOperation, Command, Epoch, Lifetime, NodeNews, PowerAction, RolloutJob,
-    RolloutStep, TicketChange, VERSION,
+    RolloutStep, Running, TicketChange, VERSION,
 };
 use lockstep_node::cluster::life::Spared;
 use lockstep_node::cluster::{Cluster, as_patch};
@@ -157,6 +157,10 @@ pub enum AnyCommand {
     Found {
         level: u8,
     },
+    /// A plan while some of the ready actions are under way.
+    Overtake {
+        running: Vec<u8>,
+    },
 }
 
 /// A new replicated command does not compile until it is listed here. Give [`AnyCommand`] a variant for it first.
@@ -169,6 +173,7 @@ const _: fn(&Command) = |command| match command {
     | Command::GiveUp { .. }
     | Command::SetAttribute { .. }
     | Command::Plan { .. }
+    | Command::Overtake { .. }
     | Command::Digest { .. }
     | Command::Cleanup { .. }
     | Command::Ticket { .. }
@@ -367,6 +372,16 @@ impl AnyCommand {
                 node: node.text(),
                 news: news_of(state, *news, *tenant, service.as_ref()),
             },
+            AnyCommand::Overtake { running } => {
+                let running =
+                    running.iter().map(|which| Running { key: key_of(state, *which), since: 0 });
+                Command::Overtake {
+                    transition: state.planned() + 1,
+                    utc_offset: 0,
+                    term: state.leadership().map_or(0, |leadership| leadership.term),
+                    under_way: running.collect(),
+                }
+            }
             AnyCommand::Found { level } => {
                 Command::Found { level: u16::from(*level) % (VERSION + 1) }
             }
@@ -468,9 +483,9 @@ fn news_of(state: &Cluster, kind: u8, tenant: [u8; 4], service: Option<&Name>) -
 fn key_of(state: &Cluster, which: u8) -> OrderKey {
     let ready = state.transition().and_then(|transition| {
         let ready: Vec<u32> = transition.ready().collect();
-        Some(transition.action(ready[usize::from(which).checked_rem(ready.len())?]).id)
+        Some(transition.order_of(ready[usize::from(which).checked_rem(ready.len())?]))
     });
-    OrderKey { transition: state.planned(), action: ready.unwrap_or(which.into()) }
+    ready.unwrap_or(OrderKey { transition: state.planned(), action: which.into() })
 }
 
 /// The report about one of the plan's actions that are ready, from the executor that it is for.
@@ -485,7 +500,7 @@ fn result_of(state: &Cluster, which: u8, result: &Answer) -> Command {
         return give_up(nothing, "nothing is ready");
     };
     let action = transition.action(ready[at]);
-    let key = OrderKey { transition: transition.number, action: action.id };
+    let key = transition.order_of(ready[at]);
     let node = action.node.as_ref().map(|node| node.name.clone()).unwrap_or_default();
     let Some(record) = state.nodes().get(&node) else {
         return give_up(key, "its node is not there");

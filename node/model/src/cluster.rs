@@ -30,10 +30,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bincode::{Decode, Encode};
-use lockstep_engine::action::Task;
-use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::parse::{Document, Rewriter};
-use lockstep_engine::time::Timestamp;
 
 pub use configuration::as_patch;
 pub use plans::pending::PendingAction;
@@ -50,15 +47,11 @@ use fencing::records::{FencingRecord, Fencings};
 use levels::additions::Additions;
 use levels::versions::{Earlier, Versions};
 use life::Life;
-use plans::action::{carry_out_here, guest_that_goes_down, is_own};
 use plans::agreement::Agreement;
-use plans::history::{Endings, History, SavedPlan};
+use plans::history::{Endings, History};
 use plans::policy::{Digest, Policy, Reached};
 use plans::transition::Transition;
 use status::TransitionKey;
-
-/// A CIB with more unused memory than this is compacted when the next plan is made. In bytes.
-const PACK_FROM: usize = 4 << 20;
 
 /// The state of a node's executor.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -419,7 +412,10 @@ impl Cluster {
                 self.set_attribute(node, name, value, lifetime, news)
             }
             Command::Plan { transition, utc_offset, feature_set: _ } => {
-                self.plan(transition, utc_offset, news)
+                self.plan(transition, utc_offset, Vec::new(), news)
+            }
+            Command::Overtake { transition, utc_offset, term, under_way } => {
+                self.plan(transition, utc_offset, self.carried_with(term, &under_way)?, news)
             }
             Command::Digest { transition, controller, incarnation, digest } => {
                 let voters = self.voters;
@@ -488,125 +484,6 @@ impl Cluster {
             self.node_lost(node, process, clean, news)
         }
     }
-
-    /// Handles an event that the present plan did not expect.
-    fn interrupt(&mut self, reason: &str, news: &mut Vec<What>) {
-        self.wanted.get_or_insert_with(|| reason.to_owned());
-        let Some(transition) = &mut self.transition else {
-            return;
-        };
-        if transition.aborted.is_none() {
-            if transition.is_over() {
-                return;
-            }
-            transition.abort(reason);
-            let transition = transition.number;
-            news.push(What::Aborted { transition, reason: reason.to_owned() });
-        }
-        // Waiting for a lost node to complete its actions would be pointless.
-        for (node, _) in self.nodes.iter().filter(|(_, record)| !record.online) {
-            transition.lose(node);
-        }
-        self.advance(news);
-    }
-
-    /// Gives up the rest of an abandoned plan on a node that was lost or has restarted.
-    fn give_up_on(&mut self, node: &str, news: &mut Vec<What>) {
-        let abandoned = self.transition.as_mut().filter(|t| t.aborted.is_some());
-        if let Some(transition) = abandoned {
-            transition.lose(node);
-            self.advance(news);
-        }
-    }
-
-    fn plan(&mut self, number: u64, utc_offset: i32, news: &mut Vec<What>) -> Result<(), Refusal> {
-        if number != self.planned + 1 {
-            return Err(Refusal::Superseded);
-        }
-        self.planned = number;
-        let reason = self.wanted.take().unwrap_or_else(|| "periodic recheck".into());
-        self.suspect_removed_arrivals();
-        self.hide_excuses_of_lost_nodes();
-        let now = Timestamp { seconds: self.clock, offset: utc_offset };
-        if self.has_lives() {
-            self.show_all_parked_services();
-            self.assume_unprobed_run(now);
-        }
-        if self.cib.stale_bytes() > PACK_FROM {
-            self.cib.compact();
-        }
-        let input = self.derived.inputs.share(&self.cib);
-        let level = self.versions.level();
-        let planned = self.policy.plan(&self.cib, number, now, level);
-        let digest = planned.as_ref().ok().map(|planned| planned.digest);
-        let index = self.index;
-        let saved = SavedPlan {
-            transition: number,
-            index,
-            now: now.seconds,
-            utc_offset,
-            reason,
-            digest,
-            cib: Arc::default(),
-        };
-        let reason = saved.told_reason().to_owned();
-        if let Some(transition) = &self.transition {
-            self.endings.note(transition, self.clock);
-        }
-        self.history.add_record(plans::history::Record::new(saved, input));
-        self.endings.forget_before(self.history.oldest());
-        self.previous = self.transition.take();
-        match planned {
-            Ok(planned) => {
-                let digest = planned.digest;
-                if levels::feature::Feature::MarksDuplicates.is_in(level) {
-                    probes::duplicates::mark(&mut self.cib, &planned.graph);
-                }
-                let transition = Transition::of_plan(number, index, now, planned, Some(&self.cib));
-                let transition = transition.at_level(level);
-                let synapses = &transition.graph.synapses;
-                let real = |kind| !matches!(kind, GraphActionKind::Pseudo);
-                let actions = synapses.iter().filter(|s| real(s.action.kind)).count();
-                news.push(What::Planned { transition: number, digest, actions, reason });
-                self.transition = Some(transition);
-                self.note_planned_fencings();
-                self.advance(news);
-            }
-            Err(error) => news.push(What::NotPlanned { transition: number, error }),
-        }
-        Ok(())
-    }
-
-    /// Completes actions that only concern this state, and detects the end of the plan.
-    fn advance(&mut self, news: &mut Vec<What>) {
-        let Some(transition) = &mut self.transition else {
-            return;
-        };
-        let (mut went_down, mut clearings, mut erased) = (Vec::new(), Vec::new(), None);
-        while let Some(synapse) = transition.next_own() {
-            let action = transition.action(synapse).clone();
-            if carry_out_here(&mut self.cib, &action) {
-                erased = Some(action.clone());
-            }
-            transition.confirm(synapse, true);
-            went_down.extend(guest_that_goes_down(&action));
-            if action.to_task() == Task::ClearFailCount {
-                clearings.push(action);
-            }
-        }
-        if transition.aborted.is_none() && transition.is_over() {
-            news.push(What::Completed { transition: transition.number });
-            self.forgive_losses();
-            self.resume_migrations();
-        }
-        for guest in went_down {
-            self.remote_is_down(&guest);
-        }
-        self.probe_unhandled(&clearings, news);
-        if let Some(action) = erased {
-            self.plan_after(&action);
-        }
-    }
 }
 
 /// Formats a name as a UUID, because Pacemaker's keys end with 36 characters.
@@ -614,12 +491,6 @@ fn uuid_of(name: &str) -> String {
     let digits = hex(&digest_of(name.as_bytes())[..16]);
     let parts = [&digits[..8], &digits[8..12], &digits[12..16], &digits[16..20], &digits[20..]];
     parts.join("-")
-}
-
-impl Transition {
-    fn next_own(&self) -> Option<u32> {
-        self.due_elsewhere().find(|synapse| is_own(self.action(*synapse)))
-    }
 }
 
 /// The digest of an encoded graph, for tests and tools.

@@ -27,6 +27,7 @@ pub mod fencing;
 pub mod forecast;
 mod founding;
 mod guard;
+mod hold_ups;
 mod invariants;
 mod leading;
 mod limits;
@@ -73,6 +74,8 @@ pub use disk_guard::{DiskAct, DiskGuard, Promise};
 pub use dispatch::Wait;
 pub use fencing::halves;
 pub use guard::{Guard, GuardAct};
+#[doc(hidden)]
+pub use hold_ups::HoldUp;
 #[doc(hidden)]
 pub use leading::arrivals::Exclusion;
 #[doc(hidden)]

@@ -23,6 +23,8 @@ pub enum Bug {
     LocalClock,
     /// Actions that must wait for fencing do not wait.
     StartBeforeFencing,
+    /// A plan does not know of the stops that are running.
+    OvertakeStop,
     /// Half of the controllers go on although the others were not switched off.
     TakeOverUnfenced,
     /// A fence agent's failure is reported as success.
@@ -174,6 +176,7 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
     ),
     (Bug::UnstablePlan, "unstable-plan", "one controller's engine orders actions otherwise"),
     (Bug::LoseRefusals, "lose-refusals", "a leader never hears that its proposal was lost"),
+    (Bug::OvertakeStop, "overtake-stop", "a start overtakes a running stop that it depends on"),
     (Bug::SkipEntry, "skip-entry", "a controller now and then skips an entry of the log"),
     (
         Bug::IgnoreLevel,

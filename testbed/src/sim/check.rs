@@ -13,11 +13,13 @@
 //! | 9: no part contradicts itself | each part, after each input: `contradiction()` of executors, controllers and groups |
 //! | 10: what a command has acknowledged has happened | `commands`: at each answer, and after each entry |
 //! | 11: what `status` says is true | `status`: on every controller, every few seconds; its promises and remedies: [`super::aftermath`] |
+//! | 12: orders and exclusions hold across plans | `overlaps`: whenever an agent begins |
 
 mod commands;
 mod lives;
 mod log;
 mod orders;
+mod overlaps;
 mod returned;
 mod services;
 mod settled;
@@ -36,6 +38,7 @@ pub(super) struct Checks {
     pub(super) lives: LifeChecks,
     pub(super) log: LogChecks,
     pub(super) orders: OrderChecks,
+    overlaps: overlaps::OverlapChecks,
     pub(super) status: StatusChecks,
 }
 
@@ -46,6 +49,7 @@ impl Checks {
             lives: LifeChecks::default(),
             log: LogChecks::new(compare_every),
             orders: OrderChecks::default(),
+            overlaps: overlaps::OverlapChecks::default(),
             status: StatusChecks::default(),
         }
     }

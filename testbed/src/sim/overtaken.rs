@@ -94,5 +94,5 @@ impl World {
 /// Whether a leader that applies an entry has something to order by it.
 fn gives_orders(entry: &[u8]) -> bool {
     let command = Entry::decode(entry).map(|entry| entry.command);
-    matches!(command, Ok(Command::Plan { .. } | Command::Report { .. }))
+    matches!(command, Ok(Command::Plan { .. } | Command::Overtake { .. } | Command::Report { .. }))
 }

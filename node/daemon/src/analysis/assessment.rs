@@ -13,6 +13,7 @@ mod proofs;
 mod remarks;
 #[cfg(test)]
 mod tests;
+mod waits;
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -104,7 +105,10 @@ impl Knowledge {
         self.cib = view;
         self.past.forget_reasons();
         self.drilled = None;
-        self.facts.iter_mut().for_each(|facts| facts.repeated.clear());
+        for facts in &mut self.facts {
+            facts.repeated.clear();
+            facts.hold_ups.clear();
+        }
     }
 
     /// Finds all problems, and what they mean for nodes and services.
@@ -113,6 +117,7 @@ impl Knowledge {
         down.retain(|name, _| !unprobed.contains(name));
         let mut all = self.own.clone();
         controllers::add(self, &mut all);
+        all.extend(waits::problems(self));
         for (node, left_s) in self.facts.iter().flat_map(|facts| &facts.awaited) {
             placement.mark_unknown(node);
             all.push(controllers::awaited(node, *left_s, &starting, &placement));

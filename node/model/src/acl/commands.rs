@@ -50,6 +50,7 @@ impl Rights {
             | Command::NodeLost { .. }
             | Command::NodeUp { .. }
             | Command::Plan { .. }
+            | Command::Overtake { .. }
             | Command::Preset
             | Command::ReleaseAttribute { .. }
             | Command::RemoveNode { .. }

@@ -228,6 +228,18 @@ pub enum Command {
     /// A new group begins at this level, without waiting for its voters that have not started yet.
     #[doc(hidden)]
     Found { level: u16 },
+    /// [`Self::Plan`], while the leader of `term` knows these orders to be under way, and no others.
+    #[doc(hidden)]
+    Overtake { transition: u64, utc_offset: i32, term: u64, under_way: Vec<Running> },
+}
+
+/// An order that is under way while a plan is made.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Running {
+    pub key: OrderKey,
+    /// When it was given, in seconds since the epoch.
+    pub since: i64,
 }
 
 /// The news of [`Command::Life`]. Silence and fencings have older commands.
@@ -318,9 +330,16 @@ impl Command {
             Self::Rollout { .. } => Feature::RollsOut.since(),
             Self::ForgetFencings { .. } => Feature::ForgetsFencings.since(),
             Self::Life { .. } | Self::Found { .. } => Feature::HasLives.since(),
+            Self::Overtake { .. } => Feature::Overtakes.since(),
             Self::Preset => Feature::HasPresets.since(),
             Self::Fence { .. } => Feature::FencesInAnyState.since(),
         }
+    }
+
+    /// Whether the command makes a plan.
+    #[doc(hidden)]
+    pub fn is_plan(&self) -> bool {
+        matches!(self, Self::Plan { .. } | Self::Overtake { .. })
     }
 }
 

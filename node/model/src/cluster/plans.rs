@@ -2,9 +2,12 @@
 
 pub mod action;
 pub mod agreement;
+pub(super) mod carried;
+mod dependence;
 pub mod history;
 pub(crate) mod kind;
 pub(super) mod pending;
+mod planning;
 pub mod policy;
 pub(super) mod results;
 pub mod transition;

@@ -23,6 +23,7 @@ use super::levels::additions::Additions;
 use super::levels::versions::{Earlier, Versions};
 use super::life::Life;
 use super::plans::agreement::Agreement;
+use super::plans::carried::Carried;
 use super::plans::history::{Endings, History};
 use super::plans::policy::{Digest, Policy};
 use super::plans::transition::{Progress, Transition};
@@ -60,9 +61,12 @@ struct Snapshot {
     joined_after: BTreeMap<String, u64>,
 }
 
-/// Layout 8. Layouts that are still written for older members are shorter: layout 7 lacks the last part, layout 5
+/// Layout 8. Layouts that are still written for older members are shorter: layout 7 lacks the last two parts, layout 5
 /// also the third, and layout 4 also the second.
-type Newest = (Snapshot, Earlier, Additions, BTreeMap<String, Life>);
+type Newest = (Snapshot, Earlier, Additions, BTreeMap<String, Life>, Carrying);
+
+/// The actions that the latest plan and the one before it have taken along.
+type Carrying = [Vec<Carried>; 2];
 
 #[derive(Encode, Decode)]
 struct SavedTransition {
@@ -180,6 +184,8 @@ impl Cluster {
         }
         if layout >= 8 {
             bytes.extend(codec::encode(lives));
+            let carried = [transition, previous].map(|it| it.as_ref().map(Transition::carried));
+            bytes.extend(codec::encode(&carried.map(Option::unwrap_or_default)));
         }
         bytes
     }
@@ -211,8 +217,9 @@ impl Cluster {
         }
         if layout < 8 {
             whole.extend(codec::encode(&BTreeMap::<String, Life>::new()));
+            whole.extend(codec::encode(&Carrying::default()));
         }
-        let (snapshot, earlier, additions, lives): Newest =
+        let (snapshot, earlier, additions, lives, [carried, carried_before]): Newest =
             codec::decode(&whole).map_err(|error| malformed(error.to_string()))?;
         if snapshot.name != name {
             return Err(SnapshotError::OfAnother(snapshot.name));
@@ -248,8 +255,8 @@ impl Cluster {
             policy,
         };
         cluster.derived.remote_nodes = cluster.remote_nodes_in_force();
-        cluster.previous = cluster.recompute(snapshot.previous)?;
-        cluster.transition = cluster.recompute(snapshot.transition)?;
+        cluster.previous = cluster.recompute(snapshot.previous, carried_before)?;
+        cluster.transition = cluster.recompute(snapshot.transition, carried)?;
         Ok(cluster)
     }
 
@@ -257,6 +264,7 @@ impl Cluster {
     fn recompute(
         &mut self,
         saved: Option<SavedTransition>,
+        carried: Vec<Carried>,
     ) -> Result<Option<Transition>, SnapshotError> {
         let Some(saved) = saved else { return Ok(None) };
         let malformed = |why: String| SnapshotError::Malformed(why);
@@ -268,8 +276,12 @@ impl Cluster {
         let now = Timestamp { seconds: plan.now, offset: plan.utc_offset };
         let level = self.earlier.level_of(saved.number, self.versions.level());
         let planned = self.policy.plan(&cib, saved.number, now, level).map_err(malformed)?;
+        if !Carried::are_complete(&carried) {
+            return Err(malformed(format!("plan {} waits for an unknown action", saved.number)));
+        }
         let mut transition =
-            Transition::of_plan(saved.number, plan.index, now, planned, Some(&cib)).at_level(level);
+            Transition::of_plan(saved.number, plan.index, now, planned, Some(&cib), carried)
+                .at_level(level);
         let same =
             transition.digest == saved.digest && transition.restore_progress(&saved.progress);
         self.derived.diverged_from_snapshot |= !same;

@@ -17,7 +17,6 @@ use super::levels::feature::Feature;
 use super::life::{Phase, Proof, Target};
 use super::plans::action::is_on;
 use super::plans::policy::ActionResult;
-use super::plans::transition::Progress;
 use super::probes::{migrations, unasked};
 use super::status::{Entry, ticket};
 use super::{Cluster, Refusal, attributes, failures, status};
@@ -235,14 +234,10 @@ impl Cluster {
 
     /// The incomplete fencing of a node in the present transition.
     fn fencing_of(&self, node: &str) -> Option<u32> {
-        let transition = self.transition.as_ref()?;
-        let mut synapses = (0u32..).zip(&transition.graph.synapses);
-        let found = synapses.find(|(at, synapse)| {
-            let action = &synapse.action;
+        let found = self.transition.as_ref()?.open_actions().find(|(_, action)| {
             action.kind == GraphActionKind::Cluster
                 && action.to_task() == Task::Fence
                 && is_on(action, node)
-                && transition.progress(*at) == Progress::Waiting
         });
         found.map(|(at, _)| at)
     }

@@ -27,7 +27,7 @@ impl FollowedTerms {
     pub(super) fn applied(&mut self, command: &Command) {
         match command {
             Command::Lead { term, .. } => self.term = *term,
-            Command::Plan { .. } => self.planned_in = Some(self.term),
+            Command::Plan { .. } | Command::Overtake { .. } => self.planned_in = Some(self.term),
             _ => {}
         }
     }

@@ -95,11 +95,10 @@ impl Controller {
     fn actions_on_connections(&self) -> impl Iterator<Item = (OrderKey, &GraphAction, &str)> {
         let transition = self.cluster.transition();
         transition.into_iter().flat_map(|transition| {
-            let actions = transition.due_elsewhere().map(|synapse| transition.action(synapse));
-            let about = actions.filter(|action| is_about_one(action, &self.cluster));
-            about.filter_map(|action| {
-                let key = OrderKey { transition: transition.number, action: action.id };
-                Some((key, action, action.primitive.as_ref()?.id.as_str()))
+            let actions = transition.due_elsewhere().map(|at| (at, transition.action(at)));
+            let about = actions.filter(|(_, action)| is_about_one(action, &self.cluster));
+            about.filter_map(|(at, action)| {
+                Some((transition.order_of(at), action, action.primitive.as_ref()?.id.as_str()))
             })
         })
     }

@@ -280,7 +280,7 @@ impl Controller {
     }
 
     /// The time at which waiting ends: after `shutdown-escalation` if that option is set. Otherwise the actions under
-    /// way may take their timeouts, on whichever node, because the next plan waits for all of them.
+    /// way may take their timeouts, on whichever node, because this node's may depend on them.
     fn deadline_ms(&self, leaving: &Leaving) -> u64 {
         let limit_ms = status::interval_ms(self.cluster.cib(), "shutdown-escalation");
         if let Some(limit_ms) = limit_ms.filter(|ms| *ms > 0) {

@@ -11,7 +11,7 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 
 use super::assignment::{self, Assignment};
 use super::fencing::{
-    self,
+    self, last_vote,
     resets::{self, Reset},
 };
 use super::leading::Leading;
@@ -21,8 +21,8 @@ use super::round::Round;
 use super::{Controller, Effect, Peer, connections, propose, tell};
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
-use crate::cluster::plans::action::{ends_service, is_own, resource};
-use crate::cluster::plans::transition::{Progress, Transition};
+use crate::cluster::plans::action::{is_own, resource, waits_for_probes};
+use crate::cluster::plans::transition::Transition;
 use crate::orders::{ConnectionId, Order, OrderKey, ToExecutor, Work};
 
 /// Time for which a fencing waits until its target has lost its vote, in milliseconds.
@@ -73,6 +73,9 @@ pub enum Wait {
     /// The target of a migration has yet to record it.
     #[doc(hidden)]
     Target { node: String },
+    /// The target of a fencing still answers, and the cluster has no quorum without it.
+    #[doc(hidden)]
+    Quorum { node: String },
 }
 
 impl std::fmt::Display for Wait {
@@ -95,6 +98,7 @@ impl std::fmt::Display for Wait {
             Self::Arrival { node } => write!(f, "{node} is about to join"),
             Self::Vote { node } => write!(f, "the controller of {node} gives up its vote first"),
             Self::Target { node } => write!(f, "{node} has yet to record the migration"),
+            Self::Quorum { node } => write!(f, "the cluster has no quorum without {node}"),
         }
     }
 }
@@ -104,29 +108,26 @@ struct Dispatch<'a> {
     cluster: &'a Cluster,
     peers: &'a BTreeMap<String, Peer>,
     voting_nodes: &'a BTreeSet<String>,
+    answering: &'a BTreeSet<String>,
     limits: Limits<'a>,
 }
 
 impl Dispatch<'_> {
-    fn key(&self, action: &GraphAction) -> OrderKey {
-        OrderKey { transition: self.limits.transition.number, action: action.id }
-    }
-
     /// Decides about an action that is due, while these jobs are under way.
     fn decide(&self, synapse: u32, leading: &Leading, jobs: &Jobs, now: Moment) -> Next {
         let Self { cluster, limits: Limits { transition, .. }, .. } = *self;
         let action = transition.action(synapse);
-        let key = self.key(action);
+        let key = transition.order_of(synapse);
+        // An order of an earlier plan is never sent again. If it did not arrive, the next plan replaces it.
         if is_own(action)
+            || transition.inherited(synapse).is_some()
             || connections::is_about_one(action, cluster)
             || leading.open_orders.contains_key(&key)
             || leading.resets.contains_key(&key)
         {
             return Next::Nothing;
         }
-        // The probes may show that this is unnecessary, or that another instance is promoted:
-        // in a new tenure, a node counts as empty until it is probed.
-        if transition.is_probing() && (ends_service(action) || action.to_task() == Task::Promote) {
+        if waits_for_probes(action) && transition.is_probing_for(synapse) {
             return Next::Wait(Wait::Probes);
         }
         if let Some(wait) = self.limits.hold(action, jobs, &leading.open_orders) {
@@ -138,13 +139,19 @@ impl Dispatch<'_> {
         if let Some(node) = leading.unaware_target(action, self.peers) {
             return Next::Wait(Wait::Target { node: node.to_owned() });
         }
-        // The next plan waits for the rest of an abandoned one.
-        if transition.aborted.is_none() && leading.repeats.is_pausing(action, now.monotonic_ms) {
+        // What depends on the rest of an abandoned plan waits for it.
+        if !transition.is_abandoned(synapse) && leading.repeats.is_pausing(action, now.monotonic_ms)
+        {
             return Next::Wait(Wait::Repeated);
         }
         if let Some(node) = action.node.as_ref().filter(|_| action.to_task() == Task::Fence) {
             if let Some(wait) = self.wait_for_target(&node.name, leading, now) {
                 return Next::Wait(wait);
+            }
+            if self.peers.contains_key(&node.name)
+                && last_vote::is_spared(action, cluster, self.voting_nodes, self.answering)
+            {
+                return Next::Wait(Wait::Quorum { node: node.name.clone() });
             }
             if !self.may_fence(action, leading, now) {
                 return Next::Wait(Wait::FenceDevice);
@@ -230,6 +237,10 @@ impl Controller {
         let (Some(leading), Some(transition)) = (&mut self.leading, running(&self.cluster)) else {
             return;
         };
+        // The proposed plan names all orders that are under way.
+        if leading.is_overtaking() {
+            return;
+        }
         let mut candidates =
             ended.map_or_else(|| transition.candidates(), |key| round.after(key, transition));
         let limits = Limits { transition, capacities: &self.capacities, bounds: &round.bounds };
@@ -237,6 +248,7 @@ impl Controller {
             cluster: &self.cluster,
             peers: &self.peers,
             voting_nodes: &self.voting_nodes,
+            answering: &self.answering,
             limits,
         };
         while let Some(synapse) =
@@ -249,7 +261,7 @@ impl Controller {
                 break;
             }
             self.inspections += 1;
-            let key = dispatch.key(action);
+            let key = transition.order_of(synapse);
             match dispatch.decide(synapse, leading, &round.jobs, now) {
                 Next::Nothing | Next::Wait(_) => {}
                 Next::AwaitReset { node, wait_ms } => {
@@ -288,11 +300,12 @@ impl Controller {
             cluster: &self.cluster,
             peers: &self.peers,
             voting_nodes: &self.voting_nodes,
+            answering: &self.answering,
             limits,
         };
         let jobs = limits.jobs(&leading.open_orders);
         let due = transition.due().filter_map(|synapse| {
-            let key = dispatch.key(transition.action(synapse));
+            let key = transition.order_of(synapse);
             match dispatch.decide(synapse, leading, &jobs, now) {
                 Next::Wait(wait) => Some((key, wait)),
                 _ => None,
@@ -337,7 +350,7 @@ fn forgets_too_early(transition: &Transition, deletion: u32) -> bool {
     let synapses = (0u32..).zip(&transition.graph.synapses);
     let mut stops = synapses.filter(|(synapse, other)| {
         other.action.to_task() == Task::Stop
-            && transition.progress(*synapse) == Progress::Waiting
+            && transition.is_open(*synapse)
             && (resource(&other.action), node(&other.action)) == place
     });
     stops.any(|(stop, _)| !transition.comes_before(deletion, stop))
@@ -351,6 +364,6 @@ fn has_more_to_do(transition: &Transition, leaving: u32, node: &str) -> bool {
         let action = &other.action;
         action.kind == GraphActionKind::Resource
             && assignment::executor_of(action) == Some(node)
-            && transition.progress(synapse) == Progress::Waiting
+            && transition.is_open(synapse)
     })
 }

@@ -10,6 +10,7 @@ pub(super) mod agents;
 mod devices;
 pub(super) mod disks;
 pub mod halves;
+pub(super) mod last_vote;
 pub(super) mod resets;
 pub(super) mod retry;
 mod switches;

@@ -5,14 +5,15 @@
 
 pub(super) mod arrivals;
 mod migrations;
+mod planning;
 
 use std::collections::BTreeMap;
 
 use lockstep_base::moment::Moment;
-use lockstep_engine::config::FEATURE_SET;
 
 use self::arrivals::Arrivals;
 use self::migrations::{Expectation, Migrations};
+use self::planning::Proposed;
 use super::connections::Pending;
 use super::delays::Delays;
 use super::fencing::resets::Reset;
@@ -22,7 +23,6 @@ use super::repeats::Repeats;
 use super::round::{Cause, Round};
 use super::{Controller, Effect, Joined, Peer, Settings, propose, tell};
 use crate::cluster::command::{Command, ControllerId, NodeNews};
-use crate::cluster::plans::transition::Transition;
 use crate::cluster::probes::migrations::{Origins, origins};
 use crate::cluster::{Cluster, NodeRecord, status};
 use crate::orders::tenure::Services;
@@ -85,8 +85,8 @@ pub(super) struct Leading {
     /// Whether it has read the log, and a new group has its level.
     pub(super) in_charge: bool,
     proposed_lead: bool,
-    /// Whether the next plan has been proposed but not applied.
-    proposed_plan: bool,
+    /// The next plan, if it has been proposed but not applied.
+    proposed_plan: Option<Proposed>,
     nodes: BTreeMap<String, Following>,
     pub(super) open_orders: BTreeMap<OrderKey, OpenOrder>,
     /// Actions on connections to remote nodes that are under way.
@@ -159,7 +159,7 @@ impl Leading {
             founded_ms: None,
             in_charge: false,
             proposed_lead: false,
-            proposed_plan: false,
+            proposed_plan: None,
             nodes: BTreeMap::new(),
             open_orders: BTreeMap::new(),
             connections: BTreeMap::new(),
@@ -253,6 +253,7 @@ impl Leading {
         let is_news = !matches!(
             command,
             Command::Plan { .. }
+                | Command::Overtake { .. }
                 | Command::Digest { .. }
                 | Command::Understands { .. }
                 | Command::HoldAttribute { .. }
@@ -266,8 +267,8 @@ impl Leading {
                 self.has_read_log = true;
                 self.since_ms = now_ms;
             }
-            Command::Plan { .. } => {
-                self.proposed_plan = false;
+            Command::Plan { .. } | Command::Overtake { .. } => {
+                self.proposed_plan = None;
                 self.planned_at_ms = now_ms;
             }
             Command::Understands { controller, version } => {
@@ -288,7 +289,7 @@ impl Leading {
     pub(super) fn not_proposed(&mut self, command: &Command, now_ms: u64) {
         match command {
             Command::Lead { .. } => self.proposed_lead = false,
-            Command::Plan { .. } => self.proposed_plan = false,
+            Command::Plan { .. } | Command::Overtake { .. } => self.proposed_plan = None,
             Command::NodeUp { node, .. }
             | Command::NodeLost { node, .. }
             | Command::Life { node, news: NodeNews::Hello { .. } } => {
@@ -564,87 +565,6 @@ impl Controller {
                 out.push(propose(now, Command::NodeLost { node, incarnation, clean: false }));
             }
         }
-    }
-
-    /// Proposes the next plan if one is due, and nothing under way can still change its input.
-    fn plan_if_due(&mut self, now: Moment, out: &mut Vec<Effect>) {
-        let over = self.cluster.transition().is_none_or(Transition::is_over);
-        let is_wanted = || self.cluster.wanted().is_some() || self.is_recheck_due(now);
-        let is_due = over && self.cluster.is_configured() && is_wanted();
-        if !is_due || !self.is_quiet() || self.is_joining(now) {
-            return;
-        }
-        let Some(leading) = &mut self.leading else {
-            return;
-        };
-        // More events that belong to this one may follow within that time.
-        let delay_ms = status::interval_ms(self.cluster.cib(), "transition-delay").unwrap_or(0);
-        if now.monotonic_ms < leading.changed_at_ms.saturating_add(delay_ms) {
-            return;
-        }
-        if !leading.proposed_plan {
-            leading.proposed_plan = true;
-            let transition = self.cluster.planned() + 1;
-            let feature_set = FEATURE_SET.to_owned();
-            out.push(propose(
-                now,
-                Command::Plan { transition, utc_offset: now.utc_offset, feature_set },
-            ));
-        }
-    }
-
-    /// Whether it is time for a new plan without an event: at the time given by the engine, or
-    /// after the recheck interval. The interval covers what the engine does not foresee, for
-    /// example an expired failure without a failed operation.
-    fn is_recheck_due(&self, now: Moment) -> bool {
-        let transition = self.cluster.transition();
-        let foreseen = transition.and_then(|t| {
-            let by = t.graph.attributes.recheck_by;
-            by.filter(|by| *by > t.now.seconds)
-        });
-        if foreseen.is_some_and(|by| now.at >= by) {
-            return true;
-        }
-        let every_ms = status::recheck_interval_ms(self.cluster.cib());
-        let planned_at_ms = self.leading.as_ref().map(|leading| leading.planned_at_ms);
-        let since_ms = planned_at_ms.map_or(0, |at| now.monotonic_ms.saturating_sub(at));
-        every_ms > 0 && since_ms >= every_ms
-    }
-
-    /// Whether every active node has reported its orders under way, there are none, and all of its
-    /// reports have been applied. Then the state is complete.
-    fn is_quiet(&self) -> bool {
-        let Some(leading) = &self.leading else {
-            return false;
-        };
-        // A node that is about to join would be part of the plan, with results that the log lacks.
-        if !leading.is_nothing_under_way()
-            || leading.nodes.values().any(|node| node.proposed_change)
-        {
-            return false;
-        }
-        let mut online = self.cluster.nodes().iter().filter(|(_, record)| record.online);
-        online.all(|(node, record)| {
-            let peer = self.peers.get(node);
-            let following = leading.nodes.get(node);
-            peer.is_some_and(|peer| peer.executor.incarnation == record.incarnation)
-                && following.is_some_and(|f| f.standing && f.seen <= record.applied)
-        })
-    }
-
-    /// Whether a new cluster is still waiting for its nodes before the first plan.
-    fn is_joining(&self, now: Moment) -> bool {
-        let Some(leading) = &self.leading else {
-            return true;
-        };
-        let in_time =
-            now.monotonic_ms < leading.since_ms.saturating_add(self.settings.join_wait_ms);
-        if self.cluster.planned() > 0 || !in_time {
-            return false;
-        }
-        let up = |name: &String| self.cluster.nodes().get(name).is_some_and(|node| node.online);
-        let names = status::node_names(self.cluster.cib());
-        names.is_empty() || !names.iter().all(up)
     }
 }
 

@@ -184,9 +184,7 @@ impl<'a> Limits<'a> {
     }
 
     fn action(&self, key: OrderKey) -> Option<&'a GraphAction> {
-        let same_plan = key.transition == self.transition.number;
-        let synapse = same_plan.then(|| self.transition.synapse_of(key.action))??;
-        Some(self.transition.action(synapse))
+        self.transition.action_of(key)
     }
 }
 

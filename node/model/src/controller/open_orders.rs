@@ -1,8 +1,8 @@
 //! Orders that may be under way, and how long to wait for them.
 //!
-//! No plan is made while an order is under way anywhere, because the state lacks its effect. This
-//! applies to orders of the present plan and of all earlier ones: a lost node that returns with its
-//! executor still running may be about to start something for an abandoned plan.
+//! The state lacks the effect of an order that is under way, so each plan has to know all of them. This applies to orders
+//! of the present plan and of all earlier ones: a lost node that returns with its executor still running may be about to
+//! start something for an abandoned plan.
 
 use lockstep_base::moment::Moment;
 use lockstep_engine::graph::GraphActionKind;
@@ -13,7 +13,7 @@ use super::leading::Leading;
 use super::round::Cause;
 use super::{Controller, Effect, propose};
 use crate::cluster::command::Command;
-use crate::cluster::plans::transition::{Progress, Transition};
+use crate::cluster::plans::transition::Transition;
 use crate::cluster::status;
 use crate::orders::{OrderKey, Report};
 
@@ -21,6 +21,9 @@ use crate::orders::{OrderKey, Report};
 /// timeout. Executors end agents after their timeouts, but a process that the kernel cannot end
 /// must not block the cluster forever.
 const ABANDONED_MS: u64 = 3_600_000;
+
+/// A longer timeout stands for none, in milliseconds.
+const ENDLESS_MS: u64 = 1 << 50;
 
 /// An order without a result.
 #[derive(Clone, Debug)]
@@ -31,6 +34,22 @@ pub(super) struct OpenOrder {
     /// Until when to wait for a result; `None` while the order's plan is unknown.
     given_up_at_ms: Option<u64>,
     given_up: bool,
+}
+
+/// The time during which an order is under way, by the leader's monotonic clock.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Span {
+    pub(super) since_ms: u64,
+    /// The end of its timeout, if that is known.
+    pub(super) until_ms: Option<u64>,
+}
+
+impl Span {
+    /// The time until the timeout, in seconds; `None` if there is none.
+    pub(super) fn left_s(self, now: Moment) -> Option<u64> {
+        let left_ms = self.until_ms?.saturating_sub(now.monotonic_ms);
+        (left_ms < ENDLESS_MS).then(|| left_ms.div_ceil(1_000))
+    }
 }
 
 impl OpenOrder {
@@ -81,10 +100,14 @@ impl Leading {
         if was_open { Cause::Result(report.key) } else { Cause::Other }
     }
 
-    /// Whether no order can be under way.
-    pub(super) fn is_nothing_under_way(&self) -> bool {
-        let mut open_orders = self.open_orders.values();
-        self.resets.is_empty() && open_orders.all(|order| order.node.is_empty())
+    /// All orders that may be under way. An order is given up `cluster_delay_ms` after its timeout.
+    pub(super) fn spans(&self, cluster_delay_ms: u64) -> impl Iterator<Item = (OrderKey, Span)> {
+        let sent = self.open_orders.iter().filter(|(_, order)| !order.node.is_empty());
+        let sent = sent.map(move |(key, order)| {
+            let until_ms = order.given_up_at_ms.map(|at| at.saturating_sub(cluster_delay_ms));
+            (*key, Span { since_ms: order.since_ms, until_ms })
+        });
+        sent.chain(self.resets.iter().map(|(key, reset)| (*key, reset.span())))
     }
 }
 
@@ -99,7 +122,7 @@ impl Controller {
         let cluster = &self.cluster;
         let in_force = |key: OrderKey| {
             let transition = cluster.transition();
-            transition.filter(|transition| transition.number == key.transition)
+            transition.filter(|it| it.number == key.transition || it.find(key).is_some())
         };
         leading.open_orders.retain(|key, order| match in_force(*key) {
             Some(transition) if is_waiting(transition, *key) => true,
@@ -113,10 +136,9 @@ impl Controller {
             };
             let since_ms = order.since_ms;
             let given_up_at_ms = *order.given_up_at_ms.get_or_insert_with(|| {
-                let action = transition.synapse_of(key.action);
-                let assignment = action.map(|synapse| {
+                let assignment = transition.action_of(*key).map(|action| {
                     let available = |node: &str| self.peers.contains_key(node);
-                    assignment::of(transition.action(synapse), cluster, available)
+                    assignment::of(action, cluster, available)
                 });
                 let patience_ms = match assignment {
                     Some(Assignment::Executor { work, .. }) => {
@@ -136,11 +158,9 @@ impl Controller {
 }
 
 fn is_of_agent(transition: &Transition, key: OrderKey) -> bool {
-    let synapse = transition.synapse_of(key.action);
-    synapse.is_some_and(|synapse| transition.action(synapse).kind == GraphActionKind::Resource)
+    transition.action_of(key).is_some_and(|action| action.kind == GraphActionKind::Resource)
 }
 
 fn is_waiting(transition: &Transition, key: OrderKey) -> bool {
-    let synapse = transition.synapse_of(key.action);
-    synapse.is_some_and(|synapse| transition.progress(synapse) == Progress::Waiting)
+    transition.find(key).is_some_and(|synapse| transition.is_open(synapse))
 }

@@ -16,7 +16,6 @@ use crate::cluster::event::{Event, What, describe};
 use crate::cluster::plans::action::{interval_ms, is_probe, resource};
 use crate::cluster::plans::transition::{Progress, Transition};
 use crate::cluster::{Cluster, base_name};
-use crate::orders::OrderKey;
 
 /// Number of failures of an action after which it waits.
 const FREE_FAILURES: u32 = 3;
@@ -118,7 +117,8 @@ impl Repeats {
     ) {
         for event in events {
             if let What::Done { order, outcome, expected, .. } = &event.what
-                && let Some(action) = action_of(*order, cluster).filter(|action| may_wait(action))
+                && let Some(action) = cluster.transition().and_then(|plan| plan.action_of(*order))
+                && may_wait(action)
             {
                 if *expected {
                     self.failures.remove(action);
@@ -177,12 +177,7 @@ impl Controller {
     }
 }
 
-fn action_of(order: OrderKey, cluster: &Cluster) -> Option<&GraphAction> {
-    let plan = cluster.transition().filter(|plan| plan.number == order.transition)?;
-    Some(plan.action(plan.synapse_of(order.action)?))
-}
-
-/// All stops and promotions wait for probes, and the next plan waits for notifications. Fencing has pauses of its own.
+/// Stops and promotions wait for probes, and the next actions of a clone wait for notifications. Fencing has pauses of its own.
 fn may_wait(action: &GraphAction) -> bool {
     action.primitive.is_some() && !is_probe(action) && action.to_task() != Task::Notify
 }

@@ -68,7 +68,8 @@ impl Round {
         let is_recent = now.monotonic_ms.saturating_sub(self.began_ms) < FULL_ROUND_MS;
         let is_running = transition.number == self.transition
             && transition.aborted.is_none()
-            && !transition.is_over();
+            && !transition.is_over()
+            && !transition.is_outdated();
         let is_narrow = match cause {
             Cause::Report => true,
             Cause::Result(key) => key.transition == self.transition,

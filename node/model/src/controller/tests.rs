@@ -11,6 +11,7 @@ mod loops;
 mod namesakes;
 mod nodes;
 mod orders;
+mod overtaking;
 mod proposals;
 mod resets;
 mod start_and_plan;

@@ -16,8 +16,13 @@ const ANSWER_US: u64 = 10_000_000;
 
 impl World {
     /// Has an entry replicated; through the leader if another controller is.
-    pub(in super::super) fn propose(&mut self, machine: MachineId, entry: Entry) {
-        if let (Some(start_up), Command::Plan { .. }) = (self.start_up(machine), &entry.command) {
+    pub(in super::super) fn propose(&mut self, machine: MachineId, mut entry: Entry) {
+        if self.bug == Some(Bug::OvertakeStop) {
+            self.forget_stops(machine, &mut entry.command);
+        }
+        if let Some(start_up) = self.start_up(machine)
+            && entry.command.is_plan()
+        {
             start_up.held_plan = Some(Box::new(entry.command));
             return;
         }
@@ -43,7 +48,7 @@ impl World {
                 if controller.disk_full {
                     return self.not_proposed(machine, entry, false);
                 }
-                let is_plan = matches!(entry.command, Command::Plan { .. });
+                let is_plan = entry.command.is_plan();
                 controller.open.insert(number, Open::Own(Box::new(entry)));
                 if is_plan {
                     self.passes(Moment::Plan, machine, None);
@@ -53,6 +58,14 @@ impl World {
                 let input = GroupInput::Propose { id: number, data };
                 self.after(50, Event::GroupInput(process, input));
             }
+        }
+    }
+
+    fn forget_stops(&mut self, machine: MachineId, command: &mut Command) {
+        let plan = self.controller(machine).and_then(|it| it.core.cluster().transition());
+        if let (Command::Overtake { under_way, .. }, Some(plan)) = (command, plan) {
+            under_way
+                .retain(|it| plan.action_of(it.key).is_none_or(|action| action.task != "stop"));
         }
     }
 

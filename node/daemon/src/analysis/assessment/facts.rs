@@ -8,7 +8,7 @@ use lockstep_base::text::counted;
 use lockstep_engine::explain::quoted;
 use lockstep_model::checks::LITTLE_SPACE;
 use lockstep_model::cluster::nodes::rollout::Rollout;
-use lockstep_model::controller::{Controller, Exclusion, Repeated};
+use lockstep_model::controller::{Controller, Exclusion, HoldUp, Repeated, Wait};
 use serde::{Deserialize, Serialize};
 
 use crate::api::types::ControllerLinks;
@@ -33,6 +33,12 @@ pub struct OwnFacts {
     pub held: BTreeMap<String, String>,
     /// Actions that are repeated with pauses.
     pub repeated: Vec<Repeated>,
+    /// Running actions that other work waits for.
+    #[doc(hidden)]
+    pub hold_ups: Vec<HoldUp>,
+    /// The nodes whose fencing waits, because the cluster needs their votes.
+    #[doc(hidden)]
+    pub spared: Vec<String>,
     /// The state of its links to the other controllers.
     pub links: Vec<ControllerLinks>,
     pub link_numbers: LinkNumbers,
@@ -43,12 +49,18 @@ pub struct OwnFacts {
 impl OwnFacts {
     /// The facts that the core of the controller on this node has.
     pub fn of(controller: &Controller, node: &str, now: Moment) -> Self {
-        let waiting = controller.waiting(now).into_iter();
+        let waiting = controller.waiting(now);
+        let spared = waiting.values().filter_map(|wait| match wait {
+            Wait::Quorum { node } => Some(node.clone()),
+            _ => None,
+        });
         Self {
             node: node.to_owned(),
             awaited: controller.awaited_nodes(now),
             unconnected: controller.unconnected_nodes(now),
-            held: waiting.map(|(order, why)| (order.to_string(), why.to_string())).collect(),
+            hold_ups: controller.hold_ups(now),
+            spared: spared.collect(),
+            held: waiting.iter().map(|(order, why)| (order.to_string(), why.to_string())).collect(),
             repeated: controller.repeated(),
             remarks: if controller.is_in_charge() {
                 Remark::of_leader(controller)

@@ -153,9 +153,7 @@ impl Notice {
         by: &str,
         outcome: &Outcome,
     ) -> Option<Self> {
-        let transition = cluster.transition();
-        let transition = transition.filter(|transition| transition.number == order.transition)?;
-        let action = transition.action(transition.synapse_of(order.action)?);
+        let action = cluster.transition()?.action_of(order)?;
         let target = action.node.as_ref()?;
         let expected = expected_code(action);
         match (action.kind, action.to_task()) {

@@ -434,7 +434,9 @@ impl Core {
     }
 
     fn propose(&mut self, entry: Entry) {
-        if let (Plans::Deferred(plan), Command::Plan { .. }) = (&mut self.plans, &entry.command) {
+        if let Plans::Deferred(plan) = &mut self.plans
+            && entry.command.is_plan()
+        {
             *plan = Some(Box::new(entry.command));
             return;
         }

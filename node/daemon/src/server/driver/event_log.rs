@@ -49,9 +49,7 @@ impl EventLog {
         let events = self.events();
         let since = events.iter().rev().take_while(|event| event.index >= plan.index);
         let ended = since.filter_map(|event| match &event.what {
-            What::Done { order, .. } if order.transition == plan.number => {
-                Some((order.action, event.at))
-            }
+            What::Done { order, .. } => Some((plan.action_of(*order)?.id, event.at)),
             _ => None,
         });
         ended.collect()

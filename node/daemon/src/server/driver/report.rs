@@ -338,7 +338,7 @@ impl<'c> View<'c> {
         let synapses = (0u32..).zip(&transition.graph.synapses);
         let real = synapses.filter(|(_, s)| s.action.kind != GraphActionKind::Pseudo);
         let described = real.map(|(at, synapse)| {
-            let order = OrderKey { transition: transition.number, action: synapse.action.id };
+            let order = transition.order_of(at);
             let progress = match transition.progress(at) {
                 Progress::Done => "done",
                 Progress::Failed => "failed",
@@ -347,13 +347,19 @@ impl<'c> View<'c> {
                 Progress::Waiting => "waiting",
             };
             let order = order.to_string();
-            let held = waiting.get(&order).cloned();
+            let cause = transition.withheld().get(&at).map(|cause| transition.action(*cause));
+            let depends = cause.map(|cause| format!("{} has to end first", cause.key));
+            let held = depends.or_else(|| waiting.get(&order).cloned());
+            let inherited = transition.inherited(at).map(|running| running.since);
             ActionStatus {
                 order,
                 key: synapse.action.key.clone(),
                 node: synapse.action.node.as_ref().map(|node| node.name.clone()),
                 progress: progress.to_owned(),
-                since: begun.get(&at).copied().filter(|_| held.is_none()),
+                since: begun
+                    .get(&at)
+                    .map(|begun| inherited.unwrap_or(*begun))
+                    .filter(|_| held.is_none()),
                 held,
             }
         });

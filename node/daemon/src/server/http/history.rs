@@ -151,7 +151,9 @@ pub(super) fn missing(transition: u64) -> Response {
 /// The progress of a plan's actions.
 fn progress(cluster: &Cluster, number: u64) -> &[Progress] {
     match (cluster.transition(), cluster.endings().find(number)) {
-        (Some(transition), _) if transition.number == number => transition.all_progress(),
+        (Some(transition), _) if transition.number == number => {
+            &transition.all_progress()[..transition.planned_count()]
+        }
         (_, Some(ending)) => &ending.progress,
         _ => &[],
     }

@@ -340,7 +340,7 @@ async fn failures(State(core): State<CoreHandle>) -> Response {
 #[utoipa::path(get, path = "/v1/graph",
     responses((status = 200, body = String, content_type = "application/xml")))]
 async fn graph(State(core): State<CoreHandle>) -> Response {
-    match core.ask(|view| view.cluster().transition().map(|t| t.graph.clone())).await {
+    match core.ask(|view| view.cluster().transition().map(|t| t.planned_graph())).await {
         Some(Some(graph)) => trial::with_engine(move || Ok(xml(graph_xml(&graph)))).await,
         Some(None) => problem(StatusCode::NOT_FOUND, "there is no plan yet", None),
         None => stopping(),

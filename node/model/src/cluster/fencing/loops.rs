@@ -125,13 +125,13 @@ impl Cluster {
         if !self.ends_fencing_loops() {
             return;
         }
-        let mut earlier = std::mem::take(&mut self.additions.fencing_loops.planned);
+        let earlier = std::mem::take(&mut self.additions.fencing_loops.planned);
         let synapses = self.transition.iter().flat_map(|plan| &plan.graph.synapses);
         let fencings = synapses.filter(|synapse| is_switching_off(&synapse.action));
         let targets = fencings.filter_map(|synapse| Some(&synapse.action.node.as_ref()?.name));
         // A remote node is started by its connection, whose own failures limit the attempts.
         let causes = targets.filter(|node| !self.is_remote(node)).filter_map(|node| {
-            let cause = earlier.remove(node).or_else(|| cause::cause(&self.cib, node))?;
+            let cause = earlier.get(node).cloned().or_else(|| cause::cause(&self.cib, node))?;
             Some((node.clone(), cause))
         });
         let planned = causes.collect();
@@ -140,6 +140,11 @@ impl Cluster {
         loops.streaks.retain(|node, _| status::node_id(&self.cib, node).is_some());
         loops.held.retain(|node| loops.streaks.contains_key(node));
         loops.admitted.retain(|node| self.nodes.get(node).is_some_and(|record| !record.online));
+    }
+
+    /// Why the latest plan fences a node.
+    pub(crate) fn planned_fencing(&self, node: &str) -> Option<&FencingCause> {
+        self.additions.fencing_loops.planned.get(node)
     }
 
     /// Records that a take-over is fencing a lost node, for which there is no plan.

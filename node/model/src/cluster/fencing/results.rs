@@ -103,6 +103,9 @@ impl Cluster {
             // The present plan took for granted what now has to be probed.
             self.interrupt(&format!("{node} was fenced while it sent something away"), news);
         }
+        if goes && self.transition.as_ref().is_some_and(|plan| plan.carries_on(node)) {
+            self.interrupt(&format!("{node} was fenced during an action of an earlier plan"), news);
+        }
         self.policy.record_fencing(&mut self.cib, node, operation);
         if goes {
             attributes::take_back(&mut self.cib, node, false);

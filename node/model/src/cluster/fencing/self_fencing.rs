@@ -14,7 +14,6 @@ use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Proof;
 use crate::cluster::plans::action::{is_on, parameter};
-use crate::cluster::plans::transition::Progress;
 use crate::cluster::{Cluster, Refusal, attributes, base_name, status};
 use crate::orders::{OrderKey, Outcome, ResultCode, Status, WATCHDOG_AGENT, fencing_device};
 use crate::{edit, sbd};
@@ -78,13 +77,8 @@ impl Cluster {
     /// Whether the latest plan has a node fenced, and that is not done.
     pub fn is_to_be_fenced(&self, node: &str) -> bool {
         let is_wanted_off = |action: &GraphAction| is_switching_off(action) && is_on(action, node);
-        let mut transition = self.transition.iter();
-        transition.any(|transition| {
-            let mut synapses = transition.all_progress().iter().zip(&transition.graph.synapses);
-            synapses.any(|(progress, synapse)| {
-                *progress == Progress::Waiting && is_wanted_off(&synapse.action)
-            })
-        })
+        let mut open = self.transition.iter().flat_map(|plan| plan.open_actions());
+        open.any(|(_, action)| is_wanted_off(action))
     }
 
     /// Whether an event lets a node disarm its watchdog: the node has left in order, and no plan waits for its reset.

@@ -43,8 +43,7 @@ impl Cluster {
         }
         let mut plans = self.transition.iter().chain(&self.previous);
         let target = plans
-            .find(|plan| plan.number == key.transition)
-            .and_then(|plan| Some(plan.action(plan.synapse_of(key.action)?)))
+            .find_map(|plan| plan.action_of(key))
             .filter(|action| is_switching_off(action))
             .and_then(|action| action.node.as_ref());
         if target.is_some_and(|target| self.disk_announcement(&target.name).is_some()) {

@@ -95,6 +95,9 @@ pub enum Feature {
     /// A plan goes on after a failed notification, and another plan follows one that has erased a history or failures.
     #[doc(hidden)]
     JudgesOutcomesByKind,
+    /// A plan may be made while actions of earlier ones are running.
+    #[doc(hidden)]
+    Overtakes,
 }
 
 impl Feature {
@@ -142,7 +145,7 @@ impl Feature {
             | Self::FencesDespiteAttributes
             | Self::EndsFencingLoops
             | Self::FencesInAnyState => 5,
-            Self::HasLives | Self::JudgesOutcomesByKind => 6,
+            Self::HasLives | Self::JudgesOutcomesByKind | Self::Overtakes => 6,
         }
     }
 

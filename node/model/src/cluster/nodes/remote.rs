@@ -20,7 +20,6 @@ use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::action::{expected_code, is_on, meta};
 use crate::cluster::plans::policy::Reached;
-use crate::cluster::plans::transition::Progress;
 use crate::cluster::{Cluster, Refusal, status};
 use crate::orders::{OrderKey, Outcome, Report, ResultCode, Status};
 
@@ -142,10 +141,8 @@ impl Cluster {
     /// The synapse and action of an order of the present transition that has no result yet.
     pub(in crate::cluster) fn awaited(&self, key: OrderKey) -> Option<(u32, GraphAction)> {
         let transition = self.transition.as_ref()?;
-        let synapse = transition.synapse_of(key.action)?;
-        let waits = transition.number == key.transition
-            && transition.progress(synapse) == Progress::Waiting;
-        waits.then(|| (synapse, transition.action(synapse).clone()))
+        let synapse = transition.find(key).filter(|synapse| transition.is_open(*synapse))?;
+        Some((synapse, transition.action(synapse).clone()))
     }
 
     /// The executor of a remote node is disconnected: its connection has failed, and the engine

@@ -60,6 +60,12 @@ pub fn ends_service(action: &GraphAction) -> bool {
     action.kind == GraphActionKind::Resource && does_less
 }
 
+/// Whether probes may show that an action is unnecessary, or that another instance is promoted: in a new tenure, a node
+/// counts as empty until it is probed.
+pub(crate) fn waits_for_probes(action: &GraphAction) -> bool {
+    ends_service(action) || action.to_task() == Task::Promote
+}
+
 /// The fencing of a node, as the engine would order it without further reasons.
 pub(crate) fn fencing(cib: &Document, node: &str) -> GraphAction {
     let wanted = status::option(cib, "fencing-action").unwrap_or("reboot");

@@ -172,9 +172,16 @@ impl Endings {
         let ending = Ending {
             at,
             aborted: transition.aborted.clone(),
-            progress: transition.all_progress().to_vec(),
+            progress: transition.all_progress()[..transition.planned_count()].to_vec(),
         };
         self.all.insert(transition.number, ending);
+        for (origin, progress) in transition.carried_progress() {
+            let ending = self.all.get_mut(&origin.transition);
+            if let Some(noted) = ending.and_then(|it| it.progress.get_mut(origin.synapse as usize))
+            {
+                *noted = progress;
+            }
+        }
     }
 
     /// Deletes records that are older than the oldest saved input.

@@ -64,7 +64,9 @@ impl Cluster {
         let synapses = (0u32..).zip(&transition.graph.synapses);
         let mut shutdowns = synapses
             .filter(|(at, synapse)| is_here(*at) && synapse.action.to_task() == Task::Shutdown);
-        let before = shutdowns.next().map(|(at, _)| transition.all_before(at)).unwrap_or_default();
+        let shutdown = shutdowns.next().map(|(at, _)| at);
+        let mut before = shutdown.map(|at| transition.all_before(at)).unwrap_or_default();
+        before.extend(shutdown.and_then(|at| transition.withheld().get(&at)));
         let delaying = transition.under_way().filter(|at| is_here(*at) || before.contains(at));
         delaying.map(|at| pending(transition, at)).collect()
     }
@@ -81,7 +83,7 @@ impl Cluster {
                 continue;
             };
             let expected_rc = expected_code(action);
-            let order = OrderKey { transition: transition.number, action: action.id };
+            let order = transition.order_of(synapse);
             let result = ActionResult {
                 rc: UNKNOWN,
                 op_status: PENDING,
@@ -101,8 +103,7 @@ impl Cluster {
 }
 
 fn pending(transition: &Transition, synapse: u32) -> PendingAction {
-    let action = transition.action(synapse);
-    PendingAction::of(OrderKey { transition: transition.number, action: action.id }, action)
+    PendingAction::of(transition.order_of(synapse), transition.action(synapse))
 }
 
 fn leaves_entry(action: &GraphAction) -> bool {

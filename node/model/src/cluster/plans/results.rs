@@ -45,10 +45,9 @@ impl Cluster {
             self.observe_in_tenure(node, &report, news);
             return Ok(());
         }
-        let number = report.key.transition;
         let synapse_in = |transition: &Option<Transition>| {
-            let transition = transition.as_ref().filter(|t| t.number == number)?;
-            let synapse = transition.synapse_of(report.key.action)?;
+            let transition = transition.as_ref()?;
+            let synapse = transition.find(report.key)?;
             Some((synapse, transition.action(synapse).clone()))
         };
         if let Some((synapse, action)) = synapse_in(&self.transition) {

@@ -8,6 +8,7 @@
 //! such a service running.)
 
 mod candidates;
+mod overtaking;
 mod ready;
 mod urgency;
 
@@ -19,8 +20,12 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
 pub(crate) use self::candidates::Candidates;
-use self::ready::{INFINITY, Ready};
-use super::action::is_on;
+use self::overtaking::Overtaking;
+pub(super) use self::ready::INFINITY;
+use self::ready::Ready;
+use super::action::{is_on, is_probe, waits_for_probes};
+use super::carried::Carried;
+use super::dependence;
 use super::policy::{Digest, Planned};
 use crate::cluster::levels::feature::Feature;
 
@@ -46,6 +51,7 @@ pub struct Transition {
     pub now: Timestamp,
     /// Digest of the graph as computed here.
     pub digest: Digest,
+    /// The engine's graph, followed by the actions that earlier plans have left.
     pub graph: Graph,
     /// The reason for its abort, if it was aborted.
     pub aborted: Option<String>,
@@ -62,23 +68,31 @@ pub struct Transition {
     ready: Ready,
     /// The synapse of each action, by the action's number.
     by_action: BTreeMap<u32, u32>,
+    overtaking: Overtaking,
 }
 
 impl Transition {
     /// A transition without any progress.
     pub fn new(number: u64, index: u64, now: Timestamp, graph: Graph, digest: Digest) -> Self {
-        Self::of_plan(number, index, now, Planned { graph, digest }, None)
+        Self::of_plan(number, index, now, Planned { graph, digest }, None, Vec::new())
     }
 
-    /// The same. The plan's input tells which resources have failed, so that their recovery comes first.
+    /// The same, with what is left of earlier plans. The plan's input tells which services are related, and which have
+    /// failed, so that their recovery comes first.
     pub(in crate::cluster) fn of_plan(
         number: u64,
         index: u64,
         now: Timestamp,
         planned: Planned,
         input: Option<&Document>,
+        carried: Vec<Carried>,
     ) -> Self {
-        let Planned { graph, digest } = planned;
+        let Planned { mut graph, digest } = planned;
+        let planned_count = graph.synapses.len();
+        let mut overtaking = Overtaking::extend(&mut graph, carried);
+        if let Some(cib) = input.filter(|_| !overtaking.carried.is_empty()) {
+            overtaking.withheld = dependence::withheld(&graph, planned_count, cib);
+        }
         let count = graph.synapses.len();
         let mut followers = vec![Vec::new(); count];
         let mut unmet = vec![0; count];
@@ -94,7 +108,15 @@ impl Transition {
                 }
             }
         }
-        let mut ready = Ready::new(urgency::of_all(&graph, input));
+        // Neither is the missing result that a withheld synapse depends on.
+        for at in overtaking.withheld.keys() {
+            unmet[*at as usize] = unmet[*at as usize].saturating_add(1);
+        }
+        let has = |kind: fn(&GraphAction) -> bool| graph.synapses.iter().any(|it| kind(&it.action));
+        let related = input.filter(|_| has(is_probe) && has(waits_for_probes));
+        let circles =
+            related.map_or_else(|| vec![0; count], |cib| dependence::circles(&graph, cib));
+        let mut ready = Ready::new(urgency::of_all(&graph, input), circles);
         for (at, synapse) in (0u32..).zip(&graph.synapses) {
             if unmet[at as usize] == 0 {
                 ready.insert(at, synapse);
@@ -113,6 +135,7 @@ impl Transition {
             unmet,
             followers,
             by_action,
+            overtaking,
             graph,
         }
     }
@@ -148,6 +171,11 @@ impl Transition {
             open.extend(inputs.iter().copied().filter(|input| found.insert(*input)));
         }
         found
+    }
+
+    /// The synapses that have this one as an input.
+    pub(crate) fn followers(&self, synapse: u32) -> &[u32] {
+        &self.followers[synapse as usize]
     }
 
     /// The progress of a synapse.
@@ -209,7 +237,12 @@ impl Transition {
         self.ready.released()
     }
 
-    /// Whether a probe is ready or under way.
+    /// Whether a probe of a synapse's service, or of a related one, is ready or under way.
+    pub(crate) fn is_probing_for(&self, synapse: u32) -> bool {
+        self.ready.has_probes_for(synapse)
+    }
+
+    /// Whether any probe is ready or under way.
     pub(crate) fn is_probing(&self) -> bool {
         self.ready.has_probes()
     }
@@ -237,6 +270,8 @@ impl Transition {
         }
         self.progress[synapse as usize] = if success { Progress::Done } else { Progress::Failed };
         self.ready.remove(synapse, &self.graph.synapses[synapse as usize]);
+        self.overtaking.has_ended_chain |=
+            synapse as usize >= self.planned_count() && self.followers[synapse as usize].is_empty();
         for &follower in &self.followers[synapse as usize] {
             let at = follower as usize;
             if success || self.graph.synapses[at].priority >= INFINITY {
@@ -260,8 +295,7 @@ impl Transition {
                 && action.kind != GraphActionKind::Pseudo
                 && action.to_task() != Task::Fence
         };
-        let synapses = (0u32..).zip(&self.graph.synapses);
-        let lost = synapses.filter(|(_, synapse)| is_there(&synapse.action));
+        let lost = self.open_actions().filter(|(_, action)| is_there(action));
         let lost: Vec<u32> = lost.map(|(at, _)| at).collect();
         for synapse in lost {
             self.confirm(synapse, false);

@@ -24,7 +24,6 @@ use crate::cluster::plans::policy::ActionResult;
 use crate::cluster::plans::transition::Progress;
 use crate::cluster::status::{Entry, entries};
 use crate::cluster::{Cluster, status};
-use crate::orders::OrderKey;
 
 #[cfg(test)]
 mod tests;
@@ -49,19 +48,17 @@ impl Cluster {
         let open = transition.ready().filter(|synapse| {
             here(transition.action(*synapse)) && transition.progress(*synapse) == Progress::Waiting
         });
-        let open: Vec<_> = open.map(|synapse| transition.action(synapse).clone()).collect();
-        let number = transition.number;
-        for action in &open {
+        let open = open.map(|at| (transition.order_of(at), transition.action(at).clone()));
+        for (order, action) in &open.collect::<Vec<_>>() {
             self.expect_arrival(action);
             let wanted = action::expected_code(action);
-            let order = OrderKey { transition: number, action: action.id };
             let resource = action.primitive.as_ref().map(|primitive| &primitive.id);
             let result = ActionResult {
                 rc: NOT_KNOWN,
                 op_status: PENDING,
                 expected_rc: wanted,
                 exit_reason: String::new(),
-                transition_key: self.transition_key(order, wanted),
+                transition_key: self.transition_key(*order, wanted),
                 last_rc_change: self.clock,
                 exec_ms: 0,
                 queue_ms: 0,
@@ -175,12 +172,8 @@ impl Cluster {
         &self,
         node: &str,
     ) -> impl Iterator<Item = &GraphAction> {
-        let waiting = self.transition.iter().flat_map(|transition| {
-            let all = (0..).zip(transition.all_progress());
-            let waiting = all.filter(|(_, progress)| **progress == Progress::Waiting);
-            waiting.map(|(synapse, _)| transition.action(synapse))
-        });
-        waiting.filter(move |action| {
+        let open = self.transition.iter().flat_map(|plan| plan.open_actions());
+        open.map(|(_, action)| action).filter(move |action| {
             action.to_task() == Task::MigrateTo
                 && action::meta(action, "migrate_target") == Some(node)
         })

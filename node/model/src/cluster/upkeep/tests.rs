@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::*;
 use crate::cluster::command::{Command, Entry};
+use crate::cluster::plans::transition::Progress;
 use crate::cluster::testing::{Scripted, cluster_step, graph, next_plan, node_up, step};
 use crate::orders::OrderKey;
 

@@ -14,7 +14,7 @@ use crate::cluster::Cluster;
 use crate::cluster::command::Command;
 use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::plans::action::parameter;
-use crate::cluster::plans::transition::Progress;
+use crate::controller::open_orders::Span;
 use crate::controller::{Controller, Effect, propose};
 use crate::orders::OrderKey;
 
@@ -24,6 +24,7 @@ const WATCHDOG: &str = "watchdog";
 /// A node that is waited for.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::controller) struct Reset {
+    since_ms: u64,
     until_ms: u64,
     /// Whether it is proposed that it is over.
     pub(in crate::controller) proposed: bool,
@@ -31,7 +32,12 @@ pub(in crate::controller) struct Reset {
 
 impl Reset {
     pub(in crate::controller) fn within(wait_ms: u64, now: Moment) -> Self {
-        Self { until_ms: now.monotonic_ms.saturating_add(wait_ms), proposed: false }
+        let since_ms = now.monotonic_ms;
+        Self { since_ms, until_ms: since_ms.saturating_add(wait_ms), proposed: false }
+    }
+
+    pub(in crate::controller) fn span(&self) -> Span {
+        Span { since_ms: self.since_ms, until_ms: Some(self.until_ms) }
     }
 }
 
@@ -80,20 +86,16 @@ impl Controller {
         let cluster = &self.cluster;
         let resets: &mut BTreeMap<OrderKey, Reset> = &mut leading.resets;
         resets.retain(|key, _| {
-            let transition = cluster.transition();
-            let Some(transition) = transition.filter(|t| t.number == key.transition) else {
+            let Some(transition) = cluster.transition() else {
                 return false;
             };
-            let awaited = transition.synapse_of(key.action);
-            let Some(awaited) =
-                awaited.filter(|synapse| transition.progress(*synapse) == Progress::Waiting)
-            else {
+            let Some(awaited) = transition.find(*key).filter(|at| transition.is_open(*at)) else {
                 return false;
             };
             // One that returned in time stays, unless its fencing is still wanted.
             let node = transition.action(awaited).node.as_ref();
             let node = node.and_then(|node| cluster.nodes().get(&node.name));
-            transition.aborted.is_none() || node.is_some_and(|node| !node.online)
+            !transition.is_abandoned(awaited) || node.is_some_and(|node| !node.online)
         });
         for (key, reset) in resets {
             if !reset.proposed && now.monotonic_ms >= reset.until_ms {

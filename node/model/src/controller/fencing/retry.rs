@@ -114,8 +114,7 @@ impl Retries {
 
 /// The target of the fencing with this order, and whether it is unfencing.
 fn target_of(order: OrderKey, cluster: &Cluster) -> Option<(&str, bool)> {
-    let transition = cluster.transition().filter(|t| t.number == order.transition)?;
-    let action = transition.action(transition.synapse_of(order.action)?);
+    let action = cluster.transition()?.action_of(order)?;
     Some((action.node.as_ref()?.name.as_str(), is_unfencing(action)))
 }
 

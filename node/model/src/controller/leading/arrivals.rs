@@ -174,8 +174,7 @@ fn must_wait(cluster: &Cluster, leading: &Leading, executor: &Joined) -> bool {
         return false;
     }
     let fences_it = |key: &OrderKey| {
-        let plan = cluster.transition().filter(|plan| plan.number == key.transition);
-        let action = plan.and_then(|plan| Some(plan.action(plan.synapse_of(key.action)?)));
+        let action = cluster.transition().and_then(|plan| plan.action_of(*key));
         action.is_some_and(|action| is_switching_off(action) && is_on(action, node))
     };
     // A node that has reset itself usually need not wait, unless more depends on the result.

@@ -11,7 +11,7 @@ use lockstep_engine::graph::GraphAction;
 use super::Leading;
 use crate::cluster::Cluster;
 use crate::cluster::plans::action::{is_on_connection, meta};
-use crate::cluster::plans::transition::{Progress, Transition};
+use crate::cluster::plans::transition::Transition;
 use crate::cluster::probes::sent_as::service_of;
 use crate::controller::{Controller, Effect, Peer, tell};
 use crate::orders::ToExecutor;
@@ -77,7 +77,7 @@ impl Leading {
         let mut expected: BTreeMap<String, Services> = BTreeMap::new();
         let planned = cluster.transition().map(|plan| (plan, self.migrations.of(plan)));
         let open = planned.into_iter().flat_map(|(plan, synapses)| {
-            let open = synapses.iter().filter(|at| plan.progress(**at) == Progress::Waiting);
+            let open = synapses.iter().filter(|at| plan.is_open(**at));
             open.map(|at| plan.action(*at))
         });
         let open = open.filter_map(|action| {

@@ -34,6 +34,19 @@ impl Sim {
         true
     }
 
+    /// Completes agents and lets time pass for ten seconds, but leaves running what `slow` describes: `stop db`.
+    pub fn play_but(&mut self, slow: &str) {
+        for _ in 0..100 {
+            while let Some((node, order, operation)) = self.find_agent(|_, it| describe(it) != slow)
+            {
+                self.assert_exclusive(&node, &operation);
+                let outcome = self.perform(&node, &operation);
+                self.end_with(&node, &order, outcome);
+            }
+            self.pass_time(100);
+        }
+    }
+
     /// Completes agents until none is running.
     pub fn play(&mut self) {
         while self.play_one() {}

@@ -12,7 +12,11 @@ pub(super) const CIB: &str = r#"<cib><configuration><crm_config/><nodes><node id
 fn fencing() -> Sim {
     let fence = [cluster_step("stonith", "n3", &[]), step("a_start_0", "n2", &[0])];
     let then = [step("a_start_0", "n2", &[])];
-    let mut sim = Sim::new(&[&[], &fence, &then, &[]]);
+    fencing_with(&[&[], &fence, &then, &[]])
+}
+
+fn fencing_with(graphs: &[&[Step]]) -> Sim {
+    let mut sim = Sim::new(graphs);
     sim.elect(2);
     sim.configure_as(CIB);
     for node in ["n1", "n2", "n3"] {
@@ -63,7 +67,8 @@ fn a_fencing_that_fails_after_its_target_has_restarted_is_not_held_against_it() 
 /// The device's action is unknown then. So it is ordered again, and nothing is recovered before.
 #[test]
 fn fencing_that_was_lost_track_of_is_not_taken_for_done() {
-    let mut sim = fencing();
+    let fence = [cluster_step("stonith", "n3", &[]), step("a_start_0", "n2", &[0])];
+    let mut sim = fencing_with(&[&[], &fence, &fence, &[step("a_start_0", "n2", &[])]]);
     sim.kill_controller(2);
     sim.power_off("n1");
     sim.elect(1);

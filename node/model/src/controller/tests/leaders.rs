@@ -97,14 +97,15 @@ fn a_deposed_leader_dispatches_nothing() {
 #[test]
 fn a_new_leader_awaits_what_an_aborted_transition_left_under_way() {
     let first = [step("a_start_0", "n1", &[]), step("b_start_0", "n2", &[])];
-    let mut sim = Sim::running(&[&first, &[step("a_stop_0", "n1", &[])]]);
+    let again = [step("b_start_0", "n3", &[])];
+    let mut sim = Sim::running(&[&first, &again, &again]);
     sim.end("n1", "1:1", 1);
     sim.kill_controller(0);
     sim.elect(1);
     sim.pass_time(1_000);
-    assert_eq!(sim.planned(), 1, "b runs, which only its executor knows");
+    assert_eq!(sim.running_orders(), ["1:2"], "b runs, which only its executor knows");
     sim.end("n2", "1:2", 0);
-    assert_eq!(sim.planned(), 2);
+    assert_eq!(sim.running_orders(), ["3:1"]);
 }
 
 #[test]
@@ -155,9 +156,9 @@ fn a_new_leader_has_as_much_patience_as_the_one_before() {
     sim.end("n2", "1:2", 1);
     sim.elect(1);
     sim.pass_time(79_000);
-    assert_eq!(sim.planned(), 1, "20 s of its own and 60 s of patience");
+    assert_eq!(sim.planned(), 2, "20 s of its own and 60 s of patience");
     sim.pass_time(2_000);
-    assert_eq!(sim.planned(), 2);
+    assert_eq!(sim.planned(), 3);
 }
 
 #[test]

@@ -27,7 +27,8 @@ fn what_a_lost_node_has_under_way_is_awaited_also_while_its_plan_is_in_force() {
         step("a_start_0", "n1", &[]),
         lasting(step("a_notify_0", "n1", &[0, 1])),
     ];
-    let mut sim = Sim::running(&[&first, &[]]);
+    let stop = [step("a_stop_0", "n1", &[])];
+    let mut sim = Sim::running(&[&first, &[], &[], &stop, &stop]);
     sim.end("n1", "1:2", 0);
     sim.disconnect(|_, node| node == "n3");
     sim.pass_time(1_200);
@@ -35,9 +36,9 @@ fn what_a_lost_node_has_under_way_is_awaited_also_while_its_plan_is_in_force() {
     (0..3).for_each(|controller| sim.connect(controller, "n3"));
     sim.end("n1", "1:3", 0);
     sim.pass_time(30_000);
-    assert_eq!(sim.planned(), 1, "a is being started on n3");
+    assert_eq!((sim.planned(), sim.running_orders()), (4, vec!["1:1".into()]), "a starts on n3");
     sim.end("n3", "1:1", 0);
-    assert_eq!(sim.planned(), 2);
+    assert_eq!(sim.running_orders(), ["5:1"]);
 }
 
 /// Earlier orders are still under way there, and their graph may be gone: a plan that is made
@@ -46,7 +47,12 @@ fn what_a_lost_node_has_under_way_is_awaited_also_while_its_plan_is_in_force() {
 fn what_an_abandoned_plan_left_under_way_on_a_node_that_comes_back_is_awaited() {
     for plans_missed in [1, 2] {
         for led_by in [0, 1] {
-            let mut sim = Sim::running(&[&[step("a_start_0", "n3", &[])], &[], &[], &[]]);
+            let (first, elsewhere) =
+                ([step("a_start_0", "n3", &[])], [step("a_start_0", "n1", &[])]);
+            let mut graphs: Vec<&[Step]> = vec![&first];
+            graphs.resize(1 + plans_missed as usize, &[]);
+            graphs.extend([elsewhere.as_slice(); 2]);
+            let mut sim = Sim::running(&graphs);
             sim.disconnect(|_, node| node == "n3");
             sim.pass_time(1_200);
             if plans_missed == 2 {
@@ -58,9 +64,9 @@ fn what_an_abandoned_plan_left_under_way_on_a_node_that_comes_back_is_awaited() 
             assert!(sim.leading().cluster().nodes()["n3"].online);
             sim.elect(led_by);
             sim.pass_time(30_000);
-            assert_eq!(sim.planned(), before, "a is being started there");
+            assert_eq!(sim.running_orders(), ["1:1"], "a is being started there");
             sim.end("n3", "1:1", 0);
-            assert_eq!(sim.planned(), before + 1);
+            assert_eq!(sim.running_orders(), [format!("{}:1", sim.planned())]);
             sim.assert_equal_states();
         }
     }

@@ -3,13 +3,13 @@
 use super::*;
 
 #[test]
-fn after_a_failure_what_is_under_way_is_awaited_and_then_there_is_the_next_plan() {
+fn after_a_failure_the_next_plan_waits_for_a_brief_action() {
     let first =
         [step("a_start_0", "n1", &[]), step("b_start_0", "n2", &[]), step("c_start_0", "n1", &[1])];
     let mut sim = Sim::running(&[&first, &[step("a_stop_0", "n1", &[])]]);
     sim.end("n1", "1:1", 1);
     assert_eq!(sim.planned(), 1, "b is under way");
-    sim.pass_time(1_000);
+    sim.pass_time(10);
     assert_eq!(sim.planned(), 1);
     sim.end("n2", "1:2", 0);
     assert_eq!(sim.planned(), 2);
@@ -133,7 +133,7 @@ fn an_outage_is_ended_before_first_monitors_and_rebalancing() {
     ]);
     plan.attributes.batch_limit = "1".into();
     let mut sim = Sim::with(vec![Scripted::new(vec![plan]) as Arc<dyn Policy>; 3]).run_up();
-    for action in [5, 6, 3, 7, 4, 1, 2] {
+    for action in [5, 3, 6, 7, 4, 1, 2] {
         let order = format!("1:{action}");
         assert_eq!(sim.running_orders(), [order.as_str()]);
         sim.end(if matches!(action, 2 | 5) { "n2" } else { "n1" }, &order, 0);

@@ -63,7 +63,7 @@ fn who_leads_next_waits_from_the_beginning() {
     assert_eq!(sim.running_orders().len(), 1);
 }
 
-/// Another plan is made only when it is known what became of it, unless it is back.
+/// Later plans go on waiting for it, until it is back.
 #[test]
 fn one_that_is_back_in_time_is_not_waited_for() {
     let mut sim = cluster(&cib(WAIT, ""));
@@ -77,10 +77,12 @@ fn one_that_is_back_in_time_is_not_waited_for() {
         lifetime: Lifetime::Transient,
     });
     sim.pass_time(3_000);
-    assert_eq!(sim.planned(), plans);
+    assert_eq!(sim.planned(), plans + 1);
+    assert!(sim.leading().cluster().is_to_be_fenced("n3"));
     (0..3).for_each(|controller| sim.connect(controller, "n3"));
     sim.pass_time(100);
-    assert_eq!(sim.planned(), plans + 1);
+    assert_eq!(sim.planned(), plans + 2);
+    assert_eq!(sim.leading().cluster().transition().unwrap().open_inherited().count(), 0);
 }
 
 #[test]

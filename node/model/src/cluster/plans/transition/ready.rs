@@ -14,13 +14,15 @@ use crate::cluster::plans::action::{is_on_connection, is_probe};
 
 /// Pacemaker's infinite priority: such a synapse also follows a failed input, and is carried out
 /// after an abort.
-pub(super) const INFINITY: i32 = 1_000_000;
+pub(in crate::cluster::plans) const INFINITY: i32 = 1_000_000;
 
 /// Synapses whose inputs are complete, and that have no result yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Ready {
     /// The urgency of every synapse of the graph.
     urgencies: Vec<Urgency>,
+    /// For every synapse, a number that it shares with those of related services.
+    circles: Vec<u32>,
     all: BTreeSet<u32>,
     /// Those whose agent runs on a single node, by the node's name.
     on_node: BTreeMap<String, BTreeSet<Ranked>>,
@@ -28,8 +30,8 @@ pub(super) struct Ready {
     elsewhere: Subset,
     /// Those that are also carried out after an abort.
     lasting: Subset,
-    /// The number of probes among them.
-    probes: usize,
+    /// The probes among them, each after its circle.
+    probes: BTreeSet<(u32, u32)>,
     /// All that ever were ready, in the order in which they became so.
     released: Vec<u32>,
 }
@@ -54,13 +56,14 @@ impl Subset {
 }
 
 impl Ready {
-    pub(super) fn new(urgencies: Vec<Urgency>) -> Self {
-        Self { urgencies, ..Self::default() }
+    pub(super) fn new(urgencies: Vec<Urgency>, circles: Vec<u32>) -> Self {
+        Self { urgencies, circles, ..Self::default() }
     }
 
     pub(super) fn insert(&mut self, at: u32, synapse: &Synapse) {
-        if self.all.insert(at) && is_probe(&synapse.action) {
-            self.probes += 1;
+        self.all.insert(at);
+        if is_probe(&synapse.action) {
+            self.probes.insert((self.circles[at as usize], at));
         }
         self.released.push(at);
         let ranked = (self.urgencies[at as usize], at);
@@ -78,9 +81,8 @@ impl Ready {
     }
 
     pub(super) fn remove(&mut self, at: u32, synapse: &Synapse) {
-        if self.all.remove(&at) && is_probe(&synapse.action) {
-            self.probes -= 1;
-        }
+        self.all.remove(&at);
+        self.probes.remove(&(self.circles[at as usize], at));
         let ranked = (self.urgencies[at as usize], at);
         self.lasting.remove(ranked);
         match single_node(&synapse.action).and_then(|node| self.on_node.get_mut(node)) {
@@ -103,7 +105,12 @@ impl Ready {
     }
 
     pub(super) fn has_probes(&self) -> bool {
-        self.probes > 0
+        !self.probes.is_empty()
+    }
+
+    pub(super) fn has_probes_for(&self, at: u32) -> bool {
+        let circle = self.circles[at as usize];
+        self.probes.range((circle, 0)..=(circle, u32::MAX)).next().is_some()
     }
 
     pub(super) fn released(&self) -> &[u32] {
@@ -138,7 +145,7 @@ impl Ready {
 }
 
 /// Whether a synapse is carried out although its transition was aborted.
-fn outlives_abort(synapse: &Synapse) -> bool {
+pub(super) fn outlives_abort(synapse: &Synapse) -> bool {
     let action = &synapse.action;
     synapse.priority >= INFINITY
         || action.kind == GraphActionKind::Pseudo

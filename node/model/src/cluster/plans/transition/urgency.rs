@@ -16,8 +16,13 @@ use crate::cluster::{attributes, base_name, failures};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Urgency {
     Fencing,
-    /// A service that is down waits for it. The longest path there has this number of actions.
-    Recovery(Reverse<u32>),
+    /// A service that is down waits for it.
+    Recovery {
+        /// The number of agents that run before it. So the chains of different services take turns.
+        turn: u32,
+        /// The number of actions on the longest path from here to the service.
+        rest: Reverse<u32>,
+    },
     Usual,
     FirstMonitor,
     /// It interrupts a healthy service.
@@ -35,14 +40,16 @@ pub(super) fn of_all(graph: &Graph, input: Option<&Document>) -> Vec<Urgency> {
             && resource(action).is_some_and(|id| !healthy.contains(id))
     };
     let actions = graph.synapses.iter().map(|synapse| &synapse.action);
-    let urgency = |(action, path): (&GraphAction, Option<u32>)| match (action.to_task(), path) {
+    let order = latest_first(graph);
+    let places = turns(graph, &order).into_iter().zip(longest_paths(graph, &order, ends_outage));
+    let urgency = |(action, (turn, path)): (&GraphAction, _)| match (action.to_task(), path) {
         (Task::Fence, _) => Urgency::Fencing,
-        (_, Some(length)) => Urgency::Recovery(Reverse(length)),
+        (_, Some(length)) => Urgency::Recovery { turn, rest: Reverse(length) },
         (Task::Monitor, _) if interval_ms(action) > 0 => Urgency::FirstMonitor,
         _ if ends_service(action) => Urgency::Rebalancing,
         _ => Urgency::Usual,
     };
-    actions.zip(longest_paths(graph, ends_outage)).map(urgency).collect()
+    actions.zip(places).map(urgency).collect()
 }
 
 /// The resources that the plan stops or demotes on a node where they have not failed.
@@ -61,28 +68,58 @@ fn interrupted_while_healthy<'g>(graph: &'g Graph, input: Option<&Document>) -> 
         .collect()
 }
 
-/// For each synapse, the number of real actions on the longest path to a goal; `None` if no goal waits for it.
-fn longest_paths(graph: &Graph, is_goal: impl Fn(&GraphAction) -> bool) -> Vec<Option<u32>> {
+/// The inputs of a synapse that are in the graph.
+fn inputs(graph: &Graph, at: usize) -> impl Iterator<Item = usize> {
+    let inputs = graph.synapses[at].inputs.iter().map(|input| *input as usize);
+    inputs.filter(|input| *input < graph.synapses.len())
+}
+
+/// The synapses, each before its inputs.
+fn latest_first(graph: &Graph) -> Vec<usize> {
     let count = graph.synapses.len();
-    let inputs = |at: usize| {
-        graph.synapses[at].inputs.iter().map(|input| *input as usize).filter(move |at| *at < count)
-    };
     let mut open_followers = vec![0_u32; count];
-    for input in (0..count).flat_map(inputs) {
+    for input in (0..count).flat_map(|at| inputs(graph, at)) {
         open_followers[input] += 1;
     }
-    let mut paths = vec![None; count];
+    let mut order = Vec::with_capacity(count);
     let mut complete: Vec<usize> = (0..count).filter(|at| open_followers[*at] == 0).collect();
     while let Some(at) = complete.pop() {
-        let action = &graph.synapses[at].action;
-        let own = u32::from(action.kind != GraphActionKind::Pseudo);
-        paths[at] = paths[at].or(is_goal(action).then_some(0)).map(|rest| rest + own);
-        for input in inputs(at) {
-            paths[input] = paths[input].max(paths[at]);
+        order.push(at);
+        for input in inputs(graph, at) {
             open_followers[input] -= 1;
             if open_followers[input] == 0 {
                 complete.push(input);
             }
+        }
+    }
+    order
+}
+
+/// For each synapse, the number of resource actions on the longest path to it.
+fn turns(graph: &Graph, latest_first: &[usize]) -> Vec<u32> {
+    let mut turns = vec![0; graph.synapses.len()];
+    for &at in latest_first.iter().rev() {
+        let is_of_agent =
+            |input: usize| graph.synapses[input].action.kind == GraphActionKind::Resource;
+        let after = inputs(graph, at).map(|input| turns[input] + u32::from(is_of_agent(input)));
+        turns[at] = after.max().unwrap_or(0);
+    }
+    turns
+}
+
+/// For each synapse, the number of real actions on the longest path to a goal; `None` if no goal waits for it.
+fn longest_paths(
+    graph: &Graph,
+    latest_first: &[usize],
+    is_goal: impl Fn(&GraphAction) -> bool,
+) -> Vec<Option<u32>> {
+    let mut paths = vec![None; graph.synapses.len()];
+    for &at in latest_first {
+        let action = &graph.synapses[at].action;
+        let own = u32::from(action.kind != GraphActionKind::Pseudo);
+        paths[at] = paths[at].or(is_goal(action).then_some(0)).map(|rest| rest + own);
+        for input in inputs(graph, at) {
+            paths[input] = paths[input].max(paths[at]);
         }
     }
     paths
@@ -103,6 +140,23 @@ mod tests {
         let cib = Document::parse(text, &Limits::default()).unwrap();
         let moves = graph(&[step("db_stop_0", "n1", &[]), step("db_start_0", "n2", &[0])]);
         assert_eq!(of_all(&moves, None), [Urgency::Rebalancing, Urgency::Usual]);
-        assert_eq!(of_all(&moves, Some(&cib)), [2, 1].map(Reverse).map(Urgency::Recovery));
+        assert_eq!(of_all(&moves, Some(&cib)), [recovery(0, 2), recovery(1, 1)]);
+    }
+
+    #[test]
+    fn a_short_chain_gets_its_turn_after_the_first_step_of_a_long_one() {
+        let chains = graph(&[
+            step("db_notify_0", "n1", &[]),
+            step("db_notify_0", "n1", &[0]),
+            step("db_promote_0", "n1", &[1]),
+            step("ip_start_0", "n1", &[]),
+        ]);
+        let mut ranked: Vec<Ranked> = of_all(&chains, None).into_iter().zip(0..).collect();
+        ranked.sort_unstable();
+        assert_eq!(ranked.iter().map(|(_, synapse)| *synapse).collect::<Vec<_>>(), [0, 3, 1, 2]);
+    }
+
+    fn recovery(turn: u32, rest: u32) -> Urgency {
+        Urgency::Recovery { turn, rest: Reverse(rest) }
     }
 }

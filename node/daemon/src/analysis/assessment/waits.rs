@@ -1,0 +1,49 @@
+//! Work that the leader has planned and cannot begin yet.
+
+use lockstep_base::text::listed;
+use lockstep_engine::Severity;
+use lockstep_engine::explain::quoted;
+use lockstep_model::controller::HoldUp;
+
+use super::{Knowledge, Voters};
+use crate::analysis::problems::Problem;
+
+/// Upper bound on the running actions that get a problem each, and on the names in one problem.
+const SHOWN: usize = 3;
+
+pub(super) fn problems(known: &Knowledge) -> Vec<Problem> {
+    let spared = known.facts.iter().flat_map(|facts| &facts.spared);
+    let mut hold_ups: Vec<_> = known.facts.iter().flat_map(|facts| &facts.hold_ups).collect();
+    hold_ups.sort_by_key(|hold_up| !hold_up.delays_recovery);
+    let hold_ups = hold_ups.into_iter().take(SHOWN).map(held_up);
+    spared.map(|node| postponed_fencing(node, &known.voters)).chain(hold_ups).collect()
+}
+
+fn held_up(HoldUp { action, waiting, delays_recovery, left_s }: &HoldUp) -> Problem {
+    let subject = match waiting.len() {
+        0 => "The next plan waits".to_owned(),
+        1 => format!("{} waits", waiting[0]),
+        ..=SHOWN => format!("{} wait", listed(waiting)),
+        count => format!("{} and {} more wait", waiting[..SHOWN].join(", "), count - SHOWN),
+    };
+    let subject =
+        subject.strip_prefix("the ").map_or(subject.clone(), |rest| format!("The {rest}"));
+    let until = match left_s {
+        Some(0) => "which has just timed out".to_owned(),
+        Some(left_s) => format!("at most {left_s} s more"),
+        None => "which has no timeout".to_owned(),
+    };
+    let severity = if *delays_recovery { Severity::Warning } else { Severity::Notice };
+    Problem::new(severity, format!("{subject} for {action}, {until}"))
+        .advised("wait: the cluster then continues by itself")
+}
+
+fn postponed_fencing(node: &str, voters: &Voters) -> Problem {
+    let missing = listed(&Vec::from_iter(voters.silent.keys().cloned()));
+    let missing = if missing.is_empty() { "another controller" } else { &missing };
+    Problem::new(Severity::Error, format!("The fencing of {node} waits until {missing} is back"))
+        .because(&format!("without the vote of {node}, the cluster would lose its quorum and stop"))
+        .at(node)
+        .advised(format!("start Lockstep on {missing}; or, to accept that all services stop until {node} is back:"))
+        .helped_by(format!("lockstep node fence {}", quoted(node)))
+}

@@ -1,0 +1,194 @@
+//! Finds the actions of a plan that depend on actions of earlier plans.
+//!
+//! The engine has planned without the results of those, so this part of its plan is withheld. Decision 18 lists the
+//! rules, and says why they are enough. They are part of level 6: all controllers have to withhold the same actions.
+
+mod relations;
+#[cfg(test)]
+mod tests;
+
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind, Synapse};
+use lockstep_engine::parse::Document;
+use lockstep_engine::value::boolean;
+
+use self::relations::{Relations, Service, Visited};
+use super::action::meta;
+use super::transition::INFINITY;
+use crate::cluster::status;
+
+/// The withheld synapses among the first `planned`, each with a carried one that it depends on.
+pub(super) fn withheld(graph: &Graph, planned: usize, cib: &Document) -> BTreeMap<u32, u32> {
+    let relations = Relations::new(cib, graph.synapses.iter().map(|synapse| &synapse.action));
+    let mut search = Search::new(graph, planned, cib, &relations);
+    for (at, synapse) in (0u32..).zip(&graph.synapses).skip(planned) {
+        search.add_carried(at, &synapse.action);
+    }
+    search.withheld
+}
+
+/// For each synapse, a number that it shares with those of all services that are related to its own, directly or through
+/// other services with actions.
+pub(super) fn circles(graph: &Graph, cib: &Document) -> Vec<u32> {
+    let actions = || graph.synapses.iter().map(|synapse| &synapse.action);
+    let relations = Relations::new(cib, actions());
+    let services: Vec<_> = actions().map(|action| relations.service_of(action)).collect();
+    let mut unassigned: BTreeSet<Service<'_>> = services.iter().flatten().copied().collect();
+    let (mut circles, mut visited) = (BTreeMap::new(), Visited::default());
+    for circle in 1.. {
+        let Some(first) = unassigned.pop_first() else { break };
+        let mut open = vec![first];
+        while let Some(service) = open.pop() {
+            circles.insert(service, circle);
+            let neighbours = relations.neighbours(service, &mut visited);
+            open.extend(neighbours.into_iter().filter(|other| unassigned.remove(other)));
+        }
+    }
+    services.iter().map(|service| service.map_or(0, |service| circles[service])).collect()
+}
+
+/// Something whose planned actions are withheld.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Subject<'a> {
+    Service(Service<'a>),
+    /// All that happens on a node, because it is being fenced or is leaving.
+    Node(&'a str),
+    /// The shutdown of a node.
+    Shutdown(&'a str),
+    /// What needs capacity on a node.
+    Room(&'a str),
+    /// Fencings, if they have to take turns.
+    Fencing,
+}
+
+struct Search<'a> {
+    synapses: &'a [Synapse],
+    relations: &'a Relations<'a>,
+    counts_capacity: bool,
+    fences_in_turn: bool,
+    /// The planned synapses of each subject.
+    actions: BTreeMap<Subject<'a>, Vec<u32>>,
+    followers: Vec<Vec<u32>>,
+    /// The places for which the plan has reserved capacity.
+    arrivals: BTreeSet<(&'a str, &'a str)>,
+    held: BTreeSet<Subject<'a>>,
+    visited: Visited,
+    withheld: BTreeMap<u32, u32>,
+}
+
+impl<'a> Search<'a> {
+    fn new(graph: &'a Graph, planned: usize, cib: &Document, relations: &'a Relations<'a>) -> Self {
+        let option = |name| status::option(cib, name);
+        let mut search = Self {
+            synapses: &graph.synapses[..planned],
+            relations,
+            counts_capacity: option("placement-strategy").is_some_and(|it| it != "default"),
+            fences_in_turn: option("concurrent-fencing").and_then(boolean) == Some(false),
+            actions: BTreeMap::new(),
+            followers: vec![Vec::new(); planned],
+            arrivals: BTreeSet::new(),
+            held: BTreeSet::new(),
+            visited: Visited::default(),
+            withheld: BTreeMap::new(),
+        };
+        for (at, synapse) in (0u32..).zip(search.synapses) {
+            for subject in search.subjects(synapse) {
+                search.actions.entry(subject).or_default().push(at);
+            }
+            for input in &synapse.inputs {
+                search.followers.get_mut(*input as usize).into_iter().for_each(|it| it.push(at));
+            }
+            search.arrivals.extend(search.arrival(&synapse.action));
+        }
+        search
+    }
+
+    /// The subjects to which a planned synapse belongs.
+    fn subjects(&self, synapse: &'a Synapse) -> Vec<Subject<'a>> {
+        let action = &synapse.action;
+        let mut subjects: Vec<_> = nodes(action).map(Subject::Node).collect();
+        match action.to_task() {
+            Task::Shutdown => subjects.extend(nodes(action).map(Subject::Shutdown)),
+            Task::Fence if action.kind == GraphActionKind::Cluster => {
+                subjects.push(Subject::Fencing)
+            }
+            // It reports an action, and is withheld with that. After a fencing, no later plan would send it.
+            Task::Notify if synapse.priority >= INFINITY => {}
+            _ => subjects.extend(self.relations.service_of(action).map(Subject::Service)),
+        }
+        subjects.extend(self.arrival(action).map(|(_, node)| Subject::Room(node)));
+        subjects
+    }
+
+    /// The resource and the node, if an action uses up capacity.
+    fn arrival(&self, action: &'a GraphAction) -> Option<(&'a str, &'a str)> {
+        let node = match action.to_task() {
+            Task::Start | Task::MigrateFrom => &action.node.as_ref()?.name,
+            Task::MigrateTo => meta(action, "migrate_target")?,
+            _ => return None,
+        };
+        let is_sized = self.relations.needs_capacity(self.relations.service_of(action)?);
+        Some((action.primitive.as_ref()?.id.as_str(), node))
+            .filter(|_| self.counts_capacity && is_sized)
+    }
+
+    /// Withholds all that depends on a carried action.
+    fn add_carried(&mut self, cause: u32, action: &'a GraphAction) {
+        let mut subjects = self.affected_by(action);
+        if matches!(action.to_task(), Task::Fence | Task::Shutdown) {
+            subjects.extend(nodes(action).map(Subject::Node));
+        }
+        let is_fencing = action.to_task() == Task::Fence && action.kind == GraphActionKind::Cluster;
+        subjects.extend((is_fencing && self.fences_in_turn).then_some(Subject::Fencing));
+        let unforeseen = self.arrival(action).filter(|arrival| !self.arrivals.contains(arrival));
+        subjects.extend(unforeseen.map(|(_, node)| Subject::Room(node)));
+
+        let mut open = Vec::new();
+        while !subjects.is_empty() {
+            while let Some(subject) = subjects.pop() {
+                if self.held.insert(subject) {
+                    open.extend(self.actions.get(&subject).into_iter().flatten());
+                    subjects.extend(self.busy_neighbours(subject));
+                }
+            }
+            while let Some(at) = open.pop() {
+                if let Entry::Vacant(entry) = self.withheld.entry(at) {
+                    entry.insert(cause);
+                    open.extend(&self.followers[at as usize]);
+                    subjects.extend(self.affected_by(&self.synapses[at as usize].action));
+                }
+            }
+        }
+    }
+
+    /// The subjects for which the plan is in doubt if an action is running, or is withheld.
+    fn affected_by(&self, action: &'a GraphAction) -> Vec<Subject<'a>> {
+        let service = self.relations.service_of(action).map(Subject::Service);
+        nodes(action).map(Subject::Shutdown).chain(service).collect()
+    }
+
+    /// The related services for which the plan has actions. A service at rest passes no dependence on.
+    fn busy_neighbours(&mut self, subject: Subject<'a>) -> Vec<Subject<'a>> {
+        let Subject::Service(service) = subject else {
+            return Vec::new();
+        };
+        let neighbours = self.relations.neighbours(service, &mut self.visited);
+        neighbours
+            .into_iter()
+            .map(Subject::Service)
+            .filter(|it| self.actions.contains_key(it))
+            .collect()
+    }
+}
+
+/// The nodes that an action works on. An ordering point has none.
+pub(super) fn nodes(action: &GraphAction) -> impl Iterator<Item = &str> {
+    let between = ["migrate_source", "migrate_target"].into_iter();
+    let migrates = matches!(action.to_task(), Task::MigrateTo | Task::MigrateFrom);
+    let between = between.filter(move |_| migrates).filter_map(|name| meta(action, name));
+    let own = action.node.as_ref().map(|node| node.name.as_str());
+    own.into_iter().chain(between).filter(|_| action.kind != GraphActionKind::Pseudo)
+}

@@ -1,0 +1,197 @@
+//! The direct relations between services, read from the configuration.
+//!
+//! A service is a top-level resource with all that it contains. Roles, scores and kinds of constraints are ignored, so
+//! this finds more relations than the engine obeys, and never fewer.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::parse::{Document, ElementId};
+use lockstep_engine::places;
+use lockstep_engine::value::boolean;
+
+use crate::cluster::plans::action::{is_on_connection, is_probe, meta, resource};
+
+/// The id of a top-level resource.
+pub(super) type Service<'a> = &'a str;
+
+/// Stands for all resources that are no longer configured. Their constraints are gone, too.
+const REMOVED: Service<'static> = "";
+
+/// Services that a constraint names together: a set, a tag, a template, or a single one.
+#[derive(Default)]
+struct Side<'a> {
+    members: Vec<Service<'a>>,
+    /// The sides whose members are related to these.
+    faces: Vec<usize>,
+}
+
+/// The relations of a configuration. Two sides with a thousand members each take no more room than their members.
+#[derive(Default)]
+pub(super) struct Relations<'a> {
+    /// The service of each configured resource.
+    services: BTreeMap<&'a str, Service<'a>>,
+    bundles: BTreeSet<Service<'a>>,
+    /// The services that may need capacity.
+    sized: BTreeSet<Service<'a>>,
+    /// The resources that each tag and template stands for.
+    aliases: BTreeMap<&'a str, Vec<&'a str>>,
+    sides: Vec<Side<'a>>,
+    sides_of: BTreeMap<Service<'a>, Vec<usize>>,
+}
+
+/// The sides whose members a search has already found.
+#[derive(Default)]
+pub(super) struct Visited(BTreeSet<usize>);
+
+impl<'a> Relations<'a> {
+    /// The relations in a configuration, and those that only its actions show.
+    pub(super) fn new(cib: &'a Document, actions: impl Iterator<Item = &'a GraphAction>) -> Self {
+        let mut relations = Self::default();
+        let section = |name| {
+            let section = places::section(cib, &["configuration", name]);
+            section.into_iter().flat_map(|section| cib.children(section))
+        };
+        section("resources").for_each(|top| relations.read_service(cib, top));
+        for tag in section("tags") {
+            let members = cib.children(tag).filter_map(|member| cib.id(member));
+            relations.aliases.entry(cib.id(tag).unwrap_or_default()).or_default().extend(members);
+        }
+        let sets = section("constraints").flat_map(|constraint| cib.children(constraint));
+        let sets = sets.filter_map(|set| Some((cib.id(set)?, set))).collect();
+        section("constraints").for_each(|one| relations.read_constraint(cib, one, &sets));
+        relations.read_actions(actions);
+        relations
+    }
+
+    /// The service that an action changes or observes. An ordering point has none.
+    pub(super) fn service_of(&self, action: &'a GraphAction) -> Option<Service<'a>> {
+        if action.to_task() == Task::Fence {
+            // The fencing of a remote node or a guest also ends its connection.
+            let node = action.node.as_ref()?.name.as_str();
+            let is_guest = action.kind == GraphActionKind::Pseudo;
+            return self.configured(node).or(is_guest.then_some(node));
+        }
+        let id = resource(action).filter(|_| action.kind != GraphActionKind::Pseudo)?;
+        Some(self.configured(id).unwrap_or(if is_on_connection(action) { id } else { REMOVED }))
+    }
+
+    pub(super) fn needs_capacity(&self, service: Service<'_>) -> bool {
+        self.sized.contains(service)
+    }
+
+    /// The services that are related to this one, without those that the same search has found through the same side.
+    pub(super) fn neighbours(&self, of: Service<'_>, visited: &mut Visited) -> Vec<Service<'a>> {
+        let sides = self.sides_of.get(of).into_iter().flatten();
+        let faced = sides.flat_map(|side| &self.sides[*side].faces);
+        let new = faced.filter(|side| visited.0.insert(**side));
+        new.flat_map(|side| &self.sides[*side].members).copied().collect()
+    }
+
+    /// The resources of a bundle are not in the configuration. Their ids begin with that of the bundle.
+    fn configured(&self, id: &str) -> Option<Service<'a>> {
+        let mut prefixes = id.rmatch_indices('-').map(|(at, _)| &id[..at]);
+        let service = self.services.get(id);
+        service.or_else(|| prefixes.find_map(|prefix| self.bundles.get(prefix))).copied()
+    }
+
+    /// The same. The connection to a guest is not configured either, and is a service of its own.
+    fn named(&self, id: &'a str) -> Service<'a> {
+        let id = id.split_once(':').map_or(id, |(id, _)| id);
+        self.configured(id).unwrap_or(id)
+    }
+
+    fn read_service(&mut self, cib: &'a Document, top: ElementId) {
+        let Some(service) = cib.id(top) else { return };
+        for element in cib.subtree(top) {
+            match (cib.name(element), cib.id(element)) {
+                ("primitive" | "group" | "clone" | "master" | "bundle", Some(id)) => {
+                    self.services.insert(id, service);
+                    if let Some(template) = cib.attr(element, "template") {
+                        self.aliases.entry(template).or_default().push(id);
+                        self.sized.insert(service);
+                    }
+                }
+                ("utilization", _) => drop(self.sized.insert(service)),
+                _ => {}
+            }
+        }
+        if cib.name(top) == "bundle" {
+            self.bundles.insert(service);
+        }
+    }
+
+    fn read_constraint(
+        &mut self,
+        cib: &'a Document,
+        constraint: ElementId,
+        sets: &BTreeMap<&str, ElementId>,
+    ) {
+        let ends = match cib.name(constraint) {
+            "rsc_order" => ["first", "then"],
+            "rsc_colocation" => ["rsc", "with-rsc"],
+            _ => return,
+        };
+        let serializes =
+            cib.attr(constraint, "kind").is_some_and(|kind| kind.eq_ignore_ascii_case("serialize"));
+        let first = self.sides.len();
+        for id in ends.into_iter().filter_map(|end| cib.attr(constraint, end)) {
+            self.add_side(self.resolve([id]), serializes);
+        }
+        for set in cib.children_named(constraint, "resource_set") {
+            let set = cib.attr(set, "id-ref").and_then(|id| sets.get(id)).map_or(set, |set| *set);
+            let members = self.resolve(cib.children(set).filter_map(|member| cib.id(member)));
+            let is_sequential = cib.attr(set, "sequential").and_then(boolean) != Some(false);
+            self.add_side(members, serializes || is_sequential);
+        }
+        (first + 1..self.sides.len()).for_each(|side| self.face(side - 1, side));
+    }
+
+    /// Relates resources to the connections and containers through which they are reached. A removed resource is
+    /// related to all that are probed: it may have been renamed, and then the probe has to find it.
+    fn read_actions(&mut self, actions: impl Iterator<Item = &'a GraphAction>) {
+        let (mut links, mut probed) = (BTreeSet::new(), BTreeSet::new());
+        for action in actions {
+            let Some(service) = self.service_of(action) else { continue };
+            let remote = action.router.as_ref().and(action.node.as_ref());
+            let hosts = remote.map(|node| node.name.as_str()).into_iter();
+            let hosts = hosts.chain(meta(action, "container"));
+            links.extend(hosts.map(|host| (service, self.named(host))));
+            probed.extend(is_probe(action).then_some(service));
+        }
+        let links = links.into_iter().map(|(service, host)| (service, vec![host]));
+        for (service, others) in links.chain([(REMOVED, Vec::from_iter(probed))]) {
+            let sides = (self.add_side(vec![service], false), self.add_side(others, false));
+            self.face(sides.0, sides.1);
+        }
+    }
+
+    /// The services of resources, tags and templates.
+    fn resolve(&self, ids: impl IntoIterator<Item = &'a str>) -> Vec<Service<'a>> {
+        let (mut open, mut seen) = (Vec::from_iter(ids), BTreeSet::new());
+        let mut services = BTreeSet::new();
+        while let Some(id) = open.pop() {
+            match self.aliases.get(id) {
+                Some(members) if seen.insert(id) => open.extend(members),
+                Some(_) => {}
+                None => drop(services.insert(self.named(id))),
+            }
+        }
+        services.into_iter().collect()
+    }
+
+    fn add_side(&mut self, members: Vec<Service<'a>>, relates_members: bool) -> usize {
+        let side = self.sides.len();
+        for member in &members {
+            self.sides_of.entry(member).or_default().push(side);
+        }
+        self.sides.push(Side { members, faces: Vec::from_iter(relates_members.then_some(side)) });
+        side
+    }
+
+    fn face(&mut self, one: usize, other: usize) {
+        self.sides[one].faces.push(other);
+        self.sides[other].faces.push(one);
+    }
+}

@@ -1,0 +1,137 @@
+use lockstep_engine::parse::Limits;
+
+use super::*;
+use crate::cluster::testing::{Step, cluster_step, graph, lasting, probe, pseudo, step};
+
+/// `a`, `b`, `c` and `hub` are services, `g1` and `g2` are members of one, and `t` is a tag for `a` and `b`.
+fn cib(options: &str, constraints: &str) -> Document {
+    let primitive = |id| format!(r#"<primitive id="{id}"><utilization id="{id}-u"/></primitive>"#);
+    let (plain, members) = (["a", "b", "c", "hub"].map(primitive), ["g1", "g2"].map(primitive));
+    let text = format!(
+        r#"<cib><configuration><crm_config><cluster_property_set id="o">{options}</cluster_property_set></crm_config>
+        <resources>{}<group id="g">{}</group><bundle id="box"/><primitive id="made" template="form"/></resources>
+        <constraints>{constraints}</constraints>
+        <tags><tag id="t"><obj_ref id="a"/><obj_ref id="b"/></tag></tags></configuration></cib>"#,
+        plain.concat(),
+        members.concat()
+    );
+    Document::parse(text.as_bytes(), &Limits::default()).unwrap()
+}
+
+/// The planned steps that go on while one action runs.
+fn free(cib: &Document, running: Step, planned: &[Step]) -> Vec<&'static str> {
+    let withheld = withheld(&graph(&[planned, &[running]].concat()), planned.len(), cib);
+    let all = (0u32..).zip(planned);
+    all.filter(|(at, _)| !withheld.contains_key(at)).map(|(_, step)| step.key).collect()
+}
+
+fn start(key: &'static str) -> Step {
+    step(key, "n2", &[])
+}
+
+fn stop_of_a() -> Step {
+    step("a_stop_0", "n1", &[])
+}
+
+#[test]
+fn constraints_relate_services_in_each_of_their_forms() {
+    let set = |how: &str, ids: &[&str]| {
+        let members: String =
+            ids.iter().map(|id| format!(r#"<resource_ref id="{id}"/>"#)).collect();
+        format!("<resource_set {how}>{members}</resource_set>")
+    };
+    let unordered = set(r#"id="s" sequential="false""#, &["a", "b"]);
+    let after_hub = |then: &str| format!(r#"<rsc_order first="hub" then="{then}"/>"#);
+    let cases = [
+        (String::new(), true),
+        (r#"<rsc_order first="a" then="b"/>"#.into(), false),
+        (r#"<rsc_order first="b" then="a" kind="Optional"/>"#.into(), false),
+        (r#"<rsc_colocation rsc="b" with-rsc="a" score="-1"/>"#.into(), false),
+        (r#"<rsc_location rsc="t" node="n1"/>"#.into(), true),
+        (format!("<rsc_order>{}</rsc_order>", set("", &["a", "c", "b"])), false),
+        (format!("<rsc_order>{}{}</rsc_order>", set("", &["a"]), set("", &["b"])), false),
+        (format!("<rsc_order>{unordered}{}</rsc_order>", set("", &["hub"])), true),
+        (format!(r#"<rsc_order kind="Serialize">{unordered}</rsc_order>"#), false),
+        (after_hub("a") + &after_hub("b"), true),
+        (after_hub("t"), true),
+        (r#"<rsc_order first="t" then="b"/>"#.into(), false),
+    ];
+    for (constraints, is_free) in cases {
+        let free = free(&cib("", &constraints), stop_of_a(), &[start("b_start_0")]);
+        assert_eq!(free.len(), usize::from(is_free), "{constraints}");
+    }
+}
+
+#[test]
+fn dependence_passes_through_services_with_actions() {
+    let cib = cib("", r#"<rsc_order first="hub" then="t"/>"#);
+    let planned = [start("hub_start_0"), start("b_start_0"), start("c_start_0")];
+    assert_eq!(free(&cib, stop_of_a(), &planned), ["c_start_0"]);
+    let implied = [pseudo("hub_stop_0", &[]), start("b_start_0")];
+    assert_eq!(free(&cib, stop_of_a(), &implied), ["hub_stop_0", "b_start_0"]);
+}
+
+#[test]
+fn the_parts_of_a_service_depend_on_each_other() {
+    let cib = cib("", r#"<rsc_order first="form" then="g1"/>"#);
+    let planned = [start("g2_start_0"), start("box-docker-1_start_0"), start("c_start_0")];
+    let beside = |key| free(&cib, step(key, "n1", &[]), &planned);
+    assert_eq!(beside("g1_stop_0"), ["box-docker-1_start_0", "c_start_0"]);
+    assert_eq!(beside("made_stop_0"), ["box-docker-1_start_0", "c_start_0"]);
+    assert_eq!(beside("box-0_stop_0"), ["g2_start_0", "c_start_0"]);
+}
+
+#[test]
+fn a_service_is_withheld_as_a_whole_if_the_graph_makes_it_wait() {
+    let planned = [stop_of_a(), step("b_stop_0", "n3", &[]), step("b_start_0", "n1", &[0, 1])];
+    assert!(free(&cib("", ""), stop_of_a(), &planned).is_empty());
+}
+
+#[test]
+fn a_removed_resource_may_have_been_renamed() {
+    let planned =
+        [probe("b_monitor_0", "n1", &[]), start("c_start_0"), step("gone_stop_0", "n2", &[])];
+    assert_eq!(free(&cib("", ""), step("old_start_0", "n1", &[]), &planned), ["c_start_0"]);
+}
+
+#[test]
+fn a_node_is_fenced_at_once_but_not_shut_down() {
+    let planned = [
+        cluster_step("stonith", "n1", &[]),
+        lasting(step("a_notify_0", "n2", &[0])),
+        cluster_step("do_shutdown", "n1", &[]),
+    ];
+    assert_eq!(free(&cib("", ""), stop_of_a(), &planned), ["stonith", "a_notify_0"]);
+}
+
+#[test]
+fn nothing_happens_on_a_node_that_is_being_fenced() {
+    let planned = [
+        cluster_step("stonith", "n1", &[]),
+        step("b_start_0", "n1", &[]),
+        start("c_start_0"),
+        cluster_step("stonith", "n3", &[]),
+    ];
+    let beside = |options| free(&cib(options, ""), cluster_step("stonith", "n1", &[]), &planned);
+    assert_eq!(beside(""), ["c_start_0", "stonith"]);
+    assert_eq!(
+        beside(r#"<nvpair id="c" name="concurrent-fencing" value="false"/>"#),
+        ["c_start_0"]
+    );
+}
+
+#[test]
+fn a_running_start_uses_capacity_unless_the_plan_has_reserved_it() {
+    let cib = cib(r#"<nvpair id="s" name="placement-strategy" value="balanced"/>"#, "");
+    let beside =
+        |node| free(&cib, start("a_start_0"), &[step("a_start_0", node, &[]), start("b_start_0")]);
+    assert_eq!(beside("n2"), ["b_start_0"]);
+    assert!(beside("n3").is_empty());
+}
+
+#[test]
+fn a_resource_on_a_remote_node_depends_on_its_connection() {
+    let mut graph = graph(&[step("hub_stop_0", "n1", &[]), step("a_start_0", "hub", &[])]);
+    graph.synapses[1].action.router = Some("n1".into());
+    assert_eq!(withheld(&graph, 1, &cib("", "")), [(0, 1)].into());
+}

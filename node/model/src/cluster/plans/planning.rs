@@ -1,0 +1,186 @@
+//! Makes, abandons and completes plans.
+
+use std::sync::Arc;
+
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::GraphActionKind;
+use lockstep_engine::time::Timestamp;
+
+use super::action::{carry_out_here, guest_that_goes_down, is_own};
+use super::carried::Carried;
+use super::history::{Record, SavedPlan};
+use super::transition::Transition;
+use crate::cluster::command::Running;
+use crate::cluster::event::What;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::probes::duplicates;
+use crate::cluster::{Cluster, Refusal};
+use crate::orders::OrderKey;
+
+/// A CIB with more unused memory than this is compacted when the next plan is made. In bytes.
+const PACK_FROM: usize = 4 << 20;
+
+impl Cluster {
+    /// Handles an event that the present plan did not expect.
+    pub(in crate::cluster) fn interrupt(&mut self, reason: &str, news: &mut Vec<What>) {
+        self.wanted.get_or_insert_with(|| reason.to_owned());
+        let Some(transition) = &mut self.transition else {
+            return;
+        };
+        if transition.aborted.is_none() {
+            if transition.is_over() {
+                return;
+            }
+            transition.abort(reason);
+            let transition = transition.number;
+            news.push(What::Aborted { transition, reason: reason.to_owned() });
+        }
+        // Waiting for a lost node to complete its actions would be pointless.
+        for (node, _) in self.nodes.iter().filter(|(_, record)| !record.online) {
+            transition.lose(node);
+        }
+        self.advance(news);
+    }
+
+    /// Gives up the rest of an abandoned plan on a node that was lost or has restarted.
+    pub(in crate::cluster) fn give_up_on(&mut self, node: &str, news: &mut Vec<What>) {
+        let abandoned = self.transition.as_mut().filter(|t| t.aborted.is_some());
+        if let Some(transition) = abandoned {
+            transition.lose(node);
+            self.advance(news);
+        }
+    }
+
+    /// Whether the next plan could take an order along: the two latest plans know its action.
+    pub(crate) fn can_carry(&self, order: OrderKey) -> bool {
+        self.transition.iter().chain(&self.previous).any(|plan| plan.find(order).is_some())
+    }
+
+    /// What the next plan takes along, if the leader of `term` has found these orders under way.
+    pub(in crate::cluster) fn carried_with(
+        &self,
+        term: u64,
+        under_way: &[Running],
+    ) -> Result<Vec<Carried>, Refusal> {
+        // A later leader may have given other orders.
+        let is_current = self.leadership.is_some_and(|leadership| leadership.term == term)
+            && Feature::Overtakes.is_in(self.versions.level())
+            && under_way.iter().all(|running| self.can_carry(running.key));
+        if !is_current {
+            return Err(Refusal::Superseded);
+        }
+        let latest = self.transition.as_ref();
+        let mut carried = latest.map(|plan| plan.remainder(under_way)).unwrap_or_default();
+        let older =
+            under_way.iter().filter(|it| latest.and_then(|plan| plan.find(it.key)).is_none());
+        carried.extend(self.previous.iter().flat_map(|plan| plan.revived(older.clone().copied())));
+        Ok(carried)
+    }
+
+    /// Makes the next plan, which continues the carried actions.
+    pub(in crate::cluster) fn plan(
+        &mut self,
+        number: u64,
+        utc_offset: i32,
+        carried: Vec<Carried>,
+        news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        if number != self.planned + 1 {
+            return Err(Refusal::Superseded);
+        }
+        self.planned = number;
+        let reason = self.wanted.take().unwrap_or_else(|| "periodic recheck".into());
+        self.suspect_removed_arrivals();
+        self.hide_excuses_of_lost_nodes();
+        let now = Timestamp { seconds: self.clock, offset: utc_offset };
+        if self.has_lives() {
+            self.show_all_parked_services();
+            self.assume_unprobed_run(now);
+        }
+        if self.cib.stale_bytes() > PACK_FROM {
+            self.cib.compact();
+        }
+        let input = self.derived.inputs.share(&self.cib);
+        let level = self.versions.level();
+        let planned = self.policy.plan(&self.cib, number, now, level);
+        let digest = planned.as_ref().ok().map(|planned| planned.digest);
+        let index = self.index;
+        let saved = SavedPlan {
+            transition: number,
+            index,
+            now: now.seconds,
+            utc_offset,
+            reason,
+            digest,
+            cib: Arc::default(),
+        };
+        let reason = saved.told_reason().to_owned();
+        if let Some(transition) = &self.transition {
+            self.endings.note(transition, self.clock);
+        }
+        self.history.add_record(Record::new(saved, input));
+        self.endings.forget_before(self.history.oldest());
+        self.previous = self.transition.take();
+        match planned {
+            Ok(planned) => {
+                let digest = planned.digest;
+                if Feature::MarksDuplicates.is_in(level) {
+                    duplicates::mark(&mut self.cib, &planned.graph);
+                }
+                let kinds = planned.graph.synapses.iter().map(|synapse| synapse.action.kind);
+                let actions = kinds.filter(|kind| *kind != GraphActionKind::Pseudo).count();
+                let input = Some(&self.cib);
+                let transition = Transition::of_plan(number, index, now, planned, input, carried)
+                    .at_level(level);
+                news.push(What::Planned { transition: number, digest, actions, reason });
+                self.transition = Some(transition);
+                self.note_planned_fencings();
+                self.advance(news);
+            }
+            Err(error) => news.push(What::NotPlanned { transition: number, error }),
+        }
+        Ok(())
+    }
+
+    /// Completes actions that only concern this state, and detects the end of the plan.
+    pub(in crate::cluster) fn advance(&mut self, news: &mut Vec<What>) {
+        let Some(transition) = &mut self.transition else {
+            return;
+        };
+        let (mut went_down, mut clearings, mut erased) = (Vec::new(), Vec::new(), None);
+        while let Some(synapse) = transition.next_own() {
+            let action = transition.action(synapse).clone();
+            if carry_out_here(&mut self.cib, &action) {
+                erased = Some(action.clone());
+            }
+            transition.confirm(synapse, true);
+            went_down.extend(guest_that_goes_down(&action));
+            if action.to_task() == Task::ClearFailCount {
+                clearings.push(action);
+            }
+        }
+        if transition.is_outdated() {
+            self.wanted.get_or_insert_with(|| "actions of an earlier plan have ended".to_owned());
+        }
+        if transition.aborted.is_none() && transition.is_over() {
+            news.push(What::Completed { transition: transition.number });
+            if transition.withheld().is_empty() {
+                self.forgive_losses();
+            }
+            self.resume_migrations();
+        }
+        for guest in went_down {
+            self.remote_is_down(&guest);
+        }
+        self.probe_unhandled(&clearings, news);
+        if let Some(action) = erased {
+            self.plan_after(&action);
+        }
+    }
+}
+
+impl Transition {
+    fn next_own(&self) -> Option<u32> {
+        self.due_elsewhere().find(|synapse| is_own(self.action(*synapse)))
+    }
+}

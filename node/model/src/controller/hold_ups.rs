@@ -1,0 +1,122 @@
+//! Tells operators which running actions other work waits for, and for how long.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_base::moment::Moment;
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use serde::{Deserialize, Serialize};
+
+use super::Controller;
+use crate::cluster::plans::action::{is_probe, resource};
+use crate::cluster::plans::transition::Transition;
+
+/// Actions that have run for less than this are not worth a mention, in milliseconds.
+const NOTICEABLE_MS: u64 = 2_000;
+
+/// A running action that other work waits for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HoldUp {
+    /// The action in words, for example `the stop of db on n2`.
+    pub action: String,
+    /// The resources and the actions on nodes that wait. If there are none, the next plan waits.
+    pub waiting: Vec<String>,
+    /// Whether a start, a promotion or a fencing waits, or may be about to.
+    pub delays_recovery: bool,
+    /// The time until its timeout, in seconds; `None` if it has none.
+    pub left_s: Option<u64>,
+}
+
+impl Controller {
+    /// The running actions that other work waits for, the oldest first. Only the leader knows.
+    #[doc(hidden)]
+    pub fn hold_ups(&self, now: Moment) -> Vec<HoldUp> {
+        let (Some(leading), Some(plan)) = (&self.leading, self.cluster.transition()) else {
+            return Vec::new();
+        };
+        let mut spans: Vec<_> = leading.spans(self.patience_ms()).collect();
+        spans.retain(|(_, span)| now.monotonic_ms.saturating_sub(span.since_ms) >= NOTICEABLE_MS);
+        spans.sort_by_key(|(_, span)| span.since_ms);
+        let mut dependents = Dependents::of(plan);
+        let hold_ups = spans.into_iter().filter_map(|(key, span)| {
+            let left_s = span.left_s(now);
+            let synapse = plan.find(key);
+            let action = match synapse {
+                Some(synapse) => in_words(plan.action(synapse)),
+                None => format!("an earlier action on {}", leading.open_orders.get(&key)?.node),
+            };
+            if self.cluster.wanted().is_some() && !self.can_overtake(key) {
+                return Some(HoldUp { action, waiting: Vec::new(), delays_recovery: true, left_s });
+            }
+            let waiting = dependents.take(synapse?);
+            let delays_recovery = waiting
+                .iter()
+                .any(|it| matches!(it.to_task(), Task::Start | Task::Promote | Task::Fence));
+            let waiting: BTreeSet<String> = waiting.into_iter().filter_map(subject).collect();
+            let waiting = Vec::from_iter(waiting);
+            (!waiting.is_empty()).then_some(HoldUp { action, waiting, delays_recovery, left_s })
+        });
+        hold_ups.collect()
+    }
+}
+
+/// Finds the actions that wait for a synapse, each once.
+struct Dependents<'t> {
+    plan: &'t Transition,
+    /// The withheld synapses, by their causes.
+    withheld: BTreeMap<u32, Vec<u32>>,
+    found: BTreeSet<u32>,
+}
+
+impl<'t> Dependents<'t> {
+    fn of(plan: &'t Transition) -> Self {
+        let mut withheld: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
+        for (synapse, cause) in plan.withheld() {
+            withheld.entry(*cause).or_default().push(*synapse);
+        }
+        Self { plan, withheld, found: BTreeSet::new() }
+    }
+
+    /// The actions that wait for a running one. A plan that lacks its result has the same action again.
+    fn take(&mut self, running: u32) -> Vec<&'t GraphAction> {
+        let (mut open, mut actions) = (vec![running], Vec::new());
+        while let Some(at) = open.pop() {
+            let withheld = self.withheld.get(&at).into_iter().flatten();
+            for next in self.plan.followers(at).iter().chain(withheld) {
+                if self.found.insert(*next) {
+                    open.push(*next);
+                    actions.push(self.plan.action(*next));
+                }
+            }
+        }
+        actions.retain(|action| action.key != self.plan.action(running).key);
+        actions
+    }
+}
+
+/// What an operator would miss while an action waits; `None` for monitors, notifications and the like.
+fn subject(action: &GraphAction) -> Option<String> {
+    match (action.kind, action.to_task()) {
+        (GraphActionKind::Cluster, Task::Fence | Task::Shutdown) => Some(in_words(action)),
+        (
+            GraphActionKind::Resource,
+            Task::Start | Task::Stop | Task::Promote | Task::Demote | Task::MigrateTo,
+        ) => resource(action).map(str::to_owned),
+        _ => None,
+    }
+}
+
+fn in_words(action: &GraphAction) -> String {
+    let node = action.node.as_ref().map_or("", |node| &node.name);
+    let task = match action.to_task() {
+        Task::Fence => return format!("the fencing of {node}"),
+        Task::Shutdown => return format!("the shutdown of {node}"),
+        Task::Monitor if is_probe(action) => "probe",
+        Task::Promote => "promotion",
+        Task::Demote => "demotion",
+        Task::Notify => "notification",
+        Task::MigrateTo | Task::MigrateFrom => "migration",
+        _ => &action.task,
+    };
+    format!("the {task} of {} on {node}", resource(action).unwrap_or(&action.key))
+}

@@ -1,0 +1,152 @@
+//! Decides when the next plan is made.
+
+use lockstep_base::moment::Moment;
+use lockstep_engine::config::FEATURE_SET;
+
+use super::Leading;
+use crate::cluster::command::{Command, Running};
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::plans::transition::Transition;
+use crate::cluster::status;
+use crate::controller::open_orders::Span;
+use crate::controller::{Controller, Effect, propose};
+use crate::orders::OrderKey;
+
+/// The next plan waits for actions that are all younger than this, in milliseconds. Most actions end sooner, and one
+/// plan after them does the work of two.
+const BRIEF_ACTION_MS: u64 = 50;
+
+/// A plan stays in force for a millisecond for each this many synapses, unless it is over. So a large cluster spends
+/// most of its time on actions, and not on plans.
+const SYNAPSES_PER_MS: u64 = 10;
+
+/// The kinds of proposed plans.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Proposed {
+    AfterAll,
+    Overtaking,
+}
+
+impl Leading {
+    /// Whether a plan is proposed that continues the present one.
+    pub(in crate::controller) fn is_overtaking(&self) -> bool {
+        self.proposed_plan == Some(Proposed::Overtaking)
+    }
+
+    /// Whether an order that the plan has taken along is not under way after all.
+    fn misses_order_of(&self, plan: &Transition) -> bool {
+        let is_known = |key| self.open_orders.contains_key(&key) || self.resets.contains_key(&key);
+        !plan.open_inherited().all(is_known)
+    }
+}
+
+impl Controller {
+    /// Proposes the next plan if one is due.
+    pub(super) fn plan_if_due(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let leading = self.leading.as_ref().filter(|leading| self.is_plan_due(leading, now));
+        let command = leading.and_then(|leading| self.next_plan(leading, now));
+        if let (Some(leading), Some(command)) = (&mut self.leading, command) {
+            let overtakes = matches!(command, Command::Overtake { .. });
+            leading.proposed_plan =
+                Some(if overtakes { Proposed::Overtaking } else { Proposed::AfterAll });
+            out.push(propose(now, command));
+        }
+    }
+
+    fn is_plan_due(&self, leading: &Leading, now: Moment) -> bool {
+        let is_wanted = self.cluster.wanted().is_some()
+            || self.cluster.transition().is_some_and(|plan| leading.misses_order_of(plan))
+            || self.is_recheck_due(now);
+        // More events that belong to this one may follow within that time.
+        let delay_ms = || status::interval_ms(self.cluster.cib(), "transition-delay").unwrap_or(0);
+        is_wanted
+            && leading.proposed_plan.is_none()
+            && self.cluster.is_configured()
+            && self.knows_all_orders(leading)
+            && !self.is_joining(now)
+            && now.monotonic_ms >= leading.changed_at_ms.saturating_add(delay_ms())
+    }
+
+    /// The command for the next plan; `None` if that has to wait for actions.
+    fn next_plan(&self, leading: &Leading, now: Moment) -> Option<Command> {
+        let (transition, utc_offset) = (self.cluster.planned() + 1, now.utc_offset);
+        let present = self.cluster.transition();
+        let spans: Vec<_> = leading.spans(self.patience_ms()).collect();
+        if spans.is_empty() && present.is_none_or(Transition::is_over) {
+            let feature_set = FEATURE_SET.to_owned();
+            return Some(Command::Plan { transition, utc_offset, feature_set });
+        }
+        let age_ms = |since_ms: u64| now.monotonic_ms.saturating_sub(since_ms);
+        let oldest_ms = spans.iter().map(|(_, span)| age_ms(span.since_ms)).max();
+        let synapses = present.map_or(0, |plan| plan.graph.synapses.len() as u64);
+        let may_overtake = oldest_ms.is_none_or(|oldest_ms| oldest_ms >= BRIEF_ACTION_MS)
+            && age_ms(leading.planned_at_ms) >= synapses / SYNAPSES_PER_MS
+            && spans.iter().all(|(key, _)| self.can_overtake(*key))
+            && Feature::Overtakes.is_in(self.cluster.versions().level());
+        may_overtake.then(|| {
+            let under_way = spans.into_iter().map(|(key, span)| running(key, span, now)).collect();
+            Command::Overtake { transition, utc_offset, term: self.term, under_way }
+        })
+    }
+
+    /// Whether a plan can be made while this order is under way.
+    pub(in crate::controller) fn can_overtake(&self, order: OrderKey) -> bool {
+        Feature::Overtakes.is_in(self.cluster.versions().level()) && self.cluster.can_carry(order)
+    }
+
+    /// Whether it is time for a new plan without an event: at the time given by the engine, or
+    /// after the recheck interval. The interval covers what the engine does not foresee, for
+    /// example an expired failure without a failed operation.
+    fn is_recheck_due(&self, now: Moment) -> bool {
+        let transition = self.cluster.transition();
+        let foreseen = transition.and_then(|t| {
+            let by = t.graph.attributes.recheck_by;
+            by.filter(|by| *by > t.now.seconds)
+        });
+        if foreseen.is_some_and(|by| now.at >= by) {
+            return true;
+        }
+        let every_ms = status::recheck_interval_ms(self.cluster.cib());
+        let planned_at_ms = self.leading.as_ref().map(|leading| leading.planned_at_ms);
+        let since_ms = planned_at_ms.map_or(0, |at| now.monotonic_ms.saturating_sub(at));
+        every_ms > 0 && since_ms >= every_ms
+    }
+
+    /// Whether every active node has reported its orders under way, and all of its reports have been applied. Then the
+    /// state lacks only the effects of the open orders.
+    fn knows_all_orders(&self, leading: &Leading) -> bool {
+        // A node that is about to join would be part of the plan, with results that the log lacks.
+        if leading.nodes.values().any(|node| node.proposed_change) {
+            return false;
+        }
+        let mut online = self.cluster.nodes().iter().filter(|(_, record)| record.online);
+        online.all(|(node, record)| {
+            let peer = self.peers.get(node);
+            let following = leading.nodes.get(node);
+            peer.is_some_and(|peer| peer.executor.incarnation == record.incarnation)
+                && following.is_some_and(|f| f.standing && f.seen <= record.applied)
+        })
+    }
+
+    /// Whether a new cluster is still waiting for its nodes before the first plan.
+    fn is_joining(&self, now: Moment) -> bool {
+        let Some(leading) = &self.leading else {
+            return true;
+        };
+        let in_time =
+            now.monotonic_ms < leading.since_ms.saturating_add(self.settings.join_wait_ms);
+        if self.cluster.planned() > 0 || !in_time {
+            return false;
+        }
+        let up = |name: &String| self.cluster.nodes().get(name).is_some_and(|node| node.online);
+        let names = status::node_names(self.cluster.cib());
+        names.is_empty() || !names.iter().all(up)
+    }
+}
+
+/// An order with the date at which it was given.
+fn running(key: OrderKey, span: Span, now: Moment) -> Running {
+    let since =
+        now.at.saturating_sub_unsigned(now.monotonic_ms.saturating_sub(span.since_ms) / 1_000);
+    Running { key, since }
+}

@@ -1,0 +1,191 @@
+//! Recoveries while a slow action runs, with the real engine.
+
+use super::*;
+use crate::cluster::Cluster;
+use crate::controller::testing::loops::{fencings, runs_on, started};
+use crate::policy::Engine;
+
+/// `db` prefers n1 and `web` n3, each with n2 as its second choice.
+fn cib(constraints: &str, db_meta: &str) -> String {
+    let location = |id, node, score| {
+        format!(r#"<rsc_location id="{id}-{node}" rsc="{id}" node="{node}" score="{score}"/>"#)
+    };
+    let places =
+        [("power", "n2", 9), ("db", "n1", 9), ("db", "n2", 5), ("web", "n3", 9), ("web", "n2", 5)];
+    let places = places.map(|(id, node, score)| location(id, node, score)).concat();
+    format!(
+        r#"<cib><configuration><crm_config/>
+        <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/><node id="3" uname="n3"/></nodes>
+        <resources><primitive id="power" class="stonith" type="fence_x"><instance_attributes id="i">
+        <nvpair id="l" name="pcmk_host_list" value="n1 n2 n3"/></instance_attributes></primitive>
+        <primitive id="db" class="ocf" provider="lockstep" type="Dummy"><meta_attributes id="m">
+        <nvpair id="a" name="allow-migrate" value="false"/>{db_meta}</meta_attributes></primitive>
+        <primitive id="web" class="ocf" provider="lockstep" type="Dummy"/></resources>
+        <constraints>{places}{constraints}</constraints></configuration><status/></cib>"#
+    )
+}
+
+const STOPPED: &str = r#"<nvpair id="t" name="target-role" value="Stopped"/>"#;
+const ORDER: &str = r#"<rsc_order id="o" first="db" then="web" kind="Optional"/>"#;
+
+/// The stop of `db` on n1 takes its time.
+fn stopping(constraints: &str) -> Sim {
+    let mut sim = started(&cib(constraints, ""));
+    sim.play();
+    sim.configure_as(&cib(constraints, STOPPED));
+    sim.play_but("stop db");
+    assert!(sim.runs("stop"));
+    sim
+}
+
+fn standby(sim: &mut Sim, node: &str) {
+    let (name, value) = ("standby".to_owned(), Some("on".to_owned()));
+    sim.propose(Command::SetAttribute {
+        node: node.into(),
+        name,
+        value,
+        lifetime: Lifetime::Permanent,
+    });
+}
+
+fn assert_at_rest(sim: &mut Sim) {
+    sim.play_but("");
+    let cluster = sim.leading().cluster();
+    assert!(cluster.wanted().is_none() && cluster.transition().unwrap().withheld().is_empty());
+    sim.ran();
+    sim.assert_equal_states();
+}
+
+#[test]
+fn a_lost_node_is_fenced_and_recovered_during_an_unrelated_stop() {
+    let mut sim = stopping("");
+    sim.power_off("n3");
+    sim.play_but("stop db");
+    assert_eq!((fencings(&sim), runs_on(&sim, "web")), (1, vec!["n2".into()]));
+    assert!(sim.runs("stop"));
+    assert_at_rest(&mut sim);
+    assert!(runs_on(&sim, "db").is_empty());
+}
+
+#[test]
+fn a_related_service_waits_but_the_fencing_does_not() {
+    let mut sim = stopping(ORDER);
+    sim.power_off("n3");
+    sim.play_but("stop db");
+    assert_eq!((fencings(&sim), runs_on(&sim, "web")), (1, vec![]));
+    let [HoldUp { action, waiting, delays_recovery: true, left_s: Some(0) }] =
+        &sim.leading().hold_ups(sim.now())[..]
+    else {
+        panic!("{:?}", sim.leading().hold_ups(sim.now()));
+    };
+    assert_eq!(
+        (action.as_str(), waiting.as_slice()),
+        ("the stop of db on n1", &["web".to_owned()][..])
+    );
+    assert_at_rest(&mut sim);
+    assert_eq!(runs_on(&sim, "web"), ["n2"]);
+}
+
+#[test]
+fn a_service_that_is_enabled_during_its_stop_is_started_after_it() {
+    let mut sim = stopping("");
+    sim.configure_as(&cib("", ""));
+    sim.play_but("stop db");
+    assert_at_rest(&mut sim);
+    assert_eq!(runs_on(&sim, "db"), ["n1"]);
+}
+
+#[test]
+fn a_service_is_not_started_elsewhere_during_its_start() {
+    let mut sim = started(&cib("", ""));
+    sim.play_but("start db");
+    standby(&mut sim, "n1");
+    standby(&mut sim, "n3");
+    sim.play_but("start db");
+    assert_eq!((sim.running_orders().len(), runs_on(&sim, "web")), (1, vec!["n2".into()]));
+    assert_at_rest(&mut sim);
+    assert_eq!(runs_on(&sim, "db"), ["n2"]);
+}
+
+#[test]
+fn a_migration_is_completed_after_later_plans() {
+    let cib = cib("", "").replace("false", "true");
+    let mut sim = started(&cib);
+    sim.play();
+    standby(&mut sim, "n1");
+    sim.play_but("migrate_to db");
+    sim.power_off("n3");
+    sim.play_but("migrate_to db");
+    assert_eq!((fencings(&sim), runs_on(&sim, "web")), (1, vec!["n2".into()]));
+    sim.play_one();
+    assert!(sim.runs("migrate_from"));
+}
+
+#[test]
+fn a_slow_probe_does_not_hold_up_the_stop_of_an_unrelated_service() {
+    let mut sim = started(&cib("", ""));
+    sim.play();
+    let new = r#"<primitive id="new" class="ocf" provider="lockstep" type="Dummy"/></resources>"#;
+    sim.configure_as(&cib("", STOPPED).replace("</resources>", new));
+    sim.play_but("probe new");
+    assert!(runs_on(&sim, "db").is_empty());
+}
+
+#[test]
+fn the_next_leader_and_a_snapshot_continue_what_a_plan_has_taken_along() {
+    let mut sim = stopping(ORDER);
+    standby(&mut sim, "n3");
+    sim.play_but("stop db");
+    let cluster = sim.leading().cluster();
+    let restored = Cluster::restore("test", &cluster.snapshot(), Arc::new(Engine)).unwrap();
+    let (plan, again) = (cluster.transition().unwrap(), restored.transition().unwrap());
+    assert!(!plan.withheld().is_empty());
+    assert_eq!((&plan.graph, plan.withheld()), (&again.graph, again.withheld()));
+    assert_eq!(restored.snapshot(), cluster.snapshot());
+
+    sim.kill_controller(0);
+    sim.elect(1);
+    sim.play_but("stop db");
+    assert_eq!(runs_on(&sim, "web"), ["n3"]);
+    assert_at_rest(&mut sim);
+    assert_eq!(runs_on(&sim, "web"), ["n2"]);
+}
+
+#[test]
+fn the_plan_of_a_deposed_leader_is_refused() {
+    let mut sim = stopping("");
+    let (transition, term) = (sim.planned() + 1, sim.term);
+    sim.elect(1);
+    sim.commit(Command::Overtake { transition, utc_offset: 0, term, under_way: Vec::new() });
+    assert_eq!(sim.planned() + 1, transition);
+}
+
+/// Otherwise two services with notifications could keep abandoning each other's plans.
+#[test]
+fn the_end_of_one_action_does_not_abandon_the_plan_for_another_service() {
+    let chain = [step("db_notify_0", "n2", &[]), step("db_start_0", "n2", &[0])];
+    let mut sim = Sim::running(&[&[step("old_stop_0", "n1", &[])], &chain, &chain, &[]]);
+    sim.pass_time(100);
+    sim.configure_as(&cib("", ""));
+    sim.pass_time(100);
+    sim.end("n1", "1:1", 0);
+    sim.pass_time(100);
+    assert_eq!((sim.planned(), sim.running_orders()), (3, vec!["2:1".into()]));
+    sim.end("n2", "2:1", 0);
+    assert!(sim.runs("start"));
+}
+
+#[test]
+fn a_node_is_not_fenced_for_a_failed_stop_while_the_quorum_needs_it() {
+    let mut sim = stopping("");
+    let nodes = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
+    sim.deliver(0, Input::VotingNodes { nodes: nodes(&["n1", "n2", "n3"]) });
+    sim.deliver(0, Input::Answering { nodes: nodes(&["n1", "n2"]) });
+    sim.play_failing(|_, operation| operation.task == "stop" && operation.resource == "db");
+    sim.play_but("");
+    assert_eq!(fencings(&sim), 0);
+    assert_eq!(Vec::from_iter(sim.reasons_to_wait()), ["the cluster has no quorum without n1"]);
+    sim.deliver(0, Input::Answering { nodes: nodes(&["n1", "n2", "n3"]) });
+    sim.pass_time(100);
+    assert!(sim.runs("fence"));
+}
