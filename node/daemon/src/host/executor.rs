@@ -40,8 +40,10 @@ pub mod journal;
 mod keeper;
 mod relay;
 mod rollout;
+mod runner;
 pub mod shell;
 mod stall;
+mod survivors;
 mod symptoms;
 pub(crate) mod tenancy_file;
 

@@ -8,9 +8,17 @@ import time
 from pathlib import Path
 
 from harness.hosts import Hosts, run_outside
+from lab.storage import HangingStorage
 
 AGENTS = Path(__file__).parent.parent / "agents"
 FENCE_AGENTS = ["fence_story", "fence_story_unfencing", "fence_story_disk", "fence_story_plain"]
+# The agents of a host, by their paths. A spare one can be uninstalled without harm to other resources.
+INSTALLED = {
+    "/usr/lib/ocf/resource.d/story/Service": "Service",
+    "/usr/lib/ocf/resource.d/story/Spare": "Service",
+    "/usr/local/bin/alert": "alert",
+    "/usr/local/bin/alert-spare": "alert",
+} | {f"/usr/sbin/{name}": "fence_story" for name in FENCE_AGENTS}
 
 
 class Lab(Hosts):
@@ -25,10 +33,17 @@ class Lab(Hosts):
         self.lock = threading.RLock()
         for name in ("services", "faults", "power", "running"):
             os.makedirs(f"{self.shared}/{name}")
+        os.chmod(f"{self.shared}/faults", 0o777)  # alert agents do not run as root
+        self.storage: HangingStorage | None = None
         shutil.copytree(AGENTS, f"{self.shared}/agents")
         self.write("step", "0\n")
         self.write("trace", "")
         threading.Thread(target=self.mind_power, daemon=True).start()
+
+    def add_hanging_storage(self) -> None:
+        """Gives all hosts that boot from now on the folder /run/hanging."""
+        self.mounts["/run/hanging"] = f"{self.folder}/hanging"
+        self.storage = HangingStorage(self.mounts["/run/hanging"])
 
     def write(self, name, text):
         """A file that agents read, as any user; written whole."""
@@ -53,9 +68,10 @@ class Lab(Hosts):
             shutil.rmtree(services, ignore_errors=True)
             os.makedirs(services)
             super().boot(host)
-            self.put(host, "/usr/lib/ocf/resource.d/story/Service", (AGENTS / "Service").read_text(), 0o755)
-            for name in FENCE_AGENTS:
-                self.put(host, f"/usr/sbin/{name}", (AGENTS / "fence_story").read_text(), 0o755)
+            for path, agent in INSTALLED.items():
+                self.put(host, path, (AGENTS / agent).read_text(), 0o755)
+            if self.storage:
+                self.storage.hold(host)
             self.write(f"running/{host}", "")
 
     def power_off(self, host: str) -> None:
@@ -63,6 +79,10 @@ class Lab(Hosts):
         with self.lock:
             if host not in self.boots:
                 return
+            if self.storage:
+                # No process may act on the release, and none can end without it.
+                self.freeze(host)
+                self.storage.release(host)
             super().power_off(host)
             self.frozen.discard(host)
             self.unplugged.discard(host)

@@ -10,6 +10,7 @@ from harness.waiting import until
 
 class Lockstep:
     name = "Lockstep"
+    EXECUTOR = "lockstep.* executor"
 
     def __init__(self, lab, story):
         self.lab, self.members = lab, story.members

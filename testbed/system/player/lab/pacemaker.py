@@ -17,6 +17,7 @@ FIRST = """<cib validate-with="pacemaker-4.0" admin_epoch="0" epoch="1" num_upda
 
 class Pacemaker:
     name = "Pacemaker"
+    EXECUTOR = "pacemaker-execd"
 
     def __init__(self, lab, story):
         self.lab, self.members, self.quorum = lab, story.members, story.quorum

@@ -10,6 +10,7 @@ from harness.waiting import until
 
 QUIET = 2.0  # seconds without news after which a cluster that says that it is idle is believed
 PATIENCE = 100  # seconds after which a cluster that does not come to rest has had its chance
+MANNERS = {"apart", "exactly", "signal", "stuck", "stuck-child"}  # of a fault: see agents/record
 WATCHING = {"monitor", "status", "list", "metadata", "meta-data", "validate-all"}
 
 
@@ -41,8 +42,8 @@ class Story:
                     case _:
                         self.steps.append(words)
 
-    def cib(self):
-        with open(f"{self.folder}/cib.xml") as file:
+    def cib(self, name="cib.xml"):
+        with open(f"{self.folder}/{name}") as file:
             return ElementTree.fromstring(file.read())
 
 
@@ -56,6 +57,7 @@ class Player:
     def __init__(self, story, lab, cluster, say=lambda text: None):
         self.story, self.lab, self.cluster, self.say = story, lab, cluster, say
         self.titles, self.problems, self.seen, self.counted = [], {}, [], None
+        self.is_crowded = False  # whether so many services run that some monitor nearly always does
 
     def play(self):
         try:
@@ -67,6 +69,8 @@ class Player:
         story, lab = self.story, self.lab
         for host in [*story.members, *story.others, *story.guests]:
             lab.add(host, story.feeds.get(host, ["main"]))
+        if any(word.startswith("stuck") for words in story.steps for word in words):
+            lab.add_hanging_storage()
         lab.guests, lab.booted = story.guests, self.cluster.up
         self.begin("start")
         for host in story.members + story.others:
@@ -126,17 +130,18 @@ class Player:
 
     def settle(self):
         """Waits until the cluster has nothing left to do, and does nothing."""
-        end, news, since = time.monotonic() + PATIENCE, None, 0.0
+        end, news, since = time.monotonic() + PATIENCE * (1 + self.is_crowded), None, 0.0
         while time.monotonic() < end:
             calls = self.calls()
-            running = [call for call in calls if call.code is None and self.lab.lives(call.id)]
             changes = [call for call in calls if call.action not in WATCHING]
+            awaited = changes if self.is_crowded else calls
+            running = [call for call in awaited if call.code is None and self.lab.lives(call.id)]
             state = (len(changes), bool(running), not self.lab.awake() or self.cluster.idle())
             if state != news or running or not state[2]:
                 news, since = state, time.monotonic()
             elif time.monotonic() - since > QUIET:
                 return
-            time.sleep(0.3)
+            time.sleep(1 if self.is_crowded else 0.3)
         self.problem("did not come to rest; the story ends here")
         raise Restless
 
@@ -177,14 +182,15 @@ class Player:
         time.sleep(float(seconds))
 
     def step_fail(self, _, name, action, *how):
-        """fail NAME ACTION [on NODE] [with CODE] [after SECONDS] [apart] [twice|always]: what the next calls will do."""
-        words = [word for word in how if word not in ("always", "twice", "apart")]
+        """fail NAME ACTION [on NODE] [with CODE] [after SECONDS] [MANNER] [twice|always]: what the next calls do."""
+        manner = next((word for word in how if word in MANNERS), "")
+        words = [word for word in how if word not in ("always", "twice", manner)]
         given = dict(zip(words[::2], words[1::2]))
         code = given.get("with", "0" if "after" in given else "1")
         times = "all" if "always" in how else 2 if "twice" in how else 1
         self.lab.write(
             f"faults/{name}.{action}.{given.get('on', 'any')}",
-            f"{times} {code} {given.get('after', '0')} {'apart' if 'apart' in how else ''}\n",
+            f"{times} {code} {given.get('after', '0')} {manner}\n",
         )
 
     def step_mend(self, _, name, action):
@@ -192,6 +198,28 @@ class Player:
             path = f"{self.lab.shared}/faults/{name}.{action}.{node}"
             if os.path.exists(path):
                 os.unlink(path)
+
+    def step_uninstall(self, _: str, path: str, *hosts: str) -> None:
+        """uninstall PATH [HOST…]: an agent is removed."""
+        for host in hosts or self.lab.awake():
+            self.lab.check(host, "rm", path)
+
+    def step_release(self, _: str, host: str) -> None:
+        """release HOST: its storage answers again, so that stuck agents end."""
+        self.lab.storage.release(host)
+
+    def step_kill_executor(self, _: str, host: str) -> None:
+        """kill-executor HOST: the process that runs agents crashes."""
+        self.lab.check(host, "kill", "-KILL", self.lab.check(host, "pgrep", "-f", self.cluster.EXECUTOR).strip())
+
+    def step_configure(self, _: str, name: str) -> None:
+        """configure FILE: the resources and constraints become those of another file of the story."""
+
+        def edit(cib: ElementTree.Element) -> None:
+            for section in ("configuration/resources", "configuration/constraints"):
+                cib.find(section)[:] = self.story.cib(name).find(section)
+
+        self.edit(edit)
 
     def step_die(self, _, name, *on):
         """die NAME [on NODE]: a service ends by itself. Goes on when a monitor has seen it, or none has for 8 s."""

@@ -22,6 +22,9 @@ use super::environment;
 /// Number of bytes that are kept of each output stream, from its end.
 pub const KEPT: usize = 16 << 10;
 
+/// Time in which a killed process usually ends.
+pub(crate) const TIME_TO_DIE: Duration = Duration::from_millis(500);
+
 /// The socket at which systemd's journal takes streams.
 const JOURNAL: &str = "/run/systemd/journal/stdout";
 
@@ -120,8 +123,8 @@ pub(super) async fn run_for(
                 // It may have ended a moment ago.
                 KillScope::Agent => drop(child.start_kill()),
             }
-            // Reaps it; the kill cannot be ignored, only delayed by the kernel.
-            let _ = child.wait().await;
+            // The kernel delays the kill while storage hangs. Then the runtime reaps the program later.
+            let _ = tokio::time::timeout(TIME_TO_DIE, child.wait()).await;
             Ended::TimedOut
         }
     };

@@ -34,6 +34,11 @@ impl Agent {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(process);
     }
 
+    /// Its process group.
+    pub(super) fn group(&self) -> Option<u32> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).map(|process| process.id)
+    }
+
     fn kill(&self, scope: KillScope) -> bool {
         let process = *self.0.lock().unwrap_or_else(PoisonError::into_inner);
         process.is_some_and(|process| process.kill_agent(scope))
@@ -53,6 +58,7 @@ impl Cancellable {
 
     /// Waits until the run has ended or is cancelled. It does not wait for a killed agent to disappear: one that
     /// hangs in the kernel, for example on a lost file server, would hold up the stop that is to release it.
+    /// [`super::survivors`] keeps track of it instead.
     pub(super) async fn ended(self, run: Pending<Outcome>) -> Outcome {
         let Self { cancelled, agent, scope } = self;
         tokio::select! {

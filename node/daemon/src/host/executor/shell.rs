@@ -13,14 +13,13 @@ use std::time::Duration;
 
 use lockstep_base::clock::Clock;
 use lockstep_base::lock::{FolderLock, LockError};
-use lockstep_base::process::Process;
 use lockstep_consensus::tls::Credentials;
-use lockstep_model::executor::{Effects, Executor, Identity, Input, Orphan, RunId, StartRun};
+use lockstep_model::executor::{Effects, Executor, Identity, Input, RunId, StartRun};
 use lockstep_model::orders::tenure::{End, Reaction};
 use lockstep_model::orders::{ConnectionId, FromExecutor};
 use tokio::sync::{mpsc, oneshot, watch};
 
-use super::cancellation::{Cancel, Cancellable};
+use super::cancellation::Cancel;
 use super::checker::Checker;
 use super::container::Containers;
 use super::departure::Departure;
@@ -28,11 +27,13 @@ use super::dial::{Dialers, Dialling, Outlet};
 use super::journal::{Header, Journal, JournalError, PrivateFolder, Record};
 use super::keeper::Keeper;
 use super::relay::Relay;
+use super::runner::{self, Runner};
 use super::stall::Rounds;
+use super::survivors::Survivors;
 use super::symptoms::Watcher;
 use super::tenancy_file::TenancyFile;
 use super::{boot, callbacks, capacity};
-use crate::host::agent::{Agents, Operation, Outcome, Pending, Run, Site};
+use crate::host::agent::{Agents, Site};
 use crate::host::config::addresses::EXECUTOR_LIST;
 use crate::host::fabric::peer_request::{CapacityReport, PeerRequest};
 use crate::host::fabric::{Greeter, Heartbeat, Hello, ToController};
@@ -198,7 +199,7 @@ async fn run_tenure(
     tokio::pin!(departed);
     let folder = settings.folder.clone();
     let mut shell = Shell::new(settings, core, store, clock, relay.clone(), credentials, events);
-    let checker = Checker::new(shell.agents.clone(), relay, folder);
+    let checker = Checker::new(shell.runner.agents.clone(), relay, folder);
     let _checks = AbortOnDrop(tokio::spawn(checker.run()).abort_handle());
     let mut looks = tokio::time::interval(LOOK_AT_LOAD);
     let mut searches = tokio::time::interval(LOOK_AT_LIST);
@@ -270,13 +271,14 @@ fn recover(settings: &ExecutorSettings, clock: &Clock) -> Result<(Executor, Stor
         journal: journal.header().journal,
         incarnation: clock.unix_us(),
     };
+    let operations = runner::operations_by_group(&records);
     let (mut core, recovered, orphans) = Executor::recover(identity, records);
     let mut tenancy = TenancyFile::open(&settings.folder)?;
     if boot::is_first_start_since(&settings.folder) {
         core.after_boot();
     }
     core.take_up(tenancy.stored.clone(), boot::host(&settings.folder, is_worker(&settings.files)));
-    orphans.iter().for_each(kill_orphan);
+    runner::kill_orphans(&orphans, &operations, &Survivors::open(&settings.folder));
     journal.append(&recovered.records, true)?;
     tenancy.store(core.tenancy())?;
     if journal.size() > COMPACT_FROM
@@ -303,11 +305,9 @@ struct Store {
 struct Shell {
     core: Executor,
     store: Store,
-    agents: Agents,
+    runner: Runner,
     watcher: Watcher,
-    containers: Containers,
     clock: Clock,
-    events: mpsc::Sender<Event>,
     running: BTreeMap<RunId, Cancel>,
     connections: BTreeMap<ConnectionId, Outlet>,
     dialers: Dialers,
@@ -346,9 +346,13 @@ impl Shell {
         Self {
             core,
             store,
-            containers: Containers::new(folder.join("containers"), &site, relay),
+            runner: Runner {
+                agents: agents.clone(),
+                containers: Containers::new(folder.join("containers"), &site, relay),
+                survivors: Survivors::open(&folder),
+                events,
+            },
             clock,
-            events,
             running: BTreeMap::new(),
             connections: BTreeMap::new(),
             dialers: Dialers::begin(dialling, folder.join(EXECUTOR_LIST), controllers),
@@ -357,8 +361,7 @@ impl Shell {
             told: None,
             simulates: site.stand_in,
             leaving: false,
-            watcher: Watcher::start(agents.clone()),
-            agents,
+            watcher: Watcher::start(agents),
         }
     }
 
@@ -447,53 +450,9 @@ impl Shell {
         Ok(())
     }
 
-    fn start(&mut self, StartRun { run, order, operation, fencing }: StartRun) {
-        if !order.is_empty() {
-            let (resource, task) = (&operation.resource, &operation.task);
-            tracing::info!(order, %resource, %task, agent = %operation.agent, "begins");
-        }
-        self.watcher.run_begins(run, &operation);
-        let events = self.events.clone();
-        let beginnings = self.events.clone();
-        let (cancel, cancellable) = Cancellable::new(operation.kill_scope());
-        self.running.insert(run, cancel);
-        let process_of_run = cancellable.agent();
-        let started = move |group| {
-            let process = Process::of(group);
-            process_of_run.started(process);
-            // A full queue only loses what helps to clean up after a crash.
-            let _ = beginnings.try_send(Event::Input(Input::Started { run, process }));
-        };
-        let name = format!("{}_{}_{}", operation.resource, operation.task, operation.interval_ms);
-        let (began_at, clock) = (self.clock.unix_s(), Clock::start());
-        let about = Run { order: order.clone(), started: Box::new(started) };
-        let ended = match fencing {
-            Some(fencing) => self.agents.fence(fencing, about),
-            None if self.containers.is_asked_for(&operation) => self.begin(operation, about),
-            None => self.agents.run(operation, about),
-        };
-        tokio::spawn(async move {
-            let mut outcome = cancellable.ended(ended).await;
-            outcome.began_at = began_at;
-            let (code, ms) = (outcome.code.0, clock.monotonic_ms());
-            if order.is_empty() {
-                tracing::debug!(key = name, code, ms, "repeated");
-            } else {
-                tracing::info!(order, key = name, code, ms, reason = outcome.reason, "ended");
-            }
-            let _ = events.send(Event::Input(Input::Ended { run, outcome })).await;
-        });
-    }
-
-    /// Starts a container that is a node of its own.
-    fn begin(&self, operation: Operation, about: Run) -> Pending<Outcome> {
-        let (agents, containers) = (self.agents.clone(), self.containers.clone());
-        Box::pin(async move {
-            match containers.furnish(operation).await {
-                Ok(operation) => agents.run(operation, about).await,
-                Err(outcome) => outcome,
-            }
-        })
+    fn start(&mut self, start: StartRun) {
+        self.watcher.run_begins(start.run, &start.operation);
+        self.running.insert(start.run, self.runner.start(start, self.clock.unix_s()));
     }
 
     fn tell(&mut self, connection: ConnectionId, message: FromExecutor) {
@@ -613,12 +572,4 @@ async fn keep_fresh(files: Files, credentials: Arc<Credentials>, events: mpsc::S
         let _ = events.send(Event::Renew).await;
     })
     .await;
-}
-
-/// Ends what an earlier executor started and did not see end: its result is unknown, and it must
-/// not change the resource while that is found out.
-fn kill_orphan(orphan: &Orphan) {
-    if orphan.process.kill_agent(orphan.scope) {
-        tracing::warn!(group = orphan.process.id, "ended what an earlier executor left running");
-    }
 }

@@ -116,3 +116,43 @@ impl Kind {
         Row { effect, success, failure }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::Kind;
+
+    /// Lists the names of kinds in the testbed's table. The `match` does not compile unless each kind is there.
+    macro_rules! names {
+        ($($($kind:ident)|+ => $name:expr,)*) => {{
+            let _ = |kind: Kind| match kind { $($(Kind::$kind)|+ => (),)* };
+            [$($name),*]
+        }};
+    }
+
+    #[test]
+    fn the_outcomes_of_each_kind_were_recorded_on_pacemaker() {
+        let names = names! {
+            Probe => Some("probe"),
+            Start => Some("start"),
+            Stop => Some("stop"),
+            Monitor => Some("monitor"),
+            Promote => Some("promote"),
+            Demote => Some("demote"),
+            NotifyBefore => Some("notify-before"),
+            NotifyAfter => Some("notify-after"),
+            MigrateTo => Some("migrate-to"),
+            MigrateFrom => Some("migrate-from"),
+            Reload => Some("reload"),
+            Fencing => Some("fencing"),
+            // Plans contain it only as a recurring operation, which is treated like a monitor.
+            Custom => Some("monitor"),
+            // No agent is called.
+            Cancel | Delete | Clear | Shutdown | Ordering => None,
+        };
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../testbed/stories/outcomes.recorded");
+        let recorded = std::fs::read_to_string(path).unwrap();
+        for name in names.into_iter().flatten() {
+            assert!(recorded.lines().any(|row| row.split(' ').next() == Some(name)), "{name}");
+        }
+    }
+}

@@ -6,7 +6,7 @@ use lockstep_engine::action::Task;
 use lockstep_engine::config::Role;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 
-use super::action::{expected_code, interval_ms, is_on_connection, meta};
+use super::action::{expected_code, interval_ms, is_on_connection, meta, resource};
 use super::kind::{Effect, Kind, Then};
 use super::policy::ActionResult;
 use super::transition::Transition;
@@ -95,6 +95,9 @@ impl Cluster {
         if then != Then::Recover {
             self.plan_after(action);
             self.advance(news);
+            if self.would_start_unprobed(action) {
+                self.interrupt(&reason, news);
+            }
         } else if self.gives_up_fencing(action) {
             self.withdraw_request(action);
             self.advance(news);
@@ -125,6 +128,20 @@ impl Cluster {
         if self.judges_by_kind() && Kind::of(action).row().success == Then::PlanAfterwards {
             self.wanted.get_or_insert_with(|| format!("{} has changed the status", action.key));
         }
+    }
+
+    /// Whether the plan is going to start a resource whose history this action has erased. Its agent has changed, and
+    /// a probe has to come first: a start by a misspelt agent would ban the resource from its node.
+    fn would_start_unprobed(&self, action: &GraphAction) -> bool {
+        let starts = |other: &GraphAction| {
+            Kind::of(other) == Kind::Start && resource(other) == resource(action)
+        };
+        self.judges_by_kind()
+            && Kind::of(action) == Kind::Delete
+            && self
+                .transition
+                .as_ref()
+                .is_some_and(|plan| plan.graph.synapses.iter().any(|at| starts(&at.action)))
     }
 
     /// Writes a result to the status. Returns whether it is the expected one. A fencing that proves too little becomes
@@ -159,13 +176,9 @@ impl Cluster {
             {
                 self.doubt_result(node, action, news);
             }
-            // The engine would ignore this failure, and start the service elsewhere. Instead, the action is repeated.
-            (GraphActionKind::Resource, ..)
-                if outcome.is_unkillable()
-                    && self.judges_by_kind()
-                    && Kind::of(action).row().effect == Effect::Ends
-                    && meta(action, "on_fail")
-                        .is_some_and(|on| on.eq_ignore_ascii_case("ignore")) => {}
+            // The next plan repeats the action.
+            (GraphActionKind::Resource, _, Some(resource))
+                if outcome.is_unkillable() && self.would_free_place(node, resource, action) => {}
             // It was cleaned up meanwhile, and a reload does not say in which role it runs: it is probed.
             (GraphActionKind::Resource, Task::Reload | Task::ReloadAgent, Some(resource))
                 if success
@@ -215,7 +228,7 @@ impl Cluster {
                     node: node.to_owned(),
                 };
                 self.track_arrival(node, action, outcome.code);
-                let recorded = self.as_recorded(node, resource, action);
+                let recorded = self.as_recorded(node, resource, action, outcome);
                 self.policy.record(&mut self.cib, &recorded, &result);
                 if task == Task::MigrateTo {
                     migrations::forget_earlier_arrivals(&mut self.cib, node, resource);
@@ -228,7 +241,8 @@ impl Cluster {
                 if !success && !ignored {
                     let interval_ms = interval_ms(action);
                     let at = outcome.began_at;
-                    let failure = Failure { node, resource, task: task.name(), interval_ms, at };
+                    let task = if self.judges_by_kind() { &recorded.task } else { &action.task };
+                    let failure = Failure { node, resource, task, interval_ms, at };
                     let attributes = self.transition.as_ref().map(|t| &t.graph.attributes);
                     failures::count(&mut self.cib, failure, attributes);
                 }
@@ -236,6 +250,22 @@ impl Cluster {
             _ => {}
         }
         success
+    }
+
+    /// Whether the engine would start or promote a service elsewhere after this action has failed, without a fencing.
+    /// It does so if the failure is to be ignored. It also takes an instance for demoted whose demotion has failed.
+    fn would_free_place(&self, node: &str, resource: &str, action: &GraphAction) -> bool {
+        let kind = Kind::of(action);
+        let on_fail = meta(action, "on_fail").unwrap_or("fence").to_ascii_lowercase();
+        let fences = on_fail == "fence" && self.is_fencing_enabled();
+        let may_be_promoted = || {
+            let history = status::resource_history(&self.cib, node, resource);
+            let mut entries = history.into_iter().flat_map(|of| status::entries(&self.cib, of));
+            entries.any(|entry| entry.task() == "demote" && entry.has_failed())
+        };
+        self.judges_by_kind()
+            && kind.row().effect == Effect::Ends
+            && (on_fail == "ignore" || kind == Kind::Stop && !fences && may_be_promoted())
     }
 
     /// Whether a restart of the executor has left a result without meaning: of a recurring operation that is no longer
@@ -268,13 +298,17 @@ impl Cluster {
     /// replaces the entry of a promotion. Until the next monitor, the instance then counts as
     /// unpromoted, and another one may be promoted beside it. A reload does not change the role, so
     /// the reload of a promoted instance is recorded as a promotion.
+    ///
+    /// Pacemaker records a reload without an agent as a probe, so that the running service counts as stopped. Here it
+    /// is a failed start, like a reload with a wrong exit code.
     fn as_recorded<'a>(
         &self,
         node: &str,
         resource: &str,
         action: &'a GraphAction,
+        outcome: &Outcome,
     ) -> Cow<'a, GraphAction> {
-        let reloads = matches!(action.to_task(), Task::Reload | Task::ReloadAgent);
+        let reloads = Kind::of(action) == Kind::Reload;
         if reloads
             && Feature::ReloadsKeepRoles.is_in(self.versions.level())
             && status::resource_history(&self.cib, node, resource).is_some_and(|history| {
@@ -282,6 +316,16 @@ impl Cluster {
             })
         {
             let task = Task::Promote.name().to_owned();
+            return Cow::Owned(GraphAction { task, ..action.clone() });
+        }
+        let is_start =
+            matches!(outcome.status, Status::Done | Status::NotInstalled | Status::NotSupported);
+        if reloads
+            && is_start
+            && outcome.code.effective() != ResultCode::OK
+            && self.judges_by_kind()
+        {
+            let task = Task::Start.name().to_owned();
             return Cow::Owned(GraphAction { task, ..action.clone() });
         }
         Cow::Borrowed(action)

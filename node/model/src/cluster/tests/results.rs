@@ -405,3 +405,12 @@ fn a_plan_follows_the_deletion_of_a_history() {
         assert_eq!(rig.cluster().wanted().is_some(), follows);
     }
 }
+
+#[test]
+fn a_resource_is_probed_between_the_deletion_of_its_history_and_its_start() {
+    let steps = [step("db_delete_0", "n1", &[]), step("db_start_0", "n1", &[0])];
+    let mut rig = Rig::ready(&Scripted::new(vec![graph(&steps)]));
+    rig.plan();
+    rig.report("n1", (1, 1), 0).unwrap();
+    assert!(rig.transition().is_over() && rig.cluster().wanted().is_some());
+}

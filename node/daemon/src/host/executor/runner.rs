@@ -1,0 +1,132 @@
+//! Runs agents for the executor's core, and tells it how they ended.
+
+use std::collections::BTreeMap;
+
+use lockstep_base::clock::Clock;
+use lockstep_base::process::Process;
+use lockstep_model::executor::{Input, Orphan, Record, RunId, StartRun};
+use lockstep_model::orders::{Order, Status, Work};
+use tokio::sync::mpsc;
+
+use super::cancellation::{Agent, Cancel, Cancellable};
+use super::container::Containers;
+use super::shell::Event;
+use super::survivors::Survivors;
+use crate::host::agent::{Agents, Operation, Outcome, Pending, Run};
+
+#[derive(Clone)]
+pub(super) struct Runner {
+    pub agents: Agents,
+    pub containers: Containers,
+    pub survivors: Survivors,
+    pub events: mpsc::Sender<Event>,
+}
+
+impl Runner {
+    /// Starts a run. `began_at` is the time in seconds since the epoch.
+    pub(super) fn start(&self, start: StartRun, began_at: i64) -> Cancel {
+        let StartRun { run, order, operation, fencing } = start;
+        if !order.is_empty() {
+            let (resource, task) = (&operation.resource, &operation.task);
+            tracing::info!(order, %resource, %task, agent = %operation.agent, "begins");
+        }
+        let (cancel, cancellable) = Cancellable::new(operation.kill_scope());
+        let (runner, agent, clock) = (self.clone(), cancellable.agent(), Clock::start());
+        let ended = match fencing {
+            Some(fencing) => self.agents.fence(fencing, self.about(run, &order, &agent)),
+            None => self.clone().operate(run, order.clone(), operation.clone(), agent.clone()),
+        };
+        tokio::spawn(async move {
+            let mut outcome = cancellable.ended(ended).await;
+            if let Some(group) = agent.group().filter(|_| outcome.status == Status::Cancelled) {
+                runner.survivors.note(&operation, group);
+            }
+            outcome.began_at = began_at;
+            let Operation { resource, task, interval_ms, .. } = operation;
+            let key = format!("{resource}_{task}_{interval_ms}");
+            let (code, ms) = (outcome.code.0, clock.monotonic_ms());
+            if order.is_empty() {
+                tracing::debug!(key, code, ms, "repeated");
+            } else {
+                tracing::info!(order, key, code, ms, reason = outcome.reason, "ended");
+            }
+            let _ = runner.events.send(Event::Input(Input::Ended { run, outcome })).await;
+        });
+        cancel
+    }
+
+    fn operate(
+        self,
+        run: RunId,
+        order: String,
+        operation: Operation,
+        agent: Agent,
+    ) -> Pending<Outcome> {
+        Box::pin(async move {
+            let call = |operation| self.call(operation, self.about(run, &order, &agent));
+            self.survivors.carry_out(operation, call, || agent.group()).await
+        })
+    }
+
+    fn about(&self, run: RunId, order: &str, agent: &Agent) -> Run {
+        let (events, agent) = (self.events.clone(), agent.clone());
+        let started = move |group| {
+            let process = Process::of(group);
+            agent.started(process);
+            // A full queue only loses what helps to clean up after a crash.
+            let _ = events.try_send(Event::Input(Input::Started { run, process }));
+        };
+        Run { order: order.to_owned(), started: Box::new(started) }
+    }
+
+    /// Calls an agent. A container that is a node of its own is furnished first.
+    fn call(&self, operation: Operation, about: Run) -> Pending<Outcome> {
+        if !self.containers.is_asked_for(&operation) {
+            return self.agents.run(operation, about);
+        }
+        let (agents, containers) = (self.agents.clone(), self.containers.clone());
+        Box::pin(async move {
+            match containers.furnish(operation).await {
+                Ok(operation) => agents.run(operation, about).await,
+                Err(outcome) => outcome,
+            }
+        })
+    }
+}
+
+/// The operations that a journal has begun and not ended, by the process groups of their agents.
+pub(super) fn operations_by_group(records: &[Record]) -> BTreeMap<u32, Operation> {
+    let mut open = BTreeMap::new();
+    for record in records {
+        match record {
+            Record::Began(Order { key, work: Work::Operate(operation) }) => {
+                open.insert(*key, (None, operation));
+            }
+            Record::Started { key, process } => {
+                open.entry(*key).and_modify(|(group, _)| *group = Some(process.id));
+            }
+            Record::Ended(report) if !report.repeated => {
+                open.remove(&report.key);
+            }
+            _ => {}
+        }
+    }
+    open.into_values().filter_map(|(group, operation)| Some((group?, operation.clone()))).collect()
+}
+
+/// Ends what an earlier executor started and did not see end: its result is unknown, and it must
+/// not change the resource while that is found out.
+pub(super) fn kill_orphans(
+    orphans: &[Orphan],
+    operations: &BTreeMap<u32, Operation>,
+    survivors: &Survivors,
+) {
+    for Orphan { process, scope } in orphans {
+        if process.kill_agent(*scope) {
+            tracing::warn!(group = process.id, "ended what an earlier executor left running");
+        }
+        if let Some(operation) = operations.get(&process.id) {
+            survivors.note(operation, process.id);
+        }
+    }
+}

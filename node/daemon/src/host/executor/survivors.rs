@@ -1,0 +1,178 @@
+//! Keeps track of agents that survive their kill, for example on storage that hangs.
+//!
+//! Such a process still completes its system call, which may mount or write. So its operation fails at the timeout, but
+//! no later operation of the resource can tell the cluster that the service is gone while the process lives.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use lockstep_model::orders::{Operation, Outcome, ResultCode};
+use rustix::process::{Pid, test_kill_process_group};
+use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
+
+use crate::host::agent::Pending;
+use crate::host::agent::process::TIME_TO_DIE;
+
+#[cfg(test)]
+mod tests;
+
+const NAME: &str = "survivors.json";
+/// Longest pause between two looks at the processes.
+const LOOK_EVERY: Duration = Duration::from_millis(250);
+
+/// An agent that was killed.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct Killed {
+    resource: String,
+    task: String,
+    /// Its process group.
+    group: u32,
+}
+
+/// The killed agents that may still live. A file passes them on to the next executor.
+#[derive(Clone)]
+pub(super) struct Survivors {
+    path: PathBuf,
+    killed: Arc<Mutex<BTreeSet<Killed>>>,
+    /// Finds a process of a group that was killed, and still lives.
+    find: Arc<dyn Fn(u32) -> Option<u32> + Send + Sync>,
+}
+
+impl Survivors {
+    /// Reads the file in an executor's folder.
+    pub(super) fn open(folder: &Path) -> Self {
+        let path = folder.join(NAME);
+        let stored = std::fs::read(&path).ok().and_then(|text| serde_json::from_slice(&text).ok());
+        let killed = Arc::new(Mutex::new(stored.unwrap_or_default()));
+        Self { path, killed, find: Arc::new(killed_in_group) }
+    }
+
+    /// Takes note of an agent that may have been killed.
+    pub(super) fn note(&self, operation: &Operation, group: u32) {
+        // A fence device is not a service: its agent cannot run anything twice.
+        if operation.agent.class == "stonith" || (self.find)(group).is_none() {
+            return;
+        }
+        let (resource, task) = (operation.resource.clone(), operation.task.clone());
+        let mut killed = self.lock();
+        killed.insert(Killed { resource, task, group });
+        self.store(&killed);
+    }
+
+    /// Carries out an operation with `run`, as far as the survivors of its resource allow. `group` gives the process
+    /// group of the latest run.
+    pub(super) async fn carry_out(
+        &self,
+        mut operation: Operation,
+        run: impl Fn(Operation) -> Pending<Outcome>,
+        group: impl Fn() -> Option<u32>,
+    ) -> Outcome {
+        let (began, timeout_ms) = (Instant::now(), operation.timeout_ms);
+        let deadline = (timeout_ms > 0).then(|| began + Duration::from_millis(timeout_ms));
+        let resource = operation.resource.clone();
+        // A stop may release the survivor, and a notification must not wait. Other operations would hang as well.
+        let is_stop = operation.task == "stop";
+        let mut runs_beside = is_stop || operation.task == "notify";
+        loop {
+            let limit = if runs_beside { Some(began + TIME_TO_DIE) } else { deadline };
+            let earlier = self.await_end(&resource, limit).await;
+            if let Some(failure) = earlier.clone().filter(|_| !runs_beside) {
+                return failure;
+            }
+            // Only whole seconds count, so that the usual wait for a cancelled monitor does not show in messages.
+            let waited_ms = began.elapsed().as_secs() * 1000;
+            operation.timeout_ms = timeout_ms.saturating_sub(waited_ms).max(timeout_ms.min(1000));
+            let outcome = run(operation.clone()).await;
+            if let Some(group) = group().filter(|_| outcome.code == ResultCode::UNKNOWN_ERROR) {
+                self.note(&operation, group);
+            }
+            if outcome.code.effective() != ResultCode::OK {
+                let survivor = self.await_end(&resource, Some(Instant::now() + TIME_TO_DIE)).await;
+                return match survivor {
+                    Some(failure) => failure.with_output(outcome.output.as_bytes()),
+                    None => outcome,
+                };
+            }
+            if earlier.is_none() || !is_stop {
+                return outcome;
+            }
+            // The survivor may undo this stop. So the stop runs again after the survivor's end.
+            runs_beside = false;
+        }
+    }
+
+    /// Waits until a resource has no survivor. Returns the failure if it still has one at the deadline.
+    async fn await_end(&self, resource: &str, deadline: Option<Instant>) -> Option<Outcome> {
+        let mut pause = Duration::from_millis(1);
+        loop {
+            let (task, process) = self.survivor_of(resource)?;
+            if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+                tracing::error!(resource, task, process, "cannot kill an agent: storage may hang");
+                return Some(Outcome::unkillable(&task, process));
+            }
+            tokio::time::sleep(pause).await;
+            pause = LOOK_EVERY.min(pause * 2);
+        }
+    }
+
+    /// The task and process of a survivor. Forgets those that have ended.
+    fn survivor_of(&self, resource: &str) -> Option<(String, u32)> {
+        let mut killed = self.lock();
+        let (before, mut found) = (killed.len(), None);
+        killed.retain(|agent| {
+            if agent.resource != resource || found.is_some() {
+                return true;
+            }
+            found = (self.find)(agent.group).map(|process| (agent.task.clone(), process));
+            found.is_some()
+        });
+        if killed.len() != before {
+            self.store(&killed);
+        }
+        found
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeSet<Killed>> {
+        self.killed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn store(&self, killed: &BTreeSet<Killed>) {
+        // A boot ends all survivors, so the file need not be durable.
+        let new = self.path.with_extension("new");
+        let write = || {
+            std::fs::write(&new, serde_json::to_vec(killed)?)?;
+            std::fs::rename(&new, &self.path)
+        };
+        if let Err(error) = write() {
+            tracing::warn!(%error, "the next executor will not know of agents that cannot be killed");
+        }
+    }
+}
+
+/// A process of a group that has got SIGKILL, and has not ended.
+fn killed_in_group(group: u32) -> Option<u32> {
+    // Usually the group is gone.
+    let leader = Pid::from_raw(i32::try_from(group).ok()?)?;
+    test_kill_process_group(leader).ok()?;
+    let names = std::fs::read_dir("/proc").ok()?.filter_map(|entry| Some(entry.ok()?.file_name()));
+    let read = |id: u32, name| std::fs::read_to_string(format!("/proc/{id}/{name}")).ok();
+    // rustix's `getpgid` cannot be used: it panics for the group 0, which kernel threads have.
+    let group_of =
+        |id| read(id, "stat")?.rsplit_once(')')?.1.split_whitespace().nth(2)?.parse().ok();
+    let ids = names.filter_map(|name| name.to_str()?.parse().ok());
+    ids.filter(|id| group_of(*id) == Some(group))
+        .find(|id| read(*id, "status").is_some_and(|status| survives(&status)))
+}
+
+/// Whether the text of `/proc/ID/status` describes a process that lives despite SIGKILL.
+fn survives(status: &str) -> bool {
+    const SIGKILL: u64 = 1 << 8;
+    let field = |name| status.lines().find_map(|line| line.strip_prefix(name)).unwrap_or("").trim();
+    // The first thread can be a zombie while another one hangs.
+    let has_ended =
+        field("State:").starts_with(['Z', 'X']) && matches!(field("Threads:"), "0" | "1");
+    !has_ended && u64::from_str_radix(field("ShdPnd:"), 16).is_ok_and(|set| set & SIGKILL != 0)
+}
