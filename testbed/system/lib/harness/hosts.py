@@ -4,9 +4,11 @@ The caller must run in namespaces of its own (see isolation.py): the switch and 
 """
 
 import os
+import re
 import signal
 import subprocess
 import time
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
@@ -41,6 +43,15 @@ def run_outside(*command: str) -> None:
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     if done.returncode:
         raise RuntimeError(f"{' '.join(command)}: {done.stderr.strip()}")
+
+
+def reap_adopted() -> None:
+    """Reaps commands on hosts whose nsenter was killed at a timeout. Their host cannot end before that."""
+    for children in Path("/proc/self/task").glob("*/children"):
+        with suppress(OSError):  # the thread or the child is gone
+            for pid in children.read_text().split():
+                if re.search(r"^NSpid:\t\d+\t", Path(f"/proc/{pid}/status").read_text(), re.MULTILINE):
+                    os.waitpid(int(pid), os.WNOHANG)
 
 
 class Hosts:
@@ -97,7 +108,9 @@ class Hosts:
         os.kill(first, signal.SIGKILL)
         for daemon in self.daemons.pop(host, []):
             daemon.send_signal(signal.SIGCONT)  # nsenter stops when its child stops, and must reap the child
-        boot.wait()
+        while boot.poll() is None:
+            reap_adopted()
+            time.sleep(0.01)
 
     def run(self, host: str, *command: str, input: str = "", timeout: float = 60) -> Result:
         """Runs a command on a host. The exit code is NO_ANSWER after a timeout, or if the host is off."""

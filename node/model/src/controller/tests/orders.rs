@@ -110,7 +110,7 @@ fn what_is_known_of_a_service_is_deleted_after_it_was_stopped() {
         step("web_delete_0", "n1", &[]),
         step("db_start_0", "n2", &[]),
         step("web_stop_0", "n1", &[1]),
-        step("web_start_0", "n1", &[0, 2]),
+        step("mail_start_0", "n1", &[0, 2]),
     ];
     let mut sim = Sim::running(&[&steps]);
     assert_eq!(sim.running_orders(), ["1:2"]);
