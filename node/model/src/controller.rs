@@ -47,6 +47,8 @@ mod take_over;
 pub mod testing;
 #[cfg(test)]
 mod tests;
+#[doc(hidden)]
+pub mod votes;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
@@ -69,6 +71,8 @@ use round::Cause;
 use sign_offs::PendingSignOff;
 
 pub use absence::{PowerQuery, PowerStatus};
+#[doc(hidden)]
+pub use departure::EXECUTOR_ENDS_MS;
 pub use departure::{Awaited, Departure};
 pub use disk_guard::{DiskAct, DiskGuard, Promise};
 pub use dispatch::Wait;

@@ -120,6 +120,7 @@ impl World {
                 self.violate(rule, what);
             }
             self.check_recovery(machine, &operation);
+            self.check_demotion(machine, &operation, &service(&operation));
             self.check_overlaps(machine, number, &order, &operation);
             self.check_not_removed(machine, &operation);
             self.agent_is_half_done(machine, &operation);

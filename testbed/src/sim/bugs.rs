@@ -256,6 +256,7 @@ impl Bug {
             Self::FirstLinkOnly | Self::ShortTimers | Self::SilentMeansOff => {
                 setup.faults = Faults::Harmless
             }
+            Self::LoseRefusals | Self::ForgetParameters => setup.faults = Faults::Aimed,
             Self::SpareStoppedNode | Self::IgnoreBackup => {
                 setup =
                     Setup { size: setup.size, operator: Operator::Runbooks, ..Setup::default() };

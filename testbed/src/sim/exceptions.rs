@@ -163,12 +163,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "call_operator",
     ),
     ("Halves have no devices that only take storage.", Limit, "storage_fencing.rs", "is_used"),
-    (
-        "Rule 4 checks `no-quorum-policy=stop` on controllers. Workers have no policy.",
-        Limit,
-        "check/lives.rs",
-        "check_stopped",
-    ),
+    ("Workers have no `no-quorum-policy`.", Limit, "check/lives.rs", "check_stopped"),
 ];
 
 #[test]

@@ -1,13 +1,11 @@
-//! Changes the members of the group, as `driver::membership` does: controllers join as learners, vote when they have caught
-//! up, and are removed for good.
+//! Changes the members of the group: controllers join as learners, and are removed for good. The core decides about votes.
 
 use lockstep_consensus::group::Input as GroupInput;
 use lockstep_consensus::types::{MemberStep, Members, MembersChange, NodeId};
+use lockstep_node::controller::votes::{self, BeforeFencing, Promotion};
 
 use super::world::{Event, MachineId, Part, World, note};
 
-/// A learner that is not further behind than this, in entries, has caught up.
-const CAUGHT_UP: u64 = 64;
 /// Controllers are removed down to this number.
 pub(super) const FEWEST: usize = 3;
 
@@ -84,27 +82,25 @@ impl World {
         }
     }
 
-    /// As leader, takes the vote from the one of two voters that is to be fenced, as `driver::pair` does.
+    /// As leader, takes the vote from the one of two voters that is to be fenced.
     pub(super) fn take_vote_if_due(&mut self, machine: MachineId) {
         let controller = self.machines[machine].controller.as_ref();
         let Some(controller) = controller.filter(|_| self.is_leader(machine)) else {
             return;
         };
-        let target = controller.core.voter_to_be_fenced().and_then(|node| self.machine_of(node));
-        let (members, own) = (controller.group.members(), machine as NodeId + 1);
-        let other = members.voters.iter().copied().find(|id| *id != own);
-        let is_pair = members.voters.len() == 2 && !members.is_joint();
-        let (Some(target), Some(other), true) = (target, other, is_pair) else {
-            return;
-        };
-        if target == machine {
-            // The other controller takes the vote once it leads.
-            let input = GroupInput::TransferLeader { id: self.number(), to: other };
-            let process = self.process(machine, Part::Controller);
-            self.after(20, Event::GroupInput(process, input));
-        } else {
-            let (address, name) = (String::new(), String::new());
-            self.change_members(machine, MemberStep::AddLearner { id: other, address, name });
+        let members = controller.group.members();
+        let voters = members.voters.iter().map(|id| (*id, format!("n{id}"))).collect();
+        match controller.core.before_fencing(&voters).filter(|_| !members.is_joint()) {
+            Some(BeforeFencing::HandOver { to }) => {
+                let input = GroupInput::TransferLeader { id: self.number(), to };
+                let process = self.process(machine, Part::Controller);
+                self.after(20, Event::GroupInput(process, input));
+            }
+            Some(BeforeFencing::TakeVote { from: id }) => {
+                let (address, name) = (String::new(), String::new());
+                self.change_members(machine, MemberStep::AddLearner { id, address, name });
+            }
+            None => {}
         }
     }
 
@@ -120,19 +116,13 @@ impl World {
         if position.members.is_joint() {
             return;
         }
-        // One of two controllers has just given its vote back.
-        let is_away = |id: NodeId| {
-            let record =
-                controller.core.cluster().nodes().get(&self.machines[id as MachineId - 1].name);
-            position.members.voters.len() == 1 && record.is_some_and(|record| !record.online)
-        };
+        let voters = position.members.voters.len();
         let ready = position.peers.iter().find(|peer| {
             position.members.learners.contains(&peer.id)
-                && !is_away(peer.id)
                 && !peer.snapshot
-                && peer.matched > 0
-                && peer.matched + CAUGHT_UP >= position.commit
-                && controller.core.may_promote(peer.id)
+                && votes::has_caught_up(peer.matched, position.commit)
+                && controller.core.promotion(peer.id, &format!("n{}", peer.id), voters)
+                    == Promotion::Due
         });
         if let Some(id) = ready.map(|peer| peer.id) {
             let (address, name) = (String::new(), String::new());

@@ -114,7 +114,7 @@ impl Knowledge {
     /// Finds all problems, and what they mean for nodes and services.
     pub fn assess(&self, mut placement: Placement) -> Assessment {
         let Overview { problems, mut down, starting, unprobed } = self.overview();
-        down.retain(|name, _| !unprobed.contains(name));
+        down.retain(|name, _| !unprobed.contains(name) && !self.past.being_started.contains(name));
         let mut all = self.own.clone();
         controllers::add(self, &mut all);
         all.extend(waits::problems(self));

@@ -3,7 +3,8 @@
 //! The replicated state has one [`Life`] for each node, and only [`next`] makes a new one. It uses neither the CIB nor
 //! a clock. Four rules keep a service from running twice:
 //!
-//! 1. Absence only adds suspicion. Silence leads to [`Phase::Lost`], and never to [`Phase::Down`].
+//! 1. Absence only adds suspicion. Silence leads to [`Phase::Lost`], and never to [`Phase::Down`]. A tenant that may be
+//!    another machine is treated as one.
 //! 2. A departure is a record, which names the services that stay.
 //! 3. A watchdog proves nothing about the services that its node was allowed to leave behind.
 //! 4. An ended tenure never returns, and its successor does not bring its services back.
@@ -77,7 +78,10 @@ pub enum Event {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Hello {
     pub tenant: Tenant,
+    /// Whether the executor holds services from its present boot.
     pub has_services: bool,
+    /// Whether the log shows no service that runs on the node, or is being started there.
+    pub is_idle: bool,
     /// The number of the latest plan.
     pub plan: u64,
     /// Whether the cluster fences this node before it recovers the node's services.
@@ -170,7 +174,7 @@ impl Life {
         match tenant.relation_to(&self.tenant) {
             Relation::SameTenure => !self.phase.is_open() || is_spared,
             // The log lacks this tenure, which has started nothing.
-            Relation::Later => !self.phase.is_open(),
+            Relation::Later | Relation::Unknown => !self.phase.is_open(),
             Relation::Earlier | Relation::AnotherMachine => false,
         }
     }
@@ -216,7 +220,7 @@ pub fn next(life: Option<&Life>, event: &Event) -> Result<Life, Refusal> {
 }
 
 fn admit(life: &Life, hello: &Hello) -> Result<Life, Refusal> {
-    let Hello { tenant, has_services, plan, is_guarded } = *hello;
+    let Hello { tenant, has_services, is_idle, plan, is_guarded } = *hello;
     let is_new_process = tenant.process != life.tenant.process;
     let all = std::iter::once(&life.tenant).chain(&life.former);
     let former = all
@@ -226,6 +230,7 @@ fn admit(life: &Life, hello: &Hello) -> Result<Life, Refusal> {
         .collect();
     let fresh =
         Life { count: life.count.wrapping_add(1), former, ..Life::new(tenant, Phase::Up, plan) };
+    let is_busy = if life.phase.is_open() { !is_idle } else { life.phase.may_run_services() };
     let has_ended =
         |former| matches!(tenant.relation_to(former), Relation::SameTenure | Relation::Earlier);
     match (tenant.relation_to(&life.tenant), &life.phase) {
@@ -238,8 +243,14 @@ fn admit(life: &Life, hello: &Hello) -> Result<Life, Refusal> {
         }
         (Relation::SameTenure, _) => Err(Refusal::Ended),
         (Relation::Earlier, _) => Err(Refusal::Outdated),
-        (Relation::Later, Phase::Fenced) if has_services => Err(Refusal::HasServices),
-        (Relation::Later, _) => Ok(fresh),
+        (Relation::Later | Relation::Unknown, Phase::Fenced) if has_services => {
+            Err(Refusal::HasServices)
+        }
+        // A copy has booted, so only the machine itself holds services. Nothing tells a copy from a rebooted original.
+        (Relation::Unknown, _) if is_guarded && !has_services && is_busy => {
+            Err(Refusal::NameIsTaken)
+        }
+        (Relation::Later | Relation::Unknown, _) => Ok(fresh),
         (Relation::AnotherMachine, Phase::Up) => Err(Refusal::NameIsTaken),
         (Relation::AnotherMachine, _) if !is_guarded => Ok(fresh),
         (Relation::AnotherMachine, Phase::Lost | Phase::Parked(_)) => Err(Refusal::NameIsTaken),

@@ -26,6 +26,8 @@ pub(super) use history::{
     role_in, suspect,
 };
 pub use history::{forget_resource, has_result, resource_history};
+#[doc(hidden)]
+pub use node::Offline;
 pub use node::has_left_in_order;
 pub(super) use node::{
     connection_begins, connection_ends, forget_node, forget_unlisted, has_connection, is_member,

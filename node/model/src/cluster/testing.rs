@@ -11,11 +11,12 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::places;
 use lockstep_engine::time::Timestamp;
 
-use super::command::{Command, Entry, VERSION};
+use super::command::{Command, Entry, NodeNews, VERSION};
 use super::event::What;
 use super::plans::policy::{ActionResult, Digest, Planned, Policy};
 use super::plans::transition::Transition;
 use super::{Cluster, Refusal, digest_of, status};
+use crate::orders::tenure::{Services, Tenant, Tenure};
 use crate::orders::{OrderKey, Outcome, Report, ResultCode, Status};
 
 pub const CIB: &str = r#"<cib validate-with="pacemaker-4.0" epoch="7" admin_epoch="2"><configuration>
@@ -192,6 +193,19 @@ pub fn node_up(node: &str, journal: u64, incarnation: u64) -> Command {
     Command::NodeUp { node: node.to_owned(), journal, incarnation, acknowledged: 0 }
 }
 
+/// The command as an executor of this version causes it. Each of its processes follows a boot.
+pub fn with_tenure(command: Command, cluster: &Cluster) -> Command {
+    match command {
+        Command::NodeUp { node, journal, incarnation, acknowledged } if cluster.has_lives() => {
+            let tenure = Some(Tenure { machine: 0, boot: incarnation, number: incarnation });
+            let tenant = Tenant { journal, process: incarnation, tenure };
+            let services = Services::new();
+            Command::Life { node, news: NodeNews::Hello { tenant, acknowledged, services } }
+        }
+        command => command,
+    }
+}
+
 /// Replicas that apply the same log.
 pub struct Rig {
     pub replicas: Vec<Cluster>,
@@ -230,7 +244,7 @@ impl Rig {
     pub fn apply(&mut self, command: Command) -> Result<(), Refusal> {
         self.index += 1;
         let at = 1000 + self.index as i64;
-        let entry = Entry { at, request: None, command };
+        let entry = Entry { at, request: None, command: with_tenure(command, self.cluster()) };
         let entry = Entry::decode(&entry.encode()).unwrap();
         let mut outcomes = Vec::new();
         for replica in &mut self.replicas {

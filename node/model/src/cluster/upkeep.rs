@@ -84,7 +84,7 @@ impl Cluster {
             if forget {
                 cleaned.append(&mut migrations::forget_targets(&mut self.cib, &node, &resource));
                 if new_way {
-                    unasked::forget(&mut self.cib, &node, &resource)
+                    unasked::forget(&mut self.cib, &node, &resource, self.versions.level())
                 } else {
                     status::forget_resource(&mut self.cib, &node, &resource)
                 }

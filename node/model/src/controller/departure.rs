@@ -22,6 +22,8 @@ use crate::orders::{Order, OrderKey, ToExecutor, Work};
 const TOGETHER_MS: u64 = 5_000;
 /// Time within which a running executor connects, in milliseconds.
 const CONNECTS_MS: u64 = 5_000;
+/// Time for the executor's process to end after its node has left, in milliseconds.
+pub const EXECUTOR_ENDS_MS: u64 = 5_000;
 
 /// What the controller of a leaving node does next.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -144,6 +146,12 @@ impl Controller {
     /// The next step of the departure as of the last tick; `None` unless this node leaves.
     pub fn departure(&self) -> Option<&Departure> {
         self.leaving.as_ref().map(|leaving| &leaving.next)
+    }
+
+    /// Whether the shell has to end the executor of a node that has left. A held node gets no orders, not even to leave.
+    #[doc(hidden)]
+    pub fn has_to_end_executor(&self) -> bool {
+        self.leaving.as_ref().is_some_and(|leaving| self.cluster.is_held(&leaving.node))
     }
 
     /// Whether this node's watchdog may be disarmed: the node has stopped its managed services and its executor, the log

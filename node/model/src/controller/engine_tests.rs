@@ -256,6 +256,7 @@ fn services_that_a_leaving_node_leaves_running_are_neither_started_elsewhere_nor
             let case = format!("fencing {fencing}, maintenance {of_node:?} and {of_cluster}");
             let mut sim = converged();
             sim.upgrade();
+            sim.name_tenure("n1");
             let before = on(&sim, "n1");
             assert!(before.len() > 2);
             let fencing = ("fencing-enabled", fencing);

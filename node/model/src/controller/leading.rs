@@ -335,7 +335,7 @@ impl Controller {
             FromExecutor::Leaving => self.executor_leaves(now, connection, None),
             FromExecutor::SignedOff(said) => self.executor_leaves(now, connection, Some(said)),
             _ if self.heard_of_fencing(now, &message, out)
-                || self.heard_without_quorum(&message) => {}
+                || self.heard_without_quorum(now, &message) => {}
             _ => self.heard_as_leader(now, connection, message, out),
         }
     }

@@ -13,9 +13,13 @@
 //! ones. If the executor refuses one, nothing counts as done any more. Once there is a quorum, the
 //! results reach the log as those of an unknown plan, and the resources are probed.
 //!
+//! The log may be behind, so only the executor's word completes the policy. The controller keeps asking what runs, and
+//! plans again whenever the answer has something new.
+//!
 //! If a stop fails, or not everything is done in time, resources may still be running here, and the
 //! node has to fence itself. With the policy `fence`, it also does so after its stops.
 
+mod inquiry;
 mod partition;
 mod plan;
 mod steps;
@@ -27,24 +31,24 @@ use std::collections::BTreeSet;
 use lockstep_base::moment::Moment;
 use lockstep_engine::value::boolean;
 
+use self::inquiry::{Answer, Inquiry};
 use self::plan::Situation;
 use self::steps::{Attempt, Steps};
 use super::take_over::TakeOver;
 use super::{Controller, Effect, tell};
 use crate::cluster::{PendingAction, status};
 use crate::orders::{
-    ConnectionId, FromExecutor, Inventory, Order, OrderKey, OrderRefusal, REMAINS, Remains,
-    ToExecutor, Work,
+    ConnectionId, FromExecutor, Inventory, Order, OrderRefusal, Remains, ToExecutor, Work,
 };
 
 /// Pause before an unanswered order is sent again, in milliseconds.
 const AGAIN_MS: u64 = 500;
-/// Number of times that the executor is asked what runs there.
-const QUESTIONS: u32 = 4;
 /// Number of plans after which a leaving node gives up. An executor of an older version completes none of them.
 const PLANS: u32 = 10;
 /// Time that a leaving node waits for an election, in milliseconds. Its watchdog may already be running out.
 const ELECTION_MS: u64 = 3_000;
+/// Number of returns of a majority that restart the wait. A network that flaps must not delay the policy for ever.
+const RETURNS: u32 = 3;
 
 /// Time limits of a controller without a quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,7 +80,7 @@ pub(super) struct QuorumLost {
     pub(super) since_ms: u64,
     /// Number of times that earlier steps became invalid, for example because a leader appeared.
     attempt: u64,
-    inventory: Asked,
+    inquiry: Inquiry,
     /// The steps, once they are planned.
     work: Option<Steps>,
     /// Number of times that steps were planned.
@@ -87,26 +91,22 @@ pub(super) struct QuorumLost {
     /// Why resources may still be running here.
     failure: Option<String>,
     pub(super) take_over: TakeOver,
-    /// Until when the policy waited for the take-over.
+    /// The time from which the policy and a take-over wait. It begins again when the missing controllers return.
+    pub(super) waits_since_ms: u64,
+    majority: Majority,
+    /// Until when the policy waited for the take-over, or had nothing to do.
     deferred_until_ms: u64,
     /// Whether other nodes' executors were released, if that was necessary.
     has_released: bool,
 }
 
-/// The state of the question to the own executor about what runs there. This controller may have missed the latest
-/// plans, and must not take its node for quiet while something runs there that it never heard of.
-#[derive(Debug)]
-enum Asked {
-    NotYet,
-    /// The key of the latest question, and how many were sent.
-    Awaited {
-        key: OrderKey,
-        times: u32,
-    },
-    /// The executor has answered, or cannot.
-    Over(Option<Inventory>),
-    /// The executor followed a leader then, which may have started more than this controller knows.
-    Refused,
+/// Whether enough controllers answer for an election.
+#[derive(Clone, Copy, Debug, Default)]
+struct Majority {
+    is_missing: bool,
+    /// How often it has returned, and until when its latest election may take.
+    returns: u32,
+    elects_until_ms: u64,
 }
 
 /// The state of a node without quorum.
@@ -184,9 +184,12 @@ impl Controller {
 
     /// Does what is due without a quorum.
     pub(super) fn act_without_quorum(&mut self, now: Moment, out: &mut Vec<Effect>) {
-        if self.quorum_lost.is_none() {
-            return;
-        }
+        let answers =
+            |node: &&String| self.is_answering(node) || self.own_node.as_ref() == Some(node);
+        let has_majority =
+            self.voting_nodes.iter().filter(answers).count() * 2 > self.voting_nodes.len();
+        let Some(lost) = &mut self.quorum_lost else { return };
+        lost.await_election(now, has_majority);
         let is_deferred = self.may_take_over() && self.act_for_all(now, out);
         let (goal, is_alone) = (self.goal(), self.is_alone(now));
         let (Some(node), Some(lost)) = (&self.own_node, &mut self.quorum_lost) else {
@@ -208,20 +211,27 @@ impl Controller {
         if !is_due {
             return;
         }
+        let attempt = lost.attempt(self.settings.incarnation, self.cluster.planned());
+        let wants_answer = match goal {
+            Goal::Leave => lost.work.is_none(),
+            Goal::Policy => {
+                lost.failure.is_none() && (lost.has_ended || !lost.inquiry.is_answered())
+            }
+        };
+        if let Some(executor) = executor.filter(|_| wants_answer)
+            && let Some(order) = lost.inquiry.question(attempt, now)
+        {
+            out.push(tell(executor, ToExecutor::Alone { order }));
+        }
         if lost.work.is_none() {
-            self.plan_without_quorum(now, executor, out);
+            self.plan_without_quorum(now, executor.is_some(), out);
         }
         let orders = self.next_orders(now, out).into_iter();
         out.extend(orders.filter_map(|order| Some(tell(executor?, ToExecutor::Alone { order }))));
     }
 
-    /// Asks the executor what runs there, and then plans the steps.
-    fn plan_without_quorum(
-        &mut self,
-        now: Moment,
-        executor: Option<ConnectionId>,
-        out: &mut Vec<Effect>,
-    ) {
+    /// Plans the steps, once the executor has said what runs there. The policy does not wait long for that.
+    fn plan_without_quorum(&mut self, now: Moment, has_executor: bool, out: &mut Vec<Effect>) {
         let goal = self.goal();
         let has_joined = self.own_node.as_ref().is_some_and(|node| self.has_joined(node));
         let own = self.own_node.as_ref().and_then(|node| self.peers.get(node));
@@ -231,11 +241,11 @@ impl Controller {
             return;
         };
         let mut attempt = lost.attempt(self.settings.incarnation, self.cluster.planned());
-        lost.ask(goal, attempt, now, executor, out);
-        let inventory = match &lost.inventory {
-            Asked::Over(inventory) => inventory.as_ref(),
-            Asked::Refused => None,
-            Asked::NotYet | Asked::Awaited { .. } => return,
+        let inventory = match lost.inquiry.answer() {
+            Answer::Given(inventory) => Some(inventory),
+            _ if goal == Goal::Leave => return,
+            Answer::Awaited if has_executor && !lost.inquiry.is_overdue() => return,
+            Answer::Awaited | Answer::Refused => None,
         };
         let newest = inventory.map_or(0, |inventory| inventory.newest_transition);
         attempt.transition = attempt.transition.max(newest);
@@ -280,6 +290,7 @@ impl Controller {
         let (goal, patience) = (self.goal(), self.patience);
         let is_open = self.quorum_lost.as_ref().is_some_and(|lost| !lost.has_ended);
         let is_doomed = is_open && goal == Goal::Policy && self.does_policy_fence();
+        let needs_answer = is_open && !plan::lets_services_run_on(self.cluster.cib());
         let Some(lost) = &mut self.quorum_lost else {
             return Vec::new();
         };
@@ -288,20 +299,32 @@ impl Controller {
         };
         if !lost.has_ended {
             let limit_ms = patience.lost_ms.saturating_add(patience.stop_ms);
-            if let Some(end) = ended(steps, goal, lost.for_ms(now, patience) >= limit_ms) {
+            let is_late = lost.for_ms(now, patience) >= limit_ms;
+            if let Some(end) = ended(steps, goal, is_late) {
+                let is_refused = matches!(lost.inquiry.answer(), Answer::Refused);
+                let is_led = needs_answer && is_refused && steps.all.is_empty();
+                let is_unconfirmed = needs_answer
+                    && match lost.inquiry.answer() {
+                        Answer::Awaited => true,
+                        // An executor that has taken steps follows no leader any more.
+                        Answer::Refused => {
+                            !steps.all.is_empty() && !lost.inquiry.is_refused_again()
+                        }
+                        Answer::Given(_) => false,
+                    };
                 let end = match end {
-                    // The executor has taken these steps, so it will answer now.
-                    WithoutQuorum::Done
-                        if matches!(lost.inventory, Asked::Refused) && !steps.all.is_empty() =>
-                    {
-                        lost.plan_again();
-                        return Vec::new();
+                    // The executor may have a quorum through a leader. This controller knows of nothing to stop.
+                    WithoutQuorum::Done if is_led && !is_doomed => return Vec::new(),
+                    WithoutQuorum::Done if is_unconfirmed && is_late => {
+                        WithoutQuorum::FenceSelf("its executor does not say what runs".into())
                     }
+                    WithoutQuorum::Done if is_unconfirmed => return Vec::new(),
                     WithoutQuorum::Done if is_doomed => {
                         WithoutQuorum::FenceSelf("no-quorum-policy is fence".into())
                     }
                     end => end,
                 };
+                lost.inquiry.forget(steps.stopped());
                 let monitors = steps.monitor_orders(&self.cluster);
                 out.push(Effect::WithoutQuorum(lost.end(end)));
                 return monitors;
@@ -339,6 +362,9 @@ impl Controller {
         let done = if steps.stops() { "stopped" } else { "demoted" };
         Some(match (&lost.failure, steps.all.is_empty()) {
             (Some(why), _) => format!("{node} has to fence itself: {why}"),
+            (None, true) if !lost.has_ended => {
+                format!("the executor of {node} has not said what runs")
+            }
             (None, true) => format!("nothing on {node} has to be stopped"),
             (None, false) if lost.has_ended => format!("the services on {node} have been {done}"),
             (None, false) => format!("the services on {node} are being {done}"),
@@ -351,7 +377,7 @@ impl Controller {
         let Some(lost) = &self.quorum_lost else {
             return changed;
         };
-        if let Asked::Over(Some(inventory)) = &lost.inventory {
+        if let Answer::Given(inventory) = lost.inquiry.answer() {
             changed.running.extend(inventory.running.keys().cloned());
         }
         if let Some(steps) = &lost.work {
@@ -361,23 +387,21 @@ impl Controller {
     }
 
     /// Handles an answer of this node's executor. Returns whether it concerned these steps.
-    pub(super) fn heard_without_quorum(&mut self, message: &FromExecutor) -> bool {
+    pub(super) fn heard_without_quorum(&mut self, now: Moment, message: &FromExecutor) -> bool {
         let goal = self.goal();
         let Some(lost) = &mut self.quorum_lost else {
             return false;
         };
-        let has_asked =
-            |key| matches!(lost.inventory, Asked::Awaited { key: asked, .. } if asked == key);
         match (message, &mut lost.work) {
-            (FromExecutor::Report(report), _) if has_asked(report.key) => {
-                lost.inventory = Asked::Over(Inventory::of(report));
-            }
-            // An older version, or it follows a leader, which knows. A leaving node needs the answer, and asks again.
-            (FromExecutor::Refused { key, .. }, _) if has_asked(*key) => {
-                if goal == Goal::Policy {
-                    lost.inventory =
-                        if lost.plans == 0 { Asked::Refused } else { Asked::Over(None) };
+            (FromExecutor::Report(report), _) if lost.inquiry.has_asked(report.key) => {
+                let is_news = lost.inquiry.hear(Inventory::of(report).unwrap_or_default());
+                if is_news && lost.work.is_some() && lost.failure.is_none() {
+                    lost.reconsider(now);
                 }
+            }
+            (FromExecutor::Refused { key, .. }, work) if lost.inquiry.has_asked(*key) => {
+                let is_idle = work.as_ref().is_some_and(|it| it.under_way().next().is_none());
+                lost.inquiry.hear_refusal(is_idle);
             }
             (FromExecutor::Report(report), Some(steps)) if steps.has(report.key) => {
                 if steps.end(report.key, report.outcome.code) {
@@ -393,6 +417,7 @@ impl Controller {
                     Goal::Policy => {
                         lost.attempt += 1;
                         steps.begin_again(lost.attempt);
+                        lost.inquiry.hear_refusal(false);
                     }
                 }
             }
@@ -407,7 +432,9 @@ impl QuorumLost {
         Self {
             since_ms: now.monotonic_ms,
             attempt: 0,
-            inventory: Asked::NotYet,
+            inquiry: Inquiry::default(),
+            waits_since_ms: now.monotonic_ms,
+            majority: Majority::default(),
             work: None,
             plans: 0,
             sent_ms: None,
@@ -422,8 +449,32 @@ impl QuorumLost {
     /// Discards the steps, so that the next attempt begins with the question what runs.
     pub(super) fn plan_again(&mut self) {
         self.attempt += 1;
-        self.inventory = Asked::NotYet;
+        self.inquiry = Inquiry::default();
         (self.work, self.has_ended, self.failure) = (None, false, None);
+    }
+
+    /// Discards steps that were planned without the executor's latest answer. New ones get their full time.
+    fn reconsider(&mut self, now: Moment) {
+        let was_empty = self.work.as_ref().is_some_and(|steps| steps.all.is_empty());
+        if std::mem::take(&mut self.has_ended) || was_empty {
+            self.deferred_until_ms = now.monotonic_ms;
+        }
+        self.attempt += 1;
+        // These plans do not count against a later departure.
+        (self.work, self.plans) = (None, 1);
+    }
+
+    /// Restarts the wait while a majority that has returned may be electing a leader.
+    fn await_election(&mut self, now: Moment, has_majority: bool) {
+        let majority = &mut self.majority;
+        if has_majority && majority.is_missing && majority.returns < RETURNS {
+            majority.returns += 1;
+            majority.elects_until_ms = now.monotonic_ms.saturating_add(ELECTION_MS);
+        }
+        majority.is_missing = !has_majority;
+        if has_majority && now.monotonic_ms < majority.elects_until_ms && self.plans == 0 {
+            self.waits_since_ms = now.monotonic_ms;
+        }
     }
 
     /// The steps that the executor is carrying out.
@@ -446,7 +497,7 @@ impl QuorumLost {
 
     /// Whether the executor was told of a migration that has not arrived. No stop can end that service.
     fn expects_migration(&self) -> bool {
-        let Asked::Over(Some(inventory)) = &self.inventory else { return false };
+        let Answer::Given(inventory) = self.inquiry.answer() else { return false };
         inventory.running.values().any(Remains::is_on_its_way)
     }
 
@@ -466,37 +517,11 @@ impl QuorumLost {
         self.sent_ms.is_none_or(|sent| now.monotonic_ms.saturating_sub(sent) >= AGAIN_MS)
     }
 
-    /// Asks the executor what runs there, if that is due. The policy does not wait long for the answer.
-    fn ask(
-        &mut self,
-        goal: Goal,
-        attempt: Attempt,
-        now: Moment,
-        executor: Option<ConnectionId>,
-        out: &mut Vec<Effect>,
-    ) {
-        let times = match self.inventory {
-            Asked::Over(_) | Asked::Refused => return,
-            _ if !self.may_send(now) => return,
-            Asked::NotYet => 0,
-            Asked::Awaited { times, .. } => times,
-        };
-        let Some(executor) = executor.filter(|_| goal == Goal::Leave || times < QUESTIONS) else {
-            self.inventory = Asked::Over(None);
-            return;
-        };
-        let key = attempt.key(&format!("{REMAINS} {times}"));
-        let order = Order { key, work: Work::Operate(Inventory::question()) };
-        out.push(tell(executor, ToExecutor::Alone { order }));
-        self.inventory = Asked::Awaited { key, times: times + 1 };
-        self.sent_ms = Some(now.monotonic_ms);
-    }
-
     /// How long the policy has waited. If it waited for a take-over, its full time begins after
     /// that.
     fn for_ms(&self, now: Moment, patience: Patience) -> u64 {
         let since_ms = self.deferred_until_ms.saturating_sub(patience.lost_ms);
-        now.monotonic_ms.saturating_sub(since_ms.max(self.since_ms))
+        now.monotonic_ms.saturating_sub(since_ms.max(self.waits_since_ms))
     }
 }
 

@@ -249,7 +249,7 @@ impl Controller {
         if self.has_half_left_in_order() {
             return false;
         }
-        let lost_for_ms = now.monotonic_ms.saturating_sub(lost.since_ms);
+        let lost_for_ms = now.monotonic_ms.saturating_sub(lost.waits_since_ms);
         let is_lost = |node: &String| {
             let absence = self.absences.get(node);
             absence

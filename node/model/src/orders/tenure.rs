@@ -28,7 +28,7 @@ pub struct Tenure {
 pub struct Tenant {
     pub journal: u64,
     pub process: u64,
-    /// `None` for an executor of an older version. Each of its processes counts as a tenure.
+    /// `None` for an executor of an older version, and for one that has last joined below level 6.
     pub tenure: Option<Tenure>,
 }
 
@@ -40,6 +40,8 @@ pub enum Relation {
     Later,
     Earlier,
     AnotherMachine,
+    /// Another process with the same journal: after a restart, after a boot, or on a copy of the disk.
+    Unknown,
 }
 
 impl Tenant {
@@ -51,7 +53,7 @@ impl Tenant {
             return Relation::SameTenure;
         }
         match self.tenure.zip(known.tenure) {
-            None => Relation::Later,
+            None => Relation::Unknown,
             Some((own, known)) if own == known => Relation::SameTenure,
             Some((own, known)) if own.machine != known.machine => Relation::AnotherMachine,
             Some((own, known)) if own.number > known.number => Relation::Later,

@@ -4,11 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_node::cluster::command::Command;
 use lockstep_node::cluster::life::Phase;
-use lockstep_node::cluster::{status, view};
+use lockstep_node::cluster::status::{self, Offline};
+use lockstep_node::cluster::{Cluster, view};
 use lockstep_node::controller::Input;
 use lockstep_node::executor::{ConnectionId, FromExecutor};
 
-use super::super::world::{MachineId, Part, Process, World};
+use super::super::cib::STATEFUL;
+use super::super::world::{MachineId, Part, Process, ServiceRole, World};
 
 const RULE: &str = "2 (fenced before it is recovered)";
 
@@ -43,8 +45,12 @@ impl World {
             let name = &self.machines[*at].name;
             cluster.is_removed(name) && cluster.life(name).is_none()
         };
+        let misreported = self.machines.iter().find_map(|state| misreported(cluster, &state.name));
         let gone = Vec::from_iter((0..self.machines.len()).filter(is_gone));
         self.checks.lives.ended.extend(gone.into_iter().map(|machine| (machine, (0, Phase::Down))));
+        if let Some(what) = misreported {
+            self.violate(super::COMMANDS_RULE, what);
+        }
         for (machine, end) in self.checks.lives.ended.clone() {
             if before.get(&machine) != Some(&end) {
                 self.check_end_of_tenure(machine, end.0, &end.1);
@@ -118,14 +124,15 @@ impl World {
         }
     }
 
-    /// With `no-quorum-policy="stop"`, no managed service runs on when a controller says that all have stopped.
+    /// When a controller says that `no-quorum-policy` is done, no managed service contradicts that policy.
     pub(crate) fn check_stopped(&mut self, machine: MachineId) {
         let state = &self.machines[machine];
         let Some(cib) = state.controller.as_ref().map(|controller| controller.core.cluster().cib())
         else {
             return;
         };
-        let is_stopping = status::option(cib, "no-quorum-policy") == Some("stop")
+        let policy = status::option(cib, "no-quorum-policy");
+        let is_stopping = matches!(policy, Some("stop" | "fence" | "demote"))
             && status::option(cib, "maintenance-mode") != Some("true");
         // An executor that follows a leader has a quorum.
         let is_alone = state.executor.as_ref().is_some_and(|executor| {
@@ -142,7 +149,16 @@ impl World {
                 !it.unmanaged && (is_known(it) || is_alone && !state.unannounced.contains(*service))
             })
         };
-        if let Some(service) = state.services.keys().find(has_to_stop).filter(|_| is_stopping) {
+        // The policy `demote` lets the unpromoted instances of a promotable clone run.
+        let may_run = |service: &str, role: ServiceRole| {
+            policy == Some("demote") && role == ServiceRole::Started && service.contains(STATEFUL)
+        };
+        let mut running = state
+            .services
+            .iter()
+            .filter(|(name, role)| !may_run(name, **role))
+            .map(|(name, _)| name);
+        if let Some(service) = running.find(has_to_stop).filter(|_| is_stopping) {
             let number = machine + 1;
             let what = format!(
                 "controller {number} sees no quorum and says that all is stopped on n{number}, where {service} runs"
@@ -150,4 +166,12 @@ impl World {
             self.violate("4 (without quorum: the policy)", what);
         }
     }
+}
+
+/// What `node shutdown` would say about an offline node now, if its life does not bear that out.
+fn misreported(cluster: &Cluster, node: &str) -> Option<String> {
+    cluster.nodes().get(node).filter(|record| !record.online && !cluster.is_remote(node))?;
+    let (verdict, life) = (Offline::of(cluster.cib(), node), cluster.life(node)?);
+    let is_true = verdict == Offline::Lost || !life.phase.is_open();
+    (!is_true).then(|| format!("commands call {node} {verdict:?}, and it is {:?}", life.phase))
 }

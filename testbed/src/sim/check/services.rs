@@ -73,6 +73,21 @@ impl World {
         }
     }
 
+    /// Rule 6, when an agent is about to run for `service`. With other parameters, a demotion would miss its instance.
+    pub(crate) fn check_demotion(&mut self, machine: MachineId, order: &Operation, service: &str) {
+        let services = &self.machines[machine].services;
+        if order.task != "demote" || services.contains_key(service) {
+            return;
+        }
+        let missed = services.iter().find(|(name, role)| {
+            **role == ServiceRole::Promoted && primitive_of(name) == primitive_of(service)
+        });
+        if let Some((name, _)) = missed {
+            let what = format!("n{} demotes {service}, and {name} is promoted", machine + 1);
+            self.violate("6 (it converges)", what);
+        }
+    }
+
     /// Rule 7, after a service ended or a node was fenced: where only controllers are in trouble,
     /// nothing has a reason to.
     pub(crate) fn check_left_alone(&mut self, machine: MachineId, what: &str, why: &str) {

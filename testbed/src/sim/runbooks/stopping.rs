@@ -1,6 +1,7 @@
-//! Stops and starts Lockstep on machines, as systemd and `daemon::leave` do.
+//! Stops and starts Lockstep on machines, as systemd does. The core decides each step of a departure.
 
-use lockstep_node::controller::{Departure, Input};
+use lockstep_node::controller::votes::{Farewell, SUCCESSOR_MS, VOTE_BACK_MS};
+use lockstep_node::controller::{Departure, EXECUTOR_ENDS_MS, Input};
 
 use super::super::world::{Event, MachineId, Part, World, note};
 use super::RunbookEvent;
@@ -9,8 +10,6 @@ use super::RunbookEvent;
 const DOWNTIME_US: u64 = 10_000_000;
 /// Additional time for which a missing machine stays stopped, in microseconds.
 const MISSING_US: u64 = 20_000_000;
-/// Time for one of two controllers to give its vote back, in microseconds.
-const VOTE_BACK_US: u64 = 5_000_000;
 /// Pause before a start is tried again because the stop has not ended, in microseconds.
 const START_AGAIN_US: u64 = 1_000_000;
 
@@ -20,9 +19,9 @@ pub(in crate::sim) enum Unit {
     Running,
     /// The node leaves the cluster.
     Stopping,
-    /// The node has left, and its controller tries to give its vote back until this time.
+    /// The node has left at this time, and its controller takes its last steps.
     Ending {
-        until_us: u64,
+        since_us: u64,
     },
     Stopped,
 }
@@ -98,10 +97,9 @@ impl World {
             return;
         };
         let voters = &controller.group.members().voters;
-        let own = machine as u64 + 1;
-        let is_one_of_two = voters.len() == 2 && voters.contains(&own);
-        let awaits_successor =
-            voters.len() == 1 && !voters.contains(&own) && controller.role.leader.is_none();
+        let farewell = Farewell::next(machine as u64 + 1, voters, controller.role.leader);
+        let (has_executor, ends_executor) =
+            (state.executor.is_some(), controller.core.has_to_end_executor());
         match (state.unit, controller.core.departure().cloned()) {
             (Unit::Running, Some(_)) => {
                 note!(self, "n{} finds that it is to leave", machine + 1);
@@ -110,20 +108,25 @@ impl World {
             }
             (Unit::Stopping, Some(Departure::Done)) => {
                 note!(self, "n{} has left", machine + 1);
-                // The executor of a held node gets no order to leave.
-                self.end_process(machine, Part::Executor, true);
-                self.machines[machine].unit = Unit::Ending { until_us: self.now + VOTE_BACK_US };
+                if ends_executor {
+                    self.end_process(machine, Part::Executor, true);
+                }
+                self.machines[machine].unit = Unit::Ending { since_us: self.now };
                 self.check_departed(machine);
             }
             (Unit::Stopping, Some(Departure::GivesUp(reason))) => {
                 note!(self, "n{} gives up leaving: {reason}", machine + 1);
                 self.end_process(machine, Part::Controller, true);
             }
-            (Unit::Ending { until_us }, _) if is_one_of_two && self.now < until_us => {
-                self.give_vote_back(machine)
-            }
-            (Unit::Ending { until_us }, _) if awaits_successor && self.now < until_us => {}
-            (Unit::Ending { .. }, _) => self.end_process(machine, Part::Controller, true),
+            (Unit::Ending { since_us }, _) => match (farewell, (self.now - since_us) / 1_000) {
+                (_, ..EXECUTOR_ENDS_MS) if has_executor => {}
+                (Farewell::GiveVoteBack, ..VOTE_BACK_MS) if !has_executor => {
+                    self.give_vote_back(machine)
+                }
+                (Farewell::AwaitSuccessor, waited_ms)
+                    if waited_ms < VOTE_BACK_MS + SUCCESSOR_MS => {}
+                _ => self.end_process(machine, Part::Controller, true),
+            },
             _ => {}
         }
     }

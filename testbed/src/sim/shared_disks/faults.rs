@@ -12,6 +12,8 @@ const RECOVERY_US: u64 = 8_000_000;
 const FENCING_US: u64 = 22_000_000;
 /// Maximum delay of a late answer, and of what follows a partition.
 const LATE_US: u64 = 12_000_000;
+/// The longest delay of answers that a node can outlive: a lease and a watchdog's timeout, less the time between polls.
+const OUTLIVED_US: u64 = 8_000_000;
 
 impl World {
     pub(in crate::sim) fn plan_disk_fault(&mut self) {
@@ -54,6 +56,12 @@ impl World {
                 if self.may_lose_machines() {
                     self.lose_power(victim, false);
                 }
+            }
+            8 => {
+                let fault = PathFault::AnswersLate(OUTLIVED_US - self.draw(1_000_000));
+                note!(self, "FAULT: all disks of n{}: {fault:?} for {length} µs", victim + 1);
+                let until = self.now + length;
+                all.for_each(|disk| self.disks().storage.break_path((victim, disk), fault, until));
             }
             // Only the network fails.
             _ => {}

@@ -21,6 +21,8 @@ pub struct Past {
     failures: Vec<FailedOperation>,
     /// Repeated fencings by node, if the cluster counts them.
     loops: Option<BTreeMap<String, FencingLoop>>,
+    /// The resources whose starts are under way. The CIB does not show them yet.
+    pub(crate) being_started: BTreeSet<String>,
 }
 
 /// The latest fencings of a node that belong together.
@@ -65,6 +67,7 @@ impl Past {
                 .collect(),
             failures: events.filter_map(FailedOperation::of).collect(),
             loops: loops_of(cluster),
+            being_started: cluster.being_started(),
         }
     }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use lockstep_base::lock;
 use lockstep_base::process::Process;
 use lockstep_consensus::runtime;
-use lockstep_model::controller::Departure;
+use lockstep_model::controller::{Departure, EXECUTOR_ENDS_MS};
 
 use super::DaemonError;
 use crate::host::config::Config;
@@ -17,8 +17,6 @@ use crate::server::driver::{CoreHandle, Membership};
 
 /// Pause between two checks whether the node has left.
 const POLL: Duration = Duration::from_millis(50);
-/// Time for the executor's process to end after it has left.
-const EXECUTOR_ENDS: Duration = Duration::from_secs(5);
 /// Time for which a controller still answers after its node has left. Clients that wait for the shutdown read the
 /// result from it.
 const FAREWELL: Duration = Duration::from_secs(1);
@@ -64,9 +62,7 @@ pub(super) async fn leave(config: &Config, why: Why, core: &CoreHandle) -> End {
             None => std::future::pending().await,
         }
     }
-    // The leader gives the executor of a held node no orders, not even to leave.
-    let name = node.clone();
-    if core.ask(move |view| view.cluster().is_held(&name)).await == Some(true)
+    if core.ask(|view| view.has_to_end_executor()).await == Some(true)
         && let Some(executor) = lock::holder(&config.executor_dir())
     {
         executor.kill();
@@ -76,7 +72,7 @@ pub(super) async fn leave(config: &Config, why: Why, core: &CoreHandle) -> End {
             polls.tick().await;
         }
     };
-    if tokio::time::timeout(EXECUTOR_ENDS, ended).await.is_err() {
+    if tokio::time::timeout(Duration::from_millis(EXECUTOR_ENDS_MS), ended).await.is_err() {
         return End::GaveUp("its executor has not ended".to_owned());
     }
     if why == Why::Asked {

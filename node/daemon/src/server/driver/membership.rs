@@ -17,6 +17,7 @@ use lockstep_consensus::tls::PublicKey;
 use lockstep_consensus::types::{MemberStep, Members, MembersChange, NodeId, Role};
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::levels::versions::Versions;
+use lockstep_model::controller::votes::{self, Farewell, Promotion};
 use tokio::sync::watch;
 
 use super::handle::CoreHandle;
@@ -28,8 +29,6 @@ use crate::host::security::join::{self, Newcomer};
 const PATIENCE: Duration = Duration::from_secs(15);
 /// Pause between two such requests.
 const AGAIN: Duration = Duration::from_millis(200);
-/// A learner at most this many entries behind has caught up.
-const CAUGHT_UP: u64 = 64;
 /// Number of times that a learner is passed over, until the log says that its program is too old.
 const PASSED_OVER: u32 = 50;
 /// Number of attempts to add a member. Another controller may choose the same id at the same time;
@@ -145,20 +144,20 @@ impl Membership {
     /// decide anything without this one's vote, and would fence this machine.
     pub(crate) async fn give_vote_back(&self) {
         let me = self.me;
-        let votes = move |status: &GroupStatus| status.members.voters.contains(&me);
-        let status = self.group.status();
-        if status.members.voters.len() != 2 || !votes(&status) {
+        let next =
+            move |status: &GroupStatus| Farewell::next(me, &status.members.voters, status.leader);
+        if next(&self.group.status()) != Farewell::GiveVoteBack {
             return;
         }
         let (address, name) = (String::new(), String::new());
         let step = MemberStep::AddLearner { id: me, address, name };
         let request = GroupRequest::Change(change([step]));
-        let given = self.ask(request, |status| !votes(status));
-        match tokio::time::timeout(GOES, given).await {
+        let given = self.ask(request, |status| next(status) != Farewell::GiveVoteBack);
+        match tokio::time::timeout(Duration::from_millis(votes::VOTE_BACK_MS), given).await {
             Ok(Ok(())) => {
-                // If this controller led, the other one needs its vote until it has heard of the change.
-                let other_leads = |status: &GroupStatus| status.leader.is_some_and(|id| id != me);
-                let _ = tokio::time::timeout(NEWS, self.group.wait_for(other_leads)).await;
+                let ends = self.group.wait_for(|status| next(status) == Farewell::End);
+                let _ =
+                    tokio::time::timeout(Duration::from_millis(votes::SUCCESSOR_MS), ends).await;
                 tracing::info!("the other controller decides alone until this one returns")
             }
             Ok(Err(why)) => {
@@ -203,32 +202,22 @@ impl Membership {
             .unwrap_or_else(|_| Err("no leader did it in time; it may still happen".into()))
     }
 
-    /// Whether a controller's node was online before, and is not now.
-    async fn is_away(&self, status: &GroupStatus, id: NodeId) -> bool {
-        let Some(node) = status.members.names.get(&id).cloned() else {
-            return false;
-        };
-        let away = self.core.ask(move |view| {
-            let record = view.cluster().nodes().get(&node);
-            record.is_some_and(|record| !record.online)
-        });
-        away.await == Some(true)
-    }
-
     /// As leader, makes learners voters when they have caught up. Ends with the group.
     pub(crate) async fn promote(self) {
         let is_ready = |status: &GroupStatus| !ready_learners(status).is_empty();
         let mut passed_over = BTreeMap::new();
         while let Some(status) = self.group.wait_for(is_ready).await {
             for id in ready_learners(&status) {
-                if status.members.voters.len() == 1 && self.is_away(&status, id).await {
-                    // This one has just given up its vote.
-                    continue;
-                }
-                if self.core.ask(move |view| view.may_promote(id)).await == Some(true) {
-                    passed_over.remove(&id);
-                    self.make_voter(id).await;
-                    break;
+                let node = status.members.names.get(&id).cloned().unwrap_or_default();
+                let voters = status.members.voters.len();
+                match self.core.ask(move |view| view.promotion(id, &node, voters)).await {
+                    Some(Promotion::IsAway) => continue,
+                    Some(Promotion::Due) => {
+                        passed_over.remove(&id);
+                        self.make_voter(id).await;
+                        break;
+                    }
+                    Some(Promotion::Waits) | None => {}
                 }
                 let times: &mut u32 = passed_over.entry(id).or_default();
                 *times = times.saturating_add(1);
@@ -275,7 +264,7 @@ fn ready_learners(status: &GroupStatus) -> Vec<NodeId> {
     let learners = status.peers.iter().filter(|peer| status.members.learners.contains(&peer.id));
     let ready = learners.filter(|peer| {
         let matched = peer.matched.unwrap_or(0);
-        peer.connected && !peer.snapshot && matched > 0 && matched + CAUGHT_UP >= status.commit
+        peer.connected && !peer.snapshot && votes::has_caught_up(matched, status.commit)
     });
     ready.map(|peer| peer.id).collect()
 }

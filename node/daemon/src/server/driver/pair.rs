@@ -3,12 +3,13 @@
 //! Otherwise the fencing would cost the other controller its quorum. That controller would have to take over, which
 //! needs a second fencing: the first one does not prove that the node has not come back since.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use lockstep_consensus::runtime::{GroupStatus, Handle};
 use lockstep_consensus::types::{MemberStep, MembersChange, NodeId, Role};
 use lockstep_model::controller::Input;
+use lockstep_model::controller::votes::BeforeFencing;
 
 use super::handle::Message;
 use super::membership::Membership;
@@ -38,22 +39,24 @@ impl Membership {
     }
 
     async fn take_vote_if_due(&self, group: &Handle, status: &GroupStatus) {
-        let target = self.core.ask(|view| view.voter_to_be_fenced()).await.flatten();
-        let Some((id, node)) = voters(status).find(|(_, node)| Some(node) == target.as_ref())
-        else {
-            return;
-        };
-        let done = if id == self.me() {
-            // The other controller takes the vote once it leads.
-            self.transfer(None).await.map(drop)
-        } else {
-            tracing::info!(node, "the node is to be fenced, so its controller loses its vote");
-            let (address, name) = (String::new(), String::new());
-            let steps = vec![MemberStep::AddLearner { id, address, name }];
-            let changed = group.change_members(MembersChange { steps }).await;
-            changed.map(drop).map_err(|error| error.to_string())
+        let all: BTreeMap<NodeId, String> = voters(status).collect();
+        let (id, done) = match self.core.ask(move |view| view.before_fencing(&all)).await.flatten()
+        {
+            None => return,
+            Some(BeforeFencing::HandOver { .. }) => {
+                (self.me(), self.transfer(None).await.map(drop))
+            }
+            Some(BeforeFencing::TakeVote { from: id }) => {
+                let node = status.members.names.get(&id);
+                tracing::info!(node, "the node is to be fenced, so its controller loses its vote");
+                let (address, name) = (String::new(), String::new());
+                let steps = vec![MemberStep::AddLearner { id, address, name }];
+                let changed = group.change_members(MembersChange { steps }).await;
+                (id, changed.map(drop).map_err(|error| error.to_string()))
+            }
         };
         if let Err(why) = done {
+            let node = status.members.names.get(&id);
             tracing::warn!(node, why, "the node still votes, so it may be fenced twice");
         }
     }

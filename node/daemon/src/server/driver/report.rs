@@ -13,6 +13,7 @@ use lockstep_model::cluster::command::VERSION;
 use lockstep_model::cluster::event::short;
 use lockstep_model::cluster::plans::transition::{Progress, Transition};
 use lockstep_model::cluster::{Cluster, digest_of};
+use lockstep_model::controller::votes::{BeforeFencing, Promotion};
 use lockstep_model::controller::{Exclusion, Outlook, halves};
 use lockstep_model::orders::OrderKey;
 
@@ -81,14 +82,16 @@ impl<'c> View<'c> {
         self.core.cached.cib.get(cluster.index(), || Arc::new(cluster.cib().clone()))
     }
 
-    /// Whether this controller leads, and the learner's program is new enough for a vote.
-    pub(super) fn may_promote(&self, learner: u64) -> bool {
-        self.core.controller.may_promote(learner)
+    pub(super) fn promotion(&self, learner: u64, node: &str, voters: usize) -> Promotion {
+        self.core.controller.promotion(learner, node, voters)
     }
 
-    /// The one of two voting nodes that is to be fenced.
-    pub(super) fn voter_to_be_fenced(&self) -> Option<String> {
-        self.core.controller.voter_to_be_fenced().map(str::to_owned)
+    pub(super) fn before_fencing(&self, voters: &BTreeMap<u64, String>) -> Option<BeforeFencing> {
+        self.core.controller.before_fencing(voters)
+    }
+
+    pub(crate) fn has_to_end_executor(&self) -> bool {
+        self.core.controller.has_to_end_executor()
     }
 
     /// Configuration and status of this node's partition; `None` while there is a leader.

@@ -98,6 +98,9 @@ pub enum Feature {
     /// A plan may be made while actions of earlier ones are running.
     #[doc(hidden)]
     Overtakes,
+    /// A service that only a recurring monitor has missed may still run.
+    #[doc(hidden)]
+    DoubtsMonitors,
 }
 
 impl Feature {
@@ -145,7 +148,10 @@ impl Feature {
             | Self::FencesDespiteAttributes
             | Self::EndsFencingLoops
             | Self::FencesInAnyState => 5,
-            Self::HasLives | Self::JudgesOutcomesByKind | Self::Overtakes => 6,
+            Self::HasLives
+            | Self::JudgesOutcomesByKind
+            | Self::Overtakes
+            | Self::DoubtsMonitors => 6,
         }
     }
 

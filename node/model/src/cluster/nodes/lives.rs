@@ -63,7 +63,11 @@ impl Cluster {
         tenant: Tenant,
         has_services: bool,
     ) -> Option<life::Refusal> {
-        life::next(self.life(node).as_deref(), &self.hello(node, tenant, has_services)).err()
+        let life = self.life(node);
+        let refusal = life::next(life.as_deref(), &self.hello(node, tenant, has_services)).err()?;
+        // The released levels take each process with the node's journal for the node.
+        let is_other = life.is_some_and(|life| life.tenant.journal != tenant.journal);
+        (self.has_lives() || is_other || refusal != life::Refusal::NameIsTaken).then_some(refusal)
     }
 
     /// The command for an operator's confirmation that a node is down. It does not apply to a later tenure.
@@ -81,7 +85,8 @@ impl Cluster {
 
     fn hello(&self, node: &str, tenant: Tenant, has_services: bool) -> Event {
         let is_guarded = self.is_guarded(node);
-        Event::Hello(Hello { tenant, has_services, plan: self.planned, is_guarded })
+        let is_idle = self.is_idle(node);
+        Event::Hello(Hello { tenant, has_services, is_idle, plan: self.planned, is_guarded })
     }
 
     /// The only place that changes a life. Returns the previous one, and the new one.

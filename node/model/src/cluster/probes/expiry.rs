@@ -53,7 +53,7 @@ impl Cluster {
     fn safe_to_forget<'a>(&self, mut places: Vec<Place<'a>>, plan: &Transition) -> Vec<Place<'a>> {
         let mut cib = self.cib.clone();
         for place in &places {
-            unasked::forget(&mut cib, place.node, place.resource);
+            unasked::forget(&mut cib, place.node, place.resource, self.versions.level());
         }
         let next = self.policy.plan(&cib, plan.number + 1, plan.now, self.versions.level());
         let configured = upkeep::configured(&cib);

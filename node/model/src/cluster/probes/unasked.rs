@@ -23,23 +23,25 @@ use crate::cluster::{Cluster, status, upkeep};
 use crate::orders::{AgentName, OrderKey, Remains, ResultCode};
 
 /// Deletes the entries of a resource's history, but keeps the mark that it may be running there.
-pub(in crate::cluster) fn forget(cib: &mut Document, node: &str, resource: &str) {
+pub(in crate::cluster) fn forget(cib: &mut Document, node: &str, resource: &str, level: u16) {
     let Some(history) = status::resource_history(cib, node, resource) else {
         return;
     };
-    if !may_run(cib, history) {
+    if !may_run(cib, history, level) {
         return status::forget_resource(cib, node, resource);
     }
     status::leave_trace(cib, history);
 }
 
 /// Whether the last known state of a resource is anything but stopped.
-fn may_run(cib: &Document, history: ElementId) -> bool {
+fn may_run(cib: &Document, history: ElementId, level: u16) -> bool {
     let entries = status::entries(cib, history);
     let last = entries.max_by_key(|entry| entry.call().unwrap_or(i64::MAX));
     last.is_some_and(|last| {
         let has_stopped = last.task() == "stop" && last.code() == Some(0);
-        !has_stopped && last.code() != Some(7)
+        // A recurring monitor asks with the configured parameters. An unmanaged service keeps its earlier ones.
+        let is_in_doubt = last.interval_ms() != Some(0) && Feature::DoubtsMonitors.is_in(level);
+        !has_stopped && (last.code() != Some(7) || is_in_doubt)
     })
 }
 
@@ -55,22 +57,49 @@ impl Cluster {
         if !Feature::LearnsWhatRemains.is_in(self.versions.level()) {
             return status::forget_resource(&mut self.cib, node, resource);
         }
-        forget(&mut self.cib, node, resource);
+        forget(&mut self.cib, node, resource, self.versions.level());
         // Resources that are no longer configured are not probed.
         self.suspect_unasked();
     }
 
     /// Before a node counts as lost: marks the resources that are being started there.
     pub(in crate::cluster) fn suspect_open_starts(&mut self, node: &str) {
-        let Some(transition) = &self.transition else {
-            return;
-        };
         if !Feature::SuspectsOpenStarts.is_in(self.versions.level()) {
             return;
         }
-        let open = transition.ready().map(|synapse| transition.action(synapse));
-        let starts = open.filter(|action| is_start_on(action, node));
-        starts.for_each(|start| suspect(&mut self.cib, node, start));
+        let starts = self.open_starts().filter(|start| is_on(start, node));
+        for start in starts.cloned().collect::<Vec<_>>() {
+            suspect(&mut self.cib, node, &start);
+        }
+    }
+
+    /// The starts that were ordered, or are about to be, and whose results the log lacks.
+    fn open_starts(&self) -> impl Iterator<Item = &GraphAction> {
+        let plan = self.transition.iter();
+        let open = plan.flat_map(|plan| plan.ready().map(|synapse| plan.action(synapse)));
+        open.filter(|action| is_start(action))
+    }
+
+    /// The resources that may already run, because their starts are under way.
+    #[doc(hidden)]
+    pub fn being_started(&self) -> BTreeSet<String> {
+        let primitives = self.open_starts().filter_map(|start| start.primitive.as_ref());
+        primitives.map(|primitive| upkeep::base_name(&primitive.id).to_owned()).collect()
+    }
+
+    /// Whether no service runs on a node, is suspected there, or is being started there.
+    pub(in crate::cluster) fn is_idle(&self, node: &str) -> bool {
+        let cib = &self.cib;
+        let is_service = |agent: Option<AgentName>| agent.is_none_or(|it| it.class != "stonith");
+        let is_suspected = |(resource, history): (&str, ElementId)| {
+            is_service(status::agent_of(cib, history))
+                && (status::is_trace(cib, history)
+                    || status::last_change_failed(cib, node, resource))
+        };
+        let state = status::find_state(cib, node).into_iter();
+        self.known_services(node).is_empty()
+            && !state.flat_map(|state| status::histories(cib, state)).any(is_suspected)
+            && !self.open_starts().any(|start| is_on(start, node) && is_service(agent(start)))
     }
 
     /// After a new configuration: marks removed resources that were not probed as running.
@@ -93,7 +122,8 @@ impl Cluster {
         for ((node, resource), sent) in self.additions.arrivals.clone() {
             let history = status::resource_history(&self.cib, &node, &resource);
             let is_seen = configured.contains(upkeep::base_name(&resource))
-                || history.is_some_and(|history| may_run(&self.cib, history))
+                || history
+                    .is_some_and(|history| may_run(&self.cib, history, self.versions.level()))
                 || traced.contains_key(&(resource.clone(), node.clone()));
             let is_online = self.nodes.get(&node).is_some_and(|record| record.online);
             if let (Ok(sent), false, true) = (serde_json::from_str(&sent), is_seen, is_online) {
@@ -133,10 +163,9 @@ pub(in crate::cluster) fn suspect(cib: &mut Document, node: &str, action: &Graph
     }
 }
 
-fn is_start_on(action: &GraphAction, node: &str) -> bool {
+fn is_start(action: &GraphAction) -> bool {
     action.kind == GraphActionKind::Resource
         && matches!(action.to_task(), Task::Start | Task::MigrateFrom)
-        && is_on(action, node)
         && !is_on_connection(action)
 }
 

@@ -187,6 +187,28 @@ pub fn has_left_in_order(cib: &Document, name: &str) -> bool {
     find_state(cib, name).is_some_and(|state| cib.attr(state, LEFT_IN_ORDER).is_some())
 }
 
+/// Why a node is offline, as commands tell it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Offline {
+    /// Services may still run there.
+    Lost,
+    LeftInOrder,
+    /// It was fenced, or has never joined.
+    Fenced,
+}
+
+impl Offline {
+    pub fn of(cib: &Document, node: &str) -> Self {
+        if is_expected(cib, node) {
+            Self::Lost
+        } else if has_left_in_order(cib, node) {
+            Self::LeftInOrder
+        } else {
+            Self::Fenced
+        }
+    }
+}
+
 /// Whether a node is expected: it did not leave in order, and has not been fenced since.
 pub fn is_expected(cib: &Document, name: &str) -> bool {
     let expected = find_state(cib, name).and_then(|state| cib.attr(state, "expected"));

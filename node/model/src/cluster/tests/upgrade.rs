@@ -3,11 +3,13 @@
 use std::sync::Arc;
 
 use crate::cluster::Cluster;
-use crate::cluster::command::{Command, VERSION};
+use crate::cluster::command::{Command, NodeNews, VERSION};
 use crate::cluster::event::What;
 use crate::cluster::levels::versions::Versions;
 use crate::cluster::plans::policy::Digest;
 use crate::cluster::testing::{Rig, Scripted, graph, step};
+use crate::orders::tenure::{Services, Tenant, Tenure};
+use crate::orders::{AgentName, Remains};
 
 const OLD: u16 = VERSION - 1;
 
@@ -100,4 +102,29 @@ fn a_snapshot_is_in_the_layout_that_the_last_controller_to_be_upgraded_can_read(
         assert!(rig.replicas[0].snapshot() == rig.replicas[2].snapshot());
     }
     assert_eq!(layout(&rig), layout_at(VERSION));
+}
+
+#[test]
+fn a_node_without_a_tenure_keeps_its_name_unless_it_is_idle_or_the_newcomer_holds_services() {
+    let agent = AgentName { class: "ocf".into(), provider: None, kind: "T".into() };
+    let db = Remains { task: "start".into(), agent, parameters: Vec::new() };
+    let held = Services::from([("db".to_owned(), db)]);
+    for (node, journal, services, joins) in [
+        ("n1", 10, Services::new(), false),
+        ("n1", 10, held, true),
+        ("n2", 20, Services::new(), true),
+    ] {
+        let mut rig =
+            Rig::ready_at(OLD, &Scripted::new(vec![graph(&[step("db_start_0", "n1", &[])])]));
+        rig.index += 1;
+        for replica in &mut rig.replicas {
+            replica.set_voters(rig.index, (1..=3).collect());
+        }
+        rig.plan();
+        (1..=3).for_each(|controller| is_upgraded(&mut rig, controller));
+        let tenure = Some(Tenure { machine: 1, boot: 1, number: 1 });
+        let tenant = Tenant { journal, process: 99, tenure };
+        let news = NodeNews::Hello { tenant, acknowledged: 0, services };
+        assert_eq!(rig.apply(Command::Life { node: node.into(), news }).is_ok(), joins, "{node}");
+    }
 }

@@ -273,3 +273,14 @@ fn a_resource_counts_as_failed_where_somebody_says_so() {
     assert_eq!(count, Some("2"));
     assert!(rig.cluster.wanted.is_some());
 }
+
+#[test]
+fn a_service_that_only_a_recurring_monitor_has_missed_stays_suspected_after_a_cleanup() {
+    for (interval_ms, is_suspected) in [(10_000, true), (0, false)] {
+        let mut rig = Rig::new(&Scripted::new(Vec::new()));
+        rig.cluster = rig.cluster.founded_at(crate::cluster::command::VERSION);
+        rig.ran("n1", "db", ("monitor", interval_ms), 7);
+        rig.cleanup(Cleanup { everything: true, ..of("db") }).unwrap();
+        assert_eq!(!rig.cluster.is_idle("n1"), is_suspected);
+    }
+}

@@ -6,7 +6,7 @@
 use lockstep_base::moment::Moment;
 use lockstep_engine::parse::Document;
 
-use super::Asked;
+use super::inquiry::Answer;
 use super::plan::seen_from;
 use crate::cluster::{base_name, status};
 use crate::controller::Controller;
@@ -49,8 +49,8 @@ impl Controller {
             status::forget_resource(&mut cib, node, resource);
             status::forget_resource(&mut cib, node, base_name(resource));
         }
-        if let Some(Asked::Over(Some(inventory))) =
-            self.quorum_lost.as_ref().map(|lost| &lost.inventory)
+        if let Some(Answer::Given(inventory)) =
+            self.quorum_lost.as_ref().map(|lost| lost.inquiry.answer())
         {
             let running =
                 inventory.running.iter().filter(|(name, _)| changed.running.contains(*name));

@@ -176,7 +176,7 @@ fn shut_down_as_last_node(cib: &mut Document, cluster: &Cluster, node: &str, now
 
 /// Whether `no-quorum-policy` certainly lets services run. If rules or several values are involved,
 /// the engine decides.
-fn lets_services_run_on(cib: &Document) -> bool {
+pub(super) fn lets_services_run_on(cib: &Document) -> bool {
     let mut said = false;
     for set in places::option_sets(cib) {
         let policies = nvpairs::in_set(cib, set)

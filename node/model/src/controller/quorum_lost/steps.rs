@@ -225,6 +225,13 @@ impl Steps {
         self.all.iter().find(|step| step.is_failed_stop())
     }
 
+    /// The resources whose stops have succeeded.
+    pub(super) fn stopped(&self) -> impl Iterator<Item = &str> {
+        let has_stopped =
+            |step: &&Step| step.is(Task::Stop) && step.state == State::Ended(ResultCode::OK);
+        self.all.iter().filter(has_stopped).map(Step::resource)
+    }
+
     /// Whether any step stops a resource.
     pub(super) fn stops(&self) -> bool {
         self.all.iter().any(|step| step.is(Task::Stop))

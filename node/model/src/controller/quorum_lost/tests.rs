@@ -11,7 +11,7 @@ use crate::cluster::testing::{Scripted, Step as Written, cluster_step, graph, ps
 use crate::controller::testing::Sim;
 use crate::controller::testing::follower::{PATIENCE, refusal, report};
 use crate::controller::{Input, Settings};
-use crate::orders::{AgentName, Outcome, Remains, ResultCode, Status};
+use crate::orders::{AgentName, OrderKey, Outcome, Remains, ResultCode, Status};
 use crate::policy::Engine;
 
 /// The orders for the own executor, and what becomes of the node.
@@ -112,6 +112,7 @@ fn only_stops_of_the_own_node_are_carried_out_in_their_order() {
     assert_eq!(end(&mut sim, 1, 0).0, both, "the first one is asked for again");
     assert_eq!(end(&mut sim, 1, 0), none(), "it is known already");
     assert_eq!(end(&mut sim, 4, 0), (Vec::new(), vec![WithoutQuorum::Done]));
+    sim.inventory = Some(Inventory::default());
     assert_eq!(after(&mut sim, 60_000), none(), "all is done");
 }
 
@@ -182,7 +183,10 @@ fn what_was_done_before_somebody_led_does_not_count() {
     // A leader came, may have started web again, and is gone.
     assert_eq!(refuse(&mut sim, 4), none());
     assert!(key(&sim, 1) != before.0 && key(&sim, 4) != before.1);
-    assert_eq!(after(&mut sim, AGAIN_MS).0, ["stop web"], "from the beginning");
+    let (mut orders, fates) = after(&mut sim, AGAIN_MS);
+    orders.dedup();
+    assert_eq!(orders, ["stop web"], "from the beginning");
+    assert_eq!(fates, [WithoutQuorum::Acts(2)], "with the executor's new answer");
     end(&mut sim, 1, 0);
     assert_eq!(end(&mut sim, 4, 0), (Vec::new(), vec![WithoutQuorum::Done]));
 }
@@ -190,6 +194,7 @@ fn what_was_done_before_somebody_led_does_not_count() {
 #[test]
 fn an_executor_that_somebody_leads_all_the_time_is_not_done_with() {
     let mut sim = planned(&stops());
+    sim.inventory = None;
     lose_quorum(&mut sim);
     for _ in 1..PATIENCE.stop_ms / AGAIN_MS {
         assert_eq!(refuse(&mut sim, 1), none(), "not at once");
@@ -342,4 +347,57 @@ fn a_stop_does_not_wait_for_a_lost_node_that_cannot_be_fenced() {
     sim.commit_results_until("");
     sim.commit(Command::NodeLost { node: "n2".into(), incarnation: 1, clean: false });
     assert_eq!(lose_quorum(&mut sim).0, ["stop db"]);
+}
+
+#[test]
+fn the_policy_is_not_done_until_the_executor_has_answered() {
+    let mut sim = vm_on_n2();
+    sim.inventory = Some(Inventory::default());
+    sim.disconnect(|_, _| true);
+    assert_eq!(lose_quorum(&mut sim).1, [WithoutQuorum::Acts(0)]);
+    let (_, fates) = after(&mut sim, PATIENCE.stop_ms);
+    assert!(matches!(&fates[..], [WithoutQuorum::FenceSelf(why)] if why.contains("does not say")));
+}
+
+#[test]
+fn what_a_leader_starts_after_the_policy_is_done_is_stopped_too() {
+    let mut sim = vm_on_n2();
+    sim.inventory = Some(Inventory::default());
+    assert_eq!(lose_quorum(&mut sim).1, [WithoutQuorum::Acts(0), WithoutQuorum::Done]);
+    assert_eq!(after(&mut sim, 60_000), none());
+    let running = [("vm".to_owned(), inventory().running["db"].clone())].into();
+    sim.inventory = Some(Inventory { newest_transition: 9, running });
+    let expected = (vec!["stop vm".to_owned()], vec![WithoutQuorum::Acts(1)]);
+    assert_eq!(after(&mut sim, AGAIN_MS), expected);
+}
+
+#[test]
+fn the_wait_begins_again_when_a_majority_returns_but_not_for_ever() {
+    let mut sim = planned(&stops());
+    let nodes = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
+    sim.deliver(0, Input::VotingNodes { nodes: nodes(&["n1", "n2", "n3"]) });
+    sim.deliver(0, Input::Quorum { has: false });
+    let mut flap = || {
+        sim.deliver(0, Input::Answering { nodes: nodes(&[]) });
+        let (_, fates) = after(&mut sim, PATIENCE.lost_ms - 100);
+        sim.deliver(0, Input::Answering { nodes: nodes(&["n2"]) });
+        after(&mut sim, 10);
+        fates
+    };
+    for _ in 0..=RETURNS {
+        assert_eq!(flap(), []);
+    }
+    assert_eq!(flap(), [WithoutQuorum::Acts(2)]);
+}
+
+#[test]
+fn an_executor_that_follows_a_leader_is_asked_until_it_has_lost_that_leader() {
+    let mut sim = vm_on_n2();
+    sim.inventory = None;
+    assert_eq!(lose_quorum(&mut sim).1, [WithoutQuorum::Acts(0)]);
+    assert_eq!(after(&mut sim, 2 * PATIENCE.stop_ms), none(), "it is neither done nor fenced");
+    let running = [("vm".to_owned(), inventory().running["db"].clone())].into();
+    sim.inventory = Some(Inventory { newest_transition: 9, running });
+    let expected = (vec!["stop vm".to_owned()], vec![WithoutQuorum::Acts(1)]);
+    assert_eq!(after(&mut sim, AGAIN_MS), expected);
 }

@@ -2,6 +2,7 @@
 
 use super::{Node, Parcel, Sim, settings};
 use crate::controller::{Input, Joined};
+use crate::executor::tenancy::Host;
 use crate::executor::{Executor, Identity, Input as ExecutorInput};
 use crate::orders::ConnectionId;
 
@@ -19,6 +20,13 @@ impl Sim {
         }
     }
 
+    /// Makes a running executor name its tenure. Each of its later processes follows a boot.
+    pub fn name_tenure(&mut self, node: &str) {
+        self.disconnect(|_, n| n == node);
+        self.node_mut(node).executor.take_up(None, Host { machine: 0, boot: 0 });
+        (0..self.members.len()).for_each(|controller| self.connect(controller, node));
+    }
+
     pub(super) fn start_executor(&mut self, node: &str, incarnation: u64) -> &mut Executor {
         let old = self.nodes.remove(node);
         let number = match &old {
@@ -28,9 +36,13 @@ impl Sim {
                 self.journals
             }
         };
+        let tenancy = old.as_ref().and_then(|old| old.executor.tenancy().cloned());
         let (mut journal, started) = old.map(|old| (old.journal, old.started)).unwrap_or_default();
         let identity = Identity { node: node.into(), journal: number, incarnation };
-        let (executor, effects, _) = Executor::recover(identity, journal.clone());
+        let (mut executor, effects, _) = Executor::recover(identity, journal.clone());
+        if tenancy.is_some() {
+            executor.take_up(tenancy, Host { machine: 0, boot: incarnation });
+        }
         journal.extend(effects.records);
         let fresh = Node { executor, has_exited: false, journal, running: Vec::new(), started };
         &mut self.nodes.entry(node.into()).or_insert(fresh).executor

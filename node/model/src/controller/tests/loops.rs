@@ -126,6 +126,7 @@ fn a_node_that_comes_up_while_it_is_being_fenced_is_fenced_once() {
 #[test]
 fn a_node_that_restarts_during_its_fencing_does_not_stay_online_while_it_waits() {
     let mut sim = settled();
+    sim.name_tenure("n3");
     sim.propose(Command::Fence { node: "n3".into(), action: None });
     sim.power_off("n3");
     sim.boot("n3", 2);

@@ -10,7 +10,7 @@ use lockstep_daemon::api::types::{
 };
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::attributes::SHUTDOWN;
-use lockstep_model::cluster::status::{has_left_in_order, is_expected};
+use lockstep_model::cluster::status::{Offline, has_left_in_order};
 
 use super::StateChangeArgs;
 use crate::cli::shared::confirm::Unattended;
@@ -95,7 +95,7 @@ pub(super) fn run(node: &str, force: bool, then: &StateChangeArgs) -> Outcome {
 }
 
 fn refuse_if_lost(cib: &Document, node: &str) -> Outcome {
-    if is_expected(cib, node) {
+    if Offline::of(cib, node) == Offline::Lost {
         let text = format!("{node} is lost, and may still run services: see `lockstep status`");
         return Err(Failure::new(Exit::Error, text));
     }
@@ -105,7 +105,7 @@ fn refuse_if_lost(cib: &Document, node: &str) -> Outcome {
 /// Fails unless an offline node has left in order.
 fn check_departure(cib: &Document, node: &str) -> Outcome {
     refuse_if_lost(cib, node)?;
-    if !has_left_in_order(cib, node) {
+    if Offline::of(cib, node) == Offline::Fenced {
         let text = format!(
             "{node} was fenced before it had shut down, and may start again: see `lockstep status`"
         );

@@ -14,6 +14,9 @@ use crate::cluster::life::{Event, Hello, Life, Phase, Proof, Refusal, Spared, Ta
 use crate::orders::tenure::{Relation, Services, Tenant, Tenure};
 use crate::orders::{AgentName, Remains};
 
+/// The number of process ids that each machine has.
+const PROCESSES: u64 = 100;
+
 /// A rule that lets a service run twice. The released levels have the first five.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Flaw {
@@ -23,16 +26,18 @@ pub(super) enum Flaw {
     NamesakeJoins,
     RestartIsBoot,
     LateFencingCounts,
+    UnknownIsLater,
 }
 
 impl Flaw {
-    pub(super) const ALL: [Self; 6] = [
+    pub(super) const ALL: [Self; 7] = [
         Self::DisarmsWithServices,
         Self::TrustsHistoryOfStoppedNode,
         Self::FencedNodeReturns,
         Self::NamesakeJoins,
         Self::RestartIsBoot,
         Self::LateFencingCounts,
+        Self::UnknownIsLater,
     ];
 }
 
@@ -142,6 +147,8 @@ pub(super) enum Incident {
     Namesake {
         is_copy: bool,
     },
+    /// The cluster reaches level 6: the node's life is derived, and names no tenure.
+    Upgrade,
     /// An operator removes the node, and gives its name to a new machine.
     Replace,
 }
@@ -237,7 +244,7 @@ impl Machine {
     fn new(machine: u64, journal: u64, number: u64) -> Self {
         let tenure = Some(Tenure { machine, boot: 0, number });
         Self {
-            tenants: vec![Tenant { journal, process: machine * 100, tenure }],
+            tenants: vec![Tenant { journal, process: machine * PROCESSES, tenure }],
             has_signed_off: false,
             is_barred: false,
             runs: false,
@@ -289,13 +296,15 @@ impl Node {
 
     /// The machine with which the node has last joined.
     fn joined(&self) -> Option<usize> {
-        Some(self.life.as_ref()?.tenant.tenure?.machine as usize)
+        Some((self.life.as_ref()?.tenant.process / PROCESSES) as usize)
     }
 
     /// The machine that takes the leader's orders.
     fn serving(&self) -> Option<usize> {
         let life = self.life.as_ref().filter(|life| life.phase == Phase::Up)?;
-        self.machines.iter().position(|it| it.tenant() == life.tenant && !it.has_signed_off)
+        self.machines
+            .iter()
+            .position(|it| it.tenant().process == life.tenant.process && !it.has_signed_off)
     }
 
     fn routine(&self) -> Vec<Action> {
@@ -317,10 +326,16 @@ impl Node {
     fn incidents(&self) -> Vec<Incident> {
         use Incident::{
             Arm, Boot, Confirm, Fence, LateEffect, Namesake, NextTenure, Replace, Restart, SignOff,
-            Spare,
+            Spare, Upgrade,
         };
-        let mut all =
-            vec![Arm, Confirm, Replace, Namesake { is_copy: false }, Namesake { is_copy: true }];
+        let mut all = vec![
+            Arm,
+            Confirm,
+            Replace,
+            Upgrade,
+            Namesake { is_copy: false },
+            Namesake { is_copy: true },
+        ];
         let effects = [Means::Power, Means::Storage, Means::Watchdog];
         all.extend(effects.into_iter().chain([Means::Nothing]).map(Fence));
         for plan in 0..self.fencings.len() {
@@ -444,6 +459,8 @@ impl Node {
                 self.machines.iter_mut().for_each(Machine::boot);
             }
             Incident::Namesake { is_copy } => self.add_machine(is_copy),
+            Incident::Upgrade if self.is_struck => return None,
+            Incident::Upgrade => self.life.as_mut()?.tenant.tenure = None,
             Incident::Replace => {
                 self.life.take().filter(|life| !life.phase.may_run_services())?;
                 self.machines.iter_mut().for_each(|machine| machine.is_barred = true);
@@ -485,7 +502,8 @@ impl Node {
         match message {
             Message::Hello { from, runs } => {
                 let (tenant, plan) = (self.tenant(from), self.fencings.len() as u64);
-                Event::Hello(Hello { tenant, has_services: runs, plan, is_guarded: true })
+                let is_idle = !self.has_history;
+                Event::Hello(Hello { tenant, has_services: runs, is_idle, plan, is_guarded: true })
             }
             Message::SignOff { from, runs } => {
                 Event::SignOff { tenant: self.tenant(from), services: services(runs) }
@@ -526,7 +544,8 @@ fn next_with(flaw: Option<Flaw>, life: Option<&Life>, event: &Event) -> Result<L
     let is_let_in =
         |hello: &Hello| match (flaw, hello.tenant.relation_to(&before.tenant), &before.phase) {
             (Flaw::FencedNodeReturns, Relation::SameTenure, Phase::Fenced)
-            | (Flaw::NamesakeJoins, Relation::AnotherMachine, Phase::Lost) => true,
+            | (Flaw::NamesakeJoins, Relation::AnotherMachine, Phase::Lost)
+            | (Flaw::UnknownIsLater, Relation::Unknown, Phase::Up) => true,
             (Flaw::RestartIsBoot, Relation::SameTenure, Phase::Up) => {
                 hello.tenant.process > before.tenant.process
             }

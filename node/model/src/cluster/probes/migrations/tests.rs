@@ -7,7 +7,7 @@ use lockstep_engine::graph::Graph;
 use super::*;
 use crate::cluster::Refusal;
 use crate::cluster::command::{Command, Entry, VERSION};
-use crate::cluster::testing::{Scripted, graph, next_plan, node_up, probe, step};
+use crate::cluster::testing::{Scripted, graph, next_plan, node_up, probe, step, with_tenure};
 use crate::orders::{OrderKey, Outcome, Report, ResultCode, Status};
 
 const CIB: &str = r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/>
@@ -74,7 +74,7 @@ impl Rig {
 
     fn up(&mut self, node: &str, incarnation: u64) {
         let journal = if node == "n1" { 1 } else { 2 };
-        self.apply(node_up(node, journal, incarnation)).unwrap();
+        self.apply(with_tenure(node_up(node, journal, incarnation), &self.cluster)).unwrap();
     }
 
     fn plan(&mut self) {
