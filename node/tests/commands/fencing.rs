@@ -27,6 +27,20 @@ fn the_history_is_cleaned_up_for_one_node_or_for_all() {
 }
 
 #[test]
+fn the_leader_hands_over_before_its_node_is_fenced() {
+    let nodes = ["n1", "n2", "n3"];
+    let delay = r#"<nvpair id="power-delay" name="pcmk_delay_base" value="600s"/>"#;
+    let cluster = TestCluster::new(&nodes, &[], &power(delay));
+    let leads = |at: usize| {
+        cluster.ok(&cluster.at(at, "lockstep status --json")).contains("\"in_charge\": true")
+    };
+    let leader = (0..3).find(|at| leads(*at)).unwrap();
+    cluster.ok(&format!("lockstep node fence {}", nodes[leader]));
+    cluster.wait_until("another leader", || (0..3).any(|at| at != leader && leads(at)));
+    assert!(!cluster.local.is_off(nodes[leader]));
+}
+
+#[test]
 fn fencing_fails_without_a_device() {
     let cluster = TestCluster::new(&["n1"], &["n2"], "");
     for line in ["stonith_admin --reboot n2", "lockstep node fence n2 --wait"] {

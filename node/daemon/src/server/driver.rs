@@ -17,6 +17,7 @@ mod drills;
 mod event_log;
 mod first_cib;
 mod freshness;
+mod hand_over;
 pub(crate) mod handle;
 pub(crate) mod links;
 mod log_lines;

@@ -17,6 +17,7 @@ use super::board::Board;
 use super::drills::DrillBoard;
 use super::event_log::EventLog;
 use super::freshness::{Freshness, Leadership};
+use super::hand_over::HandOver;
 use super::handle::{CoreHandle, Message, Reply, SubmitError};
 use super::log_lines::{log, warn_of_watchdog, without_quorum};
 use super::metrics::Metrics;
@@ -128,6 +129,7 @@ pub(crate) fn start(
         cached: Cached::default(),
         snapshots: Schedule::default(),
         offered_first_cib: false,
+        hand_over: HandOver::default(),
         plans: Plans::Deferred(None),
         alerts,
         inbox: inbox.downgrade(),
@@ -183,6 +185,7 @@ pub(super) struct Core {
     pub(super) cached: Cached,
     snapshots: Schedule,
     offered_first_cib: bool,
+    hand_over: HandOver,
     plans: Plans,
     watchdog: Option<SelfFencing>,
     touch: Touch,
@@ -355,6 +358,7 @@ impl Core {
         match effect {
             Effect::Propose(entry) => self.propose(entry),
             Effect::Tell { connection, message } => {
+                self.hand_over.before(&message, &self.about.me.node, &self.group, &self.runtime);
                 let message = FromController::Executor(message);
                 let sent =
                     self.connections.get(&connection).map(|send| send.try_send(message).is_ok());

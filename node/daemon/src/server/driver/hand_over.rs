@@ -1,0 +1,48 @@
+//! Transfers leadership when the leader orders the fencing of its own node.
+//!
+//! Otherwise the recovery would stand still until the others have noticed the silence and elected a leader. The
+//! fencing does not wait for the transfer.
+
+use lockstep_consensus::runtime::Handle;
+use lockstep_model::orders::{FENCE, Order, OrderKey, TARGET, ToExecutor, Work};
+
+use super::membership::successor;
+
+/// The latest order for which this controller has handed over.
+#[derive(Debug, Default)]
+pub(super) struct HandOver(Option<OrderKey>);
+
+impl HandOver {
+    /// Starts the transfer if `message` fences the node `own`. Once for each order: the successor may be a witness
+    /// or another target, which hands leadership back.
+    pub(super) fn before(
+        &mut self,
+        message: &ToExecutor,
+        own: &str,
+        group: &Handle,
+        runtime: &tokio::runtime::Handle,
+    ) {
+        let ToExecutor::Order { order, .. } = message else {
+            return;
+        };
+        if target(order) != Some(own) || self.0.replace(order.key) == Some(order.key) {
+            return;
+        }
+        let status = group.status();
+        if let Some(next) = successor(&status, status.node_id) {
+            tracing::info!(to = next, "this node is to be fenced: transferring leadership");
+            let group = group.clone();
+            runtime.spawn(async move { group.transfer_to(next).await });
+        }
+    }
+}
+
+/// The node that an order fences. Unfencing switches a node on, and has no target in this sense.
+fn target(order: &Order) -> Option<&str> {
+    let operation = match &order.work {
+        Work::Fence(fencing) => &fencing.attempts().next()?.operation,
+        Work::Operate(operation) if operation.task == FENCE => operation,
+        _ => return None,
+    };
+    operation.parameter(TARGET).filter(|_| operation.parameter("action") != Some("on"))
+}
