@@ -25,8 +25,10 @@ is_ready() {
         [ "$(on n1 lockstep node list | grep -c online)" = 3 ] && on n1 lockstep resource wait --quiet
 }
 
-# Without it, a machine that loses its power three times in a row would be held out of the cluster.
-tidy_up() { await on n1 lockstep resource cleanup --wait >/dev/null 2>&1; }
+# Without it, a machine that is fenced three times in a row would be held out of the cluster.
+tidy_up() {
+    for machine in "${machines[@]}"; do await on n1 lockstep resource cleanup --node "$machine" --wait >/dev/null 2>&1; done
+}
 
 interval() { case $1-$service in power-*) echo 1 ;; killed-unit) echo 60 ;; *-db) echo 5 ;; *) echo 10 ;; esac }
 
