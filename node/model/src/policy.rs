@@ -5,9 +5,10 @@
 //! configuration before it is proposed.
 
 mod admission;
+mod capacity;
 mod requested;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
 use lockstep_engine::config::{ResolveError, Variant, resolve};
@@ -15,7 +16,7 @@ use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
 use lockstep_engine::record::{OperationResult, record_fencing, record_operation};
 use lockstep_engine::time::Timestamp;
-use lockstep_engine::{Input, Planner, encode, plan};
+use lockstep_engine::{Cluster, Input, Planner, encode, plan};
 
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::policy::{ActionResult, Planned, Policy, Reached, guarded};
@@ -94,6 +95,16 @@ impl Policy for Engine {
         });
         reached.collect()
     }
+
+    fn ample_nodes(
+        &self,
+        cib: &Document,
+        now: Timestamp,
+        arrivals: &BTreeSet<(&str, &str)>,
+    ) -> BTreeSet<String> {
+        let ample = || Some(capacity::ample_nodes(&Cluster::read(cib, now).ok()?, arrivals));
+        guarded(ample).flatten().unwrap_or_default()
+    }
 }
 
 /// Computes the graph of a transition.
@@ -158,6 +169,15 @@ impl Policy for Replanner {
 
     fn remote_nodes(&self, cib: &Document) -> BTreeMap<String, Reached> {
         Engine.remote_nodes(cib)
+    }
+
+    fn ample_nodes(
+        &self,
+        cib: &Document,
+        now: Timestamp,
+        arrivals: &BTreeSet<(&str, &str)>,
+    ) -> BTreeSet<String> {
+        Engine.ample_nodes(cib, now, arrivals)
     }
 }
 

@@ -24,6 +24,7 @@ mod pairs;
 mod real_agents;
 mod resources;
 mod simulate;
+mod slow_actions;
 mod users;
 mod verify;
 mod without_quorum;

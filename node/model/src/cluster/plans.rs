@@ -3,7 +3,7 @@
 pub mod action;
 pub mod agreement;
 pub(super) mod carried;
-mod dependence;
+pub(super) mod dependence;
 pub mod history;
 pub(crate) mod kind;
 pub(super) mod pending;

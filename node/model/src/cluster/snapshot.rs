@@ -24,6 +24,7 @@ use super::levels::versions::{Earlier, Versions};
 use super::life::Life;
 use super::plans::agreement::Agreement;
 use super::plans::carried::Carried;
+use super::plans::dependence::Input;
 use super::plans::history::{Endings, History};
 use super::plans::policy::{Digest, Policy};
 use super::plans::transition::{Progress, Transition};
@@ -279,8 +280,9 @@ impl Cluster {
         if !Carried::are_complete(&carried) {
             return Err(malformed(format!("plan {} waits for an unknown action", saved.number)));
         }
+        let input = Input { cib: &cib, now, policy: &*self.policy };
         let mut transition =
-            Transition::of_plan(saved.number, plan.index, now, planned, Some(&cib), carried)
+            Transition::of_plan(saved.number, plan.index, now, planned, Some(input), carried)
                 .at_level(level);
         let same =
             transition.digest == saved.digest && transition.restore_progress(&saved.progress);

@@ -13,21 +13,53 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind, Synapse};
 use lockstep_engine::parse::Document;
+use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::boolean;
 
 use self::relations::{Relations, Service, Visited};
 use super::action::meta;
+use super::policy::Policy;
 use super::transition::INFINITY;
 use crate::cluster::status;
 
-/// The withheld synapses among the first `planned`, each with a carried one that it depends on.
-pub(super) fn withheld(graph: &Graph, planned: usize, cib: &Document) -> BTreeMap<u32, u32> {
-    let relations = Relations::new(cib, graph.synapses.iter().map(|synapse| &synapse.action));
-    let mut search = Search::new(graph, planned, cib, &relations);
-    for (at, synapse) in (0u32..).zip(&graph.synapses).skip(planned) {
-        search.add_carried(at, &synapse.action);
+/// With the name of a node, the task of the ordering point between the stops there and the starts that need capacity.
+const ROOM_IS_MADE: &str = "load_stopped_";
+
+/// The input of a plan, with the engine that can read it.
+#[derive(Clone, Copy)]
+pub(in crate::cluster) struct Input<'a> {
+    pub(in crate::cluster) cib: &'a Document,
+    pub(in crate::cluster) now: Timestamp,
+    pub(in crate::cluster) policy: &'a dyn Policy,
+}
+
+/// The part of a plan that has to wait.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Dependence {
+    /// Synapses that never begin, each with a carried one that it depends on.
+    pub(super) withheld: BTreeMap<u32, u32>,
+    /// Ordering points that only wait for room on a node that has enough. Their withheld inputs do not count.
+    pub(super) unconstrained: BTreeSet<u32>,
+}
+
+/// How the first `planned` synapses depend on the others.
+pub(super) fn find(graph: &Graph, planned: usize, input: Input<'_>) -> Dependence {
+    let actions = || graph.synapses.iter().map(|synapse| &synapse.action);
+    let relations = Relations::new(input.cib, actions());
+    let mut search = Search::new(graph, planned, input.cib, &relations);
+    if search.counts_capacity {
+        let arrivals = actions().filter_map(|action| search.arrival(action)).collect();
+        search.ample = input.policy.ample_nodes(input.cib, input.now, &arrivals);
     }
-    search.withheld
+    let has_room = |action: &GraphAction| {
+        action.task.strip_prefix(ROOM_IS_MADE).is_some_and(|node| search.ample.contains(node))
+    };
+    let points = (0u32..).zip(actions()).take(planned).filter(|(_, action)| has_room(action));
+    search.found.unconstrained = points.map(|(at, _)| at).collect();
+    for (at, action) in (0u32..).zip(actions()).skip(planned) {
+        search.add_carried(at, action);
+    }
+    search.found
 }
 
 /// For each synapse, a number that it shares with those of all services that are related to its own, directly or through
@@ -76,7 +108,9 @@ struct Search<'a> {
     arrivals: BTreeSet<(&'a str, &'a str)>,
     held: BTreeSet<Subject<'a>>,
     visited: Visited,
-    withheld: BTreeMap<u32, u32>,
+    /// The nodes whose capacity is enough even if nothing stops there.
+    ample: BTreeSet<String>,
+    found: Dependence,
 }
 
 impl<'a> Search<'a> {
@@ -92,7 +126,8 @@ impl<'a> Search<'a> {
             arrivals: BTreeSet::new(),
             held: BTreeSet::new(),
             visited: Visited::default(),
-            withheld: BTreeMap::new(),
+            ample: BTreeSet::new(),
+            found: Dependence::default(),
         };
         for (at, synapse) in (0u32..).zip(search.synapses) {
             for subject in search.subjects(synapse) {
@@ -143,7 +178,9 @@ impl<'a> Search<'a> {
         }
         let is_fencing = action.to_task() == Task::Fence && action.kind == GraphActionKind::Cluster;
         subjects.extend((is_fencing && self.fences_in_turn).then_some(Subject::Fencing));
-        let unforeseen = self.arrival(action).filter(|arrival| !self.arrivals.contains(arrival));
+        let unforeseen = self
+            .arrival(action)
+            .filter(|arrival| !self.arrivals.contains(arrival) && !self.ample.contains(arrival.1));
         subjects.extend(unforeseen.map(|(_, node)| Subject::Room(node)));
 
         let mut open = Vec::new();
@@ -155,9 +192,10 @@ impl<'a> Search<'a> {
                 }
             }
             while let Some(at) = open.pop() {
-                if let Entry::Vacant(entry) = self.withheld.entry(at) {
+                if let Entry::Vacant(entry) = self.found.withheld.entry(at) {
                     entry.insert(cause);
-                    open.extend(&self.followers[at as usize]);
+                    let followers = self.followers[at as usize].iter();
+                    open.extend(followers.filter(|it| !self.found.unconstrained.contains(it)));
                     subjects.extend(self.affected_by(&self.synapses[at as usize].action));
                 }
             }

@@ -8,6 +8,7 @@ use lockstep_engine::time::Timestamp;
 
 use super::action::{carry_out_here, guest_that_goes_down, is_own};
 use super::carried::Carried;
+use super::dependence::Input;
 use super::history::{Record, SavedPlan};
 use super::transition::Transition;
 use crate::cluster::command::Running;
@@ -129,7 +130,7 @@ impl Cluster {
                 }
                 let kinds = planned.graph.synapses.iter().map(|synapse| synapse.action.kind);
                 let actions = kinds.filter(|kind| *kind != GraphActionKind::Pseudo).count();
-                let input = Some(&self.cib);
+                let input = Some(Input { cib: &self.cib, now, policy: &*self.policy });
                 let transition = Transition::of_plan(number, index, now, planned, input, carried)
                     .at_level(level);
                 news.push(What::Planned { transition: number, digest, actions, reason });

@@ -2,7 +2,7 @@
 //!
 //! It is a trait, so that tests can run the state machine with handmade graphs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use lockstep_engine::graph::{Graph, GraphAction};
@@ -79,6 +79,17 @@ pub trait Policy: Send + Sync {
     /// The nodes that are reached by a connection: remote nodes, guests and those of bundles.
     fn remote_nodes(&self, _cib: &Document) -> BTreeMap<String, Reached> {
         BTreeMap::new()
+    }
+
+    /// The nodes with capacity for all that runs there and for all `arrivals`, each a resource with its node.
+    #[doc(hidden)]
+    fn ample_nodes(
+        &self,
+        _cib: &Document,
+        _now: Timestamp,
+        _arrivals: &BTreeSet<(&str, &str)>,
+    ) -> BTreeSet<String> {
+        BTreeSet::new()
     }
 }
 

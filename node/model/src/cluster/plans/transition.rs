@@ -16,7 +16,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
-use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
 pub(crate) use self::candidates::Candidates;
@@ -25,7 +24,7 @@ pub(super) use self::ready::INFINITY;
 use self::ready::Ready;
 use super::action::{is_on, is_probe, waits_for_probes};
 use super::carried::Carried;
-use super::dependence;
+use super::dependence::{self, Input};
 use super::policy::{Digest, Planned};
 use crate::cluster::levels::feature::Feature;
 
@@ -84,15 +83,16 @@ impl Transition {
         index: u64,
         now: Timestamp,
         planned: Planned,
-        input: Option<&Document>,
+        input: Option<Input<'_>>,
         carried: Vec<Carried>,
     ) -> Self {
         let Planned { mut graph, digest } = planned;
         let planned_count = graph.synapses.len();
         let mut overtaking = Overtaking::extend(&mut graph, carried);
-        if let Some(cib) = input.filter(|_| !overtaking.carried.is_empty()) {
-            overtaking.withheld = dependence::withheld(&graph, planned_count, cib);
+        if let Some(input) = input.filter(|_| !overtaking.carried.is_empty()) {
+            overtaking.dependence = dependence::find(&graph, planned_count, input);
         }
+        let input = input.map(|input| input.cib);
         let count = graph.synapses.len();
         let mut followers = vec![Vec::new(); count];
         let mut unmet = vec![0; count];
@@ -108,10 +108,7 @@ impl Transition {
                 }
             }
         }
-        // Neither is the missing result that a withheld synapse depends on.
-        for at in overtaking.withheld.keys() {
-            unmet[*at as usize] = unmet[*at as usize].saturating_add(1);
-        }
+        overtaking.adjust(&graph, &mut unmet);
         let has = |kind: fn(&GraphAction) -> bool| graph.synapses.iter().any(|it| kind(&it.action));
         let related = input.filter(|_| has(is_probe) && has(waits_for_probes));
         let circles =

@@ -122,6 +122,38 @@ fn a_migration_is_completed_after_later_plans() {
 }
 
 #[test]
+fn a_start_waits_for_a_stop_on_its_node_only_if_it_needs_the_room() {
+    for (capacity, runs) in [(1, vec![]), (2, vec!["n1".to_owned()])] {
+        let sized = |db_meta| {
+            let cpu = |id: &str, amount| {
+                format!(
+                    r#"<utilization id="{id}-u"><nvpair id="{id}-c" name="cpu" value="{amount}"/></utilization>"#
+                )
+            };
+            let strategy = r#"<crm_config><cluster_property_set id="o">
+                <nvpair id="s" name="placement-strategy" value="utilization"/></cluster_property_set></crm_config>"#;
+            cib("", db_meta)
+                .replace("<crm_config/>", strategy)
+                .replace(
+                    r#"uname="n1"/>"#,
+                    &format!(r#"uname="n1">{}</node>"#, cpu("n1", capacity)),
+                )
+                .replace(r#"uname="n3"/>"#, &format!(r#"uname="n3">{}</node>"#, cpu("n3", 1)))
+                .replace("</meta_attributes>", &format!("</meta_attributes>{}", cpu("db", 1)))
+                .replace(r#""Dummy"/>"#, &format!(r#""Dummy">{}</primitive>"#, cpu("web", 1)))
+        };
+        let mut sim = started(&sized(""));
+        sim.play();
+        sim.configure_as(&sized(STOPPED));
+        sim.power_off("n3");
+        sim.play_but("stop db");
+        assert_eq!((fencings(&sim), runs_on(&sim, "web")), (1, runs));
+        assert_at_rest(&mut sim);
+        assert_eq!(runs_on(&sim, "web"), ["n1"]);
+    }
+}
+
+#[test]
 fn a_slow_probe_does_not_hold_up_the_stop_of_an_unrelated_service() {
     let mut sim = started(&cib("", ""));
     sim.play();

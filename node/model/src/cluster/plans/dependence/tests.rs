@@ -1,7 +1,7 @@
 use lockstep_engine::parse::Limits;
 
 use super::*;
-use crate::cluster::testing::{Step, cluster_step, graph, lasting, probe, pseudo, step};
+use crate::cluster::testing::{Scripted, Step, cluster_step, graph, lasting, probe, pseudo, step};
 
 /// `a`, `b`, `c` and `hub` are services, `g1` and `g2` are members of one, and `t` is a tag for `a` and `b`.
 fn cib(options: &str, constraints: &str) -> Document {
@@ -16,6 +16,11 @@ fn cib(options: &str, constraints: &str) -> Document {
         members.concat()
     );
     Document::parse(text.as_bytes(), &Limits::default()).unwrap()
+}
+
+fn withheld(graph: &Graph, planned: usize, cib: &Document) -> BTreeMap<u32, u32> {
+    let input = Input { cib, now: Timestamp::utc(0), policy: &Scripted::default() };
+    find(graph, planned, input).withheld
 }
 
 /// The planned steps that go on while one action runs.

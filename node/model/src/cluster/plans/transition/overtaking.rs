@@ -12,7 +12,7 @@ use super::ready::outlives_abort;
 use super::{Progress, Transition};
 use crate::cluster::command::Running;
 use crate::cluster::plans::carried::{Carried, Origin, StoredAction};
-use crate::cluster::plans::dependence;
+use crate::cluster::plans::dependence::{self, Dependence};
 use crate::orders::OrderKey;
 
 /// What a transition has taken along, and what it withholds for that reason.
@@ -22,8 +22,7 @@ pub(super) struct Overtaking {
     pub(super) carried: Vec<Carried>,
     /// The synapses of orders that earlier plans gave.
     pub(super) inherited: BTreeMap<OrderKey, u32>,
-    /// Synapses that never begin, each with a carried one that it depends on.
-    pub(super) withheld: BTreeMap<u32, u32>,
+    pub(super) dependence: Dependence,
     /// Whether a carried synapse without followers has ended.
     pub(super) has_ended_chain: bool,
 }
@@ -44,6 +43,21 @@ impl Overtaking {
             inherited.extend(one.running.map(|running| (running.key, first + offset)));
         }
         Self { carried, inherited, ..Self::default() }
+    }
+
+    /// Corrects the number of inputs that each synapse waits for.
+    pub(super) fn adjust(&self, graph: &Graph, unmet: &mut [u32]) {
+        let Dependence { withheld, unconstrained } = &self.dependence;
+        for &at in unconstrained {
+            let inputs = graph.synapses[at as usize].inputs.iter();
+            inputs
+                .filter(|input| withheld.contains_key(input))
+                .for_each(|_| unmet[at as usize] -= 1);
+        }
+        // The result that a withheld synapse depends on never arrives in this plan.
+        for &at in withheld.keys() {
+            unmet[at as usize] = unmet[at as usize].saturating_add(1);
+        }
     }
 }
 
@@ -99,7 +113,7 @@ impl Transition {
     /// Whether a synapse has no result yet, and is not withheld.
     pub(crate) fn is_open(&self, synapse: u32) -> bool {
         self.progress(synapse) == Progress::Waiting
-            && !self.overtaking.withheld.contains_key(&synapse)
+            && !self.overtaking.dependence.withheld.contains_key(&synapse)
     }
 
     /// The actions of all such synapses.
@@ -111,7 +125,7 @@ impl Transition {
     /// The withheld synapses, each with a synapse from an earlier plan that it depends on.
     #[doc(hidden)]
     pub fn withheld(&self) -> &BTreeMap<u32, u32> {
-        &self.overtaking.withheld
+        &self.overtaking.dependence.withheld
     }
 
     /// Whether the plan of a synapse was abandoned: this one, or the earlier one from which it comes.
