@@ -593,6 +593,7 @@ impl Controller {
             let now_ms = now.monotonic_ms;
             leading.applied(&command, self.settings.id, self.term, now_ms);
             leading.retries.applied(&command, &self.cluster, now_ms);
+            leading.postponed.forget_ended(&self.cluster);
             if let Command::Report { node, report, .. } = &command {
                 if accepted {
                     cause = leading.ended(report);

@@ -305,6 +305,22 @@ pub struct PlanStatus {
     pub different: Vec<u64>,
     /// Number of voters.
     pub voters: usize,
+    /// Present while the plan only waits for actions of earlier plans.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leftover: Option<Leftover>,
+}
+
+/// What is left of a plan that only waits for actions of earlier ones.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Leftover {
+    /// No change after this log index has caused the running actions.
+    pub index: u64,
+    /// The resources with running or waiting actions, with their relatives in groups and clones, and with their tags.
+    pub resources: Vec<String>,
+    /// The nodes of these actions.
+    pub nodes: Vec<String>,
 }
 
 /// An action of a plan.

@@ -2,6 +2,7 @@
 
 pub mod duplicates;
 pub(super) mod expiry;
+mod interrupted;
 pub(crate) mod migrations;
 pub(super) mod remains;
 pub(crate) mod sent_as;

@@ -75,7 +75,7 @@ pub enum Wait {
     Target { node: String },
     /// The target of a fencing still answers, and the cluster has no quorum without it.
     #[doc(hidden)]
-    Quorum { node: String },
+    Quorum { node: String, left_s: Option<u64> },
 }
 
 impl std::fmt::Display for Wait {
@@ -98,7 +98,7 @@ impl std::fmt::Display for Wait {
             Self::Arrival { node } => write!(f, "{node} is about to join"),
             Self::Vote { node } => write!(f, "the controller of {node} gives up its vote first"),
             Self::Target { node } => write!(f, "{node} has yet to record the migration"),
-            Self::Quorum { node } => write!(f, "the cluster has no quorum without {node}"),
+            Self::Quorum { node, .. } => write!(f, "the cluster has no quorum without {node}"),
         }
     }
 }
@@ -150,8 +150,9 @@ impl Dispatch<'_> {
             }
             if self.peers.contains_key(&node.name)
                 && last_vote::is_spared(action, cluster, self.voting_nodes, self.answering)
+                && let left_s @ (None | Some(1..)) = leading.postponed.left_s(action, now)
             {
-                return Next::Wait(Wait::Quorum { node: node.name.clone() });
+                return Next::Wait(Wait::Quorum { node: node.name.clone(), left_s });
             }
             if !self.may_fence(action, leading, now) {
                 return Next::Wait(Wait::FenceDevice);
@@ -263,6 +264,7 @@ impl Controller {
             self.inspections += 1;
             let key = transition.order_of(synapse);
             match dispatch.decide(synapse, leading, &round.jobs, now) {
+                Next::Wait(Wait::Quorum { node, .. }) => leading.postponed.note(node, now),
                 Next::Nothing | Next::Wait(_) => {}
                 Next::AwaitReset { node, wait_ms } => {
                     leading.resets.insert(key, Reset::within(wait_ms, now));

@@ -16,6 +16,7 @@ use self::migrations::{Expectation, Migrations};
 use self::planning::Proposed;
 use super::connections::Pending;
 use super::delays::Delays;
+use super::fencing::last_vote::Postponed;
 use super::fencing::resets::Reset;
 use super::fencing::retry::Retries;
 use super::open_orders::OpenOrder;
@@ -102,6 +103,7 @@ pub(super) struct Leading {
     changed_at_ms: u64,
     /// Failed fencings that will be repeated.
     pub(super) retries: Retries,
+    pub(super) postponed: Postponed,
     pub(super) repeats: Repeats,
     arrivals: Arrivals,
     migrations: Migrations,
@@ -168,6 +170,7 @@ impl Leading {
             planned_at_ms: now_ms,
             changed_at_ms: now_ms,
             retries: Retries::default(),
+            postponed: Postponed::default(),
             repeats: Repeats::default(),
             arrivals: Arrivals::default(),
             migrations: Migrations::default(),

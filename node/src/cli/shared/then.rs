@@ -53,7 +53,7 @@ pub(crate) fn finish(
     }
     let status: Option<Status> = if then.waiting.wait {
         let index = changed.index.unwrap_or(0);
-        Some(live.settle(index, &then.waiting.patience, then.json)?)
+        Some(live.settle_for(index, &then.waiting.patience, then.json, goal)?)
     } else {
         None
     };

@@ -66,7 +66,18 @@ impl Live {
         patience: &Patience,
         quiet: bool,
     ) -> Result<Status, Failure> {
-        self.settle_with(since, patience, &mut Progress::new(patience.verbose, quiet))
+        self.settle_for(since, patience, quiet, None)
+    }
+
+    /// The same, but without waiting for earlier actions that have nothing to do with a goal.
+    pub(crate) fn settle_for(
+        &self,
+        since: u64,
+        patience: &Patience,
+        quiet: bool,
+        goal: Option<Goal<'_>>,
+    ) -> Result<Status, Failure> {
+        self.settle_with(since, patience, &mut Progress::new(patience.verbose, quiet), goal)
     }
 
     /// The same, but ends with the result, or with the reason why the goal was missed.
@@ -92,7 +103,7 @@ impl Live {
         mut progress: Progress,
         goal: Option<Goal<'_>>,
     ) -> Outcome {
-        let status = self.settle_with(since, patience, &mut progress)?;
+        let status = self.settle_with(since, patience, &mut progress, goal)?;
         goal.map_or(Ok(()), |goal| goal.check(self))?;
         progress.end(goal, &status);
         Ok(())
@@ -103,15 +114,20 @@ impl Live {
         since: u64,
         patience: &Patience,
         progress: &mut Progress,
+        goal: Option<Goal<'_>>,
     ) -> Result<Status, Failure> {
+        let is_done = |status: &Status| {
+            is_settled(status, since)
+                || goal.is_some_and(|goal| only_others_are_left(status, since, goal))
+        };
         let look = if progress.counts_steps() { Self::status } else { Self::brief_status };
-        self.watch(since, patience, progress, look, |status| is_settled(status, since))?;
+        self.watch(since, patience, progress, look, is_done)?;
         let status = self.status()?;
         if !awaits_silent_node(&status) {
             return Ok(status);
         }
         self.watch(0, patience, progress, Self::status, |status| {
-            is_settled(status, since) && !awaits_silent_node(status)
+            is_done(status) && !awaits_silent_node(status)
         })
     }
 
@@ -174,6 +190,25 @@ impl Live {
 /// Whether the cluster has finished what follows from everything up to an index.
 pub(crate) fn is_settled(status: &Status, since: u64) -> bool {
     status.controller.applied >= since && status.is_at_rest()
+}
+
+/// Whether the cluster only waits for actions from before a change, and nothing that waits concerns the change's goal.
+fn only_others_are_left(status: &Status, since: u64, goal: Goal<'_>) -> bool {
+    let is_current = status.controller.applied >= since
+        && status.behind.is_none()
+        && status.controller.leader.is_some();
+    let left = status.plan.as_ref().and_then(|plan| plan.leftover.as_ref());
+    let Some(left) = left.filter(|left| is_current && left.index < since) else {
+        return false;
+    };
+    let is_finished = |id: &str| left.resources.iter().all(|other| other != id);
+    match goal {
+        Goal::Runs(id) | Goal::Stopped(id) | Goal::On(id, ..) | Goal::NotOn(id, ..) => {
+            is_finished(id)
+        }
+        Goal::Well(ids) => !ids.is_empty() && ids.iter().all(|id| is_finished(id)),
+        Goal::Empty(nodes) => nodes.iter().all(|node| !left.nodes.contains(node)),
+    }
 }
 
 /// Whether the leader has no connection to a node that still counts as online. What the status says about that node is

@@ -36,9 +36,9 @@ pub struct OwnFacts {
     /// Running actions that other work waits for.
     #[doc(hidden)]
     pub hold_ups: Vec<HoldUp>,
-    /// The nodes whose fencing waits, because the cluster needs their votes.
+    /// The nodes whose fencing waits, because the cluster needs their votes; each with the seconds that are left.
     #[doc(hidden)]
-    pub spared: Vec<String>,
+    pub spared: Vec<(String, Option<u64>)>,
     /// The state of its links to the other controllers.
     pub links: Vec<ControllerLinks>,
     pub link_numbers: LinkNumbers,
@@ -51,7 +51,7 @@ impl OwnFacts {
     pub fn of(controller: &Controller, node: &str, now: Moment) -> Self {
         let waiting = controller.waiting(now);
         let spared = waiting.values().filter_map(|wait| match wait {
-            Wait::Quorum { node } => Some(node.clone()),
+            Wait::Quorum { node, left_s } => Some((node.clone(), *left_s)),
             _ => None,
         });
         Self {

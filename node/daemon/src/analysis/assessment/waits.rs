@@ -16,14 +16,17 @@ pub(super) fn problems(known: &Knowledge) -> Vec<Problem> {
     let mut hold_ups: Vec<_> = known.facts.iter().flat_map(|facts| &facts.hold_ups).collect();
     hold_ups.sort_by_key(|hold_up| !hold_up.delays_recovery);
     let hold_ups = hold_ups.into_iter().take(SHOWN).map(held_up);
-    spared.map(|node| postponed_fencing(node, &known.voters)).chain(hold_ups).collect()
+    spared
+        .map(|(node, left_s)| postponed_fencing(node, *left_s, &known.voters))
+        .chain(hold_ups)
+        .collect()
 }
 
 fn held_up(HoldUp { action, waiting, delays_recovery, left_s }: &HoldUp) -> Problem {
     let subject = match waiting.len() {
         0 => "The next plan waits".to_owned(),
         1 => format!("{} waits", waiting[0]),
-        ..=SHOWN => format!("{} wait", listed(waiting)),
+        2..=SHOWN => format!("{} wait", listed(waiting)),
         count => format!("{} and {} more wait", waiting[..SHOWN].join(", "), count - SHOWN),
     };
     let subject =
@@ -38,11 +41,12 @@ fn held_up(HoldUp { action, waiting, delays_recovery, left_s }: &HoldUp) -> Prob
         .advised("wait: the cluster then continues by itself")
 }
 
-fn postponed_fencing(node: &str, voters: &Voters) -> Problem {
+fn postponed_fencing(node: &str, left_s: Option<u64>, voters: &Voters) -> Problem {
     let missing = listed(&Vec::from_iter(voters.silent.keys().cloned()));
     let missing = if missing.is_empty() { "another controller" } else { &missing };
-    Problem::new(Severity::Error, format!("The fencing of {node} waits until {missing} is back"))
-        .because(&format!("without the vote of {node}, the cluster would lose its quorum and stop"))
+    let limit = left_s.map_or_else(String::new, |left_s| format!(", at most {left_s} s more"));
+    Problem::new(Severity::Error, format!("The fencing of {node} waits until {missing} is back{limit}"))
+        .because(&format!("without the vote of {node}, the cluster would lose its quorum and stop. No service starts meanwhile"))
         .at(node)
         .advised(format!("start Lockstep on {missing}; or, to accept that all services stop until {node} is back:"))
         .helped_by(format!("lockstep node fence {}", quoted(node)))

@@ -22,7 +22,9 @@ use super::metrics::Metrics;
 use super::status::Draft;
 use super::versions::version_of;
 use crate::analysis::assessment::{Knowledge, Observation, OwnFacts, Whereabouts};
-use crate::api::types::{ActionStatus, ControllerStatus, PlanStatus, StateDigest, Status};
+use crate::api::types::{
+    ActionStatus, ControllerStatus, Leftover, PlanStatus, StateDigest, Status,
+};
 use crate::host::config::Config;
 
 /// A cached answer of the engine, with the index that it applies to. Entries applied since then
@@ -323,6 +325,11 @@ impl<'c> View<'c> {
             equal: controllers(true),
             different: controllers(false),
             voters: voters.len(),
+            leftover: self.cluster().leftover().map(|left| Leftover {
+                index: left.index,
+                resources: Vec::from_iter(left.resources),
+                nodes: Vec::from_iter(left.nodes),
+            }),
         }
     }
 

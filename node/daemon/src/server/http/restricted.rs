@@ -116,6 +116,7 @@ fn shown(mut status: Status, view: &Document, all: bool) -> Status {
     status.versions.clear();
     status.wanted = status.wanted.map(|_| "something happened".to_owned());
     if let Some(plan) = &mut status.plan {
+        plan.leftover = None;
         plan.actions.clear();
         plan.abandoned = None;
     }

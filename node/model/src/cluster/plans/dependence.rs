@@ -3,6 +3,7 @@
 //! The engine has planned without the results of those, so this part of its plan is withheld. Decision 18 lists the
 //! rules, and says why they are enough. They are part of level 6: all controllers have to withhold the same actions.
 
+pub(super) mod notifications;
 mod relations;
 #[cfg(test)]
 mod tests;
@@ -17,9 +18,8 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::boolean;
 
 use self::relations::{Relations, Service, Visited};
-use super::action::meta;
+use super::action::{meta, resource};
 use super::policy::Policy;
-use super::transition::INFINITY;
 use crate::cluster::status;
 
 /// With the name of a node, the task of the ordering point between the stops there and the starts that need capacity.
@@ -82,6 +82,16 @@ pub(super) fn circles(graph: &Graph, cib: &Document) -> Vec<u32> {
     services.iter().map(|service| service.map_or(0, |service| circles[service])).collect()
 }
 
+/// All names by which an operator may refer to the services of these actions.
+pub(super) fn names<'a>(
+    cib: &'a Document,
+    actions: impl Iterator<Item = &'a GraphAction> + Clone,
+) -> BTreeSet<String> {
+    let relations = Relations::new(cib, std::iter::empty());
+    let services = actions.clone().filter_map(|action| relations.service_of(action)).collect();
+    relations.names_of(&services).chain(actions.filter_map(resource)).map(str::to_owned).collect()
+}
+
 /// Something whose planned actions are withheld.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Subject<'a> {
@@ -106,6 +116,8 @@ struct Search<'a> {
     followers: Vec<Vec<u32>>,
     /// The places for which the plan has reserved capacity.
     arrivals: BTreeSet<(&'a str, &'a str)>,
+    /// The services with carried actions.
+    busy: BTreeSet<Service<'a>>,
     held: BTreeSet<Subject<'a>>,
     visited: Visited,
     /// The nodes whose capacity is enough even if nothing stops there.
@@ -124,13 +136,17 @@ impl<'a> Search<'a> {
             actions: BTreeMap::new(),
             followers: vec![Vec::new(); planned],
             arrivals: BTreeSet::new(),
+            busy: graph.synapses[planned..]
+                .iter()
+                .filter_map(|it| relations.service_of(&it.action))
+                .collect(),
             held: BTreeSet::new(),
             visited: Visited::default(),
             ample: BTreeSet::new(),
             found: Dependence::default(),
         };
         for (at, synapse) in (0u32..).zip(search.synapses) {
-            for subject in search.subjects(synapse) {
+            for subject in search.subjects(&synapse.action) {
                 search.actions.entry(subject).or_default().push(at);
             }
             for input in &synapse.inputs {
@@ -141,17 +157,14 @@ impl<'a> Search<'a> {
         search
     }
 
-    /// The subjects to which a planned synapse belongs.
-    fn subjects(&self, synapse: &'a Synapse) -> Vec<Subject<'a>> {
-        let action = &synapse.action;
+    /// The subjects to which a planned action belongs.
+    fn subjects(&self, action: &'a GraphAction) -> Vec<Subject<'a>> {
         let mut subjects: Vec<_> = nodes(action).map(Subject::Node).collect();
         match action.to_task() {
             Task::Shutdown => subjects.extend(nodes(action).map(Subject::Shutdown)),
             Task::Fence if action.kind == GraphActionKind::Cluster => {
                 subjects.push(Subject::Fencing)
             }
-            // It reports an action, and is withheld with that. After a fencing, no later plan would send it.
-            Task::Notify if synapse.priority >= INFINITY => {}
             _ => subjects.extend(self.relations.service_of(action).map(Subject::Service)),
         }
         subjects.extend(self.arrival(action).map(|(_, node)| Subject::Room(node)));
@@ -188,7 +201,7 @@ impl<'a> Search<'a> {
             while let Some(subject) = subjects.pop() {
                 if self.held.insert(subject) {
                     open.extend(self.actions.get(&subject).into_iter().flatten());
-                    subjects.extend(self.busy_neighbours(subject));
+                    subjects.extend(self.active_neighbours(subject));
                 }
             }
             while let Some(at) = open.pop() {
@@ -208,17 +221,33 @@ impl<'a> Search<'a> {
         nodes(action).map(Subject::Shutdown).chain(service).collect()
     }
 
-    /// The related services for which the plan has actions. A service at rest passes no dependence on.
-    fn busy_neighbours(&mut self, subject: Subject<'a>) -> Vec<Subject<'a>> {
+    /// The related services for which the plan has actions. A service at rest passes no dependence on. Neither does an
+    /// instance at rest, if the state is right about its clone.
+    fn active_neighbours(&mut self, subject: Subject<'a>) -> Vec<Subject<'a>> {
         let Subject::Service(service) = subject else {
             return Vec::new();
         };
-        let neighbours = self.relations.neighbours(service, &mut self.visited);
-        neighbours
+        let by_instance = self.relations.is_clone(service) && !self.busy.contains(service);
+        let visited = if by_instance { &mut Visited::default() } else { &mut self.visited };
+        let neighbours =
+            self.relations.neighbours(service, visited).into_iter().map(Subject::Service);
+        let changed: BTreeSet<&str> = self.nodes_of(subject).collect();
+        let meets = |other: &Subject<'a>| {
+            !by_instance || self.nodes_of(*other).any(|node| changed.contains(node))
+        };
+        neighbours.filter(|other| self.actions.contains_key(other) && meets(other)).collect()
+    }
+
+    /// The nodes on which the plan does more for a subject than to notify it.
+    fn nodes_of(&self, subject: Subject<'a>) -> impl Iterator<Item = &'a str> {
+        let synapses = self.synapses;
+        let actions = self
+            .actions
+            .get(&subject)
             .into_iter()
-            .map(Subject::Service)
-            .filter(|it| self.actions.contains_key(it))
-            .collect()
+            .flatten()
+            .map(move |at| &synapses[*at as usize].action);
+        actions.filter(|action| action.to_task() != Task::Notify).flat_map(nodes)
     }
 }
 

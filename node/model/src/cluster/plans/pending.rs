@@ -4,14 +4,17 @@
 //! on other nodes. Here the plan in force says what is under way. So nothing more is replicated, and these entries
 //! are only in the answer to a query.
 
+use std::collections::BTreeSet;
+
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::Document;
 use lockstep_engine::value::boolean;
 
 use super::action::{expected_code, is_on, meta};
+use super::dependence;
 use super::policy::ActionResult;
-use super::transition::Transition;
+use super::transition::{Progress, Transition};
 use crate::cluster::Cluster;
 use crate::orders::OrderKey;
 
@@ -37,7 +40,33 @@ impl PendingAction {
     }
 }
 
+/// What is left of a plan that only waits for actions of earlier ones.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Leftover {
+    /// No change after this log index has caused the running actions.
+    pub index: u64,
+    /// The resources with running or waiting actions, with their relatives in groups and clones, and with their tags.
+    pub resources: BTreeSet<String>,
+    /// The nodes of these actions.
+    pub nodes: BTreeSet<String>,
+}
+
 impl Cluster {
+    /// `None` unless the latest plan only waits for actions of earlier ones.
+    #[doc(hidden)]
+    pub fn leftover(&self) -> Option<Leftover> {
+        let plan = self.transition.as_ref().filter(|_| self.wanted.is_none())?;
+        let latest = plan.only_waits_for()?;
+        let index = self.history.record(latest).map_or(0, |record| record.head.index);
+        let synapses = plan.all_progress().iter().zip(&plan.graph.synapses);
+        let open = synapses
+            .filter(|(progress, _)| **progress == Progress::Waiting)
+            .map(|(_, it)| &it.action);
+        let nodes = open.clone().flat_map(dependence::nodes).map(str::to_owned).collect();
+        Some(Leftover { index, resources: dependence::names(&self.cib, open), nodes })
+    }
+
     /// All actions that are under way, except fencings that keep failing: those are repeated without end.
     pub(crate) fn actions_under_way(&self) -> Vec<PendingAction> {
         let Some(plan) = &self.transition else {

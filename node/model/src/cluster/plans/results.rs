@@ -167,6 +167,13 @@ impl Cluster {
                     && self.is_earlier_life(node, order) => {}
             (GraphActionKind::Resource, _, Some(_))
                 if self.is_void(node, action, order, outcome) => {}
+            (
+                GraphActionKind::Resource,
+                Task::Start | Task::Stop | Task::Promote | Task::Demote,
+                Some(_),
+            ) if outcome.is_interrupted() && self.has_lives() => {
+                self.record_interruption(node, action, order, outcome);
+            }
             // Its executor has restarted. Only a probe can tell how far it got.
             (GraphActionKind::Resource, task, Some(_))
                 if outcome.is_interrupted()

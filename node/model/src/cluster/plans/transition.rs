@@ -87,10 +87,9 @@ impl Transition {
         carried: Vec<Carried>,
     ) -> Self {
         let Planned { mut graph, digest } = planned;
-        let planned_count = graph.synapses.len();
         let mut overtaking = Overtaking::extend(&mut graph, carried);
         if let Some(input) = input.filter(|_| !overtaking.carried.is_empty()) {
-            overtaking.dependence = dependence::find(&graph, planned_count, input);
+            overtaking.withhold(&mut graph, input);
         }
         let input = input.map(|input| input.cib);
         let count = graph.synapses.len();

@@ -1,11 +1,13 @@
 //! Postpones a fencing that would cost the quorum.
 //!
 //! A node is fenced for a failed stop so that the service can start elsewhere. Without a quorum nothing starts, and all
-//! other services stop as well. So the fencing waits until a missing controller is back. Waiting is safe: nothing of the
-//! node is recovered before the fencing has succeeded.
+//! other services stop as well. So the fencing waits for a missing controller. Waiting is safe: nothing of the node is
+//! recovered before the fencing has succeeded. But all starts wait for a fencing, so a reboot is only postponed for a
+//! time: the quorum returns with the node.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use lockstep_base::moment::Moment;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::places;
 
@@ -13,7 +15,36 @@ use super::devices::devices;
 use super::{can_fence, planned_for};
 use crate::cluster::fencing::cause::FencingCause;
 use crate::cluster::fencing::self_fencing::is_switching_off;
+use crate::cluster::plans::action::parameter;
 use crate::cluster::{Cluster, attributes};
+
+/// Time for which a reboot waits, in milliseconds. It is enough for a missing machine to boot.
+const REBOOT_WAITS_MS: u64 = 300_000;
+
+/// When the fencing of each node was first postponed.
+#[derive(Debug, Default)]
+pub(in crate::controller) struct Postponed(BTreeMap<String, u64>);
+
+impl Postponed {
+    pub(in crate::controller) fn note(&mut self, node: String, now: Moment) {
+        self.0.entry(node).or_insert(now.monotonic_ms);
+    }
+
+    pub(in crate::controller) fn forget_ended(&mut self, cluster: &Cluster) {
+        self.0.retain(|node, _| cluster.planned_fencing(node).is_some());
+    }
+
+    /// The seconds for which a fencing may still wait; `None` if it switches its target off for good.
+    pub(in crate::controller) fn left_s(&self, action: &GraphAction, now: Moment) -> Option<u64> {
+        let target =
+            action.node.as_ref().filter(|_| parameter(action, "stonith_action") != Some("off"))?;
+        let waited_ms = self
+            .0
+            .get(&target.name)
+            .map_or(0, |since_ms| now.monotonic_ms.saturating_sub(*since_ms));
+        Some(REBOOT_WAITS_MS.saturating_sub(waited_ms).div_ceil(1_000))
+    }
+}
 
 /// Whether the target of a fencing is left running for now, because the `answering` controllers need its vote.
 pub(in crate::controller) fn is_spared(

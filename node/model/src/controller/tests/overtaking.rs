@@ -154,6 +154,46 @@ fn a_start_waits_for_a_stop_on_its_node_only_if_it_needs_the_room() {
 }
 
 #[test]
+fn a_busy_clone_is_told_of_a_fenced_instance_before_it_goes_on() {
+    let clone = r#"<clone id="all"><meta_attributes id="c"><nvpair id="n" name="notify" value="true"/></meta_attributes>
+        <primitive id="each" class="ocf" provider="lockstep" type="Dummy"/></clone></resources>"#;
+    let mut sim = started(&cib("", "").replace("</resources>", clone));
+    sim.play();
+    standby(&mut sim, "n1");
+    sim.play_but("stop each");
+    sim.power_off("n3");
+    sim.play_but("stop each");
+    assert_eq!(fencings(&sim), 1);
+    sim.play_one();
+    let mut told = Vec::new();
+    while let Some((node, _, operation)) = sim.find_agent(|_, it| it.task == "notify") {
+        let said =
+            |name| operation.parameter(&format!("CRM_meta_notify_{name}")).unwrap().to_owned();
+        told.push([node, said("type"), said("stop_uname")].join(" "));
+        sim.play_one();
+    }
+    for notification in ["n2 pre n3", "n2 post n3"] {
+        assert_eq!(told.iter().filter(|it| *it == notification).count(), 1, "{told:?}");
+    }
+    assert_at_rest(&mut sim);
+}
+
+/// The agent may have left a daemon behind that a probe does not find yet.
+#[test]
+fn a_start_that_a_restart_of_the_executor_interrupts_is_followed_by_a_stop() {
+    let mut sim = Sim::machines(3);
+    sim.configure_as(&cib("", ""));
+    sim.play_but("start db");
+    standby(&mut sim, "n1");
+    sim.kill_executor(0);
+    sim.run_executor(0);
+    sim.play_but("stop db");
+    assert!(sim.runs("stop") && runs_on(&sim, "db").is_empty());
+    assert_at_rest(&mut sim);
+    assert_eq!(runs_on(&sim, "db"), ["n2"]);
+}
+
+#[test]
 fn a_slow_probe_does_not_hold_up_the_stop_of_an_unrelated_service() {
     let mut sim = started(&cib("", ""));
     sim.play();
@@ -209,15 +249,19 @@ fn the_end_of_one_action_does_not_abandon_the_plan_for_another_service() {
 
 #[test]
 fn a_node_is_not_fenced_for_a_failed_stop_while_the_quorum_needs_it() {
-    let mut sim = stopping("");
-    let nodes = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
-    sim.deliver(0, Input::VotingNodes { nodes: nodes(&["n1", "n2", "n3"]) });
-    sim.deliver(0, Input::Answering { nodes: nodes(&["n1", "n2"]) });
-    sim.play_failing(|_, operation| operation.task == "stop" && operation.resource == "db");
-    sim.play_but("");
-    assert_eq!(fencings(&sim), 0);
-    assert_eq!(Vec::from_iter(sim.reasons_to_wait()), ["the cluster has no quorum without n1"]);
-    sim.deliver(0, Input::Answering { nodes: nodes(&["n1", "n2", "n3"]) });
-    sim.pass_time(100);
-    assert!(sim.runs("fence"));
+    for returns in [true, false] {
+        let mut sim = stopping("");
+        let nodes = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
+        sim.deliver(0, Input::VotingNodes { nodes: nodes(&["n1", "n2", "n3"]) });
+        sim.deliver(0, Input::Answering { nodes: nodes(&["n1", "n2"]) });
+        sim.play_failing(|_, operation| operation.task == "stop" && operation.resource == "db");
+        sim.play_but("");
+        assert_eq!(fencings(&sim), 0);
+        assert_eq!(Vec::from_iter(sim.reasons_to_wait()), ["the cluster has no quorum without n1"]);
+        if returns {
+            sim.deliver(0, Input::Answering { nodes: nodes(&["n1", "n2", "n3"]) });
+        }
+        sim.pass_time(if returns { 100 } else { 291_000 });
+        assert!(sim.runs("fence"));
+    }
 }

@@ -74,7 +74,12 @@ fn stop(live: &Live, id: &str, force: Force, then: &ChangeArgs) -> Outcome {
         let resource = find(cib, id)?;
         disable(cib, resource)
     })?;
-    let settled = live.settle(disabled.index.unwrap_or(0), &then.waiting.patience, then.json);
+    let settled = live.settle_for(
+        disabled.index.unwrap_or(0),
+        &then.waiting.patience,
+        then.json,
+        Some(Goal::Stopped(id)),
+    );
     settled.and_then(|_| Goal::Stopped(id).check(live)).map_err(|Failure { exit, message }| {
         let message = format!(
             "{id} was not deleted, because it did not stop: {message}\n\

@@ -92,8 +92,9 @@ pub(crate) fn restart(
     // Without a quorum, it would stay unknown whether the resource is left disabled.
     live.catch_up()?;
     let interrupted = live.connection()?.catch_signals()?;
-    let settle =
-        |live: &Live, changed: Option<u64>| live.settle(changed.unwrap_or(0), patience, quiet);
+    let settle = |live: &Live, changed: Option<u64>| {
+        live.settle_for(changed.unwrap_or(0), patience, quiet, Some(Goal::Runs(id)))
+    };
     let mut how = None;
     let stopping = live.change(|cib| {
         let (stop, active) = stop(cib, id, node)?;

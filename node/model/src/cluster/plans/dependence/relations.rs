@@ -33,6 +33,7 @@ pub(super) struct Relations<'a> {
     /// The service of each configured resource.
     services: BTreeMap<&'a str, Service<'a>>,
     bundles: BTreeSet<Service<'a>>,
+    clones: BTreeSet<Service<'a>>,
     /// The services that may need capacity.
     sized: BTreeSet<Service<'a>>,
     /// The resources that each tag and template stands for.
@@ -77,6 +78,19 @@ impl<'a> Relations<'a> {
         Some(self.configured(id).unwrap_or(if is_on_connection(action) { id } else { REMOVED }))
     }
 
+    /// The resources, tags and templates that stand for a part of these services.
+    pub(super) fn names_of(
+        &self,
+        services: &BTreeSet<Service<'a>>,
+    ) -> impl Iterator<Item = &'a str> {
+        let names = self.services.keys().chain(self.aliases.keys()).copied();
+        names.filter(|name| self.resolve([*name]).iter().any(|service| services.contains(service)))
+    }
+
+    pub(super) fn is_clone(&self, service: Service<'_>) -> bool {
+        self.clones.contains(service)
+    }
+
     pub(super) fn needs_capacity(&self, service: Service<'_>) -> bool {
         self.sized.contains(service)
     }
@@ -117,8 +131,10 @@ impl<'a> Relations<'a> {
                 _ => {}
             }
         }
-        if cib.name(top) == "bundle" {
-            self.bundles.insert(service);
+        match cib.name(top) {
+            "bundle" => drop(self.bundles.insert(service)),
+            "clone" | "master" => drop(self.clones.insert(service)),
+            _ => {}
         }
     }
 
@@ -148,18 +164,22 @@ impl<'a> Relations<'a> {
         (first + 1..self.sides.len()).for_each(|side| self.face(side - 1, side));
     }
 
-    /// Relates resources to the connections and containers through which they are reached. A removed resource is
-    /// related to all that are probed: it may have been renamed, and then the probe has to find it.
+    /// Relates resources to their containers, and to the connections to their nodes if these are to end. A removed
+    /// resource is related to all that are probed: it may have been renamed, and then the probe has to find it.
     fn read_actions(&mut self, actions: impl Iterator<Item = &'a GraphAction>) {
         let (mut links, mut probed) = (BTreeSet::new(), BTreeSet::new());
+        let (mut on_remote_nodes, mut ending) = (BTreeSet::new(), BTreeSet::new());
         for action in actions {
             let Some(service) = self.service_of(action) else { continue };
             let remote = action.router.as_ref().and(action.node.as_ref());
-            let hosts = remote.map(|node| node.name.as_str()).into_iter();
-            let hosts = hosts.chain(meta(action, "container"));
-            links.extend(hosts.map(|host| (service, self.named(host))));
+            on_remote_nodes.extend(remote.map(|node| (service, self.named(&node.name))));
+            links.extend(meta(action, "container").map(|host| (service, self.named(host))));
+            ending.extend((action.to_task() == Task::Stop).then_some(service));
             probed.extend(is_probe(action).then_some(service));
         }
+        links.extend(
+            on_remote_nodes.into_iter().filter(|(_, connection)| ending.contains(connection)),
+        );
         let links = links.into_iter().map(|(service, host)| (service, vec![host]));
         for (service, others) in links.chain([(REMOVED, Vec::from_iter(probed))]) {
             let sides = (self.add_side(vec![service], false), self.add_side(others, false));

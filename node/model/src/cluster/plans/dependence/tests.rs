@@ -1,7 +1,7 @@
 use lockstep_engine::parse::Limits;
 
 use super::*;
-use crate::cluster::testing::{Scripted, Step, cluster_step, graph, lasting, probe, pseudo, step};
+use crate::cluster::testing::{Scripted, Step, cluster_step, graph, probe, pseudo, step};
 
 /// `a`, `b`, `c` and `hub` are services, `g1` and `g2` are members of one, and `t` is a tag for `a` and `b`.
 fn cib(options: &str, constraints: &str) -> Document {
@@ -9,7 +9,7 @@ fn cib(options: &str, constraints: &str) -> Document {
     let (plain, members) = (["a", "b", "c", "hub"].map(primitive), ["g1", "g2"].map(primitive));
     let text = format!(
         r#"<cib><configuration><crm_config><cluster_property_set id="o">{options}</cluster_property_set></crm_config>
-        <resources>{}<group id="g">{}</group><bundle id="box"/><primitive id="made" template="form"/></resources>
+        <resources>{}<group id="g">{}</group><bundle id="box"/><clone id="fs"><primitive id="mount"/></clone><primitive id="made" template="form"/></resources>
         <constraints>{constraints}</constraints>
         <tags><tag id="t"><obj_ref id="a"/><obj_ref id="b"/></tag></tags></configuration></cib>"#,
         plain.concat(),
@@ -77,6 +77,17 @@ fn dependence_passes_through_services_with_actions() {
 }
 
 #[test]
+fn a_clone_passes_dependence_on_only_where_it_changes() {
+    let cib = cib("", r#"<rsc_colocation rsc="t" with-rsc="fs"/>"#);
+    let beside = |running, node| {
+        free(&cib, running, &[step("mount_stop_0", "n1", &[]), step("b_start_0", node, &[])])
+    };
+    assert_eq!(beside(stop_of_a(), "n2"), ["b_start_0"]);
+    assert!(beside(stop_of_a(), "n1").is_empty());
+    assert!(beside(step("mount_stop_0", "n1", &[]), "n2").is_empty());
+}
+
+#[test]
 fn the_parts_of_a_service_depend_on_each_other() {
     let cib = cib("", r#"<rsc_order first="form" then="g1"/>"#);
     let planned = [start("g2_start_0"), start("box-docker-1_start_0"), start("c_start_0")];
@@ -101,12 +112,8 @@ fn a_removed_resource_may_have_been_renamed() {
 
 #[test]
 fn a_node_is_fenced_at_once_but_not_shut_down() {
-    let planned = [
-        cluster_step("stonith", "n1", &[]),
-        lasting(step("a_notify_0", "n2", &[0])),
-        cluster_step("do_shutdown", "n1", &[]),
-    ];
-    assert_eq!(free(&cib("", ""), stop_of_a(), &planned), ["stonith", "a_notify_0"]);
+    let planned = [cluster_step("stonith", "n1", &[]), cluster_step("do_shutdown", "n1", &[])];
+    assert_eq!(free(&cib("", ""), stop_of_a(), &planned), ["stonith"]);
 }
 
 #[test]
@@ -135,8 +142,10 @@ fn a_running_start_uses_capacity_unless_the_plan_has_reserved_it() {
 }
 
 #[test]
-fn a_resource_on_a_remote_node_depends_on_its_connection() {
-    let mut graph = graph(&[step("hub_stop_0", "n1", &[]), step("a_start_0", "hub", &[])]);
-    graph.synapses[1].action.router = Some("n1".into());
-    assert_eq!(withheld(&graph, 1, &cib("", "")), [(0, 1)].into());
+fn the_connection_to_a_busy_remote_node_may_begin_but_not_end() {
+    for (key, is_withheld) in [("hub_stop_0", true), ("hub_start_0", false)] {
+        let mut graph = graph(&[step(key, "n1", &[]), step("a_start_0", "hub", &[])]);
+        graph.synapses[1].action.router = Some("n1".into());
+        assert_eq!(withheld(&graph, 1, &cib("", "")).contains_key(&0), is_withheld);
+    }
 }

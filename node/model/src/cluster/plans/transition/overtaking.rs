@@ -12,13 +12,15 @@ use super::ready::outlives_abort;
 use super::{Progress, Transition};
 use crate::cluster::command::Running;
 use crate::cluster::plans::carried::{Carried, Origin, StoredAction};
-use crate::cluster::plans::dependence::{self, Dependence};
+use crate::cluster::plans::dependence::{self, Dependence, Input, notifications};
 use crate::orders::OrderKey;
 
 /// What a transition has taken along, and what it withholds for that reason.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Overtaking {
-    /// The last synapses of the graph.
+    /// The number of the engine's synapses.
+    planned: usize,
+    /// The synapses after those. The notifications that are kept for withheld clones follow.
     pub(super) carried: Vec<Carried>,
     /// The synapses of orders that earlier plans gave.
     pub(super) inherited: BTreeMap<OrderKey, u32>,
@@ -30,7 +32,8 @@ pub(super) struct Overtaking {
 impl Overtaking {
     /// Adds carried actions to a graph.
     pub(super) fn extend(graph: &mut Graph, carried: Vec<Carried>) -> Self {
-        let first = u32::try_from(graph.synapses.len()).unwrap_or(u32::MAX);
+        let planned = graph.synapses.len();
+        let first = u32::try_from(planned).unwrap_or(u32::MAX);
         let last_id = graph.synapses.iter().map(|synapse| synapse.action.id).max().unwrap_or(0);
         let mut inherited = BTreeMap::new();
         for (offset, one) in (0u32..).zip(&carried) {
@@ -42,7 +45,14 @@ impl Overtaking {
             });
             inherited.extend(one.running.map(|running| (running.key, first + offset)));
         }
-        Self { carried, inherited, ..Self::default() }
+        Self { planned, carried, inherited, ..Self::default() }
+    }
+
+    /// Finds the synapses that have to wait for the carried ones.
+    pub(super) fn withhold(&mut self, graph: &mut Graph, input: Input<'_>) {
+        self.dependence = dependence::find(graph, self.planned, input);
+        let running = self.inherited.values().copied().collect();
+        notifications::add(graph, self.planned, &self.dependence.withheld, &running);
     }
 
     /// Corrects the number of inputs that each synapse waits for.
@@ -97,10 +107,10 @@ impl Transition {
         inherited.filter(|(_, synapse)| self.is_open(**synapse)).map(|(key, _)| *key)
     }
 
-    /// The number of synapses that the engine has planned. All later ones come from earlier plans.
+    /// The number of synapses that the engine has planned. All later ones are there because of earlier plans.
     #[doc(hidden)]
     pub fn planned_count(&self) -> usize {
-        self.graph.synapses.len() - self.overtaking.carried.len()
+        self.overtaking.planned
     }
 
     /// The graph as the engine has planned it.
@@ -145,6 +155,12 @@ impl Transition {
     /// Whether work from an earlier plan has ended, so that another plan may find withheld work free.
     pub(crate) fn is_outdated(&self) -> bool {
         self.overtaking.has_ended_chain || !self.overtaking.carried.is_empty() && self.is_over()
+    }
+
+    /// If this plan only waits for running actions of earlier ones: the number of the latest of those plans.
+    pub(in crate::cluster) fn only_waits_for(&self) -> Option<u64> {
+        let plans = self.ready().map(|at| self.inherited(at).map(|running| running.key.transition));
+        plans.collect::<Option<Vec<_>>>()?.into_iter().max()
     }
 
     pub(in crate::cluster) fn carried(&self) -> &[Carried] {
