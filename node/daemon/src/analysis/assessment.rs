@@ -9,6 +9,8 @@ mod headline;
 mod level;
 mod links;
 mod placement;
+#[cfg(test)]
+mod progress_tests;
 mod proofs;
 mod remarks;
 #[cfg(test)]
@@ -113,8 +115,10 @@ impl Knowledge {
 
     /// Finds all problems, and what they mean for nodes and services.
     pub fn assess(&self, mut placement: Placement) -> Assessment {
-        let Overview { problems, mut down, starting, unprobed } = self.overview();
+        let Overview { problems, mut down, mut without_primary, starting, unprobed } =
+            self.overview();
         down.retain(|name, _| !unprobed.contains(name) && !self.past.being_started.contains(name));
+        without_primary.retain(|name, _| !unprobed.contains(name));
         let mut all = self.own.clone();
         controllers::add(self, &mut all);
         all.extend(waits::problems(self));
@@ -132,11 +136,15 @@ impl Knowledge {
         if self.no_quorum.is_none() {
             controllers::add_silent(&mut all, &self.voters);
             all.extend(links::unconnected(&self.facts));
+            // A repeated action is the better description of the same loop.
+            if self.facts.iter().all(|facts| facts.repeated.is_empty()) {
+                all.extend(problems::failed_plans(&self.past));
+            }
         }
         let reserve = self.reserve(&mut all);
         all.extend(links::problems(&self.facts));
         all.extend(remarks::problems(&self.facts));
-        placement.mark_down(&down);
+        placement.mark_down(&down, &without_primary);
         sort(&mut all, &placement);
         let headline = headline::of(&all, &starting, &placement);
         Assessment { headline, problems: all, placement, reserve }

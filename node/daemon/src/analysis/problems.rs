@@ -13,7 +13,9 @@ mod failures;
 mod loops;
 mod nodes;
 mod past;
+mod primaries;
 mod settings;
+mod stalled;
 #[cfg(test)]
 mod tests;
 
@@ -33,6 +35,7 @@ pub(crate) use causes::as_advice;
 pub(crate) use checks::little_space;
 pub(crate) use loops::repeated;
 pub use past::Past;
+pub(crate) use stalled::failed_plans;
 
 /// A problem.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -167,6 +170,8 @@ pub(crate) struct Overview {
     pub(crate) problems: Vec<Problem>,
     /// Primitives that should run, do not, and will not by themselves, each with the reason.
     pub(crate) down: BTreeMap<String, String>,
+    /// Primitives of promotable clones that lack a working primary, each with the reason.
+    pub(crate) without_primary: BTreeMap<String, String>,
     /// Primitives that do not run yet, and are about to start.
     pub(crate) starting: Vec<String>,
     /// Primitives that a probe may still find running.
@@ -222,7 +227,12 @@ impl Seen<'_> {
         nodes::add(self, past, &mut overview);
         causes::add(self, &mut overview);
         drbd::add(self, &mut overview);
-        failures::add(self, past, &mut overview);
+        let vacancies = primaries::vacancies(self);
+        failures::add(self, past, &vacancies, &mut overview);
+        primaries::add(vacancies, past, &mut overview);
+        overview.starting.sort();
+        overview.starting.dedup();
+        stalled::add_idle(past, &mut overview);
         settings::add(self, &mut overview);
         checks::add(self, &mut overview);
         overview.problems.sort_by_key(|problem| std::cmp::Reverse(problem.severity));

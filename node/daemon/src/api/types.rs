@@ -192,7 +192,7 @@ pub struct ResourceStatus {
     pub agent: String,
     /// The nodes on which it is active. Without a quorum: only the node that answers.
     pub active: Vec<ActiveOn>,
-    /// Whether it should run, does not, and will not by itself; only with `amiss`.
+    /// Whether it should run, does not, and will not by itself, or lacks its primary; only with `amiss`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub down: bool,
     /// Why it is down, in one sentence.

@@ -149,7 +149,7 @@ impl ReplaceArgs {
     fn finish(&self, live: &Live, version: &str, index: u64) -> Outcome {
         output::print(&format!("configuration {version} is in force\n"))?;
         self.waiting.follow(live, Some(index), None)?;
-        if self.waiting.wait { crate::cli::shared::goal::check_all(live) } else { Ok(()) }
+        if self.waiting.wait { crate::cli::shared::goal::check_nothing_down(live) } else { Ok(()) }
     }
 }
 

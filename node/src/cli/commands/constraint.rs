@@ -9,6 +9,7 @@ use lockstep_model::edit::constrain::{self, outermost};
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::consent::Force;
 use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::goal::Goal;
 use crate::cli::shared::live::{Changed, Live, epoch};
 use crate::cli::shared::revise::revise;
 use crate::cli::shared::then::{ChangeArgs, finish};
@@ -162,7 +163,7 @@ fn make(
         format!(", and replaces {}", replaced.join(", "))
     };
     let done = format!("constraint {} is in force{replaced}", changed.result);
-    done_with(&live, then, &done, changed)
+    done_with(&live, then, &done, changed, Some(Goal::NotDown(resources)))
 }
 
 /// The ids of all constraints.
@@ -184,14 +185,20 @@ fn delete(names: &[String], force: Force, then: &ChangeArgs) -> Outcome {
         Err(lookup::no_such("constraint", id, known, "lockstep constraint list"))
     })?;
     let done: Vec<String> = names.iter().map(|id| format!("constraint {id} is removed")).collect();
-    done_with(&live, then, &done.join("\n"), changed)?;
+    done_with(&live, then, &done.join("\n"), changed, None)?;
     crate::cli::shared::versions::name_undo(&live, &version);
     Ok(())
 }
 
-fn done_with<T>(live: &Live, then: &ChangeArgs, done: &str, changed: Changed<T>) -> Outcome {
+fn done_with<T>(
+    live: &Live,
+    then: &ChangeArgs,
+    done: &str,
+    changed: Changed<T>,
+    goal: Option<Goal<'_>>,
+) -> Outcome {
     let changed = Changed { result: (), index: changed.index, notes: changed.notes };
-    finish(live, then, done, &changed, None)
+    finish(live, then, done, &changed, goal)
 }
 
 fn list(target: &Target, json: bool) -> Outcome {

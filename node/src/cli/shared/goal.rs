@@ -20,7 +20,7 @@ use super::status_text::states::whereabouts;
 /// The state that a command expects once the cluster has nothing left to do.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Goal<'w> {
-    /// A resource runs.
+    /// A resource runs, and has a primary if it should have one.
     Runs(&'w str),
     /// The resource runs nowhere.
     Stopped(&'w str),
@@ -32,6 +32,8 @@ pub(crate) enum Goal<'w> {
     Empty(&'w [String]),
     /// These resources have no problems.
     Well(&'w [&'w str]),
+    /// None of these resources is down. They may be disabled.
+    NotDown(&'w [&'w str]),
 }
 
 /// Whether only the promoted role counts.
@@ -52,6 +54,11 @@ fn runs(resource: &ResourceStatus) -> bool {
     resource.active.iter().any(|active| active.role != "stopped")
 }
 
+fn may_lack_primary(resource: &ResourceStatus) -> bool {
+    resource.parents.iter().any(|parent| parent.kind == "clone")
+        && resource.active.iter().all(|active| active.role != "promoted" || active.failed)
+}
+
 impl Goal<'_> {
     /// The goal as a fact.
     pub(crate) fn reached(self) -> String {
@@ -64,7 +71,7 @@ impl Goal<'_> {
             Self::NotOn(id, node, _) => format!("{id} is off {node}"),
             Self::Empty([node]) => format!("{node} is empty"),
             Self::Empty(nodes) => format!("{} are empty", listed(nodes)),
-            Self::Well([]) => "the cluster has settled".to_owned(),
+            Self::Well([]) | Self::NotDown(_) => "the cluster has settled".to_owned(),
             Self::Well(_) => "the failures are gone".to_owned(),
         }
     }
@@ -78,12 +85,28 @@ impl Goal<'_> {
     pub(crate) fn check(self, live: &Live) -> Outcome {
         let cib = live.cib()?;
         // Problems take a controller much longer to find, and are mostly needed only for the error.
-        if !matches!(self, Self::Well(_)) && self.unmet(&cib, &live.status()?).is_none() {
+        let status = live.status()?;
+        if !self.needs_problems(&status) && self.unmet(&cib, &status).is_none() {
             return Ok(());
         }
         match self.unmet(&cib, &live.ask(Client::status_with_problems)?) {
             None => Ok(()),
             Some(why) => Err(Failure::new(Exit::Error, why)),
+        }
+    }
+
+    /// Whether only the problems show if the goal was reached.
+    fn needs_problems(self, status: &Status) -> bool {
+        let may_be_down = |id: &str| {
+            let mut named =
+                status.resources.iter().filter(|one| one.names().any(|name| name == id));
+            named.any(|one| !runs(one) || may_lack_primary(one))
+        };
+        match self {
+            Self::Well(_) => true,
+            Self::Runs(id) => may_be_down(id),
+            Self::NotDown(ids) => ids.iter().any(|id| may_be_down(id)),
+            Self::Stopped(_) | Self::On(..) | Self::NotOn(..) | Self::Empty(_) => false,
         }
     }
 
@@ -96,6 +119,13 @@ impl Goal<'_> {
             all.filter(|one| inside.contains(one.id.as_str())).collect()
         };
         let (what, about): (String, Vec<&ResourceStatus>) = match self {
+            Self::Runs(id) if of(id).into_iter().all(runs) => {
+                return Goal::NotDown(&[id]).unmet(cib, status);
+            }
+            Self::NotDown(ids) => {
+                let id = ids.iter().find(|id| of(id).iter().any(|one| one.down))?;
+                (format!("{id} is down"), of(id).into_iter().filter(|one| one.down).collect())
+            }
             Self::Runs(id) => (
                 format!("{id} does not run"),
                 of(id).into_iter().filter(|one| !runs(one)).collect(),
@@ -121,9 +151,9 @@ impl Goal<'_> {
             }
             Self::Well(ids) => {
                 let is_wrong = |one: &&ResourceStatus| {
+                    let mut problems = problems_of(status, |subject| subject == one.id);
                     ids.contains(&one.id.as_str())
-                        && problems_of(status, |subject| subject == one.id)
-                            .any(|problem| problem.severity != "notice")
+                        && (one.down || problems.any(|problem| problem.severity != "notice"))
                 };
                 (
                     "it still has problems after the cleanup".to_owned(),
@@ -138,7 +168,7 @@ impl Goal<'_> {
         for resource in &about {
             said += &format!("\n  {}: {}", resource.id, whereabouts(resource, status));
         }
-        let about = |id: &str| about.iter().any(|one| one.id == id);
+        let about = |id: &str| about.iter().any(|one| one.names().any(|name| name == id));
         for problem in problems_of(status, about) {
             said += &format!("\n  {}", sentence(problem));
         }
@@ -150,6 +180,18 @@ impl Goal<'_> {
 pub(crate) fn check_all(live: &Live) -> Outcome {
     let status = live.ask(Client::status_with_problems)?;
     match errors(&status) {
+        None => Ok(()),
+        Some(why) => Err(Failure::new(Exit::Error, why)),
+    }
+}
+
+/// The same, and also if a promotable resource has no primary.
+pub(crate) fn check_nothing_down(live: &Live) -> Outcome {
+    let status = live.ask(Client::status_with_problems)?;
+    let down =
+        Vec::from_iter(status.resources.iter().filter(|one| one.down).map(|one| one.id.as_str()));
+    let cib = live.cib()?;
+    match errors(&status).or_else(|| Goal::NotDown(&down).unmet(&cib, &status)) {
         None => Ok(()),
         Some(why) => Err(Failure::new(Exit::Error, why)),
     }
@@ -279,6 +321,20 @@ mod tests {
         }
         assert_eq!(unmet(Goal::Stopped("shop"), &[]), None);
         assert_eq!(unmet(Goal::Runs("web"), &half), None);
+    }
+
+    #[test]
+    fn replicas_without_a_primary_meet_no_goal() {
+        let cib = r#"<cib><configuration><resources><clone id="dbs"><primitive id="db"/></clone></resources>
+            </configuration></cib>"#;
+        let cib = Document::parse(cib.as_bytes(), &Limits::default()).expect("it is XML");
+        let mut status = status(&[("db", "n1", "started")]);
+        for is_down in [false, true] {
+            status.resources[1].down = is_down;
+            for goal in [Goal::Runs("dbs"), Goal::NotDown(&["dbs"]), Goal::Well(&["db"])] {
+                assert_eq!(goal.unmet(&cib, &status).is_some(), is_down, "{goal:?}");
+            }
+        }
     }
 
     #[test]

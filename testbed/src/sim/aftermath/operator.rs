@@ -141,7 +141,7 @@ impl World {
                 });
             }
             // These only show something.
-            [""] | ["df" | "wdctl", ..] | ["lockstep", "drill" | "explain", ..] => {}
+            [""] | ["df" | "wdctl", ..] | ["lockstep", "drill" | "explain" | "history", ..] => {}
             ["lockstep", "node", "list"]
             | ["lockstep", "cluster", "links" | "members" | "token"] => {}
             _ => {

@@ -11,7 +11,7 @@ use lockstep_node::http::types::{NodeStatus, ResourceStatus};
 use super::super::agents::is_described_by;
 use super::super::bugs::Bug;
 use super::super::scenario::Profile;
-use super::super::world::{MachineId, World, note};
+use super::super::world::{MachineId, ServiceRole, World, note};
 
 pub(in crate::sim) const RULE: &str = "11 (the status is true)";
 
@@ -150,11 +150,19 @@ impl World {
     /// With other parameters, an unmanaged service is not the one that its monitor asks for.
     fn runs_as_configured(&self, asked: MachineId, machine: MachineId, resource: &str) -> bool {
         let cib = self.machines[asked].controller.as_ref().map(|own| own.core.cluster().cib());
-        let mut services = self.machines[machine].services.keys();
-        services.any(|name| {
+        let mut services = self.machines[machine].services.iter();
+        services.any(|(name, role)| {
             name.split(':').next() == Some(resource)
+                && *role >= self.serving_role(resource)
                 && cib.is_some_and(|cib| is_described_by(cib, name))
         })
+    }
+
+    /// The role without which a primitive is down.
+    pub(in crate::sim) fn serving_role(&self, resource: &str) -> ServiceRole {
+        let is_promotable =
+            self.configuration.limits.get(resource).is_some_and(|limit| limit.promoted > 0);
+        if is_promotable { ServiceRole::Promoted } else { ServiceRole::Started }
     }
 
     fn runs_on(&self, machine: MachineId, resource: &str) -> bool {

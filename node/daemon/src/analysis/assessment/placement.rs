@@ -166,14 +166,20 @@ impl Placement {
     }
 
     /// Marks the services that have a reason to be down, unless they still run on a node that is there.
-    pub(super) fn mark_down(&mut self, reasons: &BTreeMap<String, String>) {
+    /// Without a primary, replicas do not count.
+    pub(super) fn mark_down(
+        &mut self,
+        reasons: &BTreeMap<String, String>,
+        without_primary: &BTreeMap<String, String>,
+    ) {
         let present = self.nodes.iter().chain(&self.remote_nodes).filter(|node| node.online);
         let present: BTreeSet<&str> = present.map(|node| node.name.as_str()).collect();
         for resource in &mut self.resources {
             let mut working =
                 resource.active.iter().filter(|one| !one.failed && one.role != "stopped");
             let runs = working.any(|one| present.contains(one.node.as_str()));
-            resource.why = reasons.get(&resource.id).filter(|_| !runs).cloned();
+            let stopped = reasons.get(&resource.id).filter(|_| !runs);
+            resource.why = stopped.or(without_primary.get(&resource.id)).cloned();
             resource.down = resource.why.is_some();
         }
     }

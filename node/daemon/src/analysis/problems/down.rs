@@ -145,11 +145,7 @@ fn migrated_away(cib: &Document) -> BTreeSet<(&str, &str)> {
 
 /// The resources that are down in a top-level resource.
 fn within(seen: &Seen<'_>, top: ResourceId) -> Vec<Down> {
-    // Unmanaged resources are reported as a setting of the operator's.
-    let is_wanted = |id: &ResourceId| {
-        seen.decided.transition.draft.resource[*id].managed && !is_disabled(seen, *id)
-    };
-    let wanted: Vec<_> = parts(seen, top).into_iter().filter(is_wanted).collect();
+    let wanted: Vec<_> = parts(seen, top).into_iter().filter(|id| is_wanted(seen, *id)).collect();
     let name = |id: ResourceId| seen.cluster.state.resources[id].config_id.as_str();
     let runs = |id: &ResourceId| role_then(seen, *id) != Role::Stopped;
     // Of what there is several times, some may have no place.
@@ -176,8 +172,13 @@ fn within(seen: &Seen<'_>, top: ResourceId) -> Vec<Down> {
     }
 }
 
+/// Whether the cluster is to run a primitive. Unmanaged resources are reported as a setting of the operator's.
+pub(super) fn is_wanted(seen: &Seen<'_>, id: ResourceId) -> bool {
+    seen.decided.transition.draft.resource[id].managed && !is_disabled(seen, id)
+}
+
 /// Whether a part of a resource is about to start. Agents set their promotion scores then.
-fn is_starting(seen: &Seen<'_>, id: ResourceId) -> bool {
+pub(super) fn is_starting(seen: &Seen<'_>, id: ResourceId) -> bool {
     parts(seen, id).into_iter().any(|id| {
         seen.cluster.state.resource_states[id].active_on.is_empty()
             && role_then(seen, id) != Role::Stopped
@@ -235,13 +236,13 @@ fn not_promoted(seen: &Seen<'_>, clone: ResourceId) -> Down {
 
 /// Whether one of a clone's instances is promoted, or none is to be.
 fn is_promoted(seen: &Seen<'_>, instances: &[ResourceId]) -> bool {
-    let resources = &seen.cluster.state.resources;
-    let may_be = |id: &&ResourceId| {
-        let wanted = resources[**id].meta_text.get("target-role");
-        wanted.and_then(|text| Role::parse(text)) != Some(Role::Unpromoted)
-    };
-    let mut may_be = instances.iter().filter(may_be).peekable();
+    let mut may_be = instances.iter().filter(|id| may_be_promoted(seen, **id)).peekable();
     may_be.peek().is_none() || may_be.any(|id| role_then(seen, *id) == Role::Promoted)
+}
+
+pub(super) fn may_be_promoted(seen: &Seen<'_>, instance: ResourceId) -> bool {
+    let wanted = seen.cluster.state.resources[instance].meta_text.get("target-role");
+    wanted.and_then(|text| Role::parse(text)) != Some(Role::Unpromoted)
 }
 
 /// The primitives that a resource consists of.

@@ -8,6 +8,7 @@ use lockstep_engine::explain::Failure;
 use lockstep_engine::id::ResourceId;
 use lockstep_model::cluster::{attributes, base_name, failures};
 
+use super::primaries::Vacancy;
 use super::{Overview, Past, Problem, Seen, down, failed, listed};
 
 /// Fail counts from here on mean that the resource never returns by itself.
@@ -16,7 +17,7 @@ const INFINITY: u64 = 1_000_000;
 const MANY: u64 = 2;
 
 /// Adds one problem for each resource with failures, unless it is down because of them.
-pub(super) fn add(seen: &Seen<'_>, past: &Past, overview: &mut Overview) {
+pub(super) fn add(seen: &Seen<'_>, past: &Past, vacancies: &[Vacancy], overview: &mut Overview) {
     let mut by_resource: BTreeMap<String, Vec<Failure>> = BTreeMap::new();
     // A node that has to be fenced because of a failure is a problem that names it.
     let state = &seen.cluster.state;
@@ -41,7 +42,7 @@ pub(super) fn add(seen: &Seen<'_>, past: &Past, overview: &mut Overview) {
                 continue;
             }
             all.push(latest);
-            let problem = described(seen, past, &name, &all);
+            let problem = described(seen, past, vacancies, &name, &all);
             if !problem.affects.is_empty() {
                 overview.down.insert(name, problem.reason().to_owned());
             }
@@ -51,7 +52,13 @@ pub(super) fn add(seen: &Seen<'_>, past: &Past, overview: &mut Overview) {
 }
 
 /// The problem of a resource with these failures, oldest first.
-fn described(seen: &Seen<'_>, past: &Past, name: &str, all: &[Failure]) -> Problem {
+fn described(
+    seen: &Seen<'_>,
+    past: &Past,
+    vacancies: &[Vacancy],
+    name: &str,
+    all: &[Failure],
+) -> Problem {
     let Some(latest) = all.last() else {
         return Problem::new(Severity::Warning, format!("{name} failed")).of(name);
     };
@@ -79,6 +86,8 @@ fn described(seen: &Seen<'_>, past: &Past, name: &str, all: &[Failure]) -> Probl
     let running = running(seen, name);
     let (severity, outcome) = if blocked {
         (Severity::Error, ", and is left alone until that is cleaned up".to_owned())
+    } else if vacancies.iter().any(|vacancy| vacancy.primitives.contains(name)) {
+        (Severity::Error, ", and has no primary".to_owned())
     } else {
         (Severity::Warning, outcome(seen, name, &nodes, &running))
     };

@@ -7,6 +7,10 @@ use lockstep_model::cluster::event::{Event, What};
 use lockstep_model::cluster::fencing::cause::{BeforeFencing, FencingCause};
 use lockstep_model::cluster::fencing::loops::STREAK_GAP_S;
 use lockstep_model::cluster::fencing::records::FencingRecord;
+use lockstep_model::cluster::plans::transition::Progress;
+
+/// Number of plans that one failure may abandon, without a complete plan in between, before that is a problem.
+const TOLERATED_FAILURES: usize = 3;
 
 /// Earlier events that explain the present state.
 #[derive(Clone, Debug, Default)]
@@ -23,6 +27,20 @@ pub struct Past {
     loops: Option<BTreeMap<String, FencingLoop>>,
     /// The resources whose starts are under way. The CIB does not show them yet.
     pub(crate) being_started: BTreeSet<String>,
+    /// Whether the latest plan is complete, and no other is due.
+    pub(super) is_idle: bool,
+    pub(super) failed_plans: Option<FailedPlans>,
+}
+
+/// Those of the latest plans that one failure has abandoned.
+#[derive(Clone, Debug)]
+pub(super) struct FailedPlans {
+    pub(super) count: usize,
+    /// The action, its node and its result.
+    pub(super) reason: String,
+    /// In seconds since the epoch.
+    pub(super) first_at: i64,
+    pub(super) latest_at: i64,
 }
 
 /// The latest fencings of a node that belong together.
@@ -68,13 +86,17 @@ impl Past {
             failures: events.filter_map(FailedOperation::of).collect(),
             loops: loops_of(cluster),
             being_started: cluster.being_started(),
+            is_idle: is_idle(cluster, now),
+            failed_plans: failed_plans(cluster),
         }
     }
 
-    /// Forgets why nodes were fenced, and which operations failed.
+    /// Forgets why nodes were fenced, and which operations failed. The engine plans differently for a part of the CIB,
+    /// so an idle cluster is not suspect either.
     pub(crate) fn forget_reasons(&mut self) {
         self.fencings.iter_mut().for_each(|(_, before)| *before = BeforeFencing::default());
         self.failures.clear();
+        (self.is_idle, self.failed_plans) = (false, None);
         self.loops.iter_mut().flat_map(BTreeMap::values_mut).for_each(|one| one.cause = None);
     }
 
@@ -162,6 +184,45 @@ impl Past {
         let mut same = failures.filter(|failure| failure.key == key && failure.node == node);
         same.nth(nth).map(|failure| failure.at)
     }
+}
+
+fn is_settled(cluster: &Cluster) -> bool {
+    cluster.wanted().is_none() && cluster.transition().is_some_and(|plan| plan.is_over())
+}
+
+/// Whether the cluster has settled, and its plan was made for the present time.
+fn is_idle(cluster: &Cluster, now: i64) -> bool {
+    is_settled(cluster)
+        && cluster.transition().is_some_and(|plan| {
+            let next = plan.graph.attributes.recheck_by.filter(|by| *by > plan.now.seconds);
+            (plan.now.seconds..next.unwrap_or(i64::MAX)).contains(&now)
+        })
+}
+
+/// The most frequent reason among the latest plans that all had a failure, if it is too frequent.
+fn failed_plans(cluster: &Cluster) -> Option<FailedPlans> {
+    // A fencing that fails is a problem of its node.
+    if is_settled(cluster) || cluster.fencing_failures() > 0 {
+        return None;
+    }
+    // The reason for a plan says how the one before it ended.
+    let after_failures =
+        cluster.history().records().rev().map(|record| &record.head).take_while(|plan| {
+            let previous = cluster.endings().find(plan.transition.saturating_sub(1));
+            previous.is_some_and(|ending| ending.progress.contains(&Progress::Failed))
+        });
+    let mut times: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
+    for plan in after_failures {
+        times.entry(&plan.reason).or_default().push(plan.now);
+    }
+    let (reason, times) = times.into_iter().max_by_key(|(_, times)| times.len())?;
+    let (count, first_at, latest_at) = (times.len(), *times.last()?, *times.first()?);
+    (count > TOLERATED_FAILURES).then(|| FailedPlans {
+        count,
+        reason: reason.to_owned(),
+        first_at,
+        latest_at,
+    })
 }
 
 fn loops_of(cluster: &Cluster) -> Option<BTreeMap<String, FencingLoop>> {

@@ -5,6 +5,7 @@ use lockstep_model::edit::group::{self, CannotGroup, Position};
 
 use crate::cli::shared::consent::Force;
 use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::goal::Goal;
 use crate::cli::shared::revise::revise;
 use crate::cli::shared::then::{ChangeArgs, finish};
 
@@ -74,11 +75,13 @@ pub(super) fn run(arguments: &Args) -> Outcome {
                 (None, None) => Position::Last,
             };
             let done = format!("{} in group {group}", are(resources));
-            change(then, *force, &done, |cib| group::add(cib, group, resources, position))
+            change(then, *force, &done, resources, |cib| {
+                group::add(cib, group, resources, position)
+            })
         }
         Command::Remove { group, resources, force, then } => {
             let done = format!("{} not in group {group} any more", are(resources));
-            change(then, *force, &done, |cib| group::remove(cib, group, resources))
+            change(then, *force, &done, resources, |cib| group::remove(cib, group, resources))
         }
     }
 }
@@ -92,6 +95,7 @@ fn change(
     then: &ChangeArgs,
     force: Force,
     done: &str,
+    resources: &[String],
     edit: impl Fn(&mut lockstep_engine::parse::Document) -> Result<Vec<String>, CannotGroup>,
 ) -> Outcome {
     let live = then.cluster_or_file()?;
@@ -105,5 +109,6 @@ fn change(
     } else {
         format!("{done}; deleted, because a group became empty: {}", deleted.join(", "))
     };
-    finish(&live, then, &done, &changed, None)
+    let resources = Vec::from_iter(resources.iter().map(String::as_str));
+    finish(&live, then, &done, &changed, Some(Goal::NotDown(&resources)))
 }

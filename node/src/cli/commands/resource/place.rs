@@ -226,7 +226,8 @@ pub(super) fn clear(arguments: &ClearArgs) -> Outcome {
     }
     if then.waiting.wait {
         let index = changed.index.unwrap_or(0);
-        live.reach(index, &then.waiting.patience, then.json, None)?;
+        let cleared = Vec::from_iter(resource.as_deref());
+        live.reach(index, &then.waiting.patience, then.json, Some(Goal::NotDown(&cleared)))?;
     }
     if then.json { output::json(&serde_json::json!({ "removed": changed.result })) } else { Ok(()) }
 }

@@ -58,10 +58,12 @@ pub(super) fn run(arguments: &Args, change: Change) -> Outcome {
     if let Some((above, option)) = held_by {
         eprintln!("{id} is part of {above}, whose {option} prevents this");
     }
+    let changed_ids = [id.as_str()];
     let goal = match change {
         Change::Enable => Some(Goal::Runs(id)),
         Change::Disable => Some(Goal::Stopped(id)),
-        Change::Manage | Change::Unmanage => None,
+        Change::Manage => Some(Goal::NotDown(&changed_ids)),
+        Change::Unmanage => None,
     };
     finish(&live, then, &format!("{id} {done}"), &changed, goal)
 }

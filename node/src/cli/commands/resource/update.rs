@@ -63,7 +63,8 @@ pub(super) fn run(arguments: &Args) -> Outcome {
     let live = then.cluster_or_file()?;
     let cib = live.cib()?;
     let has_run = !super::whereabouts(&cib, find(&cib, id)?).active.is_empty();
-    let goal = (has_run && !options.contains_key("target-role")).then_some(Goal::Runs(id));
+    let (keeps_running, updated) = (has_run && !options.contains_key("target-role"), [id.as_str()]);
+    let goal = Some(if keeps_running { Goal::Runs(id) } else { Goal::NotDown(&updated) });
     let agent = agent_of(&cib, id).filter(|_| !parameters.is_empty() && !arguments.unchecked);
     let metadata = agent.map(|agent| agents::checked(&agent)).transpose()?;
     let change = Update {

@@ -72,8 +72,9 @@ pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
         output::print(if lines.is_empty() { "there was nothing to clean up\n" } else { &lines })?;
     }
     let names: Vec<&str> = cleaned.iter().filter_map(|event| event.resource.as_deref()).collect();
-    // A cleanup is expected to solve the problem; a refresh only looks.
-    let goal = (!everything).then_some(Goal::Well(&names));
+    // A cleanup is expected to solve the problem; a refresh only looks, so old failures may stay.
+    let named = Vec::from_iter(request.resource.as_deref());
+    let goal = Some(if everything { Goal::NotDown(&named) } else { Goal::Well(&names) });
     let reached = then
         .waiting
         .wait
@@ -111,17 +112,14 @@ pub(super) fn wait(arguments: &WaitArgs) -> Outcome {
         None => Vec::new(),
     };
     let status = live.settle(0, &arguments.patience, arguments.quiet)?;
-    let mut all_run = true;
     for resource in &status.resources {
         if !wanted.contains(&resource.id) {
             continue;
         }
         output::print(&format!("{}: {}\n", resource.id, whereabouts(resource, &status)))?;
-        all_run &= resource.active.iter().any(|on| on.role != "stopped");
     }
     match &arguments.resource {
-        Some(id) if !all_run => Goal::Runs(id).check(&live),
-        Some(_) => Ok(()),
+        Some(id) => Goal::Runs(id).check(&live),
         None => check_all(&live),
     }
 }

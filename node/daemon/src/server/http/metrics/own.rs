@@ -41,7 +41,8 @@ fn write_problems(page: &mut Page, Seen { status, .. }: &Seen) {
     let help = "Problems of the cluster, by severity";
     page.gauges("lockstep_troubles", help, problems);
     let down = status.resources.iter().filter(|resource| resource.down).count();
-    let help = "Resources that should run, do not, and will not by themselves";
+    let help =
+        "Resources that should run, do not, and will not by themselves, or that lack their primary";
     page.gauge("lockstep_resources_down", help, real(down as u64));
 }
 

@@ -1,0 +1,106 @@
+//! Tests what the status says while a service does not come back.
+
+use lockstep_model::cluster::Cluster;
+use lockstep_model::cluster::command::Command;
+use lockstep_model::cluster::testing::{Rig, Scripted, graph, step};
+use lockstep_model::controller::testing::Sim;
+use lockstep_model::controller::testing::loops::{CIB, started};
+
+use super::*;
+
+const DB: &str = r#"<primitive id="db" class="ocf" provider="lockstep" type="Dummy"/>"#;
+
+fn assess(cluster: &Cluster, now: i64) -> Assessment {
+    let (cib, now) = (cluster.cib().clone(), Timestamp::utc(now));
+    let known =
+        Knowledge::of_cib(cib.clone(), now, Past::of(cluster, std::iter::empty(), now.seconds));
+    known.assess(Observation::of_cib(cib, now).placement())
+}
+
+/// The severity and text of the first line, and the services that are down.
+fn summary(assessment: &Assessment) -> String {
+    let down = assessment.placement.resources.iter().filter(|one| one.down);
+    let down: Vec<&str> = down.map(|one| one.id.as_str()).collect();
+    format!("{}: {} {down:?}", assessment.headline.severity, assessment.headline.text)
+}
+
+fn summary_of(sim: &Sim) -> String {
+    summary(&assess(sim.leading().cluster(), sim.now().at))
+}
+
+/// A cluster whose database is about to be promoted on n1.
+fn before_promotion() -> Sim {
+    let clone = format!(
+        r#"<clone id="dbs"><meta_attributes id="m"><nvpair id="a" name="promotable" value="true"/></meta_attributes>{DB}</clone>"#
+    );
+    let cib = CIB
+        .replace(DB, &clone)
+        .replace(r#"rsc="db" node="n1""#, r#"rsc="dbs" role="Promoted" node="n1""#);
+    let mut sim = started(&cib);
+    while !sim.runs("promote") {
+        assert!(sim.play_one(), "no promotion is planned");
+    }
+    sim
+}
+
+#[test]
+fn replicas_without_a_primary_are_down() {
+    let mut sim = before_promotion();
+    assert_eq!(summary_of(&sim), r#"error: dbs has no primary ["db"]"#);
+    sim.play();
+    assert_eq!(summary_of(&sim), "ok: All is well: 3 resources on 3 nodes []");
+}
+
+#[test]
+fn a_failed_primary_is_an_error_until_it_is_replaced() {
+    let mut sim = before_promotion();
+    sim.play();
+    sim.propose(Command::Fail { node: "n1".into(), resource: "db".into() });
+    while sim.promoted.len() == 1 || !sim.runs("promote") {
+        let said = summary_of(&sim);
+        assert!(
+            said.starts_with("error: db failed") && said.ends_with(r#"and has no primary ["db"]"#),
+            "{said}"
+        );
+        assert!(sim.play_one(), "it is not recovered");
+    }
+    sim.play();
+    assert!(summary_of(&sim).starts_with("warning: db failed"), "{}", summary_of(&sim));
+}
+
+#[test]
+fn an_idle_cluster_starts_nothing() {
+    let mut rig = Rig::ready(&Scripted::new(Vec::new()));
+    let cib = CIB.replace(r#"<node id="3" uname="n3"/>"#, "");
+    rig.apply(Command::ReplaceConfig { expected: None, cib: cib.into() }).unwrap();
+    assert_eq!(summary(&assess(rig.cluster(), 2_000)), "warning: 3 resources are being started []");
+    rig.plan();
+    let idle = assess(rig.cluster(), 2_000);
+    assert_eq!(summary(&idle), r#"error: db, power and web are down ["power", "db", "web"]"#);
+    assert_eq!(idle.problems[0].command.as_deref(), Some("lockstep resource refresh db"));
+}
+
+#[test]
+fn plans_that_one_failure_abandons_again_and_again_are_an_error() {
+    let mut rig = Rig::ready(&Scripted::new(vec![graph(&[step("db_start_0", "n1", &[])]); 6]));
+    let said =
+        |rig: &Rig| problems::failed_plans(&Past::of(rig.cluster(), std::iter::empty(), 2_000));
+    rig.plan();
+    for plan in 1..=4 {
+        assert_eq!(said(&rig), None);
+        let action = rig.ready_actions()[0];
+        rig.report("n1", (plan, action), 1).unwrap();
+        rig.plan();
+    }
+    let text = said(&rig).map(|problem| problem.text).unwrap_or_default();
+    assert!(
+        text.starts_with(
+            "The cluster makes no progress: 4 plans have ended with db_start_0 on n1"
+        ),
+        "{text}"
+    );
+    assert!(assess(rig.cluster(), 2_000).problems.iter().any(|problem| problem.text == text));
+    let action = rig.ready_actions()[0];
+    rig.report("n1", (5, action), 0).unwrap();
+    assert_eq!(said(&rig), None);
+}
