@@ -16,6 +16,7 @@
 mod aftermath;
 mod agents;
 mod ambushes;
+mod broken_agents;
 mod bugs;
 pub mod campaign;
 mod check;

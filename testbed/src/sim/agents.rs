@@ -123,6 +123,7 @@ impl World {
             self.check_demotion(machine, &operation, &service(&operation));
             self.check_overlaps(machine, number, &order, &operation);
             self.check_not_removed(machine, &operation);
+            self.note_call(&operation);
             self.agent_is_half_done(machine, &operation);
         }
         self.summary.runs += 1;
@@ -202,6 +203,11 @@ impl World {
         let takes = self.duration(operation);
         if self.is_damaged(machine, operation) {
             return (None, takes, Ending::Says(failure()));
+        }
+        if let Some((effect, ends, outcome)) =
+            self.play_broken(machine, operation, takes, timeout_us)
+        {
+            return (effect, ends, outcome.map_or(Ending::Honest, Ending::Says));
         }
         let Some(wrong) = self.goes_wrong(operation) else {
             return (Some(takes / 2), takes, Ending::Honest);
@@ -346,22 +352,32 @@ impl World {
             }
             return;
         }
-        let service = service(&run.operation);
-        let present = self.machines[machine].services.get(&service).copied();
-        match (run.operation.task.as_str(), present) {
-            ("start", None) => self.activate(machine, &service, ServiceRole::Started),
-            ("promote", Some(_)) => self.activate(machine, &service, ServiceRole::Promoted),
-            ("demote", Some(_)) => self.activate(machine, &service, ServiceRole::Started),
-            ("stop", Some(_)) => self.deactivate(machine, &service, "stopped"),
-            ("migrate_to", Some(role)) => self.migrate(machine, &run.operation, role),
-            _ => {}
-        }
+        let present = self.change_service(machine, &run.operation);
         if is_stateful(&run.operation)
             && let Some(change) = self.score(machine, &run.operation, present.is_some())
             && let Some(run) = self.runs.get_mut(&number)
         {
             run.attribute = Some((change, self.now + ATTRIBUTE_US));
         }
+    }
+
+    /// A service does what an agent tells it. Returns its earlier role.
+    pub(super) fn change_service(
+        &mut self,
+        machine: MachineId,
+        operation: &Operation,
+    ) -> Option<ServiceRole> {
+        let service = service(operation);
+        let present = self.machines[machine].services.get(&service).copied();
+        match (operation.task.as_str(), present) {
+            ("start", None) => self.activate(machine, &service, ServiceRole::Started),
+            ("promote", Some(_)) => self.activate(machine, &service, ServiceRole::Promoted),
+            ("demote", Some(_)) => self.activate(machine, &service, ServiceRole::Started),
+            ("stop", Some(_)) => self.deactivate(machine, &service, "stopped"),
+            ("migrate_to", Some(role)) => self.migrate(machine, operation, role),
+            _ => {}
+        }
+        present
     }
 
     /// Sets the promotion score of a stateful service. Where nothing may move, no probe restores it: not every agent
@@ -470,6 +486,13 @@ impl World {
         }
         if self.bug == Some(Bug::TrustFencing) && run.operation.task == FENCE {
             outcome = Outcome::new(ResultCode::OK, Status::Done, "");
+        }
+        if self.bug == Some(Bug::AbandonOnNotify)
+            && run.operation.task == "notify"
+            && outcome.code != ResultCode::OK
+        {
+            // After an unknown outcome, the plan is made again.
+            outcome = Outcome::new(ResultCode(193), Status::Error, "simulated failure");
         }
         if is_stateful(&run.operation) && run.operation.interval_ms == 0 {
             // As its meta-data would say: all but this it takes while it runs.

@@ -98,6 +98,16 @@ pub enum Bug {
     WrongRemedy,
     /// A controller takes a restored `cib.xml` for its own copy.
     IgnoreBackup,
+    /// A failed notification abandons its plan.
+    AbandonOnNotify,
+    /// The deletion of a history is not followed by a plan that starts anything.
+    NoPlanAfterDeletion,
+    /// The status takes a replica for a service that runs.
+    ReplicaIsEnough,
+    /// An action only times out when its process has ended.
+    WaitForProcess,
+    /// Actions run as if an agent that has survived its kill had ended.
+    ForgetSurvivor,
 }
 
 /// All bugs, with the names by which they are called and what they stand for.
@@ -226,6 +236,23 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
     (Bug::StaleReserve, "stale-reserve", "the status shows drills from before something broke"),
     (Bug::WrongRemedy, "wrong-remedy", "the status recommends a command that does not help"),
     (Bug::IgnoreBackup, "ignore-backup", "a restored cib.xml is overwritten"),
+    (Bug::AbandonOnNotify, "abandon-on-notify", "a failed notification abandons its plan"),
+    (
+        Bug::NoPlanAfterDeletion,
+        "no-plan-after-deletion",
+        "nothing is planned after a history was deleted",
+    ),
+    (
+        Bug::ReplicaIsEnough,
+        "replica-is-enough",
+        "a service with replicas and no primary is only a warning",
+    ),
+    (Bug::WaitForProcess, "wait-for-process", "an agent that cannot be killed never times out"),
+    (
+        Bug::ForgetSurvivor,
+        "forget-survivor",
+        "a stop succeeds while an agent that cannot be killed may still act",
+    ),
 ];
 
 impl Bug {
@@ -264,6 +291,18 @@ impl Bug {
             _ => {}
         }
         Mode::Cluster(setup)
+    }
+
+    /// Whether it only does harm if agents are broken for good.
+    pub(super) fn needs_broken_agents(self) -> bool {
+        matches!(
+            self,
+            Self::AbandonOnNotify
+                | Self::NoPlanAfterDeletion
+                | Self::ReplicaIsEnough
+                | Self::WaitForProcess
+                | Self::ForgetSurvivor
+        )
     }
 
     /// The name on the command line.

@@ -14,12 +14,14 @@
 //! | 10: what a command has acknowledged has happened | `commands`: at each answer, and after each entry |
 //! | 11: what `status` says is true | `status`: on every controller, every few seconds; its promises and remedies: [`super::aftermath`] |
 //! | 12: orders and exclusions hold across plans | `overlaps`: whenever an agent begins |
+//! | 13: the cluster makes progress, or says why not | `progress`: whenever it is idle, and during [`super::broken_agents`] |
 
 mod commands;
 mod lives;
 mod log;
 mod orders;
 mod overlaps;
+mod progress;
 mod returned;
 mod services;
 mod settled;
@@ -30,6 +32,7 @@ pub(super) use commands::RULE as COMMANDS_RULE;
 pub(super) use lives::LifeChecks;
 pub(super) use log::LogChecks;
 pub(super) use orders::OrderChecks;
+pub(super) use progress::ProgressChecks;
 pub(super) use status::{RULE as STATUS_RULE, StatusChecks};
 
 /// Notes of the checks, for comparisons later in the run.
@@ -39,6 +42,7 @@ pub(super) struct Checks {
     pub(super) log: LogChecks,
     pub(super) orders: OrderChecks,
     overlaps: overlaps::OverlapChecks,
+    pub(super) progress: ProgressChecks,
     pub(super) status: StatusChecks,
 }
 
@@ -50,6 +54,7 @@ impl Checks {
             log: LogChecks::new(compare_every),
             orders: OrderChecks::default(),
             overlaps: overlaps::OverlapChecks::default(),
+            progress: ProgressChecks::default(),
             status: StatusChecks::default(),
         }
     }

@@ -17,6 +17,17 @@ pub(super) const STATEFUL: &str = "Stateful";
 /// Prefix for the name of an agent that replaces another one.
 const OTHER: &str = "Other";
 
+/// Prefix for the name of an agent that does not exist.
+pub(super) const MISSPELT: &str = "Misspelt";
+
+/// The longest timeout of a service's action, in seconds, if the configuration has a default timeout.
+pub(super) const ACTION_TIMEOUT_S: u64 = 4;
+
+/// The longest interval of a service's monitor, in seconds.
+pub(super) const LONGEST_INTERVAL_S: u64 = 6;
+
+pub(super) const FENCING_TIMEOUT_S: u64 = 8;
+
 /// Virtual time begins at this date, in seconds since the epoch.
 pub(super) const EPOCH: i64 = 1_700_000_000;
 
@@ -52,6 +63,8 @@ pub(super) struct Resource {
     /// Another, of promotables: the place of the node that the agent would rather have promoted. A change
     /// of it is a reload.
     pub(super) favourite: usize,
+    /// Whether its agent does not exist.
+    pub(super) is_misspelt: bool,
 }
 
 /// Greatest number of nodes on which a resource may be active, and promoted.
@@ -102,6 +115,8 @@ pub(super) struct Configuration {
     /// The value of `no-quorum-policy`.
     without_quorum: &'static str,
     pub(super) maintenance: bool,
+    /// Whether operations without a timeout of their own get a short one.
+    pub(super) has_default_timeout: bool,
     /// Every id that was ever configured.
     pub(super) limits: BTreeMap<String, Limit>,
     /// Whether anything depends on the date.
@@ -127,6 +142,7 @@ impl Configuration {
             shared_disks: None,
             without_quorum: policy_without_quorum(random, dated),
             maintenance: false,
+            has_default_timeout: false,
             limits: BTreeMap::new(),
             dated,
             next_id: 0,
@@ -166,6 +182,7 @@ impl Configuration {
             is_managed: true,
             version: 0,
             favourite: 0,
+            is_misspelt: false,
             id,
         };
         let limit = |active, promoted| Limit { active, promoted };
@@ -213,6 +230,7 @@ impl Configuration {
                 is_managed: true,
                 version: 0,
                 favourite: 0,
+                is_misspelt: false,
             });
         }
     }
@@ -276,7 +294,7 @@ impl Configuration {
         let options = [
             ("fencing-enabled", "true"),
             ("no-quorum-policy", self.without_quorum),
-            ("fencing-timeout", "8s"),
+            ("fencing-timeout", &format!("{FENCING_TIMEOUT_S}s")),
             ("cluster-recheck-interval", "30s"),
             ("maintenance-mode", &maintenance),
         ];
@@ -320,9 +338,15 @@ impl Configuration {
         }
         let _ = write!(
             xml,
-            r#"</constraints><rsc_defaults><meta_attributes id="d"><nvpair id="d-s" name="resource-stickiness" value="{}"/></meta_attributes></rsc_defaults></configuration><status/></cib>"#,
+            r#"</constraints><rsc_defaults><meta_attributes id="d"><nvpair id="d-s" name="resource-stickiness" value="{}"/></meta_attributes></rsc_defaults>"#,
             self.stickiness
         );
+        if self.has_default_timeout {
+            xml.push_str("<op_defaults>");
+            meta_attributes(&mut xml, "od", &[("timeout", format!("{ACTION_TIMEOUT_S}s"))]);
+            xml.push_str("</op_defaults>");
+        }
+        xml.push_str("</configuration><status/></cib>");
         xml
     }
 
@@ -382,6 +406,11 @@ impl Resource {
         }
     }
 
+    /// Replaces its agent by the other one. A second call restores the first definition.
+    pub(super) fn swap_agent(&mut self) {
+        self.version ^= 2;
+    }
+
     fn write(&self, xml: &mut String, nodes: &[String]) {
         let id = &self.id;
         let mut meta: Vec<(&str, String)> = Vec::new();
@@ -429,6 +458,7 @@ impl Resource {
         let stateful = matches!(self.shape, Shape::Promotable(_));
         let kind = if stateful { STATEFUL } else { "Dummy" };
         let other = if self.version / 2 % 2 == 1 { OTHER } else { "" };
+        let other = if self.is_misspelt { MISSPELT } else { other };
         let _ = write!(
             xml,
             r#"<primitive id="{id}" class="ocf" provider="{PROVIDER}" type="{other}{kind}"><instance_attributes id="{id}-i">"#
@@ -456,7 +486,7 @@ impl Resource {
             if stateful || !task.ends_with("mote") {
                 let _ = write!(
                     xml,
-                    r#"<op id="{id}-{task}" name="{task}" interval="0" timeout="4s"/>"#
+                    r#"<op id="{id}-{task}" name="{task}" interval="0" timeout="{ACTION_TIMEOUT_S}s"/>"#
                 );
             }
         }

@@ -53,7 +53,11 @@ pub(crate) fn of(
         Some(Bug::StartBeforeFencing) => Box::new(Changed(without_waiting_for_fencing)),
         Some(Bug::ForgetPromotion) => Box::new(ForgetfulOfPromotion),
         Some(Bug::UnstablePlan) if machine == 0 => Box::new(Changed(in_another_order)),
-        _ => Box::new(Sharing { own: Replanner::default(), plans }),
+        _ => Box::new(Sharing {
+            own: Replanner::default(),
+            plans,
+            rests_after_deletion: bug == Some(Bug::NoPlanAfterDeletion),
+        }),
     }
 }
 
@@ -61,6 +65,8 @@ pub(crate) fn of(
 struct Sharing {
     own: Replanner,
     plans: Option<SharedPlans>,
+    /// The planted bug: the plan after one with a deletion is empty.
+    rests_after_deletion: bool,
 }
 
 impl Policy for Sharing {
@@ -77,7 +83,15 @@ impl Policy for Sharing {
         };
         let input = format!("{transition} {now:?} {level} {}", cib.to_xml());
         let mut plans = plans.lock().unwrap_or_else(PoisonError::into_inner);
-        plans.entry(digest_of(input.as_bytes())).or_insert_with(plan).clone()
+        let mut planned = plans.entry(digest_of(input.as_bytes())).or_insert_with(plan).clone()?;
+        if self.rests_after_deletion {
+            let graphs = plans.values().flatten().map(|earlier| &earlier.graph);
+            let previous = graphs.filter(|graph| graph.attributes.transition_id + 1 == transition);
+            if previous.flat_map(|graph| &graph.synapses).any(|one| one.action.task == "delete") {
+                planned.graph.synapses.clear();
+            }
+        }
+        Ok(planned)
     }
 
     fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {

@@ -86,6 +86,17 @@ impl World {
                 resource.down |= failed.contains(&&resource.id);
             }
         }
+        if self.bug == Some(Bug::ReplicaIsEnough) {
+            let running =
+                assessment.placement.resources.iter().filter(|one| !one.active.is_empty());
+            let running: Vec<&str> = running.flat_map(|one| one.names()).collect();
+            let of_running = assessment
+                .problems
+                .iter_mut()
+                .filter(|one| one.resource.as_deref().is_some_and(|id| running.contains(&id)));
+            of_running
+                .for_each(|problem| problem.severity = problem.severity.min(Severity::Warning));
+        }
         Some(assessment)
     }
 }

@@ -13,6 +13,7 @@ use lockstep_node::executor::tenancy::Tenancy;
 use super::aftermath::Aftermath;
 use super::agents::{AgentRun, RunNumber};
 use super::ambushes::{Ambush, Ambushes};
+use super::broken_agents::BrokenAgents;
 use super::bugs::Bug;
 use super::check::Checks;
 use super::cib::{Configuration, EPOCH};
@@ -250,6 +251,8 @@ pub(super) enum Event {
     Ambush(&'static Ambush, MachineId),
     /// An operator switches a machine off, and confirms that.
     ConfirmDown(MachineId),
+    /// An agent that has survived its kill may complete its call.
+    StorageAnswers,
     Heal,
     Look,
 }
@@ -291,6 +294,8 @@ pub(super) enum Phase {
     Healed { until: u64 },
     /// The cluster was well in time, and the promises of its status are being tested.
     Aftermath,
+    /// The cluster was well in time, and now agents break for good.
+    BrokenAgents,
     /// The cluster was well in time.
     Done,
 }
@@ -318,6 +323,7 @@ pub(super) struct World {
     pub(super) failed_syncs: Option<FailedSyncs>,
     pub(super) aim: Option<Aim>,
     pub(super) aftermath: Option<Aftermath>,
+    pub(super) broken_agents: Option<BrokenAgents>,
     pub(super) ambushes: Option<Ambushes>,
     pub(super) shared_disks: Option<SharedDisks>,
     pub(super) plans: Option<SharedPlans>,
@@ -404,6 +410,7 @@ impl World {
         }
         Self {
             aftermath: Aftermath::of(simulation, setup, &scenario),
+            broken_agents: BrokenAgents::of(simulation, setup, &scenario),
             network: Network::default(),
             links: BTreeMap::new(),
             half_open: HalfOpen::new(),
@@ -604,6 +611,7 @@ impl World {
             Event::LayAmbush => self.lay_ambush(),
             Event::Ambush(ambush, machine) => self.strike_from_ambush(ambush, machine),
             Event::ConfirmDown(machine) => self.confirm_down(machine),
+            Event::StorageAnswers => self.end_survivors(self.now),
             Event::Heal => self.heal(),
             Event::Look => {
                 self.after(LOOK_US, Event::Look);
@@ -652,7 +660,10 @@ impl World {
 
     /// Whether nothing new is to happen any more.
     pub(super) fn is_over(&self) -> bool {
-        matches!(self.phase, Phase::Healed { .. } | Phase::Aftermath | Phase::Done)
+        matches!(
+            self.phase,
+            Phase::Healed { .. } | Phase::Aftermath | Phase::BrokenAgents | Phase::Done
+        )
     }
 
     pub(super) fn is_trouble(&self) -> bool {

@@ -25,8 +25,10 @@ impl World {
     pub(crate) fn look(&mut self) {
         self.check_returned();
         self.check_status();
+        self.check_idle();
         match self.phase {
             Phase::Aftermath => self.follow_aftermath(),
+            Phase::BrokenAgents => self.follow_broken_agents(),
             Phase::Trouble | Phase::Done => {}
             Phase::Settling => {
                 if self.unsettled().is_none() {
@@ -56,6 +58,7 @@ impl World {
                     self.check_end();
                     if !self.has_no_rest() {
                         self.begin_aftermath();
+                        self.begin_broken_agents();
                     }
                 } else if self.is_overdue() {
                     self.not_settled();
@@ -79,7 +82,7 @@ impl World {
         match self.phase {
             Phase::Settling => self.now > self.scenario.settle_us,
             Phase::Healed { until } => self.now > until,
-            Phase::Trouble | Phase::Aftermath | Phase::Done => false,
+            Phase::Trouble | Phase::Aftermath | Phase::BrokenAgents | Phase::Done => false,
         }
     }
 
@@ -283,7 +286,11 @@ impl World {
 }
 
 /// The actions of a plan that is made now, by operation key.
-fn left_to_do(cib: &Document, transition: u64, now: Timestamp) -> Result<Vec<String>, String> {
+pub(super) fn left_to_do(
+    cib: &Document,
+    transition: u64,
+    now: Timestamp,
+) -> Result<Vec<String>, String> {
     let planned = Engine.plan(cib, transition, now, VERSION)?;
     // A monitor that failed and recovered before the next plan is begun again by every plan, in Lockstep as in
     // Pacemaker, until the failure is cleaned up.
@@ -302,7 +309,7 @@ fn is_failed_monitor(cib: &Document, action: &GraphAction) -> bool {
 }
 
 /// Whether plans that are carried out one after the other come back to where they were.
-fn goes_round(cib: &Document, now: Timestamp) -> bool {
+pub(super) fn goes_round(cib: &Document, now: Timestamp) -> bool {
     let settings = simulate::Settings {
         schedule: true,
         execute: true,

@@ -109,10 +109,16 @@ impl World {
                 // After an agent has reported a failure, the state of its service is not known.
                 let has_failed =
                     resource.active.iter().any(|one| one.node == node.name && one.failed);
+                // A promotion only counts once its result is in the log.
+                let is_promoting = || {
+                    self.serving_role(&resource.id) == ServiceRole::Promoted
+                        && self.is_at_work(asked, &resource.id)
+                };
                 if resource.down
                     && is_reached
                     && !has_failed
                     && self.runs_as_configured(asked, *machine, &resource.id)
+                    && !is_promoting()
                 {
                     found.push(Untruth::IsDown { service: service(), node: node.name.clone() });
                 }
