@@ -206,7 +206,9 @@ fn only_others_are_left(status: &Status, since: u64, goal: Goal<'_>) -> bool {
         Goal::Runs(id) | Goal::Stopped(id) | Goal::On(id, ..) | Goal::NotOn(id, ..) => {
             is_finished(id)
         }
-        Goal::Well(ids) => !ids.is_empty() && ids.iter().all(|id| is_finished(id)),
+        Goal::Well(ids) | Goal::NotDown(ids) => {
+            !ids.is_empty() && ids.iter().all(|id| is_finished(id))
+        }
         Goal::Empty(nodes) => nodes.iter().all(|node| !left.nodes.contains(node)),
     }
 }

@@ -94,9 +94,7 @@ fn plans_that_one_failure_abandons_again_and_again_are_an_error() {
     }
     let text = said(&rig).map(|problem| problem.text).unwrap_or_default();
     assert!(
-        text.starts_with(
-            "The cluster makes no progress: 4 plans have ended with db_start_0 on n1"
-        ),
+        text.starts_with("The cluster makes no progress: 4 plans have ended with db_start_0 on n1"),
         "{text}"
     );
     assert!(assess(rig.cluster(), 2_000).problems.iter().any(|problem| problem.text == text));
