@@ -24,5 +24,6 @@ pub use message::{ConnectionId, FromExecutor, OrderRefusal, ToExecutor};
 pub use operation::SECRET;
 pub use operation::{AgentName, NoAgentName, Operation};
 pub use order::{Order, OrderKey, Report, Work};
+pub(crate) use outcome::UNKILLABLE;
 pub use outcome::{Outcome, ResultCode, Status};
 pub use remains::{Inventory, REMAINS, Remains, SENT_AS, SENT_FROM};

@@ -40,12 +40,6 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "play_wrong",
     ),
     (
-        "An agent that has survived its kill does not complete a migration.",
-        Unknowable,
-        "broken_agents/survivors.rs",
-        "migrate_to",
-    ),
-    (
         "A watchdog runs on while its machine stands still.",
         Unknowable,
         "watchdog.rs",

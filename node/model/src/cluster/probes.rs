@@ -7,4 +7,5 @@ pub(crate) mod migrations;
 pub(super) mod remains;
 pub(crate) mod sent_as;
 pub(super) mod skipped;
+mod survivors;
 pub(super) mod unasked;

@@ -16,7 +16,7 @@ const MAX_OUTPUT: usize = 2048;
 const UNKNOWN: ResultCode = ResultCode(193);
 
 /// The code of a timeout after which a killed process still lives. No agent gives it.
-const UNKILLABLE: ResultCode = ResultCode(198);
+pub(crate) const UNKILLABLE: ResultCode = ResultCode(198);
 
 /// Exit code of an agent: the OCF codes have names, any other number is kept as it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]

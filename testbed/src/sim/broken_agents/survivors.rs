@@ -71,8 +71,7 @@ impl World {
         let ended: Vec<_> = stage.survivors.extract_if(.., |one| one.ends_us <= until_us).collect();
         for survivor in ended {
             let Survivor { machine, operation, .. } = &survivor;
-            // A migration takes more than one system call.
-            if self.is_alive(&survivor) && operation.task != "migrate_to" {
+            if self.is_alive(&survivor) {
                 note!(
                     self,
                     "the killed {} of {} on n{} completes",

@@ -243,6 +243,11 @@ impl Cluster {
                 if success && task == Task::Stop {
                     let transition = order.transition;
                     migrations::forget_if_complete(&mut self.cib, node, resource, transition);
+                    let mut doubted = self.doubt_stops_elsewhere(node, resource);
+                    if !doubted.is_empty() {
+                        news.append(&mut doubted);
+                        self.interrupt(&format!("a killed agent of {resource} has ended"), news);
+                    }
                 }
                 let ignored = meta(action, "on_fail") == Some("ignore");
                 if !success && !ignored {

@@ -84,6 +84,7 @@ impl Cluster {
         for resource in resources_with_history(&self.cib, node) {
             forgotten.append(&mut forget_targets(&mut self.cib, node, &resource));
             forgotten.extend(self.doubt_target(node, &resource));
+            forgotten.append(&mut self.doubt_stops_elsewhere(node, &resource));
         }
         let any = !forgotten.is_empty();
         news.extend(forgotten);

@@ -1,0 +1,40 @@
+//! Looks for a service again after an agent that could not be killed has ended.
+//!
+//! Such an agent may have completed a migration after the service was stopped on the target.
+
+use lockstep_engine::config::Role;
+
+use crate::cluster::event::What;
+use crate::cluster::{Cluster, status};
+use crate::orders::UNKILLABLE;
+
+impl Cluster {
+    /// If an agent of a resource has survived its kill on `node`: has the resource probed where it was stopped.
+    pub(in crate::cluster) fn doubt_stops_elsewhere(
+        &mut self,
+        node: &str,
+        resource: &str,
+    ) -> Vec<What> {
+        let cib = &self.cib;
+        let entries = |node: &str| {
+            let history = status::resource_history(cib, node, resource);
+            history.into_iter().flat_map(|history| status::entries(cib, history))
+        };
+        if !self.has_lives() || !entries(node).any(|entry| entry.code() == Some(UNKILLABLE.0)) {
+            return Vec::new();
+        }
+        let was_stopped = |other: &&String| {
+            let history = status::resource_history(cib, other, resource);
+            history
+                .is_some_and(|it| status::role_in(cib, it, self.versions.level()) == Role::Stopped)
+                && entries(other).any(|entry| entry.task() == "stop")
+        };
+        let others = self.nodes.keys().filter(|other| *other != node);
+        let doubted: Vec<String> = others.filter(was_stopped).cloned().collect();
+        let forget = |other: String| {
+            status::forget_resource(&mut self.cib, &other, resource);
+            What::Cleaned { resource: resource.to_owned(), node: other }
+        };
+        doubted.into_iter().map(forget).collect()
+    }
+}
