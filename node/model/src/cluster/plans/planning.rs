@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use lockstep_engine::action::Task;
-use lockstep_engine::graph::GraphActionKind;
+use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::time::Timestamp;
 
 use super::action::{carry_out_here, guest_that_goes_down, is_own};
@@ -71,7 +71,12 @@ impl Cluster {
             return Err(Refusal::Superseded);
         }
         let latest = self.transition.as_ref();
-        let mut carried = latest.map(|plan| plan.remainder(under_way)).unwrap_or_default();
+        let is_possible = |action: &GraphAction| {
+            let record = action.node.as_ref().and_then(|node| self.nodes.get(&node.name));
+            action.kind != GraphActionKind::Resource || record.is_none_or(|record| record.online)
+        };
+        let mut carried =
+            latest.map(|plan| plan.remainder(under_way, is_possible)).unwrap_or_default();
         let older =
             under_way.iter().filter(|it| latest.and_then(|plan| plan.find(it.key)).is_none());
         carried.extend(self.previous.iter().flat_map(|plan| plan.revived(older.clone().copied())));

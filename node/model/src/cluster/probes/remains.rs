@@ -12,6 +12,7 @@ use lockstep_engine::parse::Document;
 use super::migrations;
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
+use crate::cluster::plans::action::is_on;
 use crate::cluster::plans::policy::ActionResult;
 use crate::cluster::{Cluster, status};
 use crate::orders::{AgentName, OrderKey, Remains, Report, ResultCode};
@@ -112,6 +113,7 @@ impl Cluster {
     }
 
     /// Makes `cib`, a copy of the present state, say that a resource runs on a node if it does not say so already.
+    /// The same for a promotion whose result is not in the log.
     pub(crate) fn assume_running(
         &self,
         cib: &mut Document,
@@ -121,10 +123,17 @@ impl Cluster {
     ) {
         let level = self.versions.level();
         let history = status::resource_history(cib, node, resource);
-        if history.is_some_and(|history| status::role_in(cib, history, level) != Role::Stopped) {
-            return;
+        let role = history.map_or(Role::Stopped, |history| status::role_in(cib, history, level));
+        let is_promoted = remains.task == "promote" || self.is_being_promoted(node, resource);
+        let task = match role {
+            Role::Promoted => return,
+            _ if is_promoted => "promote",
+            Role::Stopped => "start",
+            _ => return,
+        };
+        if role == Role::Stopped {
+            status::forget_resource(cib, node, resource);
         }
-        status::forget_resource(cib, node, resource);
         let key = OrderKey { transition: self.planned(), action: 0 };
         let result = ActionResult {
             rc: ResultCode::OK.0,
@@ -138,10 +147,20 @@ impl Cluster {
             restart_for: None,
             node: node.to_owned(),
         };
-        let remains = Remains { task: "start".to_owned(), ..remains.clone() };
+        let remains = Remains { task: task.to_owned(), ..remains.clone() };
         let uuid = status::node_id(cib, node).unwrap_or_default();
         let on = NodeRef { name: node.to_owned(), uuid };
         self.policy.record(cib, &action(resource, &remains, on, key), &result);
+    }
+
+    fn is_being_promoted(&self, node: &str, resource: &str) -> bool {
+        let mut ready =
+            self.transition.iter().flat_map(|plan| plan.ready().map(|at| plan.action(at)));
+        ready.any(|action| {
+            action.task == "promote"
+                && is_on(action, node)
+                && action.primitive.as_ref().is_some_and(|primitive| primitive.id == resource)
+        })
     }
 
     /// Writes the history of a running resource that no plan asked about.

@@ -177,14 +177,19 @@ impl Transition {
         self.overtaking.carried.get((synapse as usize).checked_sub(self.planned_count())?)
     }
 
-    /// What the next plan takes along: the running actions, and those that this plan would still begin.
-    pub(in crate::cluster) fn remainder(&self, under_way: &[Running]) -> Vec<Carried> {
+    /// What the next plan takes along: the running actions, and those that this plan would still begin and
+    /// that are `possible`.
+    pub(in crate::cluster) fn remainder(
+        &self,
+        under_way: &[Running],
+        possible: impl Fn(&GraphAction) -> bool,
+    ) -> Vec<Carried> {
         let running = under_way.iter().filter_map(|it| Some((self.find(it.key)?, *it)));
         let running: BTreeMap<u32, Running> =
             running.filter(|(at, _)| self.progress(*at) != Progress::Done).collect();
         let goes_on = |at: u32| {
             let lasts = outlives_abort(&self.graph.synapses[at as usize]);
-            self.is_open(at) && (lasts || !self.is_abandoned(at))
+            self.is_open(at) && (lasts || !self.is_abandoned(at)) && possible(self.action(at))
         };
         let unsent = self.ready().filter(|at| goes_on(*at));
         let mut kept: BTreeSet<u32> = running.keys().copied().chain(unsent).collect();
