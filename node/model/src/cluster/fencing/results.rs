@@ -77,7 +77,12 @@ impl Cluster {
         }
         if self.has_lives() {
             let proof = self.proof_of(target, report);
+            let was_up = self.nodes.get(target).is_some_and(|record| record.online);
             self.fence(target, Target::OfPlan(order.transition), proof, news)?;
+            if was_up {
+                // Its failed services may have kept the engine from planning their starts elsewhere.
+                self.wanted.get_or_insert_with(|| format!("{target} was fenced"));
+            }
         } else {
             self.node_fenced(target, operation, news);
         }

@@ -60,7 +60,10 @@ impl Cluster {
             Task::Monitor => code == ResultCode::NOT_RUNNING,
             _ => false,
         };
-        if let Some(primitive) = action.primitive.as_ref().filter(|_| is_settled) {
+        if let Some(primitive) = action.primitive.as_ref().filter(|_| is_settled)
+            && self.sent_as(node, &primitive.id).is_some()
+            && !self.has_survivor(&primitive.id)
+        {
             self.additions.arrivals.remove(&(node.to_owned(), primitive.id.clone()));
         }
     }

@@ -9,7 +9,19 @@ use crate::cluster::{Cluster, status};
 use crate::orders::UNKILLABLE;
 
 impl Cluster {
-    /// If an agent of a resource has survived its kill on `node`: has the resource probed where it was stopped.
+    /// Whether the latest action of a resource on some node has left a process behind.
+    pub(in crate::cluster) fn has_survivor(&self, resource: &str) -> bool {
+        let cib = &self.cib;
+        let mut histories =
+            self.nodes.keys().filter_map(|node| status::resource_history(cib, node, resource));
+        self.has_lives()
+            && histories.any(|history| {
+                let latest = status::entries(cib, history).max_by_key(|entry| entry.call());
+                latest.is_some_and(|entry| entry.code() == Some(UNKILLABLE.0))
+            })
+    }
+
+    /// If an agent of a resource has survived its kill on `node`: has the resource probed where it counts as stopped.
     pub(in crate::cluster) fn doubt_stops_elsewhere(
         &mut self,
         node: &str,
@@ -27,7 +39,6 @@ impl Cluster {
             let history = status::resource_history(cib, other, resource);
             history
                 .is_some_and(|it| status::role_in(cib, it, self.versions.level()) == Role::Stopped)
-                && entries(other).any(|entry| entry.task() == "stop")
         };
         let others = self.nodes.keys().filter(|other| *other != node);
         let doubted: Vec<String> = others.filter(was_stopped).cloned().collect();
