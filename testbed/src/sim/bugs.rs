@@ -24,6 +24,7 @@ pub enum Bug {
     /// Actions that must wait for fencing do not wait.
     StartBeforeFencing,
     /// A plan does not know of the stops that are running.
+    #[doc(hidden)]
     OvertakeStop,
     /// Half of the controllers go on although the others were not switched off.
     TakeOverUnfenced,
@@ -99,14 +100,19 @@ pub enum Bug {
     /// A controller takes a restored `cib.xml` for its own copy.
     IgnoreBackup,
     /// A failed notification abandons its plan.
+    #[doc(hidden)]
     AbandonOnNotify,
     /// The deletion of a history is not followed by a plan that starts anything.
+    #[doc(hidden)]
     NoPlanAfterDeletion,
     /// The status takes a replica for a service that runs.
+    #[doc(hidden)]
     ReplicaIsEnough,
     /// An action only times out when its process has ended.
+    #[doc(hidden)]
     WaitForProcess,
     /// Actions run as if an agent that has survived its kill had ended.
+    #[doc(hidden)]
     ForgetSurvivor,
 }
 

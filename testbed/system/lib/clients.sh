@@ -13,6 +13,7 @@ start_client() {
 }
 
 # await_client [COUNT]: waits until the latest client has been served COUNT more times, by default 5.
+# shellcheck disable=SC2120 # Most callers take the default.
 await_client() {
     local output=$work/client$((${#clients[@]} - 1))
     has_lines() { (($(wc -l <"$output") >= $1)); }
