@@ -2,6 +2,7 @@
 
 use lockstep_engine::graph::GraphAction;
 
+use super::cause::FencingCause;
 use super::records::FencingRecord;
 use super::requests::UNFORESEEN;
 use super::self_fencing::is_switching_off;
@@ -77,9 +78,10 @@ impl Cluster {
         }
         if self.has_lives() {
             let proof = self.proof_of(target, report);
-            let was_up = self.nodes.get(target).is_some_and(|record| record.online);
+            let had_failure =
+                matches!(self.planned_fencing(target), Some(FencingCause::Failed { .. }));
             self.fence(target, Target::OfPlan(order.transition), proof, news)?;
-            if was_up {
+            if had_failure {
                 // Its failed services may have kept the engine from planning their starts elsewhere.
                 self.wanted.get_or_insert_with(|| format!("{target} was fenced"));
             }
