@@ -467,7 +467,7 @@ fn news_of(state: &Cluster, kind: u8, tenant: [u8; 4], service: Option<&Name>) -
         AgentName { class: "ocf".into(), provider: Some("lockstep".into()), kind: "Dummy".into() };
     let remains = Remains { task: "start".into(), agent, parameters: Vec::new() };
     let services = Services::from_iter(service.map(|name| (name.text(), remains)));
-    match kind % 5 {
+    match kind % 6 {
         0 => NodeNews::Hello { tenant, acknowledged: 0, services },
         1 => NodeNews::SignOff(SignOff { running: services, ..SignOff::without_services(tenant) }),
         2 => NodeNews::SignOff(SignOff {
@@ -475,6 +475,7 @@ fn news_of(state: &Cluster, kind: u8, tenant: [u8; 4], service: Option<&Name>) -
             ..SignOff::without_services(tenant)
         }),
         3 => NodeNews::Spare { tenant, spared: Spared { as_of: state.index(), services } },
+        4 => NodeNews::Located { process, machine: tenure.map_or(0, |it| it.machine) },
         _ => NodeNews::ConfirmedDown { process },
     }
 }

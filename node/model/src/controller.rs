@@ -410,6 +410,14 @@ impl Controller {
         self
     }
 
+    /// Says what tells the controller's machine from a copy of its disk.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_hardware(mut self, machine: u64) -> Self {
+        self.own.machine = Some(machine);
+        self
+    }
+
     /// Makes it behave like a program that understands commands up to version `knows`, in a group
     /// whose founders understood them up to `founded`.
     #[must_use]
@@ -519,6 +527,7 @@ impl Controller {
                 _ = self.capacities.own_limits.insert(node, limit)
             }
             Input::Tick => {
+                self.announce_machine(now, &mut out);
                 self.announce_spared(now, &mut out);
                 self.depart(now, &mut out);
                 self.dismiss_without_plan(&mut out);

@@ -7,6 +7,7 @@
 mod admission;
 mod capacity;
 mod requested;
+mod rest;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
@@ -105,6 +106,10 @@ impl Policy for Engine {
         let ample = || Some(capacity::ample_nodes(&Cluster::read(cib, now).ok()?, arrivals));
         guarded(ample).flatten().unwrap_or_default()
     }
+
+    fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
+        guarded(|| rest::comes_to_rest(cib, now)).unwrap_or(false)
+    }
 }
 
 /// Computes the graph of a transition.
@@ -136,6 +141,7 @@ pub struct Replanner {
     planner: Mutex<Planner>,
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl Policy for Replanner {
     fn plan(
         &self,
@@ -178,6 +184,10 @@ impl Policy for Replanner {
         arrivals: &BTreeSet<(&str, &str)>,
     ) -> BTreeSet<String> {
         Engine.ample_nodes(cib, now, arrivals)
+    }
+
+    fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
+        Engine.comes_to_rest(cib, now)
     }
 }
 

@@ -155,12 +155,6 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "agents.rs",
         "unannounced",
     ),
-    (
-        "If all nodes have rebooted without a tenure, an operator confirms them.",
-        OlderVersion,
-        "tenures.rs",
-        "is_locked_out",
-    ),
     ("Runs with watchdogs or shared disks have no workers.", Limit, "scenario.rs", "has_watchdogs"),
     (
         "In such runs, an operator confirms a machine whose controller was removed.",

@@ -1,6 +1,6 @@
 //! The engine of the controllers: the real one, or one that a planted bug asks in the wrong way.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -10,7 +10,7 @@ use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_node::cluster::digest_of;
-use lockstep_node::cluster::policy::{ActionResult, Digest, Planned, Policy};
+use lockstep_node::cluster::policy::{ActionResult, Digest, Planned, Policy, Reached};
 use lockstep_node::policy::{Engine, Replanner};
 
 use super::bugs::Bug;
@@ -69,6 +69,7 @@ struct Sharing {
     rests_after_deletion: bool,
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl Policy for Sharing {
     fn plan(
         &self,
@@ -100,6 +101,23 @@ impl Policy for Sharing {
 
     fn record_fencing(&self, cib: &mut Document, node: &str, operation: &str) {
         self.own.record_fencing(cib, node, operation);
+    }
+
+    fn remote_nodes(&self, cib: &Document) -> BTreeMap<String, Reached> {
+        self.own.remote_nodes(cib)
+    }
+
+    fn ample_nodes(
+        &self,
+        cib: &Document,
+        now: Timestamp,
+        arrivals: &BTreeSet<(&str, &str)>,
+    ) -> BTreeSet<String> {
+        self.own.ample_nodes(cib, now, arrivals)
+    }
+
+    fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
+        self.own.comes_to_rest(cib, now)
     }
 }
 

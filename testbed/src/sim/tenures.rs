@@ -81,7 +81,7 @@ impl World {
     }
 
     /// Has an operator confirm a machine whose fencing has failed, if it has no controller. Such a machine has no
-    /// watchdog, and watches no disks. The same goes for a machine without a tenure, if no node is left to fence it.
+    /// watchdog, and watches no disks.
     pub(super) fn call_operator(&mut self, leader: MachineId, what: &What) {
         let has_failed =
             matches!(what, What::Done { key, expected: false, .. } if key.starts_with("stonith"));
@@ -93,13 +93,7 @@ impl World {
         let state = &self.machines[target];
         let is_unguarded = state.membership == Membership::Removed
             || self.configuration.removed.contains(&state.name);
-        let is_locked_out = controller.map(|own| own.core.cluster()).is_some_and(|cluster| {
-            cluster.nodes().values().all(|record| !record.online)
-                && cluster.life(&state.name).is_some_and(|life| life.tenant.tenure.is_none())
-                && self.upgrade.is_some()
-                && state.executor.is_some()
-        });
-        if (!self.has_fence_devices() && is_unguarded || is_locked_out) && !self.is_trouble() {
+        if !self.has_fence_devices() && is_unguarded && !self.is_trouble() {
             self.after(0, Event::ConfirmDown(target));
         }
     }

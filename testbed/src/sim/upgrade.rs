@@ -8,7 +8,7 @@
 //! The newer program's engine decides otherwise than the older one's did: it numbers actions from the
 //! other end, so that a result means another action to a controller that has another plan.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use lockstep_consensus::random::Random;
@@ -18,7 +18,7 @@ use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_node::cluster::command::{Command, VERSION};
-use lockstep_node::cluster::policy::{ActionResult, Planned, Policy};
+use lockstep_node::cluster::policy::{ActionResult, Planned, Policy, Reached};
 use lockstep_node::cluster::versions::TooEarly;
 use lockstep_node::controller::Controller;
 
@@ -219,6 +219,7 @@ struct Revised {
     since: u16,
 }
 
+#[deny(clippy::missing_trait_methods)]
 impl Policy for Revised {
     fn plan(
         &self,
@@ -241,6 +242,23 @@ impl Policy for Revised {
 
     fn record_fencing(&self, cib: &mut Document, node: &str, operation: &str) {
         self.policy.record_fencing(cib, node, operation);
+    }
+
+    fn remote_nodes(&self, cib: &Document) -> BTreeMap<String, Reached> {
+        self.policy.remote_nodes(cib)
+    }
+
+    fn ample_nodes(
+        &self,
+        cib: &Document,
+        now: Timestamp,
+        arrivals: &BTreeSet<(&str, &str)>,
+    ) -> BTreeSet<String> {
+        self.policy.ample_nodes(cib, now, arrivals)
+    }
+
+    fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
+        self.policy.comes_to_rest(cib, now)
     }
 }
 

@@ -27,7 +27,7 @@
 //! | `symptoms.rs` | signs of a failure, which make a monitor due |
 //! | `shell.rs` | sockets, clock, disk and processes around the core |
 
-mod boot;
+pub(crate) mod boot;
 mod callbacks;
 mod cancellation;
 mod capacity;

@@ -537,7 +537,8 @@ fn controller(config: &Config, id: u64, incarnation: u64, policy: Arc<dyn Policy
         join_wait_ms: config.timers.join_wait_ms,
         patience_ms: config.timers.patience_ms,
     };
-    let controller = Controller::new(settings, Arc::new(planning::Aside(policy)));
+    let controller = Controller::new(settings, Arc::new(planning::Aside(policy)))
+        .on_hardware(crate::host::executor::boot::machine(false));
     if !config.executor {
         return controller.on_machine(&config.node);
     }

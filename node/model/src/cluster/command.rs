@@ -264,6 +264,11 @@ pub enum NodeNews {
     ConfirmedDown {
         process: u64,
     },
+    /// The node's controller names the machine of a process that has named no tenure.
+    Located {
+        process: u64,
+        machine: u64,
+    },
 }
 
 /// What a rolling restart does on each machine.

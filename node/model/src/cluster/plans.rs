@@ -4,6 +4,7 @@ pub mod action;
 pub mod agreement;
 pub(super) mod carried;
 pub(super) mod dependence;
+pub(crate) mod follow_up;
 pub mod history;
 pub(crate) mod kind;
 pub(super) mod pending;

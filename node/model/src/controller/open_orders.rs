@@ -120,10 +120,8 @@ impl Controller {
         };
         self.inspections += leading.open_orders.len() as u64;
         let cluster = &self.cluster;
-        let in_force = |key: OrderKey| {
-            let transition = cluster.transition();
-            transition.filter(|it| it.number == key.transition || it.find(key).is_some())
-        };
+        // An order that was given without a quorum has the number of a plan, too.
+        let in_force = |key: OrderKey| cluster.transition().filter(|it| it.find(key).is_some());
         leading.open_orders.retain(|key, order| match in_force(*key) {
             Some(transition) if is_waiting(transition, *key) => true,
             // Its node was lost, and has returned with the agent still running.

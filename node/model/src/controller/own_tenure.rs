@@ -13,7 +13,7 @@ use super::{Controller, Effect, Reaction, Settings, is_report_due, propose};
 use crate::cluster::command::{Command, NodeNews};
 use crate::cluster::life::{Phase, Spared};
 use crate::cluster::{Cluster, attributes, status};
-use crate::orders::tenure::{End, Services, SignOff};
+use crate::orders::tenure::{End, Relation, Services, SignOff};
 
 #[cfg(test)]
 mod tests;
@@ -33,6 +33,10 @@ pub enum Halt {
 pub(super) struct OwnTenure {
     /// The name of this machine.
     pub(super) node: Option<String>,
+    /// What tells it from a copy, as in [`Tenure`](crate::orders::tenure::Tenure).
+    pub(super) machine: Option<u64>,
+    /// When that was last proposed.
+    located_ms: Option<u64>,
     /// The process of its executor that was connected last.
     pub(super) process: Option<u64>,
     /// The last such process that the log has shown while it was connected.
@@ -150,6 +154,23 @@ impl Controller {
         self.cluster
             .life(node)
             .is_some_and(|life| life.knows_remains(&left.tenant, &left.running, announced))
+    }
+
+    /// Names this machine if the node's life lacks it, and a new executor here waits for that. A copy cannot do so:
+    /// the log does not reach it, so it never catches up.
+    pub(super) fn announce_machine(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let (Some(node), Some(machine)) = (&self.own.node, self.own.machine) else { return };
+        let (Some(life), Some(peer)) = (self.cluster.life(node), self.peers.get(node)) else {
+            return;
+        };
+        let is_needed = life.tenant.tenure.is_none()
+            && peer.tenant().relation_to(&life.tenant) == Relation::Unknown
+            && peer.tenure.is_some_and(|tenure| tenure.machine == machine);
+        let may_announce = self.cluster.has_lives() && self.own.is_caught_up;
+        if is_needed && may_announce && is_report_due(&mut self.own.located_ms, now) {
+            let news = NodeNews::Located { process: life.tenant.process, machine };
+            out.push(propose(now, Command::Life { node: node.clone(), news }));
+        }
     }
 
     /// Keeps the log up to date about the unmanaged services here, while the cluster relies on this node's watchdog.

@@ -18,18 +18,23 @@ const NAMES: [&str; 2] = ["/etc/machine-id", "/proc/sys/kernel/hostname"];
 /// The file in the executor's folder in which every version notes the boot id of its last start.
 const NOTE: &str = "boot";
 
-/// This machine, for the executor with this folder. Only a worker is also known by its names: a copy of a controller
-/// cannot listen on the address of its original.
+/// This machine and its boot, for the executor with this folder.
 pub(super) fn host(folder: &Path, is_worker: bool) -> Host {
-    let read = |path: &Path| read_to_string(path).unwrap_or_default();
     // A container shares the kernel's boot id, but has a first process of its own.
     let first_process = Process::of(1).started.to_string();
     let boot = [read(BOOT_ID.as_ref()), first_process, read(&folder.join(POWER_CUTS))];
+    Host { machine: machine(is_worker), boot: digest(&boot) }
+}
+
+/// What tells this machine from a copy. Only a worker is also known by its names: a copy of a controller cannot listen
+/// on the address of its original.
+pub(crate) fn machine(is_worker: bool) -> u64 {
     let marks = NAMES.into_iter().filter(|_| is_worker).chain([PRODUCT]);
-    Host {
-        machine: digest(&Vec::from_iter(marks.map(|path| read(path.as_ref())))),
-        boot: digest(&boot),
-    }
+    digest(&Vec::from_iter(marks.map(|path| read(path.as_ref()))))
+}
+
+fn read(path: &Path) -> String {
+    read_to_string(path).unwrap_or_default()
 }
 
 fn digest(parts: &[String]) -> u64 {

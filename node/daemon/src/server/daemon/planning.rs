@@ -1,6 +1,6 @@
 //! Keeps the engine from running with the core's real-time priority.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use lockstep_engine::graph::GraphAction;
@@ -13,6 +13,7 @@ use crate::host::priority::without_real_time;
 /// A policy whose long calls run on another thread.
 pub(super) struct Aside(pub(super) Arc<dyn Policy>);
 
+#[deny(clippy::missing_trait_methods)]
 impl Policy for Aside {
     fn plan(
         &self,
@@ -34,5 +35,18 @@ impl Policy for Aside {
 
     fn remote_nodes(&self, cib: &Document) -> BTreeMap<String, Reached> {
         without_real_time(|| self.0.remote_nodes(cib))
+    }
+
+    fn ample_nodes(
+        &self,
+        cib: &Document,
+        now: Timestamp,
+        arrivals: &BTreeSet<(&str, &str)>,
+    ) -> BTreeSet<String> {
+        without_real_time(|| self.0.ample_nodes(cib, now, arrivals))
+    }
+
+    fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
+        without_real_time(|| self.0.comes_to_rest(cib, now))
     }
 }

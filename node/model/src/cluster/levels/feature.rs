@@ -101,6 +101,9 @@ pub enum Feature {
     /// A service that only a recurring monitor has missed may still run.
     #[doc(hidden)]
     DoubtsMonitors,
+    /// Another plan follows at once if a completed one has left work.
+    #[doc(hidden)]
+    FollowsUp,
 }
 
 impl Feature {
@@ -151,7 +154,8 @@ impl Feature {
             Self::HasLives
             | Self::JudgesOutcomesByKind
             | Self::Overtakes
-            | Self::DoubtsMonitors => 6,
+            | Self::DoubtsMonitors
+            | Self::FollowsUp => 6,
         }
     }
 

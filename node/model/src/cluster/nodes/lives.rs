@@ -114,6 +114,10 @@ impl Cluster {
                 self.live(&node, &Event::Spare { tenant, spared })?;
                 Ok(())
             }
+            NodeNews::Located { process, machine } => {
+                self.live(&node, &Event::Located { process, machine })?;
+                Ok(())
+            }
             NodeNews::ConfirmedDown { process } => self.confirm_down(node, Some(process), news),
         }
     }

@@ -168,7 +168,8 @@ impl Cluster {
         if transition.is_outdated() {
             self.wanted.get_or_insert_with(|| "actions of an earlier plan have ended".to_owned());
         }
-        if transition.aborted.is_none() && transition.is_over() {
+        let is_complete = transition.aborted.is_none() && transition.is_over();
+        if is_complete {
             news.push(What::Completed { transition: transition.number });
             if transition.withheld().is_empty() {
                 self.forgive_losses();
@@ -181,6 +182,9 @@ impl Cluster {
         self.probe_unhandled(&clearings, news);
         if let Some(action) = erased {
             self.plan_after(&action);
+        }
+        if is_complete {
+            self.follow_up();
         }
     }
 }

@@ -91,6 +91,12 @@ pub trait Policy: Send + Sync {
     ) -> BTreeSet<String> {
         BTreeSet::new()
     }
+
+    /// Whether a few more plans would leave nothing to move.
+    #[doc(hidden)]
+    fn comes_to_rest(&self, _cib: &Document, _now: Timestamp) -> bool {
+        false
+    }
 }
 
 /// Calls the engine; `None` if it panics. All controllers have the same CIB, so a bug that it

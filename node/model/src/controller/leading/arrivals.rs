@@ -66,6 +66,14 @@ impl Arrivals {
     }
 }
 
+impl Leading {
+    /// Ignores an executor from now on. So no result of its orders arrives, and it names them again before it joins.
+    fn keep_waiting(&mut self, node: &str, stage: Stage) {
+        self.arrivals.0.insert(node.to_owned(), stage);
+        self.open_orders.retain(|_, order| order.node != node);
+    }
+}
+
 impl Controller {
     /// Decides which connected executors have to wait, and which may go on.
     pub(super) fn watch_arrivals(&mut self, now: Moment, out: &mut Vec<Effect>) {
@@ -80,10 +88,7 @@ impl Controller {
                 && let Some(refusal) = self.cluster.refusal_of(node, peer.tenant(), has_services)
             {
                 if !matches!(stage, Some(Stage::Refused { .. })) {
-                    leading
-                        .arrivals
-                        .0
-                        .insert(node.clone(), Stage::Refused { since_ms: now.monotonic_ms });
+                    leading.keep_waiting(node, Stage::Refused { since_ms: now.monotonic_ms });
                 }
                 let why =
                     dismissal(&self.cluster, peer, refusal).filter(|_| leading.dismisses(node));
@@ -94,7 +99,7 @@ impl Controller {
             }
             if !has_joined && must_wait(&self.cluster, leading, &peer.executor) {
                 if stage != Some(Stage::Barred) {
-                    leading.arrivals.0.insert(node.clone(), Stage::Barred);
+                    leading.keep_waiting(node, Stage::Barred);
                 }
                 continue;
             }

@@ -99,6 +99,7 @@ pub(super) enum Message {
     Fenced { plan: u64 },
     WaitIsOver { plan: u64 },
     Confirmed { process: u64 },
+    Located { process: u64, machine: u64 },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -147,7 +148,7 @@ pub(super) enum Incident {
     Namesake {
         is_copy: bool,
     },
-    /// The cluster reaches level 6: the node's life is derived, and names no tenure.
+    /// The cluster reaches level 6: the node's life is derived, and names no tenure. A controller may name the machine.
     Upgrade,
     /// An operator removes the node, and gives its name to a new machine.
     Replace,
@@ -460,7 +461,11 @@ impl Node {
             }
             Incident::Namesake { is_copy } => self.add_machine(is_copy),
             Incident::Upgrade if self.is_struck => return None,
-            Incident::Upgrade => self.life.as_mut()?.tenant.tenure = None,
+            Incident::Upgrade => {
+                let tenant = &mut self.life.as_mut()?.tenant;
+                let machine = tenant.tenure.take()?.machine;
+                self.messages.insert(Message::Located { process: tenant.process, machine });
+            }
             Incident::Replace => {
                 self.life.take().filter(|life| !life.phase.may_run_services())?;
                 self.machines.iter_mut().for_each(|machine| machine.is_barred = true);
@@ -520,6 +525,7 @@ impl Node {
             Message::Confirmed { process } => {
                 Event::Fenced { target: Target::Process(process), proof: Proof::Operator }
             }
+            Message::Located { process, machine } => Event::Located { process, machine },
         }
     }
 
