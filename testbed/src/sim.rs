@@ -57,6 +57,7 @@ mod supplies;
 mod tenures;
 mod trace;
 mod upgrade;
+mod variants;
 mod watchdog;
 mod world;
 

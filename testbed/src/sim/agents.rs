@@ -8,13 +8,13 @@
 //! a stop or a fence device that reports success and did nothing, a monitor that says that what runs
 //! does not. They are not played.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use lockstep_engine::parse::Document;
 use lockstep_node::agent::{FENCE, Fencing, Operation, Outcome, ResultCode, Status};
 use lockstep_node::edit::{self, nvpairs::Pairs};
 use lockstep_node::executor::{Input, RunId, StartRun};
-use lockstep_node::orders::TARGET;
+use lockstep_node::orders::{Attempt, TARGET};
 use lockstep_node::process::Process as OsProcess;
 
 use super::bugs::Bug;
@@ -131,6 +131,7 @@ impl World {
         let sends_pill = self.shared_disks.is_some() && operation.task == FENCE;
         let (effects, ends, ended) = match fencing {
             _ if sends_pill => (Vec::new(), 0, Ending::Honest),
+            Some(fencing) if self.configuration.has_levels() => self.play_levels(machine, &fencing),
             Some(fencing) => self.play_in_turn(machine, &fencing),
             None => {
                 let (effect, ends, ended) = self.play(machine, &operation);
@@ -228,6 +229,35 @@ impl World {
             effects.extend(effect.map(|at| over + at));
             over += ends;
             last = ended;
+            if last == Ending::Honest {
+                break;
+            }
+        }
+        (effects, over, last)
+    }
+
+    /// Levels of devices that switch one plug each. The only effect is the moment at which both plugs are off.
+    fn play_levels(&mut self, machine: MachineId, fencing: &Fencing) -> (Vec<u64>, u64, Ending) {
+        let (mut effects, mut over, mut last) = (Vec::new(), 0, Ending::Honest);
+        for level in &fencing.levels {
+            let mut off = BTreeSet::new();
+            last = Ending::Honest;
+            for Attempt { operation, required } in level {
+                let (effect, ends, ended) = self.play(machine, operation);
+                let action = operation.parameter("action");
+                if effect.is_some() && action != Some("on") {
+                    off.insert(&operation.resource);
+                    effects.extend(effect.filter(|_| off.len() == 2).map(|at| over + at));
+                }
+                if action != Some("off") {
+                    off.remove(&operation.resource);
+                }
+                over += ends;
+                if *required && ended != Ending::Honest {
+                    last = ended;
+                    break;
+                }
+            }
             if last == Ending::Honest {
                 break;
             }
@@ -444,7 +474,8 @@ impl World {
             return;
         };
         let target = switched.machine;
-        if !switched.entirely {
+        let has_levels = self.configuration.has_levels();
+        if !switched.entirely && !has_levels {
             note!(self, "n{} has power left", target + 1);
             return;
         }
@@ -457,7 +488,8 @@ impl World {
         if self.configuration.fences_storage && is_unfencing(operation) {
             return self.give_storage(by, target);
         }
-        let on = matches!(operation.parameter("action"), Some("reboot" | "on") | None);
+        let on =
+            has_levels || matches!(operation.parameter("action"), Some("reboot" | "on") | None);
         note!(self, "n{} is fenced", target + 1);
         self.summary.fencings += 1;
         self.check_left_alone(target, "the node", "fenced");

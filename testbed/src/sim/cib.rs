@@ -6,6 +6,7 @@ use std::fmt::Write;
 
 use lockstep_consensus::random::Random;
 
+use super::variants::Variant;
 use super::{supplies, watchdog};
 
 /// The provider of the simulator's agents in a CIB.
@@ -102,6 +103,9 @@ pub(super) struct Configuration {
     pub(super) fence_devices: usize,
     /// Whether each of several devices fences every node, so that one stands in for another.
     fence_in_turn: bool,
+    pub(super) variant: Option<Variant>,
+    /// The node that takes part through a connection resource.
+    pub(super) remote: Option<String>,
     /// Whether each node has two plugs.
     pub(super) double_supplies: bool,
     /// Whether fence devices take a machine's storage instead of its power.
@@ -135,6 +139,8 @@ impl Configuration {
             stickiness: [0, 1, 100][random.below(3) as usize],
             fence_devices: 1 + usize::from(random.per_mille(300)),
             fence_in_turn: random.per_mille(500),
+            variant: None,
+            remote: None,
             double_supplies: false,
             fences_storage: false,
             skips_probes: false,
@@ -292,7 +298,7 @@ impl Configuration {
         );
         let maintenance = self.maintenance.to_string();
         let options = [
-            ("fencing-enabled", "true"),
+            ("fencing-enabled", if self.is_fenced() { "true" } else { "false" }),
             ("no-quorum-policy", self.without_quorum),
             ("fencing-timeout", &format!("{FENCING_TIMEOUT_S}s")),
             ("cluster-recheck-interval", "30s"),
@@ -306,17 +312,27 @@ impl Configuration {
             pairs(&mut xml, "o", &[("fencing-watchdog-timeout", watchdog::WAIT)]);
         }
         xml.push_str("</cluster_property_set></crm_config><nodes>");
-        for (number, node) in
-            (1..).zip(&self.nodes).filter(|(_, node)| !self.removed.contains(*node))
-        {
+        for (number, node) in (1..).zip(&self.nodes).filter(|(_, node)| {
+            !self.removed.contains(*node) && self.remote.as_ref() != Some(*node)
+        }) {
             let _ = write!(xml, r#"<node id="{number}" uname="{node}"/>"#);
         }
         xml.push_str("</nodes><resources>");
         xml.extend(self.shared_disks.as_deref().map(super::shared_disks::fence_device));
-        let devices =
-            if self.watchdogs || self.shared_disks.is_some() { 0 } else { self.fence_devices };
+        let devices = match self.variant {
+            _ if self.watchdogs || self.shared_disks.is_some() => 0,
+            Some(Variant::Unfenced) => 0,
+            Some(Variant::Levels) => 2,
+            _ => self.fence_devices,
+        };
         for device in 0..devices {
             self.fence_device(&mut xml, device);
+        }
+        if let Some(id) = self.remote.as_ref().filter(|node| !self.removed.contains(*node)) {
+            let _ = write!(
+                xml,
+                r#"<primitive id="{id}" class="ocf" provider="pacemaker" type="remote"><operations><op id="{id}-m" name="monitor" interval="3s" timeout="3s"/><op id="{id}-s" name="start" interval="0" timeout="20s"/></operations><meta_attributes id="{id}-meta"><nvpair id="{id}-f" name="failure-timeout" value="20s"/></meta_attributes></primitive>"#
+            );
         }
         for resource in &self.resources {
             resource.write(&mut xml, &self.nodes);
@@ -336,9 +352,15 @@ impl Configuration {
                 r#"<rsc_location id="p-{resource}" rsc="{resource}" node="{node}" score="{score}" resource-discovery="{discovery}"/>"#
             );
         }
+        xml.push_str("</constraints>");
+        if self.has_levels() {
+            xml.push_str(
+                r#"<fencing-topology><fencing-level id="l1" index="1" target-pattern="n.*" devices="fence0,fence1"/></fencing-topology>"#,
+            );
+        }
         let _ = write!(
             xml,
-            r#"</constraints><rsc_defaults><meta_attributes id="d"><nvpair id="d-s" name="resource-stickiness" value="{}"/></meta_attributes></rsc_defaults>"#,
+            r#"<rsc_defaults><meta_attributes id="d"><nvpair id="d-s" name="resource-stickiness" value="{}"/></meta_attributes></rsc_defaults>"#,
             self.stickiness
         );
         if self.has_default_timeout {
@@ -348,6 +370,14 @@ impl Configuration {
         }
         xml.push_str("</configuration><status/></cib>");
         xml
+    }
+
+    pub(super) fn is_fenced(&self) -> bool {
+        self.variant != Some(Variant::Unfenced)
+    }
+
+    pub(super) fn has_levels(&self) -> bool {
+        self.variant == Some(Variant::Levels)
     }
 
     /// With two of them, each fences every node, or the second only every other one. The first has to
@@ -369,7 +399,11 @@ impl Configuration {
         };
         meta_attributes(xml, &id, &kind);
         let _ = write!(xml, r#"<instance_attributes id="{id}-i">"#);
-        if self.double_supplies {
+        if self.has_levels() {
+            let all =
+                (1..=self.nodes.len() + 1).map(|n| format!("n{n}:n{n}{}", ["a", "b"][device]));
+            pairs(xml, &id, &[("pcmk_host_map", &all.collect::<Vec<_>>().join(";"))]);
+        } else if self.double_supplies {
             let joins = format!("n{}", self.nodes.len() + 1);
             let more = (device == 0).then_some(joins.as_str());
             let map = supplies::map(hosts.into_iter().chain(more));

@@ -126,6 +126,18 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
     ),
     ("Harmless runs have no departures and no restarts.", AskedFor, "harmless.rs", "DISRUPTIVE"),
     (
+        "Without fencing, machines only fail by losing their power, and leave no services behind.",
+        AskedFor,
+        "variants.rs",
+        "spare_running_machines",
+    ),
+    (
+        "An operator only goes on by force with a controller that has all entries.",
+        AskedFor,
+        "runbooks/losses.rs",
+        "knows_all",
+    ),
+    (
         "A learner, or a program that was put back, may be too old.",
         OlderVersion,
         "upgrade.rs",
@@ -155,14 +167,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "agents.rs",
         "unannounced",
     ),
-    ("Runs with watchdogs or shared disks have no workers.", Limit, "scenario.rs", "has_watchdogs"),
     (
-        "In such runs, an operator confirms a machine whose controller was removed.",
+        "Without fence devices, an operator confirms a lost machine that has no controller.",
         Limit,
         "tenures.rs",
         "call_operator",
     ),
-    ("Halves have no devices that only take storage.", Limit, "storage_fencing.rs", "is_used"),
     ("Workers have no `no-quorum-policy`.", Limit, "check/lives.rs", "check_stopped"),
 ];
 

@@ -13,6 +13,7 @@ impl World {
             && state.executor.is_some()
             && state.on_predecessor.is_empty()
             && self.has_fence_devices()
+            && self.configuration.is_fenced()
             && !self.configuration.fences_storage
             && self.has_life_cycle();
         if !is_possible {

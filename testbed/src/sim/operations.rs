@@ -350,7 +350,8 @@ impl World {
         let node = self.machines[machine].name.clone();
         note!(self, "{node} is unplugged");
         self.power_off(machine);
-        self.machines[machine].unplugged_until = self.now + 2 * PATIENCE_US;
+        let plug = &mut self.machines[machine].unplugged_until;
+        *plug = (*plug).max(self.now + 2 * PATIENCE_US);
         self.machines[machine].died_with.clear();
         self.machines[machine].on_predecessor.clear();
         self.after(1_000, Event::PowerOn(machine));

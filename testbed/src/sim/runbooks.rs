@@ -2,8 +2,11 @@
 
 mod addresses;
 mod backups;
+mod losses;
 mod maintenance;
 mod stopping;
+
+use std::collections::BTreeSet;
 
 use lockstep_consensus::random::Random;
 use lockstep_node::cluster::command::{Cleanup, Command};
@@ -44,6 +47,12 @@ const RUNBOOKS: &[Runbook] = &[
     ("let held nodes in", World::let_held_nodes_in),
 ];
 
+/// Runbooks for machines that are lost for good. A seed has all of them or none.
+const AFTER_LOSSES: &[Runbook] = &[
+    ("remove a worker, and let a new machine join under its name", World::replace_by_token),
+    ("go on by force with one controller", World::lose_all_controllers_but_one),
+];
+
 /// Runbooks that change the files of stopped machines. A seed has all of them or none.
 const WHILE_STOPPED: &[Runbook] = &[
     ("give all machines new addresses", World::move_cluster),
@@ -56,6 +65,10 @@ pub(super) struct Runbooks {
     random: Random,
     chosen: Vec<&'static Runbook>,
     backup: Backup,
+    /// Whether the operator has gone on by force.
+    is_forced: bool,
+    /// The log indexes of the removals of nodes.
+    removals: BTreeSet<u64>,
 }
 
 /// A step of a runbook.
@@ -79,6 +92,10 @@ pub(super) enum RunbookEvent {
     /// Refresh all resources, drop a stopped machine from the configuration, or remove it.
     Tidy(MachineId),
     EndMaintenance,
+    /// A new machine joins under the name of a removed one.
+    Join(MachineId),
+    /// Tell the last controller to go on by force.
+    Force(MachineId),
 }
 
 impl Runbooks {
@@ -88,10 +105,18 @@ impl Runbooks {
         let mut chosen: Vec<_> = RUNBOOKS.iter().filter(|_| random.per_mille(500)).collect();
         if Random::new(seed ^ 0x0bad_1b5e).per_mille(350) {
             chosen.extend(WHILE_STOPPED);
+        } else if Random::new(seed ^ 0x1055_e500).per_mille(300) {
+            chosen.extend(AFTER_LOSSES);
         }
         scenario.trouble_us += LONGER_US;
         scenario.fault_us *= 3;
-        Self { random, chosen, backup: Backup::default() }
+        Self {
+            random,
+            chosen,
+            backup: Backup::default(),
+            is_forced: false,
+            removals: BTreeSet::new(),
+        }
     }
 }
 
@@ -106,7 +131,9 @@ impl World {
     pub(super) fn runbook_event(&mut self, event: RunbookEvent) {
         match event {
             RunbookEvent::Start(machine) => self.start_unit(machine),
+            RunbookEvent::Force(machine) => self.force(machine),
             _ if self.is_over() => {}
+            RunbookEvent::Join(machine) => self.join_by_token(machine),
             RunbookEvent::Begin => self.begin_runbook(),
             RunbookEvent::Stop(machine) => self.stop_unit(machine),
             RunbookEvent::Fence(machine) => self.fence_by_hand(machine),
@@ -175,9 +202,11 @@ impl World {
     }
 
     /// The log says that a node was removed: its operator takes it out of the files, and its controller out of the group.
-    pub(super) fn node_is_removed(&mut self, node: &str) {
+    pub(super) fn node_is_removed(&mut self, node: &str, index: u64) {
         let Some(machine) = self.machine_of(node) else { return };
-        if self.configuration.removed.insert(node.to_owned()) {
+        // A controller that reads the log again repeats its events.
+        let is_news = self.runbooks.as_mut().is_some_and(|it| it.removals.insert(index));
+        if is_news && self.configuration.removed.insert(node.to_owned()) {
             self.checks.commands.removed(machine, self.process(machine, Part::Executor).life);
             self.remove_member(machine);
         }

@@ -29,7 +29,7 @@ const LONGER_US: u64 = 40_000_000;
 pub(super) struct SharedDisks {
     random: Random,
     storage: Storage,
-    watchers: Vec<Watcher>,
+    watchers: BTreeMap<MachineId, Watcher>,
     sendings: BTreeMap<RunNumber, Sending>,
 }
 
@@ -65,10 +65,14 @@ impl SharedDisks {
         scenario.operation_us *= 3;
         Self {
             storage: Storage::new(1 + random.below(3) as usize),
-            watchers: (0..scenario.voters).map(|_| Watcher::default()).collect(),
+            watchers: BTreeMap::new(),
             sendings: BTreeMap::new(),
             random,
         }
+    }
+
+    fn watcher(&mut self, machine: MachineId) -> &mut Watcher {
+        self.watchers.entry(machine).or_default()
     }
 
     /// The parameter `devices`. The path of a disk is its number.

@@ -10,10 +10,11 @@ use super::world::{MachineId, World, note};
 /// Runs with such devices, per thousand of those that can have them.
 const SHARE: u64 = 300;
 
-/// Whether a seed has such devices. Half of the controllers cannot take over with them.
+/// Whether a seed has such devices.
 pub(super) fn is_used(seed: u64, setup: Setup) -> bool {
     let Setup { size, fencing, faults, .. } = setup;
-    (size, fencing) == (Size::Odd, Fencing::Devices)
+    size != Size::Huge
+        && fencing == Fencing::Devices
         && faults != Faults::Harmless
         && Random::new(seed ^ 0x5c51).per_mille(SHARE)
 }

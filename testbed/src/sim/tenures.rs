@@ -91,7 +91,7 @@ impl World {
             return;
         };
         let state = &self.machines[target];
-        let is_unguarded = state.membership == Membership::Removed
+        let is_unguarded = state.membership != Membership::Member
             || self.configuration.removed.contains(&state.name);
         if !self.has_fence_devices() && is_unguarded && !self.is_trouble() {
             self.after(0, Event::ConfirmDown(target));

@@ -134,10 +134,10 @@ impl World {
         self.machines[machine].program == Program::Newer
     }
 
-    /// Whether services may be unmanaged now. At the older level, only if no node leaves in this run.
+    /// Whether services may be unmanaged now. At the older level or without fencing, only if no node leaves in this run.
     pub(super) fn may_leave_services_behind(&self) -> bool {
         let leaves = |at: &usize| OPERATIONS[*at].name == "leave";
-        self.has_life_cycle()
+        self.has_life_cycle() && self.configuration.is_fenced()
             || self.runbooks.is_none() && !self.scenario.operations.iter().any(leaves)
     }
 

@@ -36,6 +36,7 @@ use super::shared_disks::{DiskEvent, SharedDisks};
 use super::situations::Situations;
 use super::trace::Trace;
 use super::upgrade::{Program, Upgrade};
+use super::variants::Variant;
 use super::watchdog::Timer;
 use super::{Finding, Simulation, Summary};
 use super::{storage_fencing, supplies};
@@ -365,6 +366,8 @@ impl World {
         // A watchdog resets a machine whose controller is too old to start.
         let may_upgrade = setup.faults != Faults::Harmless || setup.fencing == Fencing::Devices;
         let upgrade = Upgrade::of(simulation.seed).filter(|_| may_upgrade);
+        let variant = Variant::of(simulation.seed, setup, &mut scenario);
+        let is_unfenced = variant == Some(Variant::Unfenced);
         let has_runbooks = setup.operator == Operator::Runbooks;
         let runbooks = has_runbooks.then(|| Runbooks::new(simulation.seed, &mut scenario));
         let is_aimed = setup.faults == Faults::Aimed;
@@ -392,10 +395,15 @@ impl World {
         if setup.size == Size::Huge {
             configuration.fill(&mut random.fork());
         }
-        configuration.double_supplies = supplies::are_double(simulation.seed);
+        configuration.variant = variant;
+        configuration.remote =
+            (variant == Some(Variant::Remote)).then(|| machines[scenario.controllers].name.clone());
+        let has_levels = variant == Some(Variant::Levels);
+        configuration.double_supplies = has_levels || supplies::are_double(simulation.seed);
         // The older level would unfence a node that still runs its services, and relies on probes after any restart.
         if upgrade.is_none() {
-            configuration.fences_storage = storage_fencing::is_used(simulation.seed, setup);
+            configuration.fences_storage =
+                !has_levels && !is_unfenced && storage_fencing::is_used(simulation.seed, setup);
             configuration.skips_probes =
                 Random::new(simulation.seed ^ 0xd15c).per_mille(SKIPS_PROBES);
         }
@@ -409,8 +417,8 @@ impl World {
             }
         }
         Self {
-            aftermath: Aftermath::of(simulation, setup, &scenario),
-            broken_agents: BrokenAgents::of(simulation, setup, &scenario),
+            aftermath: Aftermath::of(simulation, setup, &scenario).filter(|_| !is_unfenced),
+            broken_agents: BrokenAgents::of(simulation, setup, &scenario).filter(|_| !is_unfenced),
             network: Network::default(),
             links: BTreeMap::new(),
             half_open: HalfOpen::new(),
@@ -438,7 +446,7 @@ impl World {
             checks,
             upgrade,
             overtaking: Overtaking::of(simulation.seed),
-            failed_syncs: FailedSyncs::of(simulation.seed),
+            failed_syncs: FailedSyncs::of(simulation.seed).filter(|_| !is_unfenced),
             aim: is_aimed.then(|| Aim::new(simulation.seed)),
             ambushes,
             // The plans of a huge cluster would fill the memory.
@@ -450,7 +458,7 @@ impl World {
 
     /// Runs to the end. The error is the first broken rule.
     pub(super) fn run(&mut self) -> Result<(), Finding> {
-        note!(self, "{:?}, {:?}", self.setup, self.scenario);
+        note!(self, "{:?}, {:?}, {:?}", self.setup, self.configuration.variant, self.scenario);
         let (count, newcomers) = (self.machines.len(), newcomers(&self.scenario));
         for machine in 0..self.machines.len() {
             let most = if machine < count - newcomers { 1_500_000 } else { 15_000_000 };

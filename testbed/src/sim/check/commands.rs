@@ -38,6 +38,10 @@ impl CommandChecks {
     pub(crate) fn removed(&mut self, machine: MachineId, life: u64) {
         self.removed.insert(machine, life);
     }
+
+    pub(crate) fn admitted(&mut self, machine: MachineId) {
+        self.removed.remove(&machine);
+    }
 }
 
 impl World {

@@ -61,7 +61,9 @@ impl World {
         let lost = self.machines.iter().position(|machine| {
             machine.died_with.iter().any(|(name, had)| primitive_of(name) == id && *had >= role)
         });
-        if let Some(lost) = lost.filter(|lost| once && *lost != machine) {
+        if let Some(lost) =
+            lost.filter(|lost| once && *lost != machine && self.configuration.is_fenced())
+        {
             let what = format!(
                 "n{} is to {} {id}, which ran on n{} when that lost its power; n{} was not fenced",
                 machine + 1,

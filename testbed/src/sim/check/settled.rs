@@ -225,7 +225,9 @@ impl World {
         let core = &self.machines[leader].controller.as_ref()?.core;
         let now = self.time_at(leader);
         for resource in view::resources_at(core.cluster().cib(), now) {
-            if resource.agent.starts_with("stonith") {
+            if resource.agent.starts_with("stonith")
+                || self.configuration.remote.as_ref() == Some(&resource.id)
+            {
                 continue;
             }
             for machine in &self.machines {

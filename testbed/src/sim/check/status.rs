@@ -88,11 +88,12 @@ impl World {
         let is_certain = |node: &&NodeStatus| {
             node.online && !node.states.iter().any(|state| state == "unknown" || state == "unclean")
         };
-        let certain = status.placement.nodes.iter().filter(is_certain);
+        let certain =
+            status.placement.nodes.iter().chain(&status.placement.remote_nodes).filter(is_certain);
         let certain: Vec<_> =
             certain.filter_map(|node| Some((node, self.machine_of(&node.name)?))).collect();
         let mut found = Vec::new();
-        for resource in status.placement.resources.iter().filter(|one| !is_device(one)) {
+        for resource in status.placement.resources.iter().filter(|one| !is_virtual(one)) {
             let service = || resource.id.clone();
             for (node, machine) in &certain {
                 let is_shown = resource
@@ -137,7 +138,7 @@ impl World {
         status: &Assessment,
     ) -> impl Iterator<Item = String> {
         let enabled =
-            status.placement.resources.iter().filter(|one| !one.disabled && !is_device(one));
+            status.placement.resources.iter().filter(|one| !one.disabled && !is_virtual(one));
         let runs = |id: &String| (0..self.machines.len()).any(|machine| self.runs_on(machine, id));
         enabled.map(|one| one.id.clone()).filter(move |id| !runs(id))
     }
@@ -176,8 +177,9 @@ impl World {
     }
 }
 
-fn is_device(resource: &ResourceStatus) -> bool {
-    resource.agent.starts_with("stonith")
+/// Whether no agent runs for a resource: it is a fence device, or a connection.
+fn is_virtual(resource: &ResourceStatus) -> bool {
+    resource.agent.starts_with("stonith") || resource.agent.ends_with(":remote")
 }
 
 impl Untruth {

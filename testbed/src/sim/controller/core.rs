@@ -161,7 +161,7 @@ impl World {
                     self.call_operator(machine, &event.what);
                 }
                 if let What::NodeRemoved { node } = &event.what {
-                    self.node_is_removed(node);
+                    self.node_is_removed(node, event.index);
                 }
                 if let What::Cleaned { resource, node } = event.what
                     && self.is_leader(machine)

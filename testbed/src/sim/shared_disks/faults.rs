@@ -52,7 +52,7 @@ impl World {
             }
             7 => {
                 note!(self, "FAULT: the watchdog of n{} cannot be opened", victim + 1);
-                self.disks().watchers[victim].no_watchdog_until = self.now + length;
+                self.disks().watcher(victim).no_watchdog_until = self.now + length;
                 if self.may_lose_machines() {
                     self.lose_power(victim, false);
                 }
@@ -79,7 +79,7 @@ impl World {
     pub(in crate::sim) fn has_disk_fault(&self) -> bool {
         self.shared_disks.as_ref().is_some_and(|disks| {
             disks.storage.has_fault(self.now)
-                || disks.watchers.iter().any(|watcher| self.now < watcher.no_watchdog_until)
+                || disks.watchers.values().any(|watcher| self.now < watcher.no_watchdog_until)
         })
     }
 

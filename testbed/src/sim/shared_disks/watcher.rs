@@ -59,7 +59,8 @@ impl self_fencing::Disks for Disks {
 impl World {
     /// The disks of a controller that starts, if this run has any.
     pub(in crate::sim) fn disks_of(&self, machine: MachineId) -> Option<(DiskGuard, Disks)> {
-        let promise = self.shared_disks.as_ref()?.watchers[machine].promise.clone();
+        let promise =
+            self.shared_disks.as_ref()?.watchers.get(&machine).and_then(|it| it.promise.clone());
         let promise = promise.filter(|_| self.bug != Some(Bug::ForgetPromise));
         let guard =
             DiskGuard::new(&self.machines[machine].name, ELECTION_MS, Vec::new(), promise.clone());
@@ -75,7 +76,7 @@ impl World {
         let Some(own) = self.own_disks(machine) else { return };
         let (polls, pill, promise) =
             (std::mem::take(&mut own.polls), own.pill.take(), own.promise.clone());
-        self.disks().watchers[machine].promise = promise;
+        self.disks().watcher(machine).promise = promise;
         let (now, process) = (self.now, self.process(machine, Part::Controller));
         for poll in polls {
             let delay = self.disks().storage.delay((machine, disk_of(&poll)), now);
@@ -134,13 +135,14 @@ impl World {
     pub(in crate::sim) fn is_watchdog_busy(&self, machine: MachineId) -> bool {
         self.shared_disks
             .as_ref()
-            .is_some_and(|disks| self.now < disks.watchers[machine].no_watchdog_until)
+            .and_then(|disks| disks.watchers.get(&machine))
+            .is_some_and(|watcher| self.now < watcher.no_watchdog_until)
     }
 
     /// A machine loses its power.
     pub(in crate::sim) fn forget_disks(&mut self, machine: MachineId) {
         if let Some(disks) = &mut self.shared_disks {
-            disks.watchers[machine].promise = None;
+            disks.watcher(machine).promise = None;
         }
     }
 

@@ -1,0 +1,104 @@
+//! Goes on after machines are lost for good: with a new machine under an old name, or by force.
+
+use lockstep_node::cluster::command::Command;
+use lockstep_node::controller::{ByHand, Input};
+
+use super::super::disk::Disk;
+use super::super::world::{Event, MachineId, World, note};
+use super::{EVERY_US, RunbookEvent};
+
+/// Time for which machines stay off if the operator does not go on by force, in microseconds.
+const OUTAGE_US: u64 = 20_000_000;
+/// Pause between two attempts to go on by force, in microseconds. An attempt is valid for 5 s.
+const AGAIN_US: u64 = 6_000_000;
+/// A time that no run reaches.
+const NEVER_US: u64 = u64::MAX / 4;
+
+impl World {
+    pub(super) fn replace_by_token(&mut self) {
+        let machine = self.machines.len() - 1;
+        let is_remote = self.configuration.remote.as_ref() == Some(&self.machines[machine].name);
+        if machine >= self.scenario.controllers && !is_remote {
+            self.remove_machine(machine);
+            let wait = self.operator_draws(EVERY_US);
+            self.after_step(wait, RunbookEvent::Join(machine));
+        }
+    }
+
+    /// Installs a removed machine again. Like `cluster join`, it is refused while services may run under its name.
+    pub(super) fn join_by_token(&mut self, machine: MachineId) {
+        let node = self.machines[machine].name.clone();
+        let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
+        let cluster = leader.map(|leader| leader.core.cluster());
+        let is_free = cluster.filter(|it| it.is_removed(&node) && !it.may_run_services(&node));
+        let Some(admission) = is_free.and_then(|it| it.admission(&node, [0; 32], false)) else {
+            return;
+        };
+        note!(self, "a new machine joins as {node}");
+        self.power_off(machine);
+        let state = &mut self.machines[machine];
+        (state.journal_disk, state.tenancy) = (Disk::for_journal(self.bug), None);
+        (state.hardware, state.unplugged_until) = (state.hardware + 1, 0);
+        self.checks.commands.admitted(machine);
+        self.configuration.removed.remove(&node);
+        self.submit_soon(admission);
+        self.after_about(1_000_000, Event::PowerOn(machine));
+    }
+
+    /// Without fence devices, the survivor would be reset by its watchdog.
+    pub(super) fn lose_all_controllers_but_one(&mut self) {
+        let is_forced = self.runbooks.as_ref().is_some_and(|runbooks| runbooks.is_forced);
+        let members = self.members();
+        if is_forced || !self.has_fence_devices() || members.len() < 3 || !self.has_life_cycle() {
+            return;
+        }
+        let survivor = members[self.operator_draws(members.len() as u64) as usize];
+        for machine in (0..self.scenario.controllers).filter(|machine| *machine != survivor) {
+            let plug = &mut self.machines[machine].unplugged_until;
+            *plug = (*plug).max(self.now + OUTAGE_US);
+            self.lose_power(machine, false);
+        }
+        let wait = 3_000_000 + self.operator_draws(3_000_000);
+        self.after_step(wait, RunbookEvent::Force(survivor));
+    }
+
+    /// Tells the survivor to go on until it leads, and then removes the other machines.
+    pub(super) fn force(&mut self, survivor: MachineId) {
+        let lost: Vec<_> = (0..self.scenario.controllers).filter(|it| *it != survivor).collect();
+        let Some(runbooks) = &mut self.runbooks else { return };
+        if !runbooks.is_forced {
+            // The command says that it loses what this controller lacks. No rule would hold after that.
+            let own = self.machines[survivor].controller.as_ref();
+            let knows_all =
+                own.is_some_and(|own| own.core.cluster().index() >= self.checks.log.last());
+            let is_member =
+                own.is_some_and(|own| own.group.members().voters.contains(&(survivor as u64 + 1)));
+            let is_removed =
+                own.is_some_and(|own| own.core.cluster().is_removed(&self.machines[survivor].name));
+            if !knows_all || !is_member || is_removed {
+                return;
+            }
+            runbooks.is_forced = true;
+            runbooks.chosen.clear();
+            // One controller has no reserve to test.
+            self.aftermath = None;
+            for machine in &lost {
+                self.machines[*machine].unplugged_until = NEVER_US;
+                self.machines[*machine].died_with.clear();
+            }
+        }
+        let own = self.machines[survivor].controller.as_ref().filter(|_| self.is_leader(survivor));
+        if let Some(cluster) = own.map(|own| own.core.cluster()) {
+            let names = lost.iter().map(|machine| self.machines[*machine].name.clone());
+            let left: Vec<_> = names.filter(|node| !cluster.is_removed(node)).collect();
+            if left.is_empty() {
+                return;
+            }
+            left.into_iter().for_each(|node| self.submit_soon(Command::RemoveNode { node }));
+        } else {
+            note!(self, "controller {} is told to go on by force", survivor + 1);
+            self.core_hears(survivor, Input::ByHand(ByHand::GoOn));
+        }
+        self.after_step(AGAIN_US, RunbookEvent::Force(survivor));
+    }
+}

@@ -1,0 +1,57 @@
+//! Less common kinds of clusters. A seed has one of them at most.
+
+use lockstep_consensus::random::Random;
+
+use super::faults::FAULTS;
+use super::mode::{Faults, Fencing, Operator, Setup, Size};
+use super::scenario::Scenario;
+
+/// Runs with each variant, per thousand of those that can have it.
+const SHARE: u64 = 150;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Variant {
+    /// The first worker is a remote node.
+    Remote,
+    /// Each of a machine's two power supplies has its own device. A fencing level needs both.
+    Levels,
+    /// Fencing is disabled. Only controllers fail, and machines that are really off.
+    Unfenced,
+    /// Machines reset themselves, except for workers. An operator confirms those.
+    UnguardedWorkers,
+}
+
+impl Variant {
+    /// Draws the variant of a seed, and adapts its scenario.
+    pub(super) fn of(seed: u64, setup: Setup, scenario: &mut Scenario) -> Option<Self> {
+        let mut random = Random::new(seed ^ 0x7a41_a275);
+        let all = [Self::Remote, Self::Levels, Self::Unfenced, Self::UnguardedWorkers];
+        let at = random.below(1_000) / SHARE;
+        let variant = *all.get(at as usize)?;
+        let has_devices = setup.fencing == Fencing::Devices;
+        let fits = match variant {
+            _ if setup.size == Size::Huge => false,
+            Self::Remote => has_devices && scenario.workers > 0,
+            Self::Levels => has_devices,
+            Self::Unfenced => {
+                let Setup { size, faults, operator, .. } = setup;
+                has_devices
+                    && (size, faults, operator) == (Size::Odd, Faults::Random, Operator::Everyday)
+            }
+            Self::UnguardedWorkers => !has_devices && setup.faults != Faults::Harmless,
+        };
+        match fits.then_some(variant)? {
+            Self::Unfenced => spare_running_machines(scenario),
+            Self::UnguardedWorkers => scenario.workers = 1 + random.below(2) as usize,
+            Self::Remote | Self::Levels => {}
+        }
+        Some(variant)
+    }
+}
+
+/// Without fencing, the operator accepts that a silent machine counts as off. So it has to be off.
+fn spare_running_machines(scenario: &mut Scenario) {
+    let is_off = |at: usize| FAULTS[at].name.starts_with("a machine loses its power");
+    scenario.faults.retain(|at| FAULTS[*at].spares_services || is_off(*at));
+    scenario.agents = 0;
+}
