@@ -31,6 +31,7 @@ mod executor;
 mod failed_syncs;
 mod faults;
 mod founding;
+mod grey;
 mod half_open;
 mod harmless;
 mod members;

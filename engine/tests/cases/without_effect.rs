@@ -80,3 +80,31 @@ fn unusual_value(option: &OptionSpec) -> &'static str {
         (_, values) => values.words().first().copied().unwrap_or("2"),
     }
 }
+
+#[test]
+fn notify_only_counts_where_it_causes_notifications() {
+    let notify =
+        r#"<meta_attributes id="m"><nvpair id="n" name="notify" value="true"/></meta_attributes>"#;
+    let primitive = |meta: &str| {
+        format!(
+            r#"<primitive id="p" class="ocf" provider="heartbeat" type="Dummy">{meta}</primitive>"#
+        )
+    };
+    let (plain, notified) = (primitive(""), primitive(notify));
+    let bundle = r#"<bundle id="b"><podman image="i"/><network control-port="3121"/>"#;
+    for (resource, is_reported) in [
+        (format!(r#"<clone id="c">{notify}{plain}</clone>"#), false),
+        (format!("{bundle}{notified}</bundle>"), false),
+        (format!(r#"<clone id="c">{notified}</clone>"#), true),
+        (format!(r#"<clone id="c"><group id="g">{notify}{plain}</group></clone>"#), true),
+        (notified.clone(), true),
+    ] {
+        let text = format!(
+            "<cib><configuration><crm_config/><nodes/><resources>{resource}</resources></configuration><status/></cib>"
+        );
+        let cib = Document::parse(text.as_bytes(), &Limits::default()).unwrap();
+        let found = verify::without_effect(&cib, &read(&cib, Timestamp::utc(0)).unwrap());
+        let reports = found.iter().any(|one| one.message.contains("causes no notifications"));
+        assert_eq!(reports, is_reported, "{resource}");
+    }
+}

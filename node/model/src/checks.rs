@@ -26,6 +26,10 @@ pub const REQUEST: &str = "lockstep-check";
 /// The private attribute with a node's latest [`Report`], as JSON.
 pub const REPORT: &str = "lockstep-checked";
 
+/// The private attribute with the fence device that a node's check is asking. Some devices take only one session.
+#[doc(hidden)]
+pub const ASKING: &str = "lockstep-asking";
+
 /// The requests of executors. They are not part of the API.
 pub const WATCH_PATH: &str = "/v1/checks/watch";
 pub const LIST_PATH: &str = "/v1/checks/list";
@@ -88,6 +92,10 @@ pub struct Check {
     pub parameters: Vec<(String, String)>,
     /// A storage resource that the service needs, and that is not active on this node.
     pub storage: Option<String>,
+    /// Any other resource that the service needs, and that is not active on this node.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub needs: Option<String>,
 }
 
 /// What was checked.
@@ -146,6 +154,11 @@ pub enum Verdict {
     /// It cannot be checked here and now.
     Unchecked {
         why: String,
+    },
+    /// Processes of the service have outlived its stop, in this scope of systemd.
+    #[doc(hidden)]
+    Outlives {
+        scope: String,
     },
 }
 

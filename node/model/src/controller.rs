@@ -27,6 +27,8 @@ pub mod fencing;
 pub mod forecast;
 mod founding;
 mod guard;
+#[doc(hidden)]
+pub mod health;
 mod hold_ups;
 mod invariants;
 mod leading;
@@ -64,6 +66,7 @@ use crate::orders::{Capacity, FromExecutor, OrderKey, ToExecutor};
 use absence::Absence;
 use boot_grace::FollowedTerms;
 use departure::Leaving;
+use health::{Health, Measured, Observations};
 use leading::Leading;
 use namesakes::Namesake;
 use own_tenure::OwnTenure;
@@ -208,6 +211,12 @@ pub enum Input {
     /// The limit for concurrent actions that a node has set for itself.
     #[doc(hidden)]
     ActionLimit { node: String, limit: Option<NonZeroU32> },
+    /// The shell has found this out about its machine.
+    #[doc(hidden)]
+    Measured(Measured),
+    /// The report of another controller.
+    #[doc(hidden)]
+    Health(Box<Health>),
 }
 
 /// What the shell has to do.
@@ -268,6 +277,15 @@ pub enum Effect {
     /// End the connection to an executor.
     #[doc(hidden)]
     Close(ConnectionId),
+    /// Send a report to all other controllers.
+    #[doc(hidden)]
+    TellHealth(Box<Health>),
+    /// Transfer the lead to the controller of this node.
+    #[doc(hidden)]
+    HandOver { to: String, why: &'static str },
+    /// End this machine's executor, so that one of this version is started. Services keep running.
+    #[doc(hidden)]
+    ReplaceExecutor,
 }
 
 /// Why a controller has to stop.
@@ -355,6 +373,7 @@ pub struct Controller {
     switched_off: Vec<Command>,
     /// The nodes whose controllers vote, if the shell has named them.
     voting_nodes: BTreeSet<String>,
+    observations: Observations,
     inspections: u64,
 }
 
@@ -390,6 +409,7 @@ impl Controller {
             leaving: None,
             switched_off: Vec::new(),
             voting_nodes: BTreeSet::new(),
+            observations: Observations::default(),
             inspections: 0,
         }
     }
@@ -526,7 +546,11 @@ impl Controller {
             Input::ActionLimit { node, limit } => {
                 _ = self.capacities.own_limits.insert(node, limit)
             }
+            Input::Measured(measured) => self.measured(now, measured, &mut out),
+            Input::Health(report) => return Ok(Vec::from_iter(self.hear_of_health(now, *report))),
             Input::Tick => {
+                self.tell_health(now, &mut out);
+                self.cure(now, &mut out);
                 self.announce_machine(now, &mut out);
                 self.announce_spared(now, &mut out);
                 self.depart(now, &mut out);

@@ -75,6 +75,9 @@ pub enum Input {
     Ended { run: RunId, outcome: Outcome },
     /// The time that [`Executor::next_wake_ms`] asked for may have come.
     Tick,
+    /// The health check of a resource has begun to fail for this reason, or passes again.
+    #[doc(hidden)]
+    Checked { resource: String, failure: Option<String> },
 }
 
 /// Work for the shell, to be done in the order of the fields.
@@ -172,6 +175,10 @@ struct Repeat {
     next_at_ms: u64,
     /// The earliest time to which a symptom can bring it forward.
     earliest_ms: u64,
+    /// Until when a failure is not reported, because the service has ended in order and may be about to return.
+    spared_until_ms: u64,
+    /// The result that replaces a success while the health check fails.
+    objection: Option<Outcome>,
     /// Whether it waits in its lane or runs.
     busy: bool,
 }
@@ -257,6 +264,9 @@ impl Executor {
                 }
             }
             Input::Ended { run, outcome } => self.end_run(now_ms, run, outcome, &mut effects),
+            Input::Checked { resource, failure } => {
+                self.hear_of_check(now_ms, &resource, failure, &mut effects);
+            }
             Input::Tick => {
                 self.queue_due_repeats(now_ms);
                 self.queue_due_looks(now_ms);

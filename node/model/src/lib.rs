@@ -16,3 +16,5 @@ pub mod orders;
 pub mod policy;
 pub mod sbd;
 pub mod support;
+#[doc(hidden)]
+pub mod watching;

@@ -6,13 +6,13 @@
 
 mod admission;
 mod capacity;
+mod outlook;
 mod requested;
-mod rest;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
-use lockstep_engine::config::{ResolveError, Variant, resolve};
+use lockstep_engine::config::{ResolveError, Role, Variant, resolve};
 use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
 use lockstep_engine::record::{OperationResult, record_fencing, record_operation};
@@ -108,7 +108,11 @@ impl Policy for Engine {
     }
 
     fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
-        guarded(|| rest::comes_to_rest(cib, now)).unwrap_or(false)
+        guarded(|| outlook::comes_to_rest(cib, now)).unwrap_or(false)
+    }
+
+    fn best_roles(&self, cib: &Document, now: Timestamp) -> BTreeMap<String, Role> {
+        guarded(|| outlook::best_roles(cib, now)).flatten().unwrap_or_default()
     }
 }
 
@@ -188,6 +192,10 @@ impl Policy for Replanner {
 
     fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
         Engine.comes_to_rest(cib, now)
+    }
+
+    fn best_roles(&self, cib: &Document, now: Timestamp) -> BTreeMap<String, Role> {
+        Engine.best_roles(cib, now)
     }
 }
 

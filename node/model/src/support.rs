@@ -19,7 +19,7 @@ use lockstep_engine::config::{
 use lockstep_engine::parse::{Document, ElementId, Position};
 use lockstep_engine::value::{boolean, interval};
 
-use crate::acl;
+use crate::{acl, watching};
 
 /// How Lockstep treats an option, an element or an agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -187,6 +187,14 @@ impl Search<'_> {
                     "parameter '{name}' of '{device}' is ignored: its value has a line break"
                 ),
                 is_harmful: true,
+            });
+        }
+        if let Some(pitfall) = owner.and_then(|owner| watching::pitfall(cib, owner, name, value)) {
+            let of = self.owner(pair).map_or_else(String::new, |id| format!(" of '{id}'"));
+            self.found.push(Missing {
+                place: cib.nearest_position(pair),
+                text: format!("'{name}'{of} {pitfall}"),
+                is_harmful: false,
             });
         }
         let kind = match (set, owner_name) {

@@ -4,6 +4,7 @@
 //! services have to come back. At last an operator carries out the remedies of `status`, until all services run.
 
 mod damage;
+mod half_broken;
 mod operator;
 
 use std::collections::BTreeMap;
@@ -20,7 +21,7 @@ use damage::{Damage, SHORT_NOTICE_US};
 use operator::Operator;
 
 /// Runs of the mixed mode that have an aftermath, per thousand.
-const SHARE: u64 = 250;
+const SHARE: u64 = 300;
 
 /// Least and greatest time from the loss of a machine to the verdict, in microseconds.
 const RECOVERY_US: (u64, u64) = (15_000_000, 60_000_000);
@@ -29,6 +30,7 @@ const RECOVERY_US: (u64, u64) = (15_000_000, 60_000_000);
 pub(super) struct Aftermath {
     random: Random,
     damage: Option<Damage>,
+    before: Option<half_broken::Before>,
     stage: Stage,
 }
 
@@ -53,11 +55,14 @@ impl Aftermath {
     pub(super) fn of(simulation: &Simulation, setup: Setup, scenario: &Scenario) -> Option<Self> {
         let mut random = Random::new(simulation.seed ^ 0x0af7_e4a7);
         let is_drawn = simulation.mode == Mode::Mixed && random.per_mille(SHARE);
-        let is_wanted =
-            is_drawn || matches!(simulation.bug, Some(Bug::StaleReserve | Bug::WrongRemedy));
+        let is_wanted = is_drawn
+            || matches!(
+                simulation.bug,
+                Some(Bug::StaleReserve | Bug::WrongRemedy | Bug::NoReports)
+            );
         let stage = Stage::Damaged { until_us: 0, was_promised: false };
         (is_wanted && scenario.profile == Profile::Mixed && setup.faults != Faults::Harmless)
-            .then_some(Self { random, damage: None, stage })
+            .then_some(Self { random, damage: None, before: None, stage })
     }
 }
 
@@ -82,7 +87,10 @@ impl World {
                 self.check_machines();
                 self.enter(Stage::Damaged { until_us: self.now + SHORT_NOTICE_US, was_promised });
             }
-            Stage::Damaged { was_promised, .. } => self.lose_machine(*was_promised),
+            &Stage::Damaged { was_promised, .. } => {
+                self.check_lasting_grey();
+                self.lose_machine(was_promised);
+            }
             Stage::Lost { at_us, .. } if self.now < at_us + RECOVERY_US.0 => {}
             Stage::Lost { changes, .. } if *changes != self.summary.acknowledged => {
                 self.enter(Stage::Repairing(Operator::new(self.now)));

@@ -95,6 +95,9 @@ pub enum Bug {
     FailedMeansDown,
     /// The status shows drills that were played before something broke.
     StaleReserve,
+    /// Controllers do not tell each other what they have measured.
+    #[doc(hidden)]
+    NoReports,
     /// The status recommends a command that only shows something.
     WrongRemedy,
     /// A controller takes a restored `cib.xml` for its own copy.
@@ -239,6 +242,7 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
     ),
     (Bug::StaleStatus, "stale-status", "a controller without a leader shows its last status"),
     (Bug::FailedMeansDown, "failed-means-down", "a service that has failed once is shown as down"),
+    (Bug::NoReports, "no-reports", "controllers do not tell each other what they have measured"),
     (Bug::StaleReserve, "stale-reserve", "the status shows drills from before something broke"),
     (Bug::WrongRemedy, "wrong-remedy", "the status recommends a command that does not help"),
     (Bug::IgnoreBackup, "ignore-backup", "a restored cib.xml is overwritten"),

@@ -13,11 +13,13 @@ use lockstep_consensus::group::{Group, GroupConfig, Persist};
 use lockstep_consensus::log::{Identity, LogStore, StoreError};
 use lockstep_consensus::types::RoleChange;
 use lockstep_node::cluster::command::Entry;
+use lockstep_node::controller::health::Measured;
 use lockstep_node::controller::{Controller, Input, Settings};
 use lockstep_node::executor::tenancy::Tenancy;
 
 use super::bugs::Bug;
 use super::disk::Disk;
+use super::grey::Grey;
 use super::members::Membership;
 use super::network::LinkId;
 use super::policy::SharedClock;
@@ -69,7 +71,9 @@ pub(super) struct ControllerProcess {
     open: BTreeMap<u64, Open>,
     passed_on: BTreeMap<u64, PassedOn>,
     /// Connections on which proposals are passed on.
-    lines: BTreeMap<MachineId, LinkId>,
+    pub(super) lines: BTreeMap<MachineId, LinkId>,
+    /// What the core has been told about its machine.
+    pub(super) measured: Vec<Measured>,
     snapshot_at: u64,
     incarnation: u64,
     pub(super) self_fencing: SelfFencing,
@@ -95,6 +99,9 @@ impl World {
         let member = state.membership == Membership::Member;
         if !state.on || !member || state.unit != Unit::Running || state.controller.is_some() {
             return;
+        }
+        if self.greys.has(Grey::ReadOnly(machine)) || self.greys.frozen_since(machine).is_some() {
+            return self.after(500_000, Event::StartController(machine));
         }
         let id = machine as u64 + 1;
         self.machines[machine].lives[Part::Controller as usize] += 1;
@@ -165,6 +172,7 @@ impl World {
             open: BTreeMap::new(),
             passed_on: BTreeMap::new(),
             lines: BTreeMap::new(),
+            measured: Vec::new(),
             snapshot_at: 0,
             incarnation,
             self_fencing: self.self_fencing(machine),

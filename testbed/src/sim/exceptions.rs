@@ -117,6 +117,18 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "check/settled.rs",
         "end_late_maintenance",
     ),
+    (
+        "No node fences itself, so an operator cleans up a failed stop on a cluster's only node.",
+        Limit,
+        "check/settled.rs",
+        "help_last_node",
+    ),
+    (
+        "A fencing that has failed `fencing-max-attempts` times waits for the next event.",
+        AskedFor,
+        "check/progress.rs",
+        "has_given_up",
+    ),
     ("A later change voids a promise of `status`.", AskedFor, "aftermath.rs", "changes"),
     (
         "Rule 7 does not apply to watchdogs, halves and runbooks, which end services on purpose.",

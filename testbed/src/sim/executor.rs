@@ -16,6 +16,7 @@ use lockstep_node::orders::tenure::Dismissal;
 use super::bugs::Bug;
 use super::controller::CLUSTER;
 use super::disk::Disk;
+use super::grey::Grey;
 use super::network::{End, LinkId, Parcel};
 use super::runbooks::Unit;
 use super::world::{Event, Machine, MachineId, Part, Process, World, note};
@@ -50,6 +51,9 @@ pub(super) struct ExecutorProcess {
 
 impl World {
     pub(super) fn start_executor(&mut self, machine: MachineId) {
+        if self.greys.has(Grey::NoExecutor(machine)) {
+            return;
+        }
         let state = &self.machines[machine];
         if !state.on || state.executor.is_some() || state.unit != Unit::Running {
             return;

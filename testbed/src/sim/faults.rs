@@ -285,7 +285,7 @@ impl World {
     }
 
     /// It is back before it counts as lost.
-    fn restart_executor(&mut self, victim: MachineId) {
+    pub(super) fn restart_executor(&mut self, victim: MachineId) {
         if self.machines[victim].executor.is_none() {
             return;
         }
@@ -434,6 +434,7 @@ impl World {
         note!(self, "ALL FAULTS END");
         let until = self.now + self.scenario.settle_us;
         self.phase = Phase::Healed { until };
+        self.end_all_greys();
         self.network.heal();
         self.no_fencing_until = 0;
         self.configure_last();

@@ -29,6 +29,7 @@ impl World {
         let outside = |machine: &MachineId| {
             let id = *machine as NodeId + 1;
             self.machines[*machine].membership != Membership::Removed
+                && !self.is_lost_for_good(*machine)
                 && !members.contains(id)
                 && id >= members.next_id
         };

@@ -136,7 +136,10 @@ impl World {
         let lossy = self.is_trouble();
         let happens =
             |random: &mut lockstep_consensus::random::Random, rate| lossy && random.per_mille(rate);
-        let lost = !is_open || swallowed || happens(&mut self.random, self.scenario.loss);
+        let lost = !is_open
+            || swallowed
+            || self.greys.drops(&message)
+            || happens(&mut self.random, self.scenario.loss);
         let mut delays = Vec::new();
         if !lost {
             let copies = 1 + u64::from(happens(&mut self.random, self.scenario.duplication));

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use lockstep_consensus::random::Random;
+use lockstep_engine::config::Role;
 use lockstep_engine::encode;
 use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
@@ -118,6 +119,10 @@ impl Policy for Sharing {
 
     fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
         self.own.comes_to_rest(cib, now)
+    }
+
+    fn best_roles(&self, cib: &Document, now: Timestamp) -> BTreeMap<String, Role> {
+        self.own.best_roles(cib, now)
     }
 }
 

@@ -69,7 +69,8 @@ impl World {
         let members = controller.group.members();
         let voters = members.voters.iter().map(|id| format!("n{id}")).collect();
         let silent = known.voters.silent.keys().cloned().collect();
-        let conditions = DrillConditions { voters, silent, ..DrillConditions::default() };
+        let mut conditions = DrillConditions { voters, silent, ..DrillConditions::default() };
+        conditions.learn_from_health(&known.health);
         let cib = controller.core.cluster().cib().clone();
         Drilled::play(cib, self.time_at(machine), conditions).ok()?
     }

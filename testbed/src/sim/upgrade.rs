@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use lockstep_consensus::random::Random;
 use lockstep_consensus::types::NodeId;
+use lockstep_engine::config::Role;
 use lockstep_engine::encode;
 use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
@@ -259,6 +260,10 @@ impl Policy for Revised {
 
     fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
         self.policy.comes_to_rest(cib, now)
+    }
+
+    fn best_roles(&self, cib: &Document, now: Timestamp) -> BTreeMap<String, Role> {
+        self.policy.best_roles(cib, now)
     }
 }
 

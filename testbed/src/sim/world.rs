@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use lockstep_consensus::group;
 use lockstep_consensus::message::Message;
 use lockstep_consensus::random::Random;
+use lockstep_node::controller::Input;
 use lockstep_node::controller::PowerQuery;
+use lockstep_node::controller::health::Health;
 use lockstep_node::executor::tenancy::Tenancy;
 
 use super::aftermath::Aftermath;
@@ -21,6 +23,7 @@ use super::controller::ControllerProcess;
 use super::disk::Disk;
 use super::executor::ExecutorProcess;
 use super::failed_syncs::FailedSyncs;
+use super::grey::{GreyEvent, Greys};
 use super::half_open::HalfOpen;
 use super::harmless::Harmless;
 use super::members::Membership;
@@ -236,6 +239,9 @@ pub(super) enum Event {
     Runbook(RunbookEvent),
     Fault,
     FaultEnds(super::faults::Ending),
+    Grey(GreyEvent),
+    /// The report of another controller arrives.
+    Health(Process, Box<Health>),
     /// A leader is to be overtaken.
     Overtake,
     /// Let a sync fail.
@@ -314,6 +320,7 @@ pub(super) struct World {
     pub(super) network: Network,
     pub(super) links: BTreeMap<LinkId, Link>,
     pub(super) half_open: HalfOpen,
+    pub(super) greys: Greys,
     pub(super) harmless: Option<Harmless>,
     pub(super) next_number: u64,
     pub(super) runs: BTreeMap<RunNumber, AgentRun>,
@@ -422,6 +429,7 @@ impl World {
             network: Network::default(),
             links: BTreeMap::new(),
             half_open: HalfOpen::new(),
+            greys: Greys::of(simulation, setup, &scenario),
             harmless,
             next_number: 1,
             runs: BTreeMap::new(),
@@ -459,6 +467,7 @@ impl World {
     /// Runs to the end. The error is the first broken rule.
     pub(super) fn run(&mut self) -> Result<(), Finding> {
         note!(self, "{:?}, {:?}, {:?}", self.setup, self.configuration.variant, self.scenario);
+        self.plan_grey_fault();
         let (count, newcomers) = (self.machines.len(), newcomers(&self.scenario));
         for machine in 0..self.machines.len() {
             let most = if machine < count - newcomers { 1_500_000 } else { 15_000_000 };
@@ -609,6 +618,11 @@ impl World {
             Event::SharedDisks(event) => self.disk_event(event),
             Event::Operate => self.operate(),
             Event::Runbook(event) => self.runbook_event(event),
+            Event::Grey(event) => self.grey_happens(event),
+            Event::Health(process, report) if self.lives(process) => {
+                self.core_hears(process.machine, Input::Health(report));
+            }
+            Event::Health(..) => {}
             Event::Fault => self.strike(),
             Event::FaultEnds(ending) => self.fault_ends(ending),
             Event::Overtake => self.overtaking_is_due(),

@@ -1,7 +1,10 @@
 # shellcheck shell=bash
 # Furnishes the machines of a runbook with ssh keys, management boards and a web site, and has the checks that runbooks share.
 
-prepare() {
+prepare() { furnish_site "$@"; }
+
+# furnish_site MACHINE ROOT
+furnish_site() {
     furnish_system "$2"
     furnish_power "$2"
     echo "$1" >"$2/var/www/html/index.html"

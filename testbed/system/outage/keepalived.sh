@@ -3,10 +3,18 @@
 units=(nginx keepalived)
 
 set_up() {
+    local scripts=('/usr/bin/pgrep --exact nginx' /bin/true) fall=1
+    # Three failures in a row, at an interval of 1 s.
+    ! $is_grey || scripts=('/usr/bin/curl --fail --silent --max-time 1 http://localhost/' '/usr/bin/ping -c 1 -W 1 10.77.0.9') fall=3
     for machine in "${machines[@]}"; do
-        cat >"$work/$machine/root/etc/keepalived/keepalived.conf" <<'END'
+        cat >"$work/$machine/root/etc/keepalived/keepalived.conf" <<END
 vrrp_script nginx {
-    script "/usr/bin/pgrep --exact nginx"
+    script "${scripts[0]}"
+    fall $fall
+}
+vrrp_script gateway {
+    script "${scripts[1]}"
+    fall $fall
 }
 vrrp_instance web {
     interface host0
@@ -17,6 +25,7 @@ vrrp_instance web {
     }
     track_script {
         nginx
+        gateway
     }
 }
 END

@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2034
 # Patroni with etcd, its default timers and synchronous replication. It has no address, so the client tries all machines.
 units=(etcd patroni)
+pgdata=/var/lib/postgresql/db
 database_hosts=(10.77.0.{1,2,3})
 
 set_up() {

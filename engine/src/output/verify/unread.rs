@@ -48,13 +48,9 @@ fn pair(cib: &Document, pair: ElementId, name: &str, fate: Option<Fate>) -> Opti
         return None;
     }
     if let Some(known) = place.option(name) {
-        if is_unread && name == "remote-node" {
-            // The agent still gets it.
+        if let Some(lack) = only_for_agents(name).filter(|_| is_unread) {
             let of = of_owner(cib, pair);
-            let message = format!(
-                "'{name}'{of} makes no guest node: set it on a primitive that is not cloned"
-            );
-            return Some(Diagnostic::warning(pair, message));
+            return Some(Diagnostic::warning(pair, format!("'{name}'{of} {lack}")));
         }
         if is_unread {
             return Some(without_effect(&where_it_counts(known, name, cib.name(owner))));
@@ -93,6 +89,15 @@ fn pair(cib: &Document, pair: ElementId, name: &str, fate: Option<Fate>) -> Opti
     }
 }
 
+/// What an unread option fails to do, if the agent still gets it. So it changes actions, and is not without effect.
+fn only_for_agents(name: &str) -> Option<&'static str> {
+    match name {
+        "remote-node" => Some("makes no guest node: set it on a primitive that is not cloned"),
+        "notify" => Some("causes no notifications: set it on a clone"),
+        _ => None,
+    }
+}
+
 /// Where an option of resources counts that was not read on this kind of element.
 fn where_it_counts(option: &OptionSpec, name: &str, element: &str) -> String {
     let why = match (option.owner, option.name) {
@@ -107,6 +112,8 @@ fn where_it_counts(option: &OptionSpec, name: &str, element: &str) -> String {
         (_, "collocated") => "it is an option of groups",
         (_, "ordered") => "it is an option of groups and clones",
         (OptionOwner::Clone | OptionOwner::Collective, _) => "it is an option of clones",
+        (_, "lockstep-health-check") => "it only counts for a primitive with a recurring monitor",
+        _ if name.starts_with("lockstep-health-") => "it only counts with lockstep-health-check",
         (_, "allow-unhealthy-nodes") => "set it on the outermost group, clone or bundle",
         _ if name.starts_with("remote-") => {
             "it only counts on a primitive that has remote-node and is not cloned"

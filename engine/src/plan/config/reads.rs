@@ -107,7 +107,7 @@ impl Reads {
         (is_outermost, in_clone): (bool, bool),
         mut asked: BTreeSet<&'static str>,
     ) {
-        asked.retain(|name| counts(name, resource));
+        asked.retain(|name| counts(name, resource, document));
         asked.extend(of_later_passes(resource, is_outermost));
         let levels = &definition.meta_levels;
         self.note(document, levels, |name| asked.contains(name));
@@ -130,8 +130,15 @@ impl Reads {
     }
 }
 
-/// Whether an option that every resource is asked for means something for this one.
-fn counts(name: &str, resource: &Resource) -> bool {
+/// Whether an option that every resource is asked for means something for this one. That it is asked for only shows that
+/// it is stored in [`Resource::meta`], and not that a later pass looks there.
+fn counts(name: &str, resource: &Resource, document: &Document) -> bool {
+    if name == "notify" {
+        // The primitive of a bundle sets it for the clone that the bundle makes.
+        let parent = resource.element.and_then(|element| document.parent(element));
+        return matches!(resource.variant, Variant::Clone(_))
+            || parent.is_some_and(|parent| document.name(parent) == "bundle");
+    }
     let option = RESOURCE_OPTIONS.iter().find(|option| option.has_name(name));
     if option.is_some_and(|option| option.owner == OptionOwner::Clone) {
         return matches!(resource.variant, Variant::Clone(_));
@@ -141,6 +148,11 @@ fn counts(name: &str, resource: &Resource) -> bool {
 
 /// The options that are looked up in [`Resource::meta_text`] after the resource has been built.
 fn of_later_passes(resource: &Resource, is_outermost: bool) -> impl Iterator<Item = &'static str> {
+    let is_monitored = resource
+        .operations
+        .iter()
+        .any(|op| op.enabled && op.name == "monitor" && op.interval_ms > 0);
+    let is_checked = resource.meta_text.contains_key("lockstep-health-check");
     let all = [
         ("allow-unhealthy-nodes", is_outermost),
         ("container", true),
@@ -149,6 +161,13 @@ fn of_later_passes(resource: &Resource, is_outermost: bool) -> impl Iterator<Ite
         ("lockstep-cuts-power", resource.fence_device),
         ("lockstep-exact-status", resource.fence_device),
         ("lockstep-expendable", true),
+        ("lockstep-health-check", is_monitored),
+        ("lockstep-health-failures", is_checked),
+        ("lockstep-health-interval", is_checked),
+        ("lockstep-health-timeout", is_checked),
+        ("lockstep-health-warm-up", is_checked),
+        ("lockstep-kill", resource.agent().is_some()),
+        ("lockstep-watch", resource.agent().is_some()),
         ("provides", true),
     ];
     all.into_iter().filter_map(|(name, is_read)| is_read.then_some(name))

@@ -6,6 +6,7 @@
 mod controllers;
 mod facts;
 mod headline;
+mod health;
 mod level;
 mod links;
 mod placement;
@@ -26,6 +27,8 @@ use lockstep_engine::time::Timestamp;
 
 pub use crate::analysis::drill::reserve::Drilled;
 pub use controllers::of_controller;
+#[doc(hidden)]
+pub use facts::QuorumDevice;
 pub use facts::{LinkNumbers, Remark, Weight};
 pub use facts::{OwnFacts, Voters};
 pub(crate) use placement::Whereabouts;
@@ -33,6 +36,7 @@ pub use placement::{Observation, Placement};
 
 use lockstep_base::moment::Moment;
 use lockstep_model::cluster::event::Event;
+use lockstep_model::controller::health::Survey;
 use lockstep_model::controller::{Controller, Outlook};
 
 use crate::analysis::problems::{self, Overview, Past, Problem};
@@ -54,6 +58,9 @@ pub struct Knowledge {
     pub voters: Voters,
     /// What each controller that answers knows about itself.
     pub facts: Vec<OwnFacts>,
+    /// What all controllers have measured.
+    #[doc(hidden)]
+    pub health: Survey,
     /// The result of the latest drills.
     pub drilled: Option<Drilled>,
 }
@@ -84,7 +91,8 @@ impl Knowledge {
         } else {
             Outlook::NeedsOthers
         };
-        Self { outlook, ..Self::of_cib(cluster.cib().clone(), time, past) }
+        let health = controller.survey(now);
+        Self { outlook, health, ..Self::of_cib(cluster.cib().clone(), time, past) }
     }
 
     pub fn of_cib(cib: Document, now: Timestamp, past: Past) -> Self {
@@ -98,6 +106,7 @@ impl Knowledge {
             behind: None,
             voters: Voters::default(),
             facts: Vec::new(),
+            health: Survey::default(),
             drilled: None,
         }
     }
@@ -107,6 +116,7 @@ impl Knowledge {
         self.cib = view;
         self.past.forget_reasons();
         self.drilled = None;
+        self.health.executors.values_mut().for_each(|words| "see its log".clone_into(words));
         for facts in &mut self.facts {
             facts.repeated.clear();
             facts.hold_ups.clear();
@@ -134,13 +144,15 @@ impl Knowledge {
             }
         }
         if self.no_quorum.is_none() {
-            controllers::add_silent(&mut all, &self.voters);
-            all.extend(links::unconnected(&self.facts));
+            controllers::add_silent(&mut all, &self.voters, &self.health);
+            all.extend(controllers::device_without_vote(&self.voters));
+            all.extend(links::unconnected(&self.facts, &self.health.broken));
             // A repeated action is the better description of the same loop.
             if self.facts.iter().all(|facts| facts.repeated.is_empty()) {
                 all.extend(problems::failed_plans(&self.past));
             }
         }
+        health::add(self, &mut all);
         let reserve = self.reserve(&mut all);
         all.extend(links::problems(&self.facts));
         all.extend(remarks::problems(&self.facts));

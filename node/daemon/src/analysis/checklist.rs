@@ -5,11 +5,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use lockstep_engine::config::{NodeKind, Role};
+use lockstep_engine::action::Task;
+use lockstep_engine::config::{NodeKind, Role, Variant};
 use lockstep_engine::constraint::{self, Constraints};
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::id::{NodeId, ResourceId};
 use lockstep_engine::parse::Document;
+use lockstep_engine::relate::End;
 use lockstep_engine::state::State;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::Score;
@@ -21,14 +23,17 @@ use lockstep_model::cluster::sandbox::Sandbox;
 use lockstep_model::cluster::{base_name, status};
 use lockstep_model::controller::forecast::possible_calls;
 use lockstep_model::edit::option;
-use lockstep_model::orders::{AgentName, TARGET};
+use lockstep_model::orders::{AgentName, Device, TARGET};
 use lockstep_model::policy::Engine;
 
 /// Number of nodes that ask the fence devices about one target.
 const OPERATORS: usize = 3;
 
-/// Time limit for a check whose probe has none, and for a fence device, in milliseconds.
+/// Time limit for a check whose probe has none, in milliseconds.
 const TIMEOUT_MS: u64 = 20_000;
+
+/// The same for a fence device without a timeout of its own.
+const DEVICE_TIMEOUT_MS: u64 = 60_000;
 
 /// With more pairs of a node and a resource, services are only checked if the cluster probes them.
 const MAX_PAIRS: usize = 1_000_000;
@@ -59,12 +64,15 @@ fn devices(cib: &Document, state: &State) -> impl Iterator<Item = (String, Check
     let targets: Vec<&str> = targets.map(|(node, _)| node.name.as_str()).collect();
     possible_calls(sandbox.cluster(), &targets, OPERATORS).into_iter().map(|(node, call)| {
         let target = call.parameter(TARGET).unwrap_or_default().to_owned();
+        let device = Device::new(&call.parameters);
+        let timeout_ms = device.timeout_ms("status").max(device.timeout_ms("monitor"));
         let check = Check {
             subject: Subject::Device { device: call.resource, target },
             agent: call.agent,
-            timeout_ms: TIMEOUT_MS,
+            timeout_ms: timeout_ms.filter(|ms| *ms > 0).unwrap_or(DEVICE_TIMEOUT_MS),
             parameters: call.parameters,
             storage: None,
+            needs: None,
         };
         (node, check)
     })
@@ -74,6 +82,7 @@ fn services(cib: &Document, cluster: &Cluster, now: Timestamp) -> Option<Vec<(St
     let state = &cluster.state;
     let constraints = constraint::unpack(cib, &cluster.config, state, now);
     let (locations, storages) = (Locations::of(&constraints), storages(state, &constraints));
+    let needs = Needs::of(state, &constraints);
     let resources: BTreeMap<&str, ResourceId> =
         state.resources.enumerate().map(|(id, one)| (one.config_id.as_str(), id)).collect();
     let nodes: BTreeMap<&str, NodeId> =
@@ -86,7 +95,11 @@ fn services(cib: &Document, cluster: &Cluster, now: Timestamp) -> Option<Vec<(St
         let node = *nodes.get(name.as_str())?;
         let storage = storages.get(&top(state, id)).filter(|one| !is_usable(state, one, node));
         check.storage = storage.map(|instances| state.resources[instances[0]].config_id.clone());
-        let is_wanted = state.resources[id].meta.target_role != Some(Role::Stopped);
+        check.needs = needs.missing(state, id, node);
+        // Some agents change files when they validate, and an operator may be at work.
+        let is_wanted = state.resources[id].meta.target_role != Some(Role::Stopped)
+            && state.resource_states[id].managed
+            && !state.node_states[node].maintenance;
         (is_wanted && locations.allow(state, id, node)).then(|| (name.clone(), check))
     });
     Some(checks.collect())
@@ -130,6 +143,7 @@ fn of_probe(probe: &GraphAction) -> Option<Check> {
         timeout_ms: timeout_ms.filter(|ms| *ms > 0).unwrap_or(TIMEOUT_MS),
         parameters: probe.attributes.clone(),
         storage: None,
+        needs: None,
     })
 }
 
@@ -192,6 +206,49 @@ fn storages(state: &State, constraints: &Constraints) -> BTreeMap<ResourceId, Ve
         }
     }
     found
+}
+
+/// For each top-level resource, those that it is colocated with or starts after.
+struct Needs(BTreeMap<ResourceId, BTreeSet<ResourceId>>);
+
+impl Needs {
+    fn of(state: &State, constraints: &Constraints) -> Self {
+        let together = constraints.colocations.iter().filter(|one| one.score > Score::ZERO);
+        let together = together.map(|one| (one.dependent, one.primary));
+        let after = constraints.orderings.iter().filter_map(|one| match (&one.then, &one.first) {
+            (End::Task { resource, task: Task::Start }, End::Task { resource: first, task })
+                if !matches!(task, Task::Stop | Task::Stopped) =>
+            {
+                Some((*resource, *first))
+            }
+            _ => None,
+        });
+        let mut all: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+        for (dependent, needed) in together.chain(after) {
+            let (dependent, needed) = (top(state, dependent), top(state, needed));
+            all.entry(dependent).or_default().extend((dependent != needed).then_some(needed));
+        }
+        Self(all)
+    }
+
+    /// A resource that a primitive needs, and that is not active on a node: an earlier member of its group, or another
+    /// service.
+    fn missing(&self, state: &State, id: ResourceId, node: NodeId) -> Option<String> {
+        let group = state.resources[id].parent.map(|parent| &state.resources[parent]);
+        let group = group.filter(|parent| matches!(parent.variant, Variant::Group(_)));
+        let earlier =
+            group.into_iter().flat_map(|it| it.children.iter().take_while(|it| **it != id));
+        let others = self.0.get(&top(state, id)).into_iter().flatten();
+        let needed = earlier.chain(others).map(|needed| &state.resources[*needed]);
+        let mut names = needed.filter(|one| !one.fence_device).map(|one| &one.config_id);
+        names.find(|name| !is_active(state, name, node)).cloned()
+    }
+}
+
+/// Whether any instance or member of the resource with this configured id is active on a node.
+fn is_active(state: &State, name: &str, node: NodeId) -> bool {
+    let here = state.node_states[node].running.iter();
+    here.flat_map(|id| with_parents(state, *id)).any(|id| state.resources[id].config_id == name)
 }
 
 fn is_usable(state: &State, instances: &[ResourceId], node: NodeId) -> bool {

@@ -10,6 +10,7 @@ pub mod disks;
 mod down;
 mod drbd;
 mod failures;
+mod gateways;
 mod loops;
 mod nodes;
 mod past;
@@ -144,6 +145,20 @@ impl Problem {
         self.with_help()
     }
 
+    /// Whether its remedy is to start Lockstep on its nodes.
+    pub(crate) fn starts_lockstep(&self) -> bool {
+        matches!(
+            self.command.as_deref(),
+            Some("systemctl start lockstep" | "systemctl restart lockstep")
+        )
+    }
+
+    /// Replaces its remedy with that of its cause.
+    pub(crate) fn take_remedy_of(&mut self, cause: &Self) {
+        (self.help, self.advice, self.command) =
+            (cause.help.clone(), cause.advice.clone(), cause.command.clone());
+    }
+
     fn with_help(self) -> Self {
         let parts = [&self.advice, &self.command];
         let parts: Vec<&str> = parts.into_iter().flatten().map(String::as_str).collect();
@@ -232,9 +247,10 @@ impl Seen<'_> {
         primaries::add(vacancies, past, &mut overview);
         overview.starting.sort();
         overview.starting.dedup();
-        stalled::add_idle(past, &mut overview);
+        stalled::add_idle(self, past, &mut overview);
         settings::add(self, &mut overview);
         checks::add(self, &mut overview);
+        gateways::add(self, &mut overview);
         overview.problems.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
         overview.drop_repetitions();
         overview

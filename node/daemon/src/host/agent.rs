@@ -199,6 +199,15 @@ impl Run {
     }
 }
 
+/// How a daemon or a unit has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Ending {
+    /// It was asked to, perhaps for a restart.
+    InOrder,
+    /// It was killed or has failed, or nothing tells.
+    Abrupt,
+}
+
 /// A future on the heap, because agents are chosen at run time.
 pub type Pending<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
@@ -266,15 +275,29 @@ impl Agents {
     pub(crate) fn watch_unit(
         &self,
         agent: &AgentName,
-        on_end: impl Fn() + Send + Sync + 'static,
+        on_end: impl Fn(Ending) + Send + Sync + 'static,
     ) -> Option<Pending<()>> {
-        let is_unit =
-            agent.class == "systemd" || agent.class == "service" && !self.lsb.has(&agent.kind);
-        if !is_unit || self.stand_in.replaces(agent) {
+        if !self.is_unit(agent) {
             return None;
         }
         let (systemd, kind) = (Arc::clone(&self.systemd), agent.kind.clone());
         Some(Box::pin(async move { systemd.watch(&kind, on_end).await }))
+    }
+
+    /// The scopes of systemd in which processes run that a resource's agent has started.
+    pub(crate) async fn scopes_of(&self, resource: &str) -> Vec<String> {
+        self.systemd.scopes_of(resource).await
+    }
+
+    /// Kills the processes of a resource: those of its unit, or those that its agent has started.
+    pub(crate) async fn kill_service(&self, Operation { resource, agent, .. }: &Operation) {
+        let unit = self.is_unit(agent).then_some(agent.kind.as_str());
+        self.systemd.kill(resource, unit).await;
+    }
+
+    fn is_unit(&self, agent: &AgentName) -> bool {
+        (agent.class == "systemd" || agent.class == "service" && !self.lsb.has(&agent.kind))
+            && !self.stand_in.replaces(agent)
     }
 
     /// Fences a node.

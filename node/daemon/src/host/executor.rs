@@ -38,6 +38,7 @@ mod dial;
 mod directory;
 pub mod journal;
 mod keeper;
+mod leftovers;
 mod relay;
 mod rollout;
 mod runner;
@@ -46,6 +47,7 @@ mod stall;
 mod survivors;
 mod symptoms;
 pub(crate) mod tenancy_file;
+mod turns;
 
 use lockstep_model::orders::tenure::Reaction;
 

@@ -400,6 +400,8 @@ impl Running {
         };
         let mut tasks = JoinSet::new();
         tasks.spawn(core.clone().watch_delays(!executor.inherit_stdin));
+        tasks.spawn(core.clone().watch_disk(config.data_dir.clone(), !executor.inherit_stdin));
+        tasks.spawn(core.clone().watch_paths(forwarder.clone()));
         let source = report::wire::Source {
             config: config.clone(),
             core: core.clone(),

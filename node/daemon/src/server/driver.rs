@@ -19,6 +19,7 @@ mod first_cib;
 mod freshness;
 mod hand_over;
 pub(crate) mod handle;
+mod health;
 pub(crate) mod links;
 mod log_lines;
 pub(crate) mod membership;

@@ -7,3 +7,5 @@ pub(super) mod parked;
 pub mod remote;
 pub mod removal;
 pub mod rollout;
+#[doc(hidden)]
+pub mod unsteady;

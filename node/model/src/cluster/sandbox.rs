@@ -99,6 +99,13 @@ impl Sandbox {
         self.0.clock = seconds;
     }
 
+    /// The input of the next plan.
+    #[doc(hidden)]
+    pub fn next_input(&mut self, now: Timestamp) -> &Document {
+        self.0.empty_unsteady_nodes(now);
+        &self.0.cib
+    }
+
     /// Puts a plan in force.
     pub fn begin(&mut self, graph: Graph, now: Timestamp) {
         let Self(cluster) = self;

@@ -19,6 +19,7 @@ use super::delays::Delays;
 use super::fencing::last_vote::Postponed;
 use super::fencing::resets::Reset;
 use super::fencing::retry::Retries;
+use super::health::Cures;
 use super::open_orders::OpenOrder;
 use super::repeats::Repeats;
 use super::round::{Cause, Round};
@@ -28,7 +29,7 @@ use crate::cluster::probes::migrations::{Origins, origins};
 use crate::cluster::{Cluster, NodeRecord, status};
 use crate::orders::tenure::Services;
 use crate::orders::{
-    ConnectionId, FromExecutor, OrderKey, OrderRefusal, Remains, Report, SENT_FROM, ToExecutor,
+    ConnectionId, FromExecutor, OrderKey, OrderRefusal, REMAINS, Report, SENT_FROM, ToExecutor,
     Work,
 };
 
@@ -88,6 +89,8 @@ pub(super) struct Leading {
     proposed_lead: bool,
     /// The next plan, if it has been proposed but not applied.
     proposed_plan: Option<Proposed>,
+    /// The latest plan that was found to be part of an endless circle.
+    last_in_circle: Option<u64>,
     nodes: BTreeMap<String, Following>,
     pub(super) open_orders: BTreeMap<OrderKey, OpenOrder>,
     /// Actions on connections to remote nodes that are under way.
@@ -105,7 +108,8 @@ pub(super) struct Leading {
     pub(super) retries: Retries,
     pub(super) postponed: Postponed,
     pub(super) repeats: Repeats,
-    arrivals: Arrivals,
+    pub(super) cures: Cures,
+    pub(super) arrivals: Arrivals,
     migrations: Migrations,
     pub(super) delays: Delays,
     /// Set while a plan is being carried out.
@@ -162,6 +166,7 @@ impl Leading {
             in_charge: false,
             proposed_lead: false,
             proposed_plan: None,
+            last_in_circle: None,
             nodes: BTreeMap::new(),
             open_orders: BTreeMap::new(),
             connections: BTreeMap::new(),
@@ -172,6 +177,7 @@ impl Leading {
             retries: Retries::default(),
             postponed: Postponed::default(),
             repeats: Repeats::default(),
+            cures: Cures::default(),
             arrivals: Arrivals::default(),
             migrations: Migrations::default(),
             delays: Delays::default(),
@@ -412,8 +418,8 @@ impl Controller {
             return;
         };
         // When a tenure begins, the history of its node is deleted. A report from before the log contains the new
-        // process would be deleted with it.
-        if Remains::of(&report).is_some() && !knows(&self.cluster, &peer.executor) {
+        // process would be deleted with it. And what a copy of the machine does not find says nothing about the node.
+        if report.task == REMAINS && !knows(&self.cluster, &peer.executor) {
             following.request_reports_again(now.monotonic_ms);
             return;
         }

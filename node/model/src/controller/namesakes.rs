@@ -45,6 +45,7 @@ impl Controller {
         {
             self.wait(now, peer);
         } else {
+            self.observations.connected(&peer.executor.node, peer.executor.incarnation, now);
             self.take_place(peer, out);
         }
     }

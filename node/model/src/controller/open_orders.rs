@@ -122,7 +122,10 @@ impl Controller {
         let cluster = &self.cluster;
         // An order that was given without a quorum has the number of a plan, too.
         let in_force = |key: OrderKey| cluster.transition().filter(|it| it.find(key).is_some());
+        let arrivals = &leading.arrivals;
         leading.open_orders.retain(|key, order| match in_force(*key) {
+            // No result of an executor that is kept out would ever end it.
+            _ if order.given_up && arrivals.is_waiting(&order.node) => false,
             Some(transition) if is_waiting(transition, *key) => true,
             // Its node was lost, and has returned with the agent still running.
             Some(transition) if !is_of_agent(transition, *key) => false,

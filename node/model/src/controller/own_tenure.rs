@@ -11,7 +11,7 @@ use lockstep_base::moment::Moment;
 
 use super::{Controller, Effect, Reaction, Settings, is_report_due, propose};
 use crate::cluster::command::{Command, NodeNews};
-use crate::cluster::life::{Phase, Spared};
+use crate::cluster::life::{Phase, Refusal, Spared};
 use crate::cluster::{Cluster, attributes, status};
 use crate::orders::tenure::{End, Relation, Services, SignOff};
 
@@ -37,6 +37,8 @@ pub(super) struct OwnTenure {
     pub(super) machine: Option<u64>,
     /// When that was last proposed.
     located_ms: Option<u64>,
+    /// The last process of an older executor that was to be replaced.
+    replaced: Option<u64>,
     /// The process of its executor that was connected last.
     pub(super) process: Option<u64>,
     /// The last such process that the log has shown while it was connected.
@@ -156,20 +158,26 @@ impl Controller {
             .is_some_and(|life| life.knows_remains(&left.tenant, &left.running, announced))
     }
 
-    /// Names this machine if the node's life lacks it, and a new executor here waits for that. A copy cannot do so:
-    /// the log does not reach it, so it never catches up.
+    /// Helps an executor of this machine in, if the node's life names no tenure. It names the machine, which a copy cannot
+    /// do: the log does not reach a copy, so that never catches up. An executor that names none itself is replaced.
     pub(super) fn announce_machine(&mut self, now: Moment, out: &mut Vec<Effect>) {
         let (Some(node), Some(machine)) = (&self.own.node, self.own.machine) else { return };
-        let (Some(life), Some(peer)) = (self.cluster.life(node), self.peers.get(node)) else {
+        let is_current = self.cluster.has_lives() && self.own.is_caught_up;
+        let Some(peer) = self.peers.get(node).filter(|_| is_current) else { return };
+        let (tenant, Some(life)) = (peer.tenant(), self.cluster.life(node)) else { return };
+        if tenant.relation_to(&life.tenant) != Relation::Unknown {
             return;
-        };
-        let is_needed = life.tenant.tenure.is_none()
-            && peer.tenant().relation_to(&life.tenant) == Relation::Unknown
-            && peer.tenure.is_some_and(|tenure| tenure.machine == machine);
-        let may_announce = self.cluster.has_lives() && self.own.is_caught_up;
-        if is_needed && may_announce && is_report_due(&mut self.own.located_ms, now) {
-            let news = NodeNews::Located { process: life.tenant.process, machine };
-            out.push(propose(now, Command::Life { node: node.clone(), news }));
+        }
+        match tenant.tenure {
+            None if self.cluster.refusal_of(node, tenant, false) == Some(Refusal::NameIsTaken) => {
+                let is_new = self.own.replaced.replace(tenant.process) != Some(tenant.process);
+                out.extend(is_new.then_some(Effect::ReplaceExecutor));
+            }
+            Some(own) if own.machine == machine && is_report_due(&mut self.own.located_ms, now) => {
+                let news = NodeNews::Located { process: life.tenant.process, machine };
+                out.push(propose(now, Command::Life { node: node.clone(), news }));
+            }
+            _ => {}
         }
     }
 

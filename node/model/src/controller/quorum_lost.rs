@@ -5,7 +5,8 @@
 //! node. It plans on its last state, and its own executor carries out the stops and demotions of
 //! that plan, in order. It waits a while first, because an election is not a loss of quorum. What a
 //! plan would only move stays in place, because no other node could be told to start it. Half of
-//! the controllers first try to continue without the others ([`super::take_over`]).
+//! the controllers first try to continue without the others ([`super::take_over`]). Nothing is stopped
+//! while only pausing disks are in the way ([`super::health`]).
 //!
 //! The executor accepts such an order only while it follows no other leader. It answers a repeated
 //! order with its result, unless it followed a leader since, which may have started the resource
@@ -34,6 +35,7 @@ use lockstep_engine::value::boolean;
 use self::inquiry::{Answer, Inquiry};
 use self::plan::Situation;
 use self::steps::{Attempt, Steps};
+use super::health::PAUSE_IS_KNOWN_MS;
 use super::take_over::TakeOver;
 use super::{Controller, Effect, tell};
 use crate::cluster::{PendingAction, status};
@@ -182,15 +184,32 @@ impl Controller {
         if self.leaving.is_some() { Goal::Leave } else { Goal::Policy }
     }
 
-    /// Does what is due without a quorum.
-    pub(super) fn act_without_quorum(&mut self, now: Moment, out: &mut Vec<Effect>) {
+    fn hears_majority(&self) -> bool {
         let answers =
             |node: &&String| self.is_answering(node) || self.own_node.as_ref() == Some(node);
-        let has_majority =
-            self.voting_nodes.iter().filter(answers).count() * 2 > self.voting_nodes.len();
+        self.voting_nodes.iter().filter(answers).count() * 2 > self.voting_nodes.len()
+    }
+
+    /// Whether pausing disks are the reason for the lost quorum, or may yet turn out to be. Then nothing is stopped or fenced.
+    pub(super) fn may_await_disks(&self, now: Moment) -> bool {
+        let is_recent =
+            |lost: &QuorumLost| now.monotonic_ms.saturating_sub(lost.since_ms) < PAUSE_IS_KNOWN_MS;
+        self.quorum_lost.as_ref().is_some_and(is_recent) && self.hears_majority()
+            || self.awaits_disks(now)
+    }
+
+    /// Does what is due without a quorum.
+    pub(super) fn act_without_quorum(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let has_majority = self.hears_majority();
+        let awaits_disks = self.quorum_lost.is_some() && self.awaits_disks(now);
         let Some(lost) = &mut self.quorum_lost else { return };
+        if awaits_disks {
+            // Disks that return need an election, like controllers that return.
+            lost.majority.elects_until_ms = now.monotonic_ms.saturating_add(ELECTION_MS);
+        }
         lost.await_election(now, has_majority);
-        let is_deferred = self.may_take_over() && self.act_for_all(now, out);
+        let is_deferred =
+            self.may_take_over() && self.act_for_all(now, out) || self.may_await_disks(now);
         let (goal, is_alone) = (self.goal(), self.is_alone(now));
         let (Some(node), Some(lost)) = (&self.own_node, &mut self.quorum_lost) else {
             return;
@@ -264,6 +283,9 @@ impl Controller {
                 lost.end(WithoutQuorum::FenceSelf(reason))
             }
         };
+        if goal == Goal::Policy && matches!(fate, WithoutQuorum::Acts(1..)) {
+            self.observations.stopped_ms = Some(now.monotonic_ms);
+        }
         lost.plans += 1;
         lost.sent_ms = None;
         out.push(Effect::WithoutQuorum(fate));
@@ -354,6 +376,9 @@ impl Controller {
         let steps = match &lost.work {
             Some(steps) => steps,
             None if self.goal() == Goal::Leave => return Some(format!("{node} is shutting down")),
+            None if self.awaits_disks(now) => {
+                return Some(format!("the services on {node} keep running while disks pause"));
+            }
             None => {
                 let seconds = left_ms.div_ceil(1_000);
                 return Some(format!("no-quorum-policy will be applied to {node} in {seconds} s"));

@@ -1,7 +1,8 @@
 //! Slows down actions that one plan after another contains, without the cluster ever settling.
 //!
 //! Only the action waits. It is not under way meanwhile, so any event replaces its plan at once, and actions that do
-//! not depend on it go on. Changes by operators, and nodes that come or go, end all pauses.
+//! not depend on it go on. The same pauses hold for the start of a service that keeps failing soon after it, although
+//! the cluster settles in between. Changes by operators, and nodes that come or go, end all pauses.
 
 use std::collections::BTreeMap;
 
@@ -16,6 +17,7 @@ use crate::cluster::event::{Event, What, describe};
 use crate::cluster::plans::action::{interval_ms, is_probe, resource};
 use crate::cluster::plans::transition::{Progress, Transition};
 use crate::cluster::{Cluster, base_name};
+use crate::orders::Outcome;
 
 /// Number of failures of an action after which it waits.
 const FREE_FAILURES: u32 = 3;
@@ -27,6 +29,8 @@ const PAUSE_MS: u64 = 1_000;
 const PAUSE_MAX_MS: u64 = 60_000;
 /// A result later than this after the previous one, in milliseconds, is not a repetition.
 const FORGOTTEN_MS: u64 = 10 * PAUSE_MAX_MS;
+/// A service that has run for this long, in milliseconds, is started again without a pause.
+const STEADY_MS: u64 = 60_000;
 
 /// The results of actions since the cluster last settled.
 #[derive(Debug, Default)]
@@ -34,6 +38,8 @@ pub(super) struct Repeats {
     failures: ByResource,
     /// Only since the latest failure: the steps that recover from a failure must not wait.
     successes: ByResource,
+    /// The failures of recurring operations, each as a failure of the start before it.
+    crashes: ByResource,
 }
 
 #[derive(Debug, Default)]
@@ -89,6 +95,25 @@ impl ByResource {
         Some(all.swap_remove(at))
     }
 
+    /// Counts a failure of a service that was running.
+    fn add_crash(&mut self, resource: &str, node: &str, failure: String, now_ms: u64) {
+        let all = self.0.entry(resource.to_owned()).or_default();
+        all.retain(|series| {
+            let restarted_ms = series.latest_ms.saturating_add(series.pause_ms().unwrap_or(0));
+            now_ms.saturating_sub(restarted_ms) < STEADY_MS
+        });
+        let before =
+            all.iter().position(|series| series.node == node).map(|at| all.swap_remove(at));
+        all.push(Series {
+            node: node.to_owned(),
+            task: Task::Start.name().to_owned(),
+            interval_ms: 0,
+            count: before.map_or(1, |series| series.count.saturating_add(1)),
+            latest_ms: now_ms,
+            failure: Some(failure),
+        });
+    }
+
     fn add(&mut self, action: &GraphAction, failure: Option<String>, now_ms: u64) {
         let (Some(resource), Some(node)) = (resource(action), &action.node) else {
             return;
@@ -116,6 +141,10 @@ impl Repeats {
         now_ms: u64,
     ) {
         for event in events {
+            if let Some((resource, node, outcome)) = crash(&event.what, command, cluster) {
+                let failure = format!("soon ended with the result: {}", describe(outcome));
+                self.crashes.add_crash(resource, node, failure, now_ms);
+            }
             if let What::Done { order, outcome, expected, .. } = &event.what
                 && let Some(action) = cluster.transition().and_then(|plan| plan.action_of(*order))
                 && may_wait(action)
@@ -137,8 +166,10 @@ impl Repeats {
         }
         let is_settled =
             cluster.wanted().is_none() && cluster.transition().is_none_or(Transition::is_over);
-        if is_settled || !events.is_empty() && is_urgent(command) {
+        if !events.is_empty() && is_urgent(command) {
             *self = Self::default();
+        } else if is_settled {
+            *self = Self { crashes: std::mem::take(&mut self.crashes), ..Self::default() };
         }
     }
 
@@ -149,8 +180,8 @@ impl Repeats {
     }
 
     fn pause_of(&self, action: &GraphAction) -> Option<(&Series, u64)> {
-        let series = self.failures.find(action).or_else(|| self.successes.find(action))?;
-        Some((series, series.pause_ms()?))
+        let all = [&self.failures, &self.crashes, &self.successes].into_iter();
+        all.filter_map(|it| it.find(action)).find_map(|series| Some((series, series.pause_ms()?)))
     }
 }
 
@@ -175,6 +206,22 @@ impl Controller {
         });
         repeated.collect()
     }
+}
+
+/// The resource, the node and the result, if an event is the failure of a recurring operation.
+fn crash<'c>(
+    what: &'c What,
+    command: &'c Command,
+    cluster: &Cluster,
+) -> Option<(&'c str, &'c str, &'c Outcome)> {
+    let Command::Report { node, report, .. } = command else { return None };
+    let has_failed = match what {
+        What::Observed { outcome, .. } => !outcome.is_running(),
+        What::Done { expected, .. } => !expected,
+        _ => false,
+    };
+    let is_recovered = has_failed && report.interval_ms > 0 && cluster.wanted().is_some();
+    is_recovered.then_some((&report.resource, node, &report.outcome))
 }
 
 /// Stops and promotions wait for probes, and the next actions of a clone wait for notifications. Fencing has pauses of its own.

@@ -246,7 +246,7 @@ impl Controller {
         {
             return false;
         }
-        if self.has_half_left_in_order() {
+        if self.has_half_left_in_order() || self.may_await_disks(now) {
             return false;
         }
         let lost_for_ms = now.monotonic_ms.saturating_sub(lost.waits_since_ms);

@@ -1,12 +1,65 @@
 //! Repeats recurring operations, and reports results that changed.
 
 use super::{Effects, Executor, Job, JobKind, Repeat, RepeatKey};
-use crate::orders::{Operation, Order, Outcome, Work};
+use crate::orders::{Operation, Order, OrderKey, Outcome, ResultCode, Status, Work};
 
 /// Shortest time between two runs of a monitor that symptoms have caused, in milliseconds.
 const HASTENED_EVERY_MS: u64 = 1_000;
 
+/// Time that a service gets to return after it has ended in order, in milliseconds.
+const GRACE_MS: u64 = 5_000;
+
 impl Executor {
+    /// Gives a service that has ended in order some time to return. Its most frequent monitor runs after that.
+    #[doc(hidden)]
+    pub fn spare_monitors(&mut self, now_ms: u64, resource: &str) {
+        let until_ms = now_ms.saturating_add(GRACE_MS);
+        // A service that keeps ending does not get more time.
+        let monitors = self.monitors_of(resource).filter(|(_, it)| it.spared_until_ms <= now_ms);
+        for (at, (_, repeat)) in monitors.enumerate() {
+            repeat.spared_until_ms = until_ms;
+            if at == 0 {
+                repeat.next_at_ms = repeat.next_at_ms.min(until_ms);
+            }
+        }
+    }
+
+    /// The resources that their monitors have found running, or that only fail their health checks. Each comes with the
+    /// order of its most frequent monitor.
+    #[doc(hidden)]
+    pub fn running_services(&self) -> impl Iterator<Item = (&str, OrderKey)> {
+        let mut previous = None;
+        let first = self.repeats.iter().filter(move |((resource, task, _), _)| {
+            task == "monitor" && previous.replace(resource) != Some(resource)
+        });
+        let running = first.filter(|(_, it)| it.last.is_running() || it.objection.is_some());
+        running.map(|((resource, ..), repeat)| (resource.as_str(), repeat.key))
+    }
+
+    /// A failed health check counts as a failure of the most frequent monitor. That is reported without asking the agent,
+    /// which may hang together with its service.
+    pub(super) fn hear_of_check(
+        &mut self,
+        now_ms: u64,
+        resource: &str,
+        failure: Option<String>,
+        out: &mut Effects,
+    ) {
+        let Some((key, repeat)) = self.monitors_of(resource).next() else { return };
+        repeat.objection =
+            failure.map(|reason| Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Done, reason));
+        if let Some(outcome) = repeat.objection.clone().filter(|_| repeat.last.is_running()) {
+            let key = key.clone();
+            self.report_change(now_ms, &key, outcome, out);
+        }
+    }
+
+    /// The monitors of a resource, the most frequent first.
+    fn monitors_of(&mut self, resource: &str) -> impl Iterator<Item = (&RepeatKey, &mut Repeat)> {
+        let key = |interval_ms| (resource.to_owned(), "monitor".to_owned(), interval_ms);
+        self.repeats.range_mut(key(0)..=key(u64::MAX))
+    }
+
     /// Brings the most frequent monitor of each suspect resource forward. A monitor that is running may have looked too
     /// early, so it runs again.
     pub fn hasten_monitors(&mut self, now_ms: u64, is_suspect: impl Fn(&Operation) -> bool) {
@@ -54,6 +107,8 @@ impl Executor {
             last: outcome.clone(),
             next_at_ms: now_ms.saturating_add(operation.interval_ms),
             earliest_ms: now_ms,
+            spared_until_ms: 0,
+            objection: None,
             busy: false,
         };
         self.repeats.insert(name, repeat);
@@ -71,7 +126,15 @@ impl Executor {
         };
         repeat.busy = false;
         repeat.next_at_ms = repeat.next_at_ms.min(now_ms.saturating_add(key.2));
-        if repeat.last.says_the_same_as(&outcome) {
+        let outcome = repeat.objection.clone().filter(|_| outcome.is_running()).unwrap_or(outcome);
+        self.report_change(now_ms, key, outcome, out);
+    }
+
+    fn report_change(&mut self, now_ms: u64, key: &RepeatKey, outcome: Outcome, out: &mut Effects) {
+        let changed = self.repeats.get_mut(key).filter(|it| !it.last.says_the_same_as(&outcome));
+        let Some(repeat) = changed else { return };
+        if now_ms < repeat.spared_until_ms {
+            repeat.next_at_ms = repeat.next_at_ms.min(repeat.spared_until_ms);
             return;
         }
         repeat.last = outcome.clone();

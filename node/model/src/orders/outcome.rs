@@ -157,6 +157,12 @@ impl Outcome {
         (self.code, self.status) == (UNKILLABLE, Status::Timeout)
     }
 
+    /// Whether a monitor with this result has found its resource running.
+    #[doc(hidden)]
+    pub fn is_running(&self) -> bool {
+        matches!(self.code.effective(), ResultCode::OK | ResultCode::RUNNING_PROMOTED)
+    }
+
     /// Whether the result describes a state in which a resource may be.
     pub fn is_no_failure(&self) -> bool {
         matches!(

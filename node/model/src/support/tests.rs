@@ -142,6 +142,32 @@ fn what_is_not_carried_out_is_named_with_its_place() {
 }
 
 #[test]
+fn a_health_check_that_would_surprise_is_named() {
+    let (check, url) = ("lockstep-health-check", "http://localhost/");
+    let promotable = "<nvpair id='p' name='promotable' value='true'/>";
+    let monitor =
+        "<operations><op id='o' name='monitor' interval='1' role='Promoted'/></operations>";
+    let watched = format!("<primitive id='a'>{monitor}</primitive>");
+    for (kind, option, members, name, value, expected) in [
+        ("group", "", "<primitive id='a'/>", check, url, None),
+        ("group", "", "<primitive id='a'/><primitive id='b'/>", check, url, Some("each member")),
+        ("clone", promotable, "<primitive id='a'/>", check, url, Some("role=Promoted")),
+        ("clone", promotable, &watched, check, url, None),
+        ("primitive", "", "", check, "localhost", Some("has no effect")),
+        ("primitive", "", "", "lockstep-health-timeout", "0", Some("counts as 100ms")),
+        ("primitive", "", "", "lockstep-health-failures", "0", Some("counts as 1")),
+    ] {
+        let named = found(&format!(
+            "<resources><{kind} id='r'><meta_attributes id='m'>{option}
+             <nvpair id='n' name='{name}' value='{value}'/></meta_attributes>{members}</{kind}></resources>"
+        ));
+        let text = named.iter().map(|(.., text)| text).find(|text| text.contains(name));
+        assert_eq!(text.is_some(), expected.is_some(), "{named:?}");
+        assert!(text.zip(expected).is_none_or(|(text, part)| text.contains(part)), "{named:?}");
+    }
+}
+
+#[test]
 fn a_value_that_asks_for_nothing_is_no_matter() {
     let off = "<crm_config><cluster_property_set id='o'><nvpair id='a' name='pe-warn-series-max' value='0'/>
         <nvpair id='b' name='transition-delay' value='0s'/></cluster_property_set></crm_config>";

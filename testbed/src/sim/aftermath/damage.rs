@@ -6,6 +6,7 @@ use lockstep_node::cluster::command::Command;
 use lockstep_node::cluster::held;
 use lockstep_node::orders::TARGET;
 
+use super::super::grey::Grey;
 use super::super::world::{MachineId, World, note};
 
 /// Time within which the cluster notices a defect, in microseconds: more than the interval of a device's monitor.
@@ -26,6 +27,7 @@ pub(super) enum Damage {
     Watchdog(MachineId),
     /// The disk of this machine's controller is full.
     FullDisk(MachineId),
+    Grey(Grey),
 }
 
 impl Damage {
@@ -33,7 +35,7 @@ impl Damage {
     pub(super) fn victim(self) -> Option<MachineId> {
         match self {
             Self::Plug(machine) | Self::Watchdog(machine) => Some(machine),
-            Self::Devices | Self::Programs(_) | Self::FullDisk(_) => None,
+            Self::Devices | Self::Programs(_) | Self::FullDisk(_) | Self::Grey(_) => None,
         }
     }
 }
@@ -47,12 +49,13 @@ impl World {
     pub(super) fn do_damage(&mut self) -> u64 {
         let (machine, controller) =
             (self.any_in_service(), self.any_controller().unwrap_or_default());
-        let damage = match self.aftermath_draws(5) {
+        let damage = match self.aftermath_draws(9) {
             0 if self.has_fence_devices() => Some(Damage::Devices),
             1 if self.has_fence_devices() => Some(Damage::Plug(machine)),
             0 | 1 if self.configuration.watchdogs => Some(Damage::Watchdog(controller)),
             2 => Some(Damage::Programs(machine)),
             3 => Some(Damage::FullDisk(controller)),
+            5.. => Some(Damage::Grey(self.some_grey(self.scenario.voters))),
             _ => None,
         };
         note!(self, "AFTERMATH: damage {damage:?}");
@@ -63,6 +66,10 @@ impl World {
             Some(Damage::Devices) => return NOTICE_US,
             Some(Damage::Watchdog(machine)) => {
                 self.lose_power(machine, false);
+                return NOTICE_US;
+            }
+            Some(Damage::Grey(grey)) => {
+                self.begin_lasting_grey(grey);
                 return NOTICE_US;
             }
             Some(Damage::FullDisk(machine)) => self.machines[machine].log_disk.set_room(Some(0)),
@@ -79,6 +86,9 @@ impl World {
             Some(Damage::Plug(_) | Damage::Watchdog(_)) => &["device"],
             Some(Damage::Programs(_)) => &["fix that", "fix the cause"],
             Some(Damage::FullDisk(_)) => &["free some space"],
+            Some(Damage::Grey(Grey::Frozen { .. } | Grey::ReadOnly(_))) => &["repair the storage"],
+            Some(Damage::Grey(Grey::NoExecutor(_))) => &["repair the executor"],
+            Some(Damage::Grey(_)) => &["repair the network"],
             None => &[],
         };
         let is_meant = words.iter().any(|word| advice.contains(word));
@@ -86,8 +96,10 @@ impl World {
             self.aftermath.as_mut().and_then(|one| one.damage.take_if(|_| is_meant))
         {
             note!(self, "OPERATOR: repairs {damage:?}");
-            if let Damage::FullDisk(machine) = damage {
-                self.machines[machine].log_disk.set_room(None);
+            match damage {
+                Damage::FullDisk(machine) => self.machines[machine].log_disk.set_room(None),
+                Damage::Grey(grey) => self.end_grey(grey),
+                _ => {}
             }
         }
     }

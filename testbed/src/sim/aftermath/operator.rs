@@ -61,6 +61,8 @@ impl World {
         let Some((asked, status)) =
             asked.and_then(|asked| Some((asked, self.whole_status(asked)?)))
         else {
+            // The message with which a controller ends names its disk.
+            self.repair("repair the storage");
             if is_late {
                 self.violate(STATUS_RULE, "no controller gives a status".into());
             }
@@ -103,7 +105,7 @@ impl World {
             Command::SetAttribute { node, name, value: None, lifetime: Lifetime::Permanent }
         };
         match command.split(' ').collect::<Vec<_>>()[..] {
-            ["systemctl", "start" | "restart", "lockstep"] => {
+            ["systemctl", "start" | "restart", "lockstep" | "lockstep-executor"] => {
                 problem.nodes.iter().for_each(|node| self.bring_back(node));
             }
             ["lockstep", "check"] => self.check_machines(),
@@ -111,6 +113,9 @@ impl World {
             ["lockstep", "node", "online", node] => self.submit_soon(without(node, "standby")),
             ["lockstep", "node", "ready", node] => self.submit_soon(without(node, "maintenance")),
             ["lockstep", "option", "unset", name] => self.edit(at, |cib| option::unset(cib, name)),
+            ["lockstep", "resource", "defaults", setting] => self.edit(at, |cib| {
+                setting.split_once('=').map(|(name, value)| edit::defaults::set(cib, name, value))
+            }),
             ["lockstep", "resource", "manage", id] => self.edit(at, |cib| {
                 edit::resource(cib, id).map(|resource| meta::remove(cib, resource, "is-managed"))
             }),
@@ -141,7 +146,9 @@ impl World {
                 });
             }
             // These only show something.
-            [""] | ["df" | "wdctl", ..] | ["lockstep", "drill" | "explain" | "history", ..] => {}
+            [""]
+            | ["df" | "journalctl" | "wdctl", ..]
+            | ["lockstep", "drill" | "explain" | "history", ..] => {}
             ["lockstep", "node", "list"]
             | ["lockstep", "cluster", "links" | "members" | "token"] => {}
             _ => {
@@ -152,6 +159,11 @@ impl World {
 
     fn bring_back(&mut self, node: &str) {
         let Some(machine) = self.machine_of(node) else { return };
+        if self.machines[machine].controller.is_none() && self.greys.frozen_since(machine).is_some()
+        {
+            // The start hangs on that machine's disk, in front of the operator.
+            self.repair("repair the storage");
+        }
         (self.machines[machine].unplugged_until, self.machines[machine].left) = (0, false);
         self.after(1_000, Event::PowerOn(machine));
         self.after(2_000, Event::StartExecutor(machine));

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use lockstep_engine::Severity;
+use lockstep_engine::action::Task;
 use lockstep_node::agent::{FENCE, Operation};
 use lockstep_node::assessment::Assessment;
 use lockstep_node::http::types::ResourceStatus;
@@ -13,6 +14,7 @@ use lockstep_node::problems::Problem;
 use super::super::cib::{ACTION_TIMEOUT_S, FENCING_TIMEOUT_S, LONGEST_INTERVAL_S};
 use super::super::world::{MachineId, ServiceRole, World, note};
 use super::settled::{goes_round, left_to_do};
+use super::status::is_virtual;
 
 const RULE: &str = "13 (it makes progress)";
 
@@ -67,7 +69,10 @@ impl World {
             return;
         };
         let left = left_to_do(cluster.cib(), plan.number + 1, plan.now).unwrap_or_default();
-        if !left.is_empty() && !goes_round(cluster.cib(), plan.now) {
+        // The plan has ended in spite of a failure: the fencing has had its `fencing-max-attempts`.
+        let has_given_up = plan.graph.synapses.iter().any(|it| it.action.to_task() == Task::Fence)
+            && cluster.fencings().iter().next_back().is_some_and(|latest| !latest.succeeded);
+        if !left.is_empty() && !has_given_up && !goes_round(cluster.cib(), plan.now) {
             let what = format!(
                 "the cluster is idle after plan {}, and the engine finds left to do: {}",
                 plan.number,
@@ -170,7 +175,7 @@ impl World {
             return;
         };
         let enabled =
-            status.placement.resources.iter().filter(|one| !one.disabled && !one.is_fence_device());
+            status.placement.resources.iter().filter(|one| !one.disabled && !is_virtual(one));
         for service in enabled.filter(|service| !is_reported(&status, service)) {
             let id = &service.id;
             let role = self.best_role(id);

@@ -6,7 +6,7 @@ use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
 use lockstep_engine::simulate;
 use lockstep_engine::time::Timestamp;
-use lockstep_node::cluster::command::VERSION;
+use lockstep_node::cluster::command::{Cleanup, Command, VERSION};
 use lockstep_node::cluster::policy::Policy;
 use lockstep_node::cluster::status;
 use lockstep_node::cluster::transition::Transition;
@@ -52,6 +52,7 @@ impl World {
             Phase::Healed { .. } => {
                 self.let_held_nodes_in();
                 self.end_late_maintenance();
+                self.help_last_node();
                 if self.unsettled().is_none() {
                     self.phase = Phase::Done;
                     note!(self, "all is well");
@@ -74,6 +75,21 @@ impl World {
             && leader.is_some_and(|leader| is_maintained(leader.core.cluster().cib()))
         {
             self.configure_last();
+        }
+    }
+
+    /// No other node can fence the last one. Its operator cleans up the failure, if the status says so.
+    fn help_last_node(&mut self) {
+        let Some(leader) = self.leader() else { return };
+        let Some(controller) = &self.machines[leader].controller else { return };
+        let cluster = controller.core.cluster();
+        let mut nodes = self.machines.iter().filter(|machine| !cluster.is_removed(&machine.name));
+        let (Some(last), None) = (nodes.next(), nodes.next()) else { return };
+        let remedy = format!("lockstep resource cleanup --node {}", last.name);
+        let problems = self.quick_status(leader).map(|(_, it)| it.problems).unwrap_or_default();
+        if problems.iter().any(|problem| problem.command.as_ref() == Some(&remedy)) {
+            let what = Cleanup { node: Some(last.name.clone()), ..Cleanup::default() };
+            self.submit_soon(Command::Cleanup { what });
         }
     }
 

@@ -178,7 +178,7 @@ impl World {
 }
 
 /// Whether no agent runs for a resource: it is a fence device, or a connection.
-fn is_virtual(resource: &ResourceStatus) -> bool {
+pub(super) fn is_virtual(resource: &ResourceStatus) -> bool {
     resource.agent.starts_with("stonith") || resource.agent.ends_with(":remote")
 }
 

@@ -15,10 +15,11 @@ use super::super::world::{Event, MachineId, Part, World, note};
 
 impl World {
     pub(in super::super) fn core_tick(&mut self, machine: MachineId) {
-        let now = self.now;
+        let (now, measured) = (self.now, self.measure(machine));
         let Some(controller) = self.controller(machine) else {
             return;
         };
+        controller.inbox.extend(measured);
         let answering = controller.lines.keys().chain([&machine]);
         let nodes = answering.map(|other| format!("n{}", other + 1)).collect();
         controller.inbox.extend([Input::Answering { nodes }, Input::Tick]);
@@ -122,6 +123,9 @@ impl World {
                 self.propose(machine, entry);
             }
             Effect::AskPower(query) => self.ask_for_power(machine, query),
+            Effect::TellHealth(report) => self.tell_health(machine, &report),
+            Effect::HandOver { to, why } => self.hand_over(machine, &to, why),
+            Effect::ReplaceExecutor => self.restart_executor(machine),
             Effect::Close(connection) => self.after(1, Event::HangUp(connection.0)),
             Effect::Tell { connection, message: ToExecutor::Alone { order } }
                 if self.bug == Some(Bug::TakeOverUnfenced) && order.work.task() == FENCE =>

@@ -3,9 +3,12 @@
 use lockstep_consensus::group::{Input as GroupInput, bootstrap, bootstrapped};
 use lockstep_consensus::log::{Batch, Identity, LogSizes, LogStore, Recovered, Store, StoreError};
 use lockstep_consensus::types::Members;
+use lockstep_node::controller::Input;
+use lockstep_node::controller::health::{self, Measured};
 
 use super::super::bugs::Bug;
 use super::super::disk::Disk;
+use super::super::grey::Grey;
 use super::super::world::{Event, MachineId, Part, Process, World, note};
 use super::ControllerProcess;
 
@@ -40,6 +43,12 @@ impl World {
             return;
         }
         let machine = process.machine;
+        if self.greys.frozen_since(machine).is_some() {
+            return self.after(100_000, Event::LogWritten(process));
+        }
+        if self.greys.has(Grey::ReadOnly(machine)) {
+            return self.lose_disk(machine, "Read-only file system".into());
+        }
         let Some(controller) = self.controller(machine) else {
             return;
         };
@@ -55,14 +64,7 @@ impl World {
                 self.after(200_000, Event::LogWritten(process));
                 return;
             }
-            Err(error) => {
-                // The member stops; an operator starts it again.
-                note!(self, "controller {} stops: {error}", machine + 1);
-                self.end_process(machine, Part::Controller, true);
-                let wait = 200_000 + self.random.below(2_000_000);
-                self.after(wait, Event::StartController(machine));
-                return;
-            }
+            Err(error) => return self.lose_disk(machine, error.to_string()),
         }
         let upto =
             controller.writes.drain(..controller.writing).next_back().map_or(0, |last| last.number);
@@ -71,6 +73,15 @@ impl World {
             self.set_eligible(machine);
         }
         self.step_group(machine, vec![GroupInput::Persisted { upto }]);
+    }
+
+    /// A controller tells the others that its disk has failed, and stops. An operator starts it again.
+    fn lose_disk(&mut self, machine: MachineId, error: String) {
+        note!(self, "controller {} stops: {error}", machine + 1);
+        self.step_core(machine, Input::Measured(Measured::Disk(health::Disk::Fails(error))));
+        self.end_process(machine, Part::Controller, true);
+        let wait = 200_000 + self.random.below(2_000_000);
+        self.after(wait, Event::StartController(machine));
     }
 
     /// Crashes in the middle of a write: only the first `changes` changes of the disk happen.

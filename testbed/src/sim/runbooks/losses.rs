@@ -15,6 +15,11 @@ const AGAIN_US: u64 = 6_000_000;
 const NEVER_US: u64 = u64::MAX / 4;
 
 impl World {
+    /// No command can be typed on such a machine.
+    pub(in crate::sim) fn is_lost_for_good(&self, machine: MachineId) -> bool {
+        self.machines[machine].unplugged_until == NEVER_US
+    }
+
     pub(super) fn replace_by_token(&mut self) {
         let machine = self.machines.len() - 1;
         let is_remote = self.configuration.remote.as_ref() == Some(&self.machines[machine].name);

@@ -99,6 +99,7 @@ const MODEL: Layers = &[
     ("cluster/status", "the CIB's status section"),
     ("cluster", "the replicated state"),
     ("checks", "what machines are asked about their readiness, and what they found"),
+    ("watching", "how services are watched between their monitors"),
     ("acl", "who may see and change what of it"),
     ("support", "what of a configuration is not carried out"),
     ("policy", "how that state runs the engine"),

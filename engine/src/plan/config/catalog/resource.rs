@@ -107,6 +107,33 @@ pub const RESOURCE_OPTIONS: &[OptionSpec] = &[
         "false",
         "Whether drills accept that it does not come back",
     ),
+    option(
+        "lockstep-health-check",
+        Any,
+        "",
+        "What it has to answer: http://HOST/PATH, or tcp://HOST:PORT",
+    ),
+    option("lockstep-health-interval", Duration, "2s", "Time between two health checks"),
+    option("lockstep-health-timeout", Duration, "2s", "Time that a health check may take"),
+    option(
+        "lockstep-health-failures",
+        Integer,
+        "3",
+        "Number of failed health checks in a row that count",
+    ),
+    option(
+        "lockstep-health-warm-up",
+        Duration,
+        "60s",
+        "Time that it gets to pass its first health check",
+    ),
+    option(
+        "lockstep-kill",
+        Boolean,
+        "false",
+        "Whether its processes are killed if they hang, or outlive its stop",
+    ),
+    option("lockstep-watch", Boolean, "true", "Whether a symptom makes its monitor due at once"),
 ];
 
 /// Attributes and meta attributes of operations, and of `op_defaults`.

@@ -4,8 +4,9 @@ use lockstep_base::text::listed;
 use lockstep_engine::Severity;
 use lockstep_engine::explain::quoted;
 use lockstep_model::controller::Outlook;
+use lockstep_model::controller::health::Survey;
 
-use super::{Knowledge, Placement, Voters, level};
+use super::{Knowledge, Placement, QuorumDevice, Voters, level};
 use crate::analysis::problems::{self, Problem};
 use crate::api::types::{ResourceStatus, Status};
 
@@ -47,14 +48,30 @@ pub(super) fn add(known: &Knowledge, all: &mut Vec<Problem>) {
     }
 }
 
-fn no_quorum(Knowledge { voters, outlook, facts, .. }: &Knowledge, why: &str) -> Problem {
+fn no_quorum(Knowledge { voters, outlook, facts, health, .. }: &Knowledge, why: &str) -> Problem {
     let problem = Problem::new(Severity::Error, "NO QUORUM").because(why);
     let problem = voters.errors.iter().fold(problem, |problem, (node, error)| {
         problem.continued(&format!("; {}", unreachable(node, error)))
     });
     let (since, nodes) = (lost_majority_at(voters), voters.silent.keys().cloned().collect());
-    let is_disk_full = facts.iter().any(|facts| facts.disk_full);
-    with_way_to_quorum(Problem { since, nodes, ..problem }, *outlook, is_disk_full)
+    let problem = Problem { since, nodes, ..problem };
+    if facts.iter().any(|facts| facts.disk_full) {
+        return problem.advised("free some space: the cluster then continues by itself");
+    }
+    // The others run, so that neither a start nor a take-over would help.
+    if let Some(leader) = &health.leader {
+        return problem.continued(&format!("; {leader} leads the others")).advised(
+            "repair the network: the cluster works, and only this node is cut off from its leader",
+        );
+    }
+    let without_vote = Vec::from_iter(health.without_vote().cloned());
+    if !without_vote.is_empty() {
+        let nodes = listed(&without_vote);
+        return problem.advised(format!(
+            "repair the storage of {nodes}, and start Lockstep where it has ended"
+        ));
+    }
+    with_way_to_quorum(problem, *outlook)
 }
 
 fn behind(why: &str) -> Problem {
@@ -70,11 +87,9 @@ fn lost_majority_at(voters: &Voters) -> Option<i64> {
     times.get(voters.count.saturating_sub(voters.count / 2 + 1)).copied()
 }
 
-/// Adds the remedy to the problem of a lost quorum. Controllers whose disks are full confirm nothing, so they count as
-/// missing.
-fn with_way_to_quorum(problem: Problem, outlook: Outlook, is_disk_full: bool) -> Problem {
+/// Adds the remedy to the problem of a lost quorum.
+fn with_way_to_quorum(problem: Problem, outlook: Outlook) -> Problem {
     match (outlook, problem.nodes.first().cloned()) {
-        _ if is_disk_full => problem.advised("free some space: the cluster then continues by itself"),
         (Outlook::TakesOver, _) => {
             problem.advised("wait: the cluster continues by itself once the missing machines are fenced")
         }
@@ -134,7 +149,7 @@ pub(super) fn certificate(node: &str, left_s: i64) -> Option<Problem> {
     Some(problem.advised(format!("on {node}, this renews it, or says what prevents it:")))
 }
 
-fn disk_full(node: &str) -> Problem {
+pub(super) fn disk_full(node: &str) -> Problem {
     Problem::new(Severity::Error, format!("The disk of {node} is full"))
         .because("its controller confirms nothing until there is space")
         .at(node)
@@ -171,9 +186,10 @@ pub fn of_controller(status: &Status) -> Vec<Problem> {
 }
 
 /// Adds controllers that do not answer, and what that means. A node that is gone has a problem already, which then
-/// includes it.
-pub(super) fn add_silent(problems: &mut Vec<Problem>, voters: &Voters) {
-    let answering = voters.count.saturating_sub(voters.silent.len());
+/// includes it. So has the path to a controller that others hear.
+pub(super) fn add_silent(problems: &mut Vec<Problem>, voters: &Voters, health: &Survey) {
+    let silent = voters.silent.iter().filter(|(node, _)| !health.heard.contains(*node));
+    let answering = voters.count.saturating_sub(silent.clone().count());
     let Some(spare) = answering.checked_sub(voters.count / 2 + 1) else {
         // There is no quorum, which is a problem of its own.
         return;
@@ -182,7 +198,7 @@ pub(super) fn add_silent(problems: &mut Vec<Problem>, voters: &Voters) {
     if spare == 0 {
         consequence += ", and one more failure stops the cluster";
     }
-    for (node, since) in &voters.silent {
+    for (node, since) in silent {
         let same =
             |problem: &&mut Problem| problem.resource.is_none() && problem.nodes.iter().eq([node]);
         match problems.iter_mut().find(same) {
@@ -201,8 +217,27 @@ pub(super) fn add_silent(problems: &mut Vec<Problem>, voters: &Voters) {
                     .at(node)
                     .helped_by("systemctl restart lockstep")
                     .advised(format!("on {node}:"));
+                let problem = match voters.device.as_ref().filter(|device| device.node == *node) {
+                    Some(device) => at_device(problem, device),
+                    None => problem,
+                };
                 problems.push(Problem { since: Some(*since), ..problem });
             }
         }
     }
+}
+
+/// The problem of a quorum device that has never been reached.
+pub(super) fn device_without_vote(voters: &Voters) -> Option<Problem> {
+    let device = voters.device.as_ref().filter(|device| device.is_unreached)?;
+    let problem = Problem::new(Severity::Warning, "The quorum device has no vote")
+        .because(&format!("it does not answer at {}", device.address));
+    Some(at_device(problem, device))
+}
+
+fn at_device(problem: Problem, device: &QuorumDevice) -> Problem {
+    let (host, port) = device.address.rsplit_once(':').unwrap_or_default();
+    problem
+        .advised(format!("on {host}, the host of the quorum device, open TCP port {port}, or:"))
+        .helped_by("systemctl restart corosync-qnetd")
 }

@@ -85,6 +85,21 @@ pub struct Voters {
     pub silent: BTreeMap<String, i64>,
     /// For those of them that cannot be connected to: the address, and the error.
     pub errors: BTreeMap<String, (String, String)>,
+    /// The quorum device, if there is one.
+    #[doc(hidden)]
+    pub device: Option<QuorumDevice>,
+}
+
+/// The controller on the host of a quorum device.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct QuorumDevice {
+    /// Its name among the members.
+    pub node: String,
+    /// `host:port`.
+    pub address: String,
+    /// Whether it has neither a vote nor a connection.
+    pub is_unreached: bool,
 }
 
 /// The numbers that `corosync.conf` gives the links of a controller. Without that file, links are counted from 0.

@@ -4,17 +4,22 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
+use lockstep_model::controller::health::Path;
 
 use super::OwnFacts;
 use crate::analysis::problems::Problem;
 use crate::api::types::ControllerLinks;
 
 /// One problem for each node that reaches the leader, but not all controllers. It is lost if one of those comes to lead.
-pub(super) fn unconnected(facts: &[OwnFacts]) -> Vec<Problem> {
+/// A broken path between two controllers is a problem of its own.
+pub(super) fn unconnected(facts: &[OwnFacts], broken: &BTreeSet<Path>) -> Vec<Problem> {
     let is_awaited = |node: &String| facts.iter().any(|facts| facts.awaited.contains_key(node));
     let mut unreached: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for OwnFacts { node: controller, unconnected, .. } in facts {
-        for node in unconnected.iter().filter(|node| !is_awaited(node)) {
+        let is_broken = |node: &String| {
+            broken.contains(&(node.min(controller).clone(), node.max(controller).clone()))
+        };
+        for node in unconnected.iter().filter(|node| !is_awaited(node) && !is_broken(node)) {
             unreached.entry(node).or_default().push(controller.clone());
         }
     }
@@ -83,9 +88,9 @@ mod tests {
     fn a_node_that_misses_a_follower_is_a_warning_unless_the_leader_waits_for_it() {
         let follower =
             OwnFacts { node: "n2".into(), unconnected: vec!["n3".into()], ..OwnFacts::default() };
-        let found = unconnected(std::slice::from_ref(&follower));
+        let found = unconnected(std::slice::from_ref(&follower), &BTreeSet::new());
         assert_eq!(found[0].headline(), "n3 cannot reach the controller of n2");
         let leader = OwnFacts { awaited: [("n3".into(), 5)].into(), ..OwnFacts::default() };
-        assert_eq!(unconnected(&[follower, leader]), []);
+        assert_eq!(unconnected(&[follower, leader], &BTreeSet::new()), []);
     }
 }

@@ -10,6 +10,7 @@ use lockstep_model::cluster::event::{Event, What};
 use lockstep_model::cluster::plans::action::{is_on_connection, resource};
 use lockstep_model::cluster::{Cluster, base_name};
 use lockstep_model::controller::forecast::{FenceMethod, can_see_power};
+use lockstep_model::controller::health::Survey;
 use lockstep_model::edit::update::agent_of;
 
 use crate::analysis::timers::Timers;
@@ -39,6 +40,14 @@ impl Default for DrillConditions {
 }
 
 impl DrillConditions {
+    /// Counts only the votes that would really be cast.
+    #[doc(hidden)]
+    pub fn learn_from_health(&mut self, health: &Survey) {
+        self.silent.retain(|node| !health.heard.contains(node));
+        self.silent.extend(health.without_vote().filter(|it| self.voters.contains(*it)).cloned());
+        self.cuts = health.cuts();
+    }
+
     /// The conditions of a cluster with these timers, in which nothing has been measured.
     #[must_use]
     pub fn with_timers(timers: &Timers) -> Self {
@@ -47,6 +56,7 @@ impl DrillConditions {
         Self {
             voters: BTreeSet::new(),
             silent: BTreeSet::new(),
+            cuts: BTreeSet::new(),
             notice_ms: silence_ms.saturating_add(timers.node_lost_ms),
             cores: CORES,
             operations_ms: BTreeMap::new(),

@@ -236,8 +236,7 @@ impl<'b> Play<'b> {
     fn check_quorum(&mut self) {
         let Baseline { conditions, observed, .. } = self.baseline;
         if self.no_quorum.is_none() {
-            self.no_quorum =
-                quorum::why_lost(self.sandbox.cluster(), &conditions.voters, &self.gone);
+            self.no_quorum = quorum::why_lost(self.sandbox.cluster(), conditions, &self.gone);
         }
         if self.no_quorum.is_some() {
             let policy = observed.config.options.no_quorum_policy;
@@ -273,7 +272,7 @@ impl<'b> Play<'b> {
                 return Ok(());
             }
             let now = self.now();
-            let graph = plan(&Input { cib: self.sandbox.cluster().cib(), now })?.graph;
+            let graph = plan(&Input { cib: self.sandbox.next_input(now), now })?.graph;
             self.obstacle = None;
             self.sandbox.begin(graph, now);
             self.execute();

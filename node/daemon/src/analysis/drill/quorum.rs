@@ -10,17 +10,27 @@ use lockstep_model::controller::forecast::can_switch_off;
 
 use super::listed;
 use super::services::Services;
+use crate::api::types::DrillConditions;
 
 /// Why there is no quorum without these machines; `None` if there is one.
 pub(super) fn why_lost(
     cluster: &Cluster,
-    voters: &BTreeSet<String>,
+    DrillConditions { voters, cuts, .. }: &DrillConditions,
     gone: &BTreeSet<String>,
 ) -> Option<String> {
     let (missing, left): (Vec<&String>, Vec<&String>) =
         voters.iter().partition(|voter| gone.contains(*voter));
-    if missing.is_empty() || left.len() > missing.len() {
+    if missing.is_empty() {
         return None;
+    }
+    if left.len() > missing.len() {
+        let reaches =
+            |a: &String, b: &String| !cuts.contains(&(a.min(b).clone(), a.max(b).clone()));
+        let could_lead =
+            |own: &&String| left.iter().filter(|it| reaches(own, it)).count() * 2 > voters.len();
+        return (!left.iter().any(could_lead)).then(|| {
+            format!("there is no quorum, because entries are lost between {}", listed(&left))
+        });
     }
     if left.is_empty() {
         return Some("no controller is left".to_owned());

@@ -69,6 +69,14 @@ fn defect(
                 .advised(format!("on {on}:"))
                 .helped_by(format!("systemctl disable {}", quoted(unit)))
         }
+        (Subject::Service { resource }, Verdict::Outlives { scope }) => {
+            let id = base_name(resource);
+            warning(format!("Processes of {id} have outlived its stop on {on}"))
+                .because("they may hold its ports or its files. With lockstep-kill=true, the cluster kills them")
+                .of(id)
+                .advised(format!("`systemctl status {scope}` lists them. To end them, on {on}:"))
+                .helped_by(format!("systemctl stop {}", quoted(scope)))
+        }
         (Subject::Service { resource }, Verdict::LacksNotifications) => {
             let id = base_name(resource);
             let clone = edit::constrain::outermost(seen.cib, id);

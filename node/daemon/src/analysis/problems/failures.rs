@@ -6,7 +6,7 @@ use lockstep_engine::Severity;
 use lockstep_engine::config::Role;
 use lockstep_engine::explain::Failure;
 use lockstep_engine::id::ResourceId;
-use lockstep_model::cluster::{attributes, base_name, failures};
+use lockstep_model::cluster::{attributes, base_name, failures, status};
 
 use super::primaries::Vacancy;
 use super::{Overview, Past, Problem, Seen, down, failed, listed};
@@ -88,8 +88,11 @@ fn described(
         (Severity::Error, ", and is left alone until that is cleaned up".to_owned())
     } else if vacancies.iter().any(|vacancy| vacancy.primitives.contains(name)) {
         (Severity::Error, ", and has no primary".to_owned())
+    } else if is_probe(latest) && running.is_empty() && will_run(seen, name) {
+        // A probe that hangs may be repeated for ever.
+        (Severity::Error, ", and does not run".to_owned())
     } else {
-        (Severity::Warning, outcome(seen, name, &nodes, &running))
+        (Severity::Warning, outcome(seen, latest, &nodes, &running))
     };
     let is_down = blocked && running.is_empty();
     let affects = is_down.then(|| name.to_owned()).into_iter().collect();
@@ -122,19 +125,32 @@ fn running(seen: &Seen<'_>, name: &str) -> Vec<String> {
     nodes.map(|on| state.nodes[*on].name.clone()).collect()
 }
 
+/// Whether the last start on the node of a failure is older than the failure.
+fn has_kept_running(seen: &Seen<'_>, failure: &Failure) -> bool {
+    let cib = seen.cib;
+    let history = status::resource_history(cib, &failure.node, &failure.resource);
+    let mut entries = history.into_iter().flat_map(|history| cib.children(history));
+    let start = entries.find(|entry| cib.attr(*entry, "operation") == Some("start"));
+    let started = start.and_then(|start| cib.attr(start, "last-rc-change")?.parse::<i64>().ok());
+    started.zip(failure.at).is_some_and(|(started, failed)| started < failed)
+}
+
 /// What the cluster did after the failure.
-fn outcome(seen: &Seen<'_>, name: &str, failed_on: &[String], running: &[String]) -> String {
+fn outcome(seen: &Seen<'_>, latest: &Failure, failed_on: &[String], running: &[String]) -> String {
+    let name = latest.resource.as_str();
     if failed_on.iter().all(|node| running.contains(node)) {
-        return " and was restarted there".to_owned();
+        let what = if has_kept_running(seen, latest) { "still runs" } else { "was restarted" };
+        return format!(" and {what} there");
     }
     if !running.is_empty() {
         return format!(", and runs on {}", listed(running));
     }
+    if will_run(seen, name) { ", and is being recovered".to_owned() } else { String::new() }
+}
+
+fn will_run(seen: &Seen<'_>, name: &str) -> bool {
     let mut instances = seen.cluster.state.resources.enumerate();
-    let will_run = instances.any(|(id, resource)| {
-        resource.config_id == name && down::role_then(seen, id) != Role::Stopped
-    });
-    if will_run { ", and is being recovered".to_owned() } else { String::new() }
+    instances.any(|(id, it)| it.config_id == name && down::role_then(seen, id) != Role::Stopped)
 }
 
 /// Number of failures of a resource on these nodes since the last cleanup.

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
-use lockstep_engine::config::Role;
+use lockstep_engine::config::{NodeKind, Role};
 use lockstep_engine::explain::{NodeExplanation, NodeFact, Why, quoted};
 use lockstep_model::cluster::fencing::cause::FencingCause;
+use lockstep_model::cluster::nodes::unsteady;
 use lockstep_model::cluster::status;
 
 use super::{Overview, Past, Problem, Seen, failed, loops};
@@ -41,8 +42,19 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
         return Some(problem);
     }
     let name = &node.node;
+    if let Some(problem) = not_unfenced(seen, name, past) {
+        return Some(problem);
+    }
     // A remote node or a guest is missing if its connection does not run, and that is a resource.
     let is_member = node.kind == "cluster node";
+    if is_missing_remote(seen, name) {
+        return Some(
+            Problem::new(Severity::Warning, format!("{name} does not answer"))
+                .because("there is no connection to this remote node")
+                .advised(format!("to bring it back, on {name}:"))
+                .helped_by("systemctl start lockstep-executor"),
+        );
+    }
     // A node that is away does not return by the end of its standby.
     if is_member && facts().any(|fact| matches!(fact, NodeFact::Offline)) {
         let is_standby = facts().any(|fact| matches!(fact, NodeFact::Standby));
@@ -62,7 +74,7 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
                 .helped_by(format!("lockstep resource cleanup --node {word}"))
                 .advised("fix the cause, then:"),
         ),
-        NodeFact::Standby => Some(
+        NodeFact::Standby if !unsteady::is_emptied(seen.cib, name) => Some(
             Problem::new(Severity::Notice, format!("{name} is in standby"))
                 .helped_by(format!("lockstep node online {word}")),
         ),
@@ -77,6 +89,28 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
                 .advised("it is configured. This shows how a machine joins:"),
         ),
         _ => None,
+    })
+}
+
+/// A member whose latest unfencing has failed. Nothing that needs it starts there.
+fn not_unfenced(seen: &Seen<'_>, name: &str, past: &Past) -> Option<Problem> {
+    status::member_since(seen.cib, name)?;
+    let failed = past.failed_fencing(name).filter(|fencing| fencing.action == "on")?;
+    let detail = if failed.detail.is_empty() { "its fence device fails" } else { &failed.detail };
+    let problem = Problem::new(Severity::Error, format!("{name} could not be unfenced"))
+        .because(&format!("{detail}; no service that needs its storage starts there"))
+        .advised("repair its fence device. The cluster tries again by itself");
+    Some(Problem { latest: Some(failed.at), ..problem })
+}
+
+/// Whether a node is a remote machine that is not online, because its connection has failed or it was shut down.
+fn is_missing_remote(seen: &Seen<'_>, name: &str) -> bool {
+    let state = &seen.cluster.state;
+    let has_failed =
+        || seen.explainer.remembered_failures().any(|failure| failure.resource == name);
+    state.nodes.iter().zip(state.node_states.iter()).any(|(node, now)| {
+        (node.name == name && node.kind == NodeKind::Remote && !now.online)
+            && (now.shutdown || has_failed())
     })
 }
 
@@ -162,7 +196,12 @@ fn unfenced(seen: &Seen<'_>, node: &NodeExplanation, reason: &str, past: &Past) 
     let problem = Problem { latest: failed.map(|failed| failed.at), ..problem };
     // A node that is still a member may go on serving.
     if status::member_since(seen.cib, name).is_some() {
-        return problem;
+        if !seen.explainer.remembered_failures().any(|failure| failure.node == *name) {
+            return problem;
+        }
+        return problem
+            .helped_by(format!("lockstep resource cleanup --node {}", quoted(name)))
+            .advised(format!("repair its fence device; or fix the failure on {name}, and then:"));
     }
     let cause = Some(format!("{name} is not fenced"));
     Problem { affects: served_only_by(seen, name), cause, ..problem }

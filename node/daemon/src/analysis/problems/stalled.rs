@@ -2,26 +2,64 @@
 
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
+use lockstep_engine::time::Timestamp;
+use lockstep_model::cluster::plans::policy::Policy;
+use lockstep_model::policy::Engine;
 
 use super::past::FailedPlans;
-use super::{Overview, Past, Problem};
+use super::{Overview, Past, Problem, Seen};
 
 /// In an idle cluster, nothing is about to start: those services are down.
-pub(super) fn add_idle(past: &Past, overview: &mut Overview) {
+pub(super) fn add_idle(seen: &Seen<'_>, past: &Past, overview: &mut Overview) {
     if !past.is_idle {
         return;
+    }
+    let now = Timestamp::utc(past.now);
+    let moving = moving(seen);
+    let has_work = !moving.is_empty() || !overview.starting.is_empty();
+    let is_restless = has_work && !Engine.comes_to_rest(seen.cib, now);
+    if is_restless && !moving.is_empty() {
+        let text = format!("The next plan will move {}", listed(&moving));
+        overview.problems.push(without_rest(Problem::new(Severity::Warning, text)));
     }
     let mut due = std::mem::take(&mut overview.starting);
     due.retain(|name| !overview.down.contains_key(name));
     let Some(first) = due.first() else { return };
     let verb = if due.len() == 1 { "is" } else { "are" };
     let problem = Problem::new(Severity::Error, format!("{} {verb} down", listed(&due))).of(first);
-    let problem = without_plan(problem, first, "start");
+    let problem =
+        if is_restless { without_rest(problem) } else { without_plan(problem, first, "start") };
     for name in &due {
         overview.unprobed.remove(name);
         overview.down.insert(name.clone(), problem.reason().to_owned());
     }
     overview.problems.push(Problem { affects: due, ..problem });
+}
+
+/// The running services that the engine would put on other nodes.
+fn moving(seen: &Seen<'_>) -> Vec<String> {
+    let state = &seen.cluster.state;
+    let moving = state.resources.enumerate().filter(|(id, resource)| {
+        let (observed, then) =
+            (&state.resource_states[*id], seen.decided.transition.draft.resource[*id].node);
+        let is_elsewhere = then.is_some_and(|node| !observed.active_on.contains(&node));
+        resource.agent().is_some()
+            && observed.managed
+            && !observed.active_on.is_empty()
+            && is_elsewhere
+    });
+    moving.map(|(_, resource)| resource.config_id.clone()).collect()
+}
+
+fn without_rest(problem: Problem) -> Problem {
+    problem
+        .because(
+            "each plan would place services differently, so the cluster waits for the next event",
+        )
+        .advised(
+            "resolve colocations that contradict each other, or let services stay where they run:",
+        )
+        .helped_by("lockstep resource defaults resource-stickiness=1000")
 }
 
 /// Adds the reason and the remedy to the problem of a resource whose task no plan contains.

@@ -104,8 +104,11 @@ pub struct Drills {
 pub struct DrillConditions {
     /// The nodes of the voting controllers; empty means every cluster node.
     pub voters: BTreeSet<String>,
-    /// Those of them that do not answer.
+    /// Those of them that do not answer, or cannot write to their disks.
     pub silent: BTreeSet<String>,
+    /// The pairs of them between which no entries arrive.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub cuts: BTreeSet<(String, String)>,
     /// Time until a machine without power counts as lost.
     pub notice_ms: u64,
     /// Number of processors that each machine is assumed to have.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use lockstep_base::process::Process;
 use lockstep_model::checks::{Check, Subject, Verdict};
 use lockstep_model::controller::{PowerQuery, PowerStatus};
 use lockstep_model::orders::{Operation, Outcome, ResultCode, Status};
@@ -43,7 +44,12 @@ impl Agents {
         query.is_proved_off(&answers)
     }
 
-    pub(crate) async fn check(&self, check: &Check) -> Verdict {
+    /// `started` gets the process of each agent that is called.
+    pub(crate) async fn check(
+        &self,
+        check: &Check,
+        started: impl Fn(Process) + Send + Sync + 'static,
+    ) -> Verdict {
         let mut operation = check.operation("validate-all");
         if self.stand_in.replaces(&operation.agent) {
             return Verdict::Works;
@@ -52,7 +58,9 @@ impl Agents {
             return fails(outcome);
         }
         if let Subject::Device { .. } = check.subject {
-            return self.fence.check(&operation, &in_background()).await;
+            // At a low priority, a device's agent could miss its timeout.
+            let started = Box::new(move |group| started(Process::of(group)));
+            return self.fence.check(&operation, &Run { order: String::new(), started }).await;
         }
         let kind = operation.agent.kind.clone();
         let class = match operation.agent.class.as_str() {
@@ -60,7 +68,7 @@ impl Agents {
             class => class,
         };
         match class {
-            "ocf" => match self.validate(operation.clone(), check.storage.as_deref()).await {
+            "ocf" => match self.validate(operation.clone(), check, in_background(started)).await {
                 Verdict::Works | Verdict::Unchecked { .. } | Verdict::Invalid { .. }
                     if self.lacks_notifications(&operation).await =>
                 {
@@ -87,16 +95,21 @@ impl Agents {
         metadata.is_ok_and(|(_, agent)| agent.actions.iter().any(|action| action.name == "notify"))
     }
 
-    async fn validate(&self, mut operation: Operation, storage: Option<&str>) -> Verdict {
+    async fn validate(&self, mut operation: Operation, check: &Check, run: Run) -> Verdict {
         // By OCF 1.1, this level includes what depends on the machine.
         operation.parameters.retain(|(name, _)| name != "OCF_CHECK_LEVEL");
         operation.parameters.push(("OCF_CHECK_LEVEL".to_owned(), "10".to_owned()));
-        of_validation(self.of_class("ocf").run(operation, in_background()).await, storage)
+        let outcome = self.of_class("ocf").run(operation, run).await;
+        match (of_validation(outcome, check.storage.as_deref()), &check.needs) {
+            (Verdict::Invalid { .. }, Some(other)) => needs(other),
+            (verdict, _) => verdict,
+        }
     }
 }
 
-fn in_background() -> Run {
-    let started = |group: u32| {
+fn in_background(started: impl Fn(Process) + Send + Sync + 'static) -> Run {
+    let started = move |group: u32| {
+        started(Process::of(group));
         // If that fails, the check is only less polite.
         if let Some(group) = i32::try_from(group).ok().and_then(Pid::from_raw) {
             let _ = setpriority_pgrp(Some(group), NICENESS);
@@ -114,15 +127,17 @@ fn of_validation(outcome: Outcome, storage: Option<&str>) -> Verdict {
             Verdict::Unchecked { why: "its agent has no action validate-all".to_owned() }
         }
         _ if outcome.status == Status::NotInstalled => Verdict::NoAgent { why: outcome.reason },
+        // A program with a path may lie on that storage.
+        Some(storage) if outcome.reason.contains(&format!("{NO_PROGRAM}: /")) => needs(storage),
         _ if outcome.reason.contains(NO_PROGRAM) => fails(outcome),
         Some(storage) => needs(storage),
         None => Verdict::Invalid { code: outcome.code.0, why: reason(outcome) },
     }
 }
 
-/// The verdict for a defect that storage on another node may explain.
-pub(super) fn needs(storage: &str) -> Verdict {
-    Verdict::Unchecked { why: format!("it needs {storage}, which is not active on this node") }
+/// The verdict for a defect that a resource on another node may explain.
+pub(super) fn needs(other: &str) -> Verdict {
+    Verdict::Unchecked { why: format!("it needs {other}, which is not active on this node") }
 }
 
 pub(super) fn fails(outcome: Outcome) -> Verdict {
@@ -138,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn storage_on_another_node_excuses_missing_files_but_not_missing_programs() {
+    fn storage_on_another_node_excuses_missing_files_but_not_programs_without_a_path() {
         let ended = |code, reason: &str| Outcome::new(ResultCode(code), Status::Done, reason);
         let no_program = "Setup problem: couldn't find command: nginx";
         for (outcome, alone, with_storage) in [
@@ -148,6 +163,7 @@ mod tests {
             (ended(5, "/srv/nginx.conf not found"), "invalid", "unchecked"),
             (ended(6, ""), "invalid", "unchecked"),
             (ended(5, no_program), "fails", "fails"),
+            (ended(5, "couldn't find command: /srv/bin/db"), "fails", "unchecked"),
             (Outcome::not_installed("no executable agent"), "no agent", "no agent"),
         ] {
             let word = |storage| match of_validation(outcome.clone(), storage) {

@@ -5,9 +5,19 @@
 use std::fs::{self, File};
 use std::io::{Read, Seek, SeekFrom};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use super::{Callbacks, Site};
+use tokio::sync::Semaphore;
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
+
+use super::Site;
+
+/// Time limit for opening a file.
+const PATIENCE: Duration = Duration::from_secs(1);
+/// The threads that may wait for the disk at once.
+static THREADS: Semaphore = Semaphore::const_new(4);
 
 /// Size in bytes from which the file is started from scratch: the log of earlier operations is not needed.
 const LONG: u64 = 64 << 10;
@@ -26,8 +36,13 @@ pub(super) struct Log {
 
 impl Log {
     /// Begins it for an operation. `None` where no file can be made: then only the system's log has what the agent logs.
-    pub(super) fn begin(site: &Site, resource: &str) -> Option<Self> {
-        let Callbacks { logs, .. } = site.callbacks.as_ref()?;
+    /// That is also so on a disk that pauses, which must hold up neither the executor nor the agent.
+    pub(super) async fn begin(site: &Site, resource: &str) -> Option<Self> {
+        let (logs, resource) = (site.callbacks.as_ref()?.logs.clone(), resource.to_owned());
+        unless_stuck(move || Self::open(&logs, &resource)).await?
+    }
+
+    fn open(logs: &Path, resource: &str) -> Option<Self> {
         if resource.is_empty() || resource.starts_with('.') || resource.contains(['/', '\0']) {
             return None;
         }
@@ -69,5 +84,26 @@ impl Log {
         let mut bytes = Vec::new();
         file.take(READ).read_to_end(&mut bytes)?;
         Ok(bytes)
+    }
+}
+
+/// Does work with files on another thread, and gives up if that takes long.
+async fn unless_stuck<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+    let done = async {
+        let thread = THREADS.acquire().await.ok()?;
+        spawn_blocking(move || (work(), thread).0).await.ok()
+    };
+    timeout(PATIENCE, done).await.ok()?
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_disk_that_pauses_holds_up_no_operation() {
+        let (thaw, frozen) = std::sync::mpsc::channel::<()>();
+        assert_eq!(unless_stuck(move || frozen.recv()).await, None);
+        drop(thaw);
     }
 }

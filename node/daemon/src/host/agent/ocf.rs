@@ -192,7 +192,7 @@ impl Agent for Ocf {
                 Ok(invocation) => invocation,
                 Err(outcome) => return outcome,
             };
-            let log = Log::begin(&self.site, &operation.resource);
+            let log = Log::begin(&self.site, &operation.resource).await;
             if let Some(Log { path, .. }) = &log {
                 let place = ("HA_LOGFILE".into(), path.into());
                 invocation.environment.push(place);

@@ -25,7 +25,7 @@ use lockstep_model::orders::{Operation, Outcome, ResultCode, Status};
 use self::manager::{Job, Manager, ManagerError};
 use self::unit::Override;
 use super::metadata::{Described, service_description};
-use super::{Agent, Pending, Run, Services};
+use super::{Agent, Ending, Pending, Run, Services};
 
 /// Longest pause before a unit between two states is looked at again.
 const LOOK_AGAIN: Duration = Duration::from_secs(2);
@@ -98,12 +98,12 @@ impl Systemd {
     }
 
     /// Calls `on_end` whenever a unit fails or becomes inactive. Never ends.
-    pub(super) async fn watch(&self, kind: &str, on_end: impl Fn()) {
+    pub(super) async fn watch(&self, kind: &str, on_end: impl Fn(Ending)) {
         let unit = unit::name(kind);
-        let on_state = |state: &str| {
-            if matches!(state, "failed" | "inactive") {
-                on_end();
-            }
+        let on_state = |state: &str| match state {
+            "failed" => on_end(Ending::Abrupt),
+            "inactive" => on_end(Ending::InOrder),
+            _ => {}
         };
         loop {
             let Err(error) = self.manager.follow_state(&unit, on_state).await;

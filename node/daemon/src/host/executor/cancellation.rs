@@ -39,7 +39,7 @@ impl Agent {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).map(|process| process.id)
     }
 
-    fn kill(&self, scope: KillScope) -> bool {
+    pub(super) fn kill(&self, scope: KillScope) -> bool {
         let process = *self.0.lock().unwrap_or_else(PoisonError::into_inner);
         process.is_some_and(|process| process.kill_agent(scope))
     }

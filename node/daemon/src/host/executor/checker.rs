@@ -1,6 +1,8 @@
 //! Checks whether this machine could take over: on request, after changes of the configuration, and daily.
 //!
-//! One check runs at a time, beside the executor's orders. It starts and stops nothing, so it needs no journal.
+//! One check runs at a time, while its resource is idle. It starts and stops nothing, so it needs no journal.
+
+mod asking;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -17,8 +19,9 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::relay::Relay;
+use super::runner::Runner;
+use super::symptoms::Settings;
 use crate::api::types::MAX_VALUE;
-use crate::host::agent::Agents;
 use crate::host::fabric::peer_request::PeerRequest;
 
 /// Time from the last change of the configuration, or from a start, to the checks. An operator may still be copying
@@ -41,7 +44,7 @@ const ANSWER_TIME: Duration = Duration::from_secs(900);
 const CLOCK_TOLERANCE_S: i64 = 5;
 
 pub(super) struct Checker {
-    agents: Agents,
+    runner: Runner,
     relay: Relay,
     /// The executor's folder.
     folder: PathBuf,
@@ -81,21 +84,32 @@ impl Schedule {
 }
 
 impl Checker {
-    pub(super) fn new(agents: Agents, relay: Relay, folder: PathBuf) -> Self {
-        Self { agents, relay, folder, passed: BTreeMap::new(), sent: None, again: DEFECT_AGAIN }
+    pub(super) fn new(runner: Runner, relay: Relay, folder: PathBuf) -> Self {
+        Self { runner, relay, folder, passed: BTreeMap::new(), sent: None, again: DEFECT_AGAIN }
     }
 
-    /// Never ends.
-    pub(super) async fn run(self) {
+    /// Never ends. It also keeps the settings for `watching` up to date.
+    pub(super) async fn run(self, watching: watch::Sender<Settings>) {
         let (demands, news) = watch::channel(Demand::default());
         let chores = super::rollout::do_chores(self.relay.clone(), news.clone());
-        tokio::join!(follow(self.relay.clone(), demands), chores, self.check_when_due(news));
+        let settings = follow_settings(self.relay.clone(), news.clone(), watching);
+        tokio::join!(
+            follow(self.relay.clone(), demands),
+            chores,
+            settings,
+            self.check_when_due(news)
+        );
     }
 
     async fn check_when_due(mut self, mut news: watch::Receiver<Demand>) {
         let mut schedule = Schedule::new(Instant::now());
+        let mut leftovers = self.runner.leftovers.subscribe();
         loop {
-            if timeout_at(schedule.due, news.changed()).await.is_err() {
+            let is_due = tokio::select! {
+                changed = timeout_at(schedule.due, news.changed()) => changed.is_err(),
+                _ = leftovers.changed() => true,
+            };
+            if is_due {
                 let pause = self.check(schedule.known.request.clone()).await;
                 schedule.due = Instant::now() + pause;
                 continue;
@@ -130,7 +144,7 @@ impl Checker {
             let recent = earlier.remove(&subject).filter(is_recent);
             let verdict = match recent {
                 Some(_) => Verdict::Works,
-                None => self.agents.check(&check).await,
+                None => asking::verdict(&check, &self.runner, &self.relay).await,
             };
             if verdict == Verdict::Works {
                 self.passed.insert(subject.clone(), recent.unwrap_or((check, Instant::now())));
@@ -162,7 +176,15 @@ impl Checker {
             .filter(|bytes| *bytes < LITTLE_SPACE)
             .map(|bytes| Verdict::LittleSpace { folder: self.folder.display().to_string(), bytes });
         let verdicts = clock.into_iter().chain(space);
-        verdicts.map(|verdict| Finding { subject: Subject::Machine, verdict }).collect()
+        let leftovers =
+            self.runner.leftovers.borrow().clone().into_iter().map(|(scope, resource)| Finding {
+                subject: Subject::Service { resource },
+                verdict: Verdict::Outlives { scope },
+            });
+        verdicts
+            .map(|verdict| Finding { subject: Subject::Machine, verdict })
+            .chain(leftovers)
+            .collect()
     }
 }
 
@@ -172,6 +194,26 @@ async fn follow(relay: Relay, demands: watch::Sender<Demand>) {
         let known = demands.borrow().clone();
         match ask(&relay, PeerRequest::WatchChecks(known)).await {
             Some(demand) => drop(demands.send_replace(demand)),
+            None => sleep(RETRY).await,
+        }
+    }
+}
+
+/// Fetches the settings after each change of the configuration, without end.
+async fn follow_settings(
+    relay: Relay,
+    mut news: watch::Receiver<Demand>,
+    watching: watch::Sender<Settings>,
+) {
+    let mut known = String::new();
+    while let Ok(epoch) =
+        news.wait_for(|demand| demand.epoch != known).await.map(|it| it.epoch.clone())
+    {
+        match ask(&relay, PeerRequest::ListWatching).await {
+            Some(settings) => {
+                watching.send_replace(settings);
+                known = epoch;
+            }
             None => sleep(RETRY).await,
         }
     }

@@ -75,8 +75,8 @@ pub enum JournalError {
     },
     /// A frame before the last one does not check.
     #[error(
-        "{path} is damaged at byte {offset}: orders may be forgotten and could be run twice; restore \
-         the file, or fence this node and remove it",
+        "{path} is damaged at byte {offset}: orders may be forgotten and could be run twice. Restart \
+         this machine, and delete the file before Lockstep starts",
         path = path.display()
     )]
     Damaged {

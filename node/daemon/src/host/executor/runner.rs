@@ -10,8 +10,10 @@ use tokio::sync::mpsc;
 
 use super::cancellation::{Agent, Cancel, Cancellable};
 use super::container::Containers;
+use super::leftovers::{self, Force, Leftovers};
 use super::shell::Event;
 use super::survivors::Survivors;
+use super::turns::Turns;
 use crate::host::agent::{Agents, Operation, Outcome, Pending, Run};
 
 #[derive(Clone)]
@@ -19,12 +21,14 @@ pub(super) struct Runner {
     pub agents: Agents,
     pub containers: Containers,
     pub survivors: Survivors,
+    pub leftovers: Leftovers,
+    pub turns: Turns,
     pub events: mpsc::Sender<Event>,
 }
 
 impl Runner {
     /// Starts a run. `began_at` is the time in seconds since the epoch.
-    pub(super) fn start(&self, start: StartRun, began_at: i64) -> Cancel {
+    pub(super) fn start(&self, start: StartRun, force: Force, began_at: i64) -> Cancel {
         let StartRun { run, order, operation, fencing } = start;
         if !order.is_empty() {
             let (resource, task) = (&operation.resource, &operation.task);
@@ -36,6 +40,7 @@ impl Runner {
             Some(fencing) => self.agents.fence(fencing, self.about(run, &order, &agent)),
             None => self.clone().operate(run, order.clone(), operation.clone(), agent.clone()),
         };
+        let ended = self.clone().in_turn(operation.clone(), force, ended);
         tokio::spawn(async move {
             let mut outcome = cancellable.ended(ended).await;
             if let Some(group) = agent.group().filter(|_| outcome.status == Status::Cancelled) {
@@ -53,6 +58,24 @@ impl Runner {
             let _ = runner.events.send(Event::Input(Input::Ended { run, outcome })).await;
         });
         cancel
+    }
+
+    /// Lets a run begin once no check is in its way.
+    fn in_turn(
+        self,
+        operation: Operation,
+        force: Force,
+        run: Pending<Outcome>,
+    ) -> Pending<Outcome> {
+        Box::pin(async move {
+            let _turn = self.turns.for_action(operation.clone()).await;
+            match operation.task.as_str() {
+                "stop" => {
+                    leftovers::stop(&operation, run, force, (self.agents, self.leftovers)).await
+                }
+                _ => run.await,
+            }
+        })
     }
 
     fn operate(

@@ -26,12 +26,14 @@ use super::departure::Departure;
 use super::dial::{Dialers, Dialling, Outlet};
 use super::journal::{Header, Journal, JournalError, PrivateFolder, Record};
 use super::keeper::Keeper;
+use super::leftovers::Leftovers;
 use super::relay::Relay;
 use super::runner::{self, Runner};
 use super::stall::Rounds;
 use super::survivors::Survivors;
-use super::symptoms::Watcher;
+use super::symptoms::{self, Watcher};
 use super::tenancy_file::TenancyFile;
+use super::turns::Turns;
 use super::{boot, callbacks, capacity};
 use crate::host::agent::{Agents, Site};
 use crate::host::config::addresses::EXECUTOR_LIST;
@@ -199,8 +201,8 @@ async fn run_tenure(
     tokio::pin!(departed);
     let folder = settings.folder.clone();
     let mut shell = Shell::new(settings, core, store, clock, relay.clone(), credentials, events);
-    let checker = Checker::new(shell.runner.agents.clone(), relay, folder);
-    let _checks = AbortOnDrop(tokio::spawn(checker.run()).abort_handle());
+    let checks = Checker::new(shell.runner.clone(), relay, folder).run(shell.watching.clone());
+    let _checks = AbortOnDrop(tokio::spawn(checks).abort_handle());
     let mut looks = tokio::time::interval(LOOK_AT_LOAD);
     let mut searches = tokio::time::interval(LOOK_AT_LIST);
     searches.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -213,10 +215,9 @@ async fn run_tenure(
                 None => return Ok(None),
             },
             () = wake => Event::Input(Input::Tick),
-            Some(symptom) = shell.watcher.next() => {
+            symptom = shell.watcher.next() => {
                 let now_ms = shell.clock.monotonic_ms();
-                shell.core.hasten_monitors(now_ms, |monitor| symptom.concerns(monitor));
-                continue;
+                Event::Input(shell.watcher.pass_on(symptom, &mut shell.core, now_ms))
             }
             _ = looks.tick() => {
                 shell.send_capacity();
@@ -307,6 +308,7 @@ struct Shell {
     store: Store,
     runner: Runner,
     watcher: Watcher,
+    watching: watch::Sender<symptoms::Settings>,
     clock: Clock,
     running: BTreeMap<RunId, Cancel>,
     connections: BTreeMap<ConnectionId, Outlet>,
@@ -342,7 +344,7 @@ impl Shell {
             files: files.clone(),
             events: events.clone(),
         };
-        let agents = Agents::new(site.clone());
+        let (agents, watching) = (Agents::new(site.clone()), watch::Sender::default());
         Self {
             core,
             store,
@@ -350,6 +352,8 @@ impl Shell {
                 agents: agents.clone(),
                 containers: Containers::new(folder.join("containers"), &site, relay),
                 survivors: Survivors::open(&folder),
+                leftovers: Leftovers::default(),
+                turns: Turns::default(),
                 events,
             },
             clock,
@@ -361,13 +365,19 @@ impl Shell {
             told: None,
             simulates: site.stand_in,
             leaving: false,
-            watcher: Watcher::start(agents),
+            watcher: Watcher::start(agents, watching.subscribe()),
+            watching,
         }
     }
 
     async fn handle(&mut self, event: Event) -> Result<(), StartError> {
         match event {
-            Event::Input(input) => self.take(input).await?,
+            Event::Input(input) => {
+                self.take(input).await?;
+                for input in self.watcher.follow(&self.core) {
+                    self.take(input).await?;
+                }
+            }
             Event::Opened(connection, outlet) => {
                 self.connections.insert(connection, outlet);
                 self.core.opened(connection);
@@ -452,7 +462,8 @@ impl Shell {
 
     fn start(&mut self, start: StartRun) {
         self.watcher.run_begins(start.run, &start.operation);
-        self.running.insert(start.run, self.runner.start(start, self.clock.unix_s()));
+        let force = self.watcher.force_for(&start.operation);
+        self.running.insert(start.run, self.runner.start(start, force, self.clock.unix_s()));
     }
 
     fn tell(&mut self, connection: ConnectionId, message: FromExecutor) {

@@ -1,33 +1,49 @@
 //! Watches what services consist of, so that a failure need not wait for the next monitor.
 //!
 //! A symptom only makes a monitor due. The agent still decides, so a wrong symptom costs one monitor, and a missed one
-//! is found by polling.
+//! is found by polling. Only a health check decides by itself.
 
+mod health_checks;
 mod kernel;
+mod pid_files;
 mod processes;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 
 use lockstep_base::process::Process;
-use lockstep_model::executor::RunId;
+use lockstep_model::cluster::base_name;
+use lockstep_model::executor::{Executor, Input, RunId};
+use lockstep_model::orders::OrderKey;
+use lockstep_model::watching::Watching;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 
-use crate::host::agent::{Agents, BUNDLED_PROVIDER, Operation};
+use self::health_checks::HealthChecks;
+use super::leftovers::Force;
+use crate::host::agent::{Agents, BUNDLED_PROVIDER, Ending, Operation};
 
 /// Upper bound on symptoms that wait for the executor. Further ones are left to polling.
 const MAX_WAITING: usize = 1024;
+
+/// The settings of the resources that are not watched in the usual way, by their configured ids.
+pub(super) type Settings = BTreeMap<String, Watching>;
 
 /// A sign that a service may have failed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Symptom {
     /// A process or the unit of this resource has ended.
-    Ended(String),
+    Ended(String, Ending),
+    /// The health check that belongs to this order of a monitor fails, or passes again.
+    Checked {
+        resource: String,
+        order: OrderKey,
+        failure: Option<String>,
+    },
     AddressGone(IpAddr),
     LinkDown(String),
     Unmounted(PathBuf),
@@ -35,11 +51,13 @@ pub(super) enum Symptom {
 
 impl Symptom {
     /// Whether it is about the resource of an operation. Any parameter may name an address, a link or a folder.
-    pub(super) fn concerns(&self, operation: &Operation) -> bool {
+    fn concerns(&self, operation: &Operation) -> bool {
         let own = operation.parameters.iter().filter(|(name, _)| !name.starts_with("CRM_meta_"));
         let mut values = own.map(|(_, value)| value.as_str());
         match self {
-            Self::Ended(resource) => operation.resource == *resource,
+            Self::Ended(resource, _) | Self::Checked { resource, .. } => {
+                operation.resource == *resource
+            }
             Self::AddressGone(address) => values
                 .filter_map(|value| value.split('/').next())
                 .any(|value| value.parse() == Ok(*address)),
@@ -64,8 +82,12 @@ pub(super) struct Watcher {
     agents: Agents,
     reporter: Reporter,
     symptoms: mpsc::Receiver<Symptom>,
-    /// The runs that may leave processes behind: the resource, and the agent's process once there is one.
-    runs: BTreeMap<RunId, (String, Option<Process>)>,
+    settings: watch::Receiver<Settings>,
+    health_checks: HealthChecks,
+    /// The resources whose health checks fail, until they are stopped.
+    unresponsive: BTreeSet<String>,
+    /// The runs that may leave processes behind, each with the agent's process once there is one.
+    runs: BTreeMap<RunId, (Operation, Option<Process>)>,
     /// The tasks of each resource.
     of_processes: BTreeMap<String, JoinSet<()>>,
     of_units: BTreeMap<String, JoinSet<()>>,
@@ -73,7 +95,7 @@ pub(super) struct Watcher {
 }
 
 impl Watcher {
-    pub(super) fn start(agents: Agents) -> Self {
+    pub(super) fn start(agents: Agents, settings: watch::Receiver<Settings>) -> Self {
         let (send, symptoms) = mpsc::channel(MAX_WAITING);
         let reporter = Reporter(send);
         Self {
@@ -81,14 +103,69 @@ impl Watcher {
             agents,
             reporter,
             symptoms,
+            settings,
+            health_checks: HealthChecks::default(),
+            unresponsive: BTreeSet::new(),
             runs: BTreeMap::new(),
             of_processes: BTreeMap::new(),
             of_units: BTreeMap::new(),
         }
     }
 
+    /// The next symptom; `None` when the settings have changed.
     pub(super) async fn next(&mut self) -> Option<Symptom> {
-        self.symptoms.recv().await
+        tokio::select! {
+            symptom = self.symptoms.recv() => symptom,
+            Ok(()) = self.settings.changed() => None,
+        }
+    }
+
+    /// Lets the core know of a symptom. Returns the input that it has to take.
+    pub(super) fn pass_on(
+        &mut self,
+        symptom: Option<Symptom>,
+        core: &mut Executor,
+        now_ms: u64,
+    ) -> Input {
+        let settings = self.settings.borrow();
+        let is_watched =
+            |resource: &str| settings.get(base_name(resource)).is_none_or(|it| !it.is_off);
+        match symptom {
+            Some(Symptom::Checked { resource, order, .. })
+                if !self.health_checks.is_current(&resource, order) => {}
+            Some(Symptom::Checked { resource, failure, .. }) => {
+                match failure {
+                    Some(_) => self.unresponsive.insert(resource.clone()),
+                    None => self.unresponsive.remove(&resource),
+                };
+                return Input::Checked { resource, failure };
+            }
+            Some(Symptom::Ended(resource, Ending::InOrder)) if is_watched(&resource) => {
+                core.spare_monitors(now_ms, &resource);
+            }
+            Some(symptom) => core.hasten_monitors(now_ms, |monitor| {
+                is_watched(&monitor.resource) && symptom.concerns(monitor)
+            }),
+            None => {}
+        }
+        Input::Tick
+    }
+
+    /// Begins and ends health checks, after a step of the core. Returns the inputs that it has to take.
+    pub(super) fn follow(&mut self, core: &Executor) -> Vec<Input> {
+        self.health_checks.follow(core, &self.settings.borrow(), &self.reporter.0)
+    }
+
+    /// Which processes of a resource may be killed in this run.
+    pub(super) fn force_for(&mut self, operation: &Operation) -> Force {
+        let Operation { resource, task, .. } = operation;
+        let is_unresponsive =
+            matches!(task.as_str(), "start" | "stop") && self.unresponsive.remove(resource);
+        match self.settings.borrow().get(base_name(resource)) {
+            Some(Watching { kills: true, .. }) if is_unresponsive => Force::BeforeStop,
+            Some(Watching { kills: true, .. }) => Force::AfterStop,
+            _ => Force::Never,
+        }
     }
 
     pub(super) fn run_begins(&mut self, run: RunId, operation: &Operation) {
@@ -100,7 +177,7 @@ impl Watcher {
             self.of_processes.remove(resource);
             self.of_units.remove(resource);
         } else if operation.changes_state() {
-            self.runs.insert(run, (resource.clone(), None));
+            self.runs.insert(run, (operation.clone(), None));
         } else if operation.interval_ms > 0 && !self.of_units.contains_key(resource) {
             let watch = self.agents.watch_unit(agent, self.on_end(resource));
             self.of_units
@@ -115,18 +192,23 @@ impl Watcher {
     }
 
     pub(super) fn run_ended(&mut self, run: RunId) {
-        let Some((resource, Some(agent))) = self.runs.remove(&run) else {
+        let Some((Operation { resource, parameters, .. }, Some(agent))) = self.runs.remove(&run)
+        else {
             return;
         };
-        let watch = processes::watch_left_by(agent, self.on_end(&resource));
+        let paths = parameters
+            .into_iter()
+            .filter(|(name, value)| name.contains("pid") && value.starts_with('/'));
+        let paths = paths.map(|(_, value)| value.into()).collect();
+        let watch = processes::watch_left_by(agent, paths, self.on_end(&resource));
         let tasks = self.of_processes.entry(resource).or_default();
         while tasks.try_join_next().is_some() {}
         tasks.spawn(watch);
     }
 
-    fn on_end(&self, resource: &str) -> impl Fn() + Send + Sync + use<> {
-        let (reporter, symptom) = (self.reporter.clone(), Symptom::Ended(resource.to_owned()));
-        move || reporter.report(symptom.clone())
+    fn on_end(&self, resource: &str) -> impl Fn(Ending) + Send + Sync + use<> {
+        let (reporter, resource) = (self.reporter.clone(), resource.to_owned());
+        move |ending| reporter.report(Symptom::Ended(resource.clone(), ending))
     }
 }
 

@@ -12,6 +12,7 @@ use bincode::{Decode, Encode};
 use lockstep_base::codec::{self, CodecError};
 use lockstep_model::checks::{Demand, Report};
 use lockstep_model::cluster::command::{RequestId, RolloutStep};
+use lockstep_model::controller::health::Health;
 use lockstep_model::orders::Capacity;
 use serde::{Deserialize, Serialize};
 use serde_json::from_slice;
@@ -29,6 +30,10 @@ const REPORT_CHECKS: Route = (true, "/v1/checks/report");
 const ROLLOUT: Route = (true, "/v1/checks/rollout");
 const OWN_FACTS: Route = (false, "/v1/own-facts");
 const CIB_OFFER: Route = (false, "/v1/cib-offer");
+const HEALTH: Route = (true, "/v1/health");
+const PADDING: Route = (false, "/v1/padding");
+const LIST_WATCHING: Route = (true, "/v1/checks/watching");
+const DEVICE_TURN: Route = (true, "/v1/checks/turn");
 const WITHDRAWAL: Route = (true, "/v1/withdrawal");
 
 /// A request of an executor or a controller to a controller.
@@ -46,6 +51,14 @@ pub(crate) enum PeerRequest {
     ReportChecks(Report),
     /// From an executor: confirm that its part in a rolling restart still has this version, and take the step.
     Rollout { version: u64, step: Option<RolloutStep> },
+    /// From an executor: list the resources that are not watched in the usual way.
+    ListWatching,
+    /// From an executor: answer whether its check may ask this fence device, or go on asking. `None` ends its turn.
+    DeviceTurn(Option<String>),
+    /// From a controller: its report, or one that it passes on.
+    Health(Box<Health>),
+    /// From a controller: answer once this many bytes have arrived.
+    Padding(usize),
     /// From a controller: send the facts that are not in the log.
     OwnFacts,
     /// From a controller: describe the `cib.xml` that was found at the start.
@@ -110,6 +123,10 @@ impl PeerRequest {
             Self::ListChecks => (LIST_CHECKS, json(&())),
             Self::ReportChecks(report) => (REPORT_CHECKS, json(report)),
             Self::Rollout { version, step } => (ROLLOUT, json(&(version, step))),
+            Self::ListWatching => (LIST_WATCHING, Vec::new()),
+            Self::DeviceTurn(device) => (DEVICE_TURN, json(device)),
+            Self::Health(report) => (HEALTH, json(report)),
+            Self::Padding(bytes) => (PADDING, vec![0; *bytes]),
             Self::OwnFacts => (OWN_FACTS, Vec::new()),
             Self::CibOffer => (CIB_OFFER, Vec::new()),
             Self::Withdrawal(withdrawal) => (WITHDRAWAL, codec::encode(withdrawal)),
@@ -133,6 +150,10 @@ impl PeerRequest {
             LIST_CHECKS => Self::ListChecks,
             REPORT_CHECKS => Self::ReportChecks(from_slice(body)?),
             ROLLOUT => from_slice(body).map(|(version, step)| Self::Rollout { version, step })?,
+            LIST_WATCHING => Self::ListWatching,
+            DEVICE_TURN => Self::DeviceTurn(from_slice(body)?),
+            HEALTH => Self::Health(from_slice(body)?),
+            PADDING => Self::Padding(body.len()),
             OWN_FACTS => Self::OwnFacts,
             CIB_OFFER => Self::CibOffer,
             WITHDRAWAL => Self::Withdrawal(codec::decode(body).map_err(BodyError::Withdrawal)?),

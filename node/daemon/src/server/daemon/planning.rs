@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use lockstep_engine::config::Role;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
@@ -48,5 +49,9 @@ impl Policy for Aside {
 
     fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
         without_real_time(|| self.0.comes_to_rest(cib, now))
+    }
+
+    fn best_roles(&self, cib: &Document, now: Timestamp) -> BTreeMap<String, Role> {
+        without_real_time(|| self.0.best_roles(cib, now))
     }
 }

@@ -4,16 +4,18 @@
 //! restarted finds it at work, by the lock on its folder, and leaves it alone. An executor whose tenure has ended is only
 //! replaced if the controller does not end with it.
 
-use std::fs::OpenOptions;
+use std::fs::{File, OpenOptions};
+use std::io::{Read, Seek, SeekFrom};
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use lockstep_base::clock::Clock;
 use lockstep_base::lock::{FolderLock, LockError};
+use lockstep_base::text::for_log;
 use lockstep_model::controller::Input;
-use tokio::process::Command;
+use lockstep_model::controller::health::Measured;
+use tokio::process::{Child, Command};
 use tokio::sync::watch;
 
 use crate::host::config::Config;
@@ -30,6 +32,13 @@ const AGAIN: Duration = Duration::from_millis(200);
 const AGAIN_LAST: Duration = Duration::from_secs(5);
 /// A log file longer than this is put aside when an executor starts, in bytes.
 const MAX_LOG: u64 = 16 << 20;
+/// The executor's log in the data folder.
+const LOG: &str = "executor.log";
+/// The part of its end that is searched for an error, in bytes, and the beginning of such a line.
+const TAIL: u64 = 4 << 10;
+const ERROR: &str = "lockstep: ";
+/// Number of characters of that error that the other controllers are told.
+const MAX_WORDS: usize = 400;
 
 /// The call that starts an executor.
 #[derive(Clone, Debug)]
@@ -51,7 +60,6 @@ pub(super) async fn run(
     // The executor reports a file that cannot be read.
     let tenancy = || TenancyFile::open(&folder).ok()?.stored;
     let mut at_start = tenancy();
-    let clock = Clock::start();
     let mut pause = AGAIN;
     loop {
         match FolderLock::take(&folder) {
@@ -79,26 +87,56 @@ pub(super) async fn run(
         if !*stays.borrow() {
             return;
         }
-        match start(&config, &executor) {
-            Ok(mut child) => {
-                let begun_ms = clock.monotonic_ms();
-                tracing::info!(pid = child.id(), "executor started");
-                match child.wait().await {
-                    Ok(status) if status.success() => tracing::info!("executor ended"),
-                    Ok(status) => tracing::warn!("executor ended ({status})"),
-                    Err(error) => tracing::warn!("cannot wait for the executor: {error}"),
-                }
-                let at_once = clock.monotonic_ms() < begun_ms + AGAIN_LAST.as_millis() as u64;
-                pause = if at_once { (pause * 2).min(AGAIN_LAST) } else { AGAIN };
+        let early_end = match start(&config, &executor) {
+            Ok(child) => attend(child, &core).await,
+            Err(error) => {
+                tracing::error!(%error, "cannot start the executor");
+                Some(error.to_string())
             }
-            Err(error) => tracing::error!(%error, "cannot start the executor"),
+        };
+        // A single early end may be an operator's doing.
+        if let Some(why) = early_end.clone().filter(|_| pause > AGAIN) {
+            let words = last_words(&config.data_dir.join(LOG)).unwrap_or(why);
+            core.measured(Measured::Executor(Some(words))).await;
         }
+        pause = if early_end.is_some() { (pause * 2).min(AGAIN_LAST) } else { AGAIN };
         tokio::time::sleep(pause).await;
     }
 }
 
-fn start(config: &Config, executor: &ExecutorProgram) -> std::io::Result<tokio::process::Child> {
-    let path = config.data_dir.join("executor.log");
+/// Waits for the end of an executor. Returns how it has ended, if that was at once.
+async fn attend(mut child: Child, core: &CoreHandle) -> Option<String> {
+    tracing::info!(pid = child.id(), "executor started");
+    let early = tokio::time::timeout(AGAIN_LAST, child.wait()).await.ok();
+    let is_early = early.is_some();
+    let ended = match early {
+        Some(ended) => ended,
+        None => {
+            core.measured(Measured::Executor(None)).await;
+            child.wait().await
+        }
+    };
+    match &ended {
+        Ok(status) if status.success() => tracing::info!("executor ended"),
+        Ok(status) => tracing::warn!("executor ended ({status})"),
+        Err(error) => tracing::warn!("cannot wait for the executor: {error}"),
+    }
+    is_early.then(|| ended.map_or_else(|error| error.to_string(), |status| status.to_string()))
+}
+
+/// The error with which an executor's log ends, if it does.
+fn last_words(log: &Path) -> Option<String> {
+    let mut file = File::open(log).ok()?;
+    file.seek(SeekFrom::Start(file.metadata().ok()?.len().saturating_sub(TAIL))).ok()?;
+    let mut tail = Vec::new();
+    file.take(TAIL).read_to_end(&mut tail).ok()?;
+    let tail = String::from_utf8_lossy(&tail);
+    let error = tail.lines().next_back()?.strip_prefix(ERROR)?;
+    Some(for_log(error).chars().take(MAX_WORDS).collect())
+}
+
+fn start(config: &Config, executor: &ExecutorProgram) -> std::io::Result<Child> {
+    let path = config.data_dir.join(LOG);
     if path.metadata().is_ok_and(|meta| meta.len() > MAX_LOG) {
         std::fs::rename(&path, path.with_extension("log.1"))?;
     }

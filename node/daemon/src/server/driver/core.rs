@@ -1,14 +1,17 @@
 //! The controller's thread: takes inputs one after another, and carries out the effects.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use lockstep_base::clock::{Clock, thread_time};
-use lockstep_consensus::runtime::{Event as GroupEvent, Handle};
+use lockstep_base::lock;
+use lockstep_base::process::Process;
+use lockstep_consensus::runtime::{Event as GroupEvent, FatalError, Handle};
 use lockstep_consensus::types::Role;
 use lockstep_model::cluster::command::{Command, Entry};
 use lockstep_model::cluster::event::{Event, What};
+use lockstep_model::controller::health::{Disk, Measured};
 use lockstep_model::controller::{Controller, Effect, Halt, Input};
 use lockstep_model::orders::ConnectionId;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -17,11 +20,12 @@ use super::board::Board;
 use super::drills::DrillBoard;
 use super::event_log::EventLog;
 use super::freshness::{Freshness, Leadership};
-use super::hand_over::HandOver;
+use super::hand_over::{self, HandOver};
 use super::handle::{CoreHandle, Message, Reply, SubmitError};
 use super::log_lines::{log, warn_of_watchdog, without_quorum};
 use super::metrics::Metrics;
 use super::power::PowerMeter;
+use super::proposer::Forwarder;
 use super::report::{Cached, View};
 use super::snapshots::{self, Schedule};
 use super::submissions::Submissions;
@@ -30,12 +34,15 @@ use super::watchdog::{self, SelfFencing, Touch};
 use super::{Silence, first_cib};
 use crate::host::config::{Config, ControllerAddress, Timers};
 use crate::host::fabric::FromController;
+use crate::host::fabric::peer_request::PeerRequest;
 use crate::host::priority;
 
 /// Maximum number of queued inputs.
 const INBOX: usize = 4096;
 /// Maximum number of queued proposals.
 const OUTBOX: usize = 4096;
+/// Time in which a controller whose disk has failed tells the others, before it ends.
+const LAST_WORDS: Duration = Duration::from_millis(100);
 
 /// What the core knows about its controller.
 #[derive(Clone, Debug)]
@@ -109,6 +116,7 @@ pub(crate) fn start(
     let core = Core {
         power: PowerMeter::new(&about.config)?,
         silence: handle.silence(),
+        others: handle.others.clone(),
         watchdog: watchdog::of(&about.config, about.is_machine)?,
         touch: Touch::new(move || drop(runtime.spawn(touch))),
         began: about.clock.unix_s(),
@@ -195,6 +203,7 @@ pub(super) struct Core {
     alerts: Alerts,
     power: PowerMeter,
     silence: Silence,
+    others: Arc<OnceLock<Forwarder>>,
     /// Sends answers to the core itself. Weak, so that it does not keep the thread running.
     pub(super) inbox: mpsc::WeakSender<Message>,
 }
@@ -350,7 +359,17 @@ impl Core {
                 tracing::info!("the disk has space again; nothing was lost");
                 Ok(())
             }
-            GroupEvent::Fatal(error) => Err(error.to_string().into()),
+            GroupEvent::Fatal(error) => {
+                if let FatalError::Store(error) = &error {
+                    self.step(Input::Measured(Measured::Disk(Disk::Fails(error.to_string()))))?;
+                    #[expect(
+                        clippy::disallowed_methods,
+                        reason = "other threads send the report before the process ends"
+                    )]
+                    std::thread::sleep(LAST_WORDS);
+                }
+                Err(error.to_string().into())
+            }
         }
     }
 
@@ -405,6 +424,18 @@ impl Core {
                 self.runtime.spawn(self.power.clone().ask(query, self.inbox.clone()));
             }
             Effect::Close(connection) => drop(self.connections.remove(&connection)),
+            Effect::TellHealth(report) => {
+                self.others.get().inspect(|others| others.tell_all(&PeerRequest::Health(report)));
+            }
+            Effect::HandOver { to, why } => {
+                hand_over::to_node(&to, why, &self.group, &self.runtime)
+            }
+            Effect::ReplaceExecutor => {
+                tracing::warn!(
+                    "the executor is of an older version, and cannot join: replacing it"
+                );
+                lock::holder(&self.about.config.executor_dir()).map(Process::kill);
+            }
             Effect::PrepareTakeOver { by_force } => self.prepare_take_over(by_force),
             Effect::TakeOver { attempt, ended } => self.take_over(attempt, ended),
             Effect::FencesToTakeOver { nodes } => tracing::error!(

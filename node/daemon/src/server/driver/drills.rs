@@ -6,7 +6,7 @@
 //! Every controller plays the drills that `status` and the page show, so each can answer by itself. Pairs of machines
 //! and failures of services are many more: only followers play those.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -16,6 +16,7 @@ use lockstep_model::checks::REPORT;
 use lockstep_model::cluster::command::Epoch;
 use lockstep_model::cluster::nodes::hidden_attributes;
 use lockstep_model::cluster::status;
+use lockstep_model::controller::health::Path;
 use tokio::sync::oneshot;
 
 use super::{CoreHandle, View};
@@ -45,8 +46,8 @@ struct Version {
     plan: u64,
     /// A hash of what the checks of machines have found.
     findings: u64,
-    /// The number of voters, and the nodes of the silent ones.
-    voters: (usize, Vec<String>),
+    /// The number of voters, the nodes of those that cast no vote, and the paths that carry none.
+    voters: (usize, BTreeSet<String>, BTreeSet<Path>),
     leads: bool,
     is_busy: bool,
 }
@@ -57,12 +58,18 @@ impl Version {
         let mut findings = DefaultHasher::new();
         hidden_attributes::of_all_nodes(cluster.cib(), REPORT)
             .for_each(|report| report.hash(&mut findings));
+        let health = view.health();
+        let silent = voters.silent.into_keys().filter(|node| !health.heard.contains(node));
         Self {
             findings: findings.finish(),
             epoch: cluster.epoch(),
             updates: status::number(cluster.cib(), "num_updates"),
             plan: cluster.planned(),
-            voters: (voters.count, voters.silent.into_keys().collect()),
+            voters: (
+                voters.count,
+                silent.chain(health.without_vote().cloned()).collect(),
+                health.cuts(),
+            ),
             leads: view.leads(),
             is_busy: cluster.wanted().is_some()
                 || cluster.transition().is_none_or(|plan| !plan.is_over()),
@@ -220,6 +227,7 @@ impl CoreHandle {
                 ..DrillConditions::with_timers(&view.config().timers)
             };
             conditions.learn_from_history(view.cluster());
+            conditions.learn_from_health(&view.health());
             conditions
         });
         let mut conditions = asked.await?;

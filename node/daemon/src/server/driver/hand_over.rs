@@ -1,7 +1,7 @@
-//! Transfers leadership when the leader orders the fencing of its own node.
+//! Transfers leadership to a healthier controller, and when the leader orders the fencing of its own node.
 //!
-//! Otherwise the recovery would stand still until the others have noticed the silence and elected a leader. The
-//! fencing does not wait for the transfer.
+//! In the second case, the recovery would otherwise stand still until the others have noticed the silence and elected a
+//! leader. The fencing does not wait for the transfer.
 
 use lockstep_consensus::runtime::Handle;
 use lockstep_model::orders::{FENCE, Order, OrderKey, TARGET, ToExecutor, Work};
@@ -34,6 +34,16 @@ impl HandOver {
             let group = group.clone();
             runtime.spawn(async move { group.transfer_to(next).await });
         }
+    }
+}
+
+/// Starts the transfer to the controller of a node.
+pub(super) fn to_node(node: &str, why: &str, group: &Handle, runtime: &tokio::runtime::Handle) {
+    let members = group.status().members;
+    if let Some((&id, _)) = members.names.iter().find(|(_, name)| *name == node) {
+        tracing::warn!(to = node, "this controller gives up the lead: {why}");
+        let group = group.clone();
+        runtime.spawn(async move { group.transfer_to(id).await });
     }
 }
 

@@ -216,6 +216,32 @@ impl Forwarder {
         connect(id, stream, self.dialling.heartbeat, &self.dialling).await.is_ok()
     }
 
+    /// Whether a message of this size reaches a controller; `None` if not even a small one does. The trial has a
+    /// connection of its own, because a lost packet holds up everything behind it.
+    pub(super) async fn carries(&self, id: NodeId, address: &str, bytes: usize) -> Option<bool> {
+        let stream = self.links().others.routes.connect(address);
+        let mut link = connect(id, stream, self.dialling.heartbeat, &self.dialling).await.ok()?;
+        let mut arrives = async |number, bytes| {
+            let asked = PeerRequest::Padding(bytes).encode();
+            link.send.send(ToController::Ask { number, asked }).await.ok()?;
+            // An older controller answers with an error.
+            while !matches!(link.receive.recv().await?, FromController::Answered { number: n, .. } if n == number)
+            {
+            }
+            Some(())
+        };
+        tokio::time::timeout(ANSWER_TIME, arrives(1, 0)).await.ok()??;
+        Some(tokio::time::timeout(ANSWER_TIME, arrives(2, bytes)).await == Ok(Some(())))
+    }
+
+    /// Sends a request to all other controllers that are connected, and waits for no answer.
+    pub(super) fn tell_all(&self, request: &PeerRequest) {
+        let ids: Vec<NodeId> = lock(&self.others).keys().copied().collect();
+        for id in ids {
+            self.question(id, request.clone());
+        }
+    }
+
     /// Forwards a proposal to another controller.
     fn pass_on(&self, leader: NodeId, entry: Vec<u8>, withdrawal: Option<Withdrawal>) -> Outcome {
         let outcome = self.send(leader, |number| ToController::Propose { number, entry });

@@ -13,6 +13,7 @@ use lockstep_model::cluster::command::VERSION;
 use lockstep_model::cluster::event::short;
 use lockstep_model::cluster::plans::transition::{Progress, Transition};
 use lockstep_model::cluster::{Cluster, digest_of};
+use lockstep_model::controller::health::Survey;
 use lockstep_model::controller::votes::{BeforeFencing, Promotion};
 use lockstep_model::controller::{Exclusion, Outlook, halves};
 use lockstep_model::orders::OrderKey;
@@ -108,6 +109,10 @@ impl<'c> View<'c> {
             facts.unconnected.clear();
         }
         facts
+    }
+
+    pub(super) fn health(&self) -> Survey {
+        self.core.controller.survey(self.now())
     }
 
     /// The present time.
@@ -248,7 +253,10 @@ impl<'c> View<'c> {
             Some(name) => name.clone(),
             None => format!("controller {id}"),
         };
-        let missing: Vec<String> = group.missing.keys().map(name).collect();
+        // A controller that follows another leader, or cannot write, casts no vote. But it is not missing.
+        let heard = self.health().heard;
+        let missing = group.missing.keys().map(name).filter(|node| !heard.contains(node));
+        let missing: Vec<String> = missing.collect();
         let answering = voters.saturating_sub(missing.len());
         let needed = voters / 2 + 1;
         let mut said = vec![if answering < needed {

@@ -11,7 +11,8 @@ use lockstep_consensus::types::{Members, NodeId};
 
 use super::handle::CoreHandle;
 use super::report::View;
-use crate::analysis::assessment::Voters;
+use crate::analysis::assessment::{QuorumDevice, Voters};
+use crate::host::founding::QDEVICE;
 
 /// A controller that restarts answers again within this time, in seconds.
 const SILENT_S: i64 = 3;
@@ -109,10 +110,15 @@ impl CoreHandle {
     /// The voting controllers, and which of them do not answer this one.
     pub(crate) fn voters(&self) -> Voters {
         let members = self.group().members;
-        let silent = self.silence.at(self.freshness.clock.unix_s()).into_iter();
-        let silent = silent.filter(|(id, _)| members.voters.contains(id));
+        let silent = self.silence.at(self.freshness.clock.unix_s());
+        let device = members.names.iter().find(|(_, node)| *node == QDEVICE).map(|(id, node)| {
+            let address = members.addresses.get(id).cloned().unwrap_or_default();
+            let is_unreached = !members.voters.contains(id) && silent.contains_key(id);
+            QuorumDevice { node: node.clone(), address, is_unreached }
+        });
+        let silent = silent.into_iter().filter(|(id, _)| members.voters.contains(id));
         let name = |id| members.names.get(&id).cloned().unwrap_or_default();
-        let mut voters = Voters { count: members.voters.len(), ..Voters::default() };
+        let mut voters = Voters { count: members.voters.len(), device, ..Voters::default() };
         for (id, Silent { since, error }) in silent {
             voters.silent.insert(name(id), since);
             voters.errors.extend(error.map(|error| (name(id), error)));

@@ -154,11 +154,28 @@ fn prepare_to_rejoin(mut origin: Origin, config: &Path, data_dir: &Path) -> Resu
 /// Renames what makes this machine a member. Nothing is deleted.
 fn set_aside(paths: &[&Path]) -> Result<(), EnrolError> {
     for path in paths {
-        match fs::rename(path, free_name(path)) {
+        let renamed = fs::rename(path, free_name(path)).or_else(|error| match error.kind() {
+            ErrorKind::ResourceBusy => set_content_aside(path),
+            _ => Err(error),
+        });
+        match renamed {
             Err(error) if error.kind() != ErrorKind::NotFound => {
                 return Err(EnrolError::writing(path)(error));
             }
             _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// A mount point cannot be renamed. Its content moves into a folder in it.
+fn set_content_aside(folder: &Path) -> std::io::Result<()> {
+    let aside = free_name(&folder.join("content"));
+    for entry in fs::read_dir(folder)?.collect::<Result<Vec<_>, _>>()? {
+        let name = entry.file_name();
+        if name != "lost+found" && !name.to_string_lossy().starts_with("content.old") {
+            fs::create_dir_all(&aside)?;
+            fs::rename(entry.path(), aside.join(name))?;
         }
     }
     Ok(())

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use lockstep_model::checks::{Check, Checklist, Chore, Demand, REPORT, REQUEST, Report};
+use lockstep_model::checks::{ASKING, Check, Checklist, Chore, Demand, REPORT, REQUEST, Report};
 use lockstep_model::cluster::Cluster;
-use lockstep_model::cluster::command::{Command, RolloutStep};
+use lockstep_model::cluster::command::{Command, Epoch, RolloutStep};
 use lockstep_model::cluster::nodes::hidden_attributes;
+use lockstep_model::watching;
 use serde::Serialize;
 use tokio::sync::{Mutex, watch};
 
@@ -33,6 +34,8 @@ type Lists = Option<(u64, BTreeMap<String, Vec<Check>>)>;
 pub(crate) struct Checks {
     demands: watch::Sender<BTreeMap<String, Demand>>,
     lists: Arc<Mutex<Lists>>,
+    /// The answer about watching, with the version of the configuration for which it was made.
+    watching: Arc<Mutex<Option<(Epoch, Answer)>>>,
 }
 
 impl Checks {
@@ -80,6 +83,20 @@ impl Checks {
         let now = core.ask(|view| view.now().at).await?;
         json(&Checklist { now, checks: checks.to_vec(), left_out: others.len() })
     }
+
+    pub(crate) async fn list_watching(&self, core: &CoreHandle) -> Option<Answer> {
+        let mut known = self.watching.lock().await;
+        let asked = core.ask(|view| (view.cluster().epoch(), view.shared_cib(), view.time()));
+        let (epoch, cib, now) = asked.await?;
+        if known.as_ref().is_none_or(|(made_for, _)| *made_for != epoch) {
+            let read = move || {
+                Some(watching::of_all(&lockstep_engine::Cluster::read(&cib, now).ok()?.state))
+            };
+            let all = tokio::task::spawn_blocking(read).await.ok()?.unwrap_or_default();
+            *known = Some((epoch, json(&all)?));
+        }
+        known.as_ref().map(|(_, answer)| answer.clone())
+    }
 }
 
 fn demands(cluster: &Cluster) -> BTreeMap<String, Demand> {
@@ -93,6 +110,44 @@ fn demands(cluster: &Cluster) -> BTreeMap<String, Demand> {
         chore: Chore::of(cluster.rollout(), node),
     };
     cluster.nodes().keys().map(|node| (node.clone(), demand(node))).collect()
+}
+
+/// Whether a node's check may ask a fence device: no other check does, and no fencing is due. Nodes that begin at the
+/// same moment all step back.
+pub(crate) async fn device_turn(
+    core: &CoreHandle,
+    node: &str,
+    device: Option<String>,
+) -> Option<Answer> {
+    change::check(&[], device.as_deref()).ok()?;
+    let look = async || {
+        let (node, device) = (node.to_owned(), device.clone());
+        core.ask(move |view| {
+            let (cluster, mut own) = (view.cluster(), None);
+            let mut is_free = !cluster.is_fencing();
+            for (asker, asked) in hidden_attributes::of_all_nodes(cluster.cib(), ASKING) {
+                if asker == node {
+                    own = Some(asked.to_owned());
+                } else {
+                    is_free &= Some(asked) != device.as_deref();
+                }
+            }
+            (own, is_free)
+        })
+        .await
+    };
+    loop {
+        let (own, is_free) = look().await?;
+        let value = device.clone().filter(|_| is_free);
+        if own == value {
+            return json(&value.is_some());
+        }
+        let (node, name, is_last) = (node.to_owned(), ASKING.to_owned(), value.is_none());
+        core.submit(Command::HoldAttribute { node, name, value, delay_ms: None }).await.ok()?;
+        if is_last {
+            return json(&false);
+        }
+    }
 }
 
 /// Replicates a node's report.

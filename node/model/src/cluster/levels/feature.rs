@@ -104,6 +104,12 @@ pub enum Feature {
     /// Another plan follows at once if a completed one has left work.
     #[doc(hidden)]
     FollowsUp,
+    /// A node that keeps dropping out is emptied.
+    #[doc(hidden)]
+    AvoidsUnsteadyNodes,
+    /// A new cluster moves a service that keeps failing.
+    #[doc(hidden)]
+    PresetsThreshold,
 }
 
 impl Feature {
@@ -155,7 +161,9 @@ impl Feature {
             | Self::JudgesOutcomesByKind
             | Self::Overtakes
             | Self::DoubtsMonitors
-            | Self::FollowsUp => 6,
+            | Self::FollowsUp
+            | Self::AvoidsUnsteadyNodes
+            | Self::PresetsThreshold => 6,
         }
     }
 

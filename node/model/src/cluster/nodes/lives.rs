@@ -190,10 +190,8 @@ impl Cluster {
         self.count_restart(node);
         self.before_forgetting(node, news);
         status::forget_node(&mut self.cib, node);
-        if !self.is_remote(node) {
-            for (resource, service) in services {
-                status::suspect(&mut self.cib, node, resource, &service.agent);
-            }
+        for (resource, service) in services {
+            status::suspect(&mut self.cib, node, resource, &service.agent);
         }
     }
 

@@ -20,6 +20,7 @@ use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::action::{expected_code, is_on, meta};
 use crate::cluster::plans::policy::Reached;
+use crate::cluster::probes::unasked::may_run;
 use crate::cluster::{Cluster, Refusal, status};
 use crate::orders::{OrderKey, Outcome, Report, ResultCode, Status};
 
@@ -104,7 +105,7 @@ impl Cluster {
         let node = connection.id.clone();
         let succeeded = self.meaning(outcome.code).0 == expected_code(&action);
         let looks_again = match action.to_task() {
-            Task::Start if succeeded => status::connection_begins(&mut self.cib, &node, self.clock),
+            Task::Start if succeeded => self.begin_connection(&node),
             Task::Stop if succeeded => {
                 status::connection_ends(&mut self.cib, &node);
                 false
@@ -118,6 +119,24 @@ impl Cluster {
             self.interrupt(&format!("the connection to {node} is a new one"), news);
         }
         Ok(())
+    }
+
+    /// Returns whether the connection is a new one. Then the node's history only keeps the marks of what may run there:
+    /// no plan would probe a resource that has been removed since.
+    fn begin_connection(&mut self, node: &str) -> bool {
+        let (cib, level) = (&self.cib, self.versions.level());
+        let state = status::find_state(cib, node).filter(|_| self.has_lives());
+        let histories = state.into_iter().flat_map(|state| status::histories(cib, state));
+        let open =
+            histories.filter(|(_, it)| status::is_trace(cib, *it) || may_run(cib, *it, level));
+        let open =
+            open.filter_map(|(name, it)| Some((name.to_owned(), status::agent_of(cib, it)?)));
+        let open: Vec<_> = open.collect();
+        let is_new = status::connection_begins(&mut self.cib, node, self.clock);
+        for (resource, agent) in open.iter().filter(|_| is_new) {
+            status::suspect(&mut self.cib, node, resource, agent);
+        }
+        is_new
     }
 
     /// A recurring check of a connection failed; `order` began it.

@@ -7,6 +7,7 @@
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphActionKind};
 
+use super::action::is_on_connection;
 use crate::cluster::Cluster;
 use crate::cluster::levels::feature::Feature;
 
@@ -14,6 +15,9 @@ use crate::cluster::levels::feature::Feature;
 pub(crate) const FOLLOW_UPS: usize = 3;
 
 const REASON: &str = "the last plan has changed where services belong";
+
+/// The reason for a plan that looks at withheld work again.
+pub(super) const EARLIER_ENDED: &str = "actions of an earlier plan have ended";
 
 /// Whether a graph starts, stops, moves, promotes or demotes a service.
 pub(crate) fn changes_placement(graph: &Graph) -> bool {
@@ -26,7 +30,31 @@ pub(crate) fn changes_placement(graph: &Graph) -> bool {
     })
 }
 
+/// The remote nodes for whose connections a graph has this task.
+fn connections(graph: &Graph, task: Task) -> impl Iterator<Item = &str> {
+    let actions = graph.synapses.iter().map(|synapse| &synapse.action);
+    let found = actions.filter(move |action| is_on_connection(action) && action.to_task() == task);
+    found.filter_map(|action| Some(action.primitive.as_ref()?.id.as_str()))
+}
+
 impl Cluster {
+    /// Whether the latest plans have only followed each other, and the engine will never be content. Then they only end if
+    /// one of them waits for all actions.
+    pub(crate) fn is_going_round(&self) -> bool {
+        let mut latest = self.history.records().rev().take(FOLLOW_UPS);
+        let plan = self.transition.as_ref().filter(|plan| plan.aborted.is_none());
+        latest.all(|plan| plan.head.reason == EARLIER_ENDED)
+            && plan.is_some_and(|plan| !self.policy.comes_to_rest(&self.cib, plan.now))
+    }
+
+    /// Whether a graph would connect again to a remote node whose connection the last plan has stopped. That node is
+    /// leaving, and its return causes a plan.
+    fn reconnects(&self, next: &Graph) -> bool {
+        let mut stopped =
+            self.transition.iter().flat_map(|plan| connections(&plan.graph, Task::Stop));
+        stopped.any(|node| connections(next, Task::Start).any(|other| other == node))
+    }
+
     /// Asks for another plan if the completed one has left work, and that work has an end.
     pub(super) fn follow_up(&mut self) {
         let level = self.versions.level();
@@ -39,7 +67,7 @@ impl Cluster {
             return;
         };
         let next = self.policy.plan(&self.cib, self.planned + 1, now, level);
-        if next.is_ok_and(|next| changes_placement(&next.graph))
+        if next.is_ok_and(|next| changes_placement(&next.graph) && !self.reconnects(&next.graph))
             && self.policy.comes_to_rest(&self.cib, now)
         {
             self.wanted = Some(REASON.to_owned());

@@ -11,11 +11,11 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::Document;
 use lockstep_engine::value::boolean;
 
-use super::action::{expected_code, is_on, meta};
+use super::action::{expected_code, is_on, meta, resource};
 use super::dependence;
 use super::policy::ActionResult;
 use super::transition::{Progress, Transition};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, attributes, failures};
 use crate::orders::OrderKey;
 
 /// The `op-status` of an operation under way.
@@ -53,11 +53,20 @@ pub struct Leftover {
 }
 
 impl Cluster {
-    /// `None` unless the latest plan only waits for actions of earlier ones.
+    /// `None` unless the latest plan only waits for actions of earlier ones, and for services to start again where they
+    /// have failed. That may go on for ever.
     #[doc(hidden)]
     pub fn leftover(&self) -> Option<Leftover> {
         let plan = self.transition.as_ref().filter(|_| self.wanted.is_none())?;
-        let latest = plan.only_waits_for()?;
+        let is_restart = |action: &GraphAction| {
+            let place = action.node.as_ref().zip(resource(action));
+            action.to_task() == Task::Start
+                && place.is_some_and(|(node, resource)| {
+                    let mut names = attributes::transient_pairs(&self.cib, &node.name).into_iter();
+                    names.any(|(name, _)| failures::resource_of(name) == Some(resource))
+                })
+        };
+        let latest = plan.only_waits_for(is_restart)?;
         let index = self.history.record(latest).map_or(0, |record| record.head.index);
         let synapses = plan.all_progress().iter().zip(&plan.graph.synapses);
         let open = synapses
@@ -65,6 +74,13 @@ impl Cluster {
             .map(|(_, it)| &it.action);
         let nodes = open.clone().flat_map(dependence::nodes).map(str::to_owned).collect();
         Some(Leftover { index, resources: dependence::names(&self.cib, open), nodes })
+    }
+
+    /// Whether the latest plan still has to fence a node.
+    #[doc(hidden)]
+    pub fn is_fencing(&self) -> bool {
+        let mut open = self.transition.iter().flat_map(Transition::open_actions);
+        open.any(|(_, action)| action.to_task() == Task::Fence)
     }
 
     /// All actions that are under way, except fencings that keep failing: those are repeated without end.

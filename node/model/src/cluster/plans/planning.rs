@@ -1,5 +1,6 @@
 //! Makes, abandons and completes plans.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use lockstep_engine::action::Task;
@@ -9,11 +10,14 @@ use lockstep_engine::time::Timestamp;
 use super::action::{carry_out_here, guest_that_goes_down, is_own};
 use super::carried::Carried;
 use super::dependence::Input;
+use super::follow_up::EARLIER_ENDED;
 use super::history::{Record, SavedPlan};
 use super::transition::Transition;
 use crate::cluster::command::Running;
 use crate::cluster::event::What;
+use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::levels::feature::Feature;
+use crate::cluster::life::{Life, Phase};
 use crate::cluster::probes::duplicates;
 use crate::cluster::{Cluster, Refusal};
 use crate::orders::OrderKey;
@@ -103,6 +107,7 @@ impl Cluster {
             self.show_all_parked_services();
             self.assume_unprobed_run(now);
         }
+        self.empty_unsteady_nodes(now);
         if self.cib.stale_bytes() > PACK_FROM {
             self.cib.compact();
         }
@@ -154,7 +159,7 @@ impl Cluster {
             return;
         };
         let (mut went_down, mut clearings, mut erased) = (Vec::new(), Vec::new(), None);
-        while let Some(synapse) = transition.next_own() {
+        while let Some(synapse) = transition.next_own(&self.lives) {
             let action = transition.action(synapse).clone();
             if carry_out_here(&mut self.cib, &action) {
                 erased = Some(action.clone());
@@ -166,7 +171,7 @@ impl Cluster {
             }
         }
         if transition.is_outdated() {
-            self.wanted.get_or_insert_with(|| "actions of an earlier plan have ended".to_owned());
+            self.wanted.get_or_insert_with(|| EARLIER_ENDED.to_owned());
         }
         let is_complete = transition.aborted.is_none() && transition.is_over();
         if is_complete {
@@ -190,7 +195,17 @@ impl Cluster {
 }
 
 impl Transition {
-    fn next_own(&self) -> Option<u32> {
-        self.due_elsewhere().find(|synapse| is_own(self.action(*synapse)))
+    fn next_own(&self, lives: &BTreeMap<String, Life>) -> Option<u32> {
+        let needs_no_order = |action| is_own(action) || unfences_too_early(action, lives);
+        self.due_elsewhere().find(|synapse| needs_no_order(self.action(*synapse)))
     }
+}
+
+/// Whether an action would give a node its storage back while services from before its fencing may run there. The engine
+/// unfences a remote node before it connects to it. That is left out: the plan after the connection has it again.
+fn unfences_too_early(action: &GraphAction, lives: &BTreeMap<String, Life>) -> bool {
+    let life = action.node.as_ref().and_then(|node| lives.get(&node.name));
+    action.to_task() == Task::Fence
+        && !is_switching_off(action)
+        && life.is_some_and(|life| life.phase == Phase::Fenced)
 }

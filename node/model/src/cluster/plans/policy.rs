@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use lockstep_engine::config::Role;
 use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
@@ -96,6 +97,12 @@ pub trait Policy: Send + Sync {
     #[doc(hidden)]
     fn comes_to_rest(&self, _cib: &Document, _now: Timestamp) -> bool {
         false
+    }
+
+    /// The highest role that the next plan gives each service that it lets run.
+    #[doc(hidden)]
+    fn best_roles(&self, _cib: &Document, _now: Timestamp) -> BTreeMap<String, Role> {
+        BTreeMap::new()
     }
 }
 

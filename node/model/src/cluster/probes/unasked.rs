@@ -34,7 +34,7 @@ pub(in crate::cluster) fn forget(cib: &mut Document, node: &str, resource: &str,
 }
 
 /// Whether the last known state of a resource is anything but stopped.
-fn may_run(cib: &Document, history: ElementId, level: u16) -> bool {
+pub(in crate::cluster) fn may_run(cib: &Document, history: ElementId, level: u16) -> bool {
     let entries = status::entries(cib, history);
     let last = entries.max_by_key(|entry| entry.call().unwrap_or(i64::MAX));
     last.is_some_and(|last| {

@@ -20,7 +20,7 @@ use crate::orders::{FromExecutor, OrderKey, ToExecutor};
 
 /// The executors that wait, by node. The leader ignores their reports.
 #[derive(Debug, Default)]
-pub(super) struct Arrivals(BTreeMap<String, Stage>);
+pub(in crate::controller) struct Arrivals(BTreeMap<String, Stage>);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
@@ -36,7 +36,7 @@ enum Stage {
 }
 
 impl Arrivals {
-    pub(super) fn is_waiting(&self, node: &str) -> bool {
+    pub(in crate::controller) fn is_waiting(&self, node: &str) -> bool {
         self.0.contains_key(node)
     }
 

@@ -7,7 +7,7 @@ use super::Leading;
 use crate::cluster::command::{Command, Running};
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::transition::Transition;
-use crate::cluster::status;
+use crate::cluster::{Cluster, status};
 use crate::controller::open_orders::Span;
 use crate::controller::{Controller, Effect, propose};
 use crate::orders::OrderKey;
@@ -33,6 +33,16 @@ impl Leading {
         self.proposed_plan == Some(Proposed::Overtaking)
     }
 
+    /// Whether the present plan is not to be overtaken, unless something happens. The engine is asked once for each plan.
+    fn lets_plan_end(&mut self, cluster: &Cluster) -> bool {
+        let plan = cluster.transition().filter(|it| it.aborted.is_none() && !it.is_over());
+        let Some(plan) = plan.filter(|plan| !self.misses_order_of(plan)) else { return false };
+        if self.last_in_circle != Some(plan.number) && cluster.is_going_round() {
+            self.last_in_circle = Some(plan.number);
+        }
+        self.last_in_circle == Some(plan.number)
+    }
+
     /// Whether an order that the plan has taken along is not under way after all.
     fn misses_order_of(&self, plan: &Transition) -> bool {
         let is_known = |key| self.open_orders.contains_key(&key) || self.resets.contains_key(&key);
@@ -47,6 +57,9 @@ impl Controller {
         let command = leading.and_then(|leading| self.next_plan(leading, now));
         if let (Some(leading), Some(command)) = (&mut self.leading, command) {
             let overtakes = matches!(command, Command::Overtake { .. });
+            if overtakes && leading.lets_plan_end(&self.cluster) {
+                return;
+            }
             leading.proposed_plan =
                 Some(if overtakes { Proposed::Overtaking } else { Proposed::AfterAll });
             out.push(propose(now, command));

@@ -15,8 +15,8 @@ use super::steps::{Attempt, Steps};
 use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::plans::action::{is_on, resource};
 use crate::cluster::plans::policy::{Policy, guarded};
-use crate::cluster::{Cluster, status};
-use crate::edit::{nvpairs, option};
+use crate::cluster::{Cluster, base_name, status};
+use crate::edit::{self, nvpairs, option};
 use crate::orders::{AgentName, Inventory, Remains};
 
 /// What a controller without a quorum knows about its node.
@@ -64,7 +64,9 @@ impl Situation<'_> {
         }
         let running = inventory.iter().flat_map(|inventory| &inventory.running);
         for (resource, remains) in running.chain(&may_have_arrived) {
-            cluster.assume_running(&mut cib, node, resource, remains);
+            let promoted = (goal == Goal::Policy && self.may_have_promoted(resource))
+                .then(|| Remains { task: "promote".to_owned(), ..remains.clone() });
+            cluster.assume_running(&mut cib, node, resource, promoted.as_ref().unwrap_or(remains));
         }
         if goal == Goal::Policy {
             cib.set_attr(cib.root(), "have-quorum", "0");
@@ -97,6 +99,21 @@ impl Situation<'_> {
         steps.is_blocked =
             goal == Goal::Leave && (!has(Task::Shutdown) && !is_idle || leaves_unknown_service);
         Ok(steps)
+    }
+
+    /// Whether a resource may have been promoted here without this controller's knowledge. The executor does not tell roles.
+    fn may_have_promoted(&self, name: &str) -> bool {
+        let (cluster, cib) = (self.cluster, self.cluster.cib());
+        if self.inventory.is_some_and(|all| all.newest_transition > cluster.planned()) {
+            return edit::resource(cib, base_name(name))
+                .is_some_and(|it| edit::is_promotable(cib, it));
+        }
+        let synapses = cluster.transition().into_iter().flat_map(|plan| &plan.graph.synapses);
+        synapses.map(|synapse| &synapse.action).any(|action| {
+            action.to_task() == Task::Promote
+                && is_on(action, self.node)
+                && resource(action) == Some(base_name(name))
+        })
     }
 }
 

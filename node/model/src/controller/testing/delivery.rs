@@ -58,7 +58,10 @@ impl Sim {
                 Some(Parcel::Effect(from, effect)) => match self.stub_answer(&effect) {
                     Some(answer) => self.mail.push_back(Parcel::ToController(from, answer)),
                     None => {
-                        effects.push(effect.clone());
+                        // Reports go out all the time, and have tests of their own.
+                        if !matches!(effect, Effect::TellHealth(_)) {
+                            effects.push(effect.clone());
+                        }
                         self.carry_out(from, effect);
                     }
                 },

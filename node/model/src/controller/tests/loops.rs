@@ -167,3 +167,18 @@ fn one_of_two_voters_is_fenced_when_it_has_lost_its_vote_or_that_takes_too_long(
         assert!(sim.runs("fence"));
     }
 }
+
+#[test]
+fn a_service_that_fails_after_each_start_is_restarted_with_growing_pauses() {
+    let monitor = r#"type="Dummy"><operations><op id="m" name="monitor" interval="1s"/></operations></primitive>"#;
+    let mut sim = started(&CIB.replacen(r#"type="Dummy"/>"#, monitor, 1));
+    let mut seconds = Vec::new();
+    for second in 0..40 {
+        let failed = sim.play_failing(|_, operation| operation.interval_ms > 0);
+        seconds.extend(std::iter::repeat_n(second, failed));
+        sim.pass_time(1_000);
+    }
+    assert!(seconds.len() <= 8 && seconds.last() > Some(&30), "{seconds:?}");
+    let left = sim.leading().cluster().leftover().expect("commands need not wait for it");
+    assert!(left.resources.contains("db") && !left.resources.contains("web"));
+}

@@ -53,3 +53,42 @@ fn the_symptoms_of_a_stop_cause_no_monitor() {
     assert_eq!(suspect_db(&mut rig), []);
     assert_eq!(rig.end(stop, ok()).runs, []);
 }
+
+#[test]
+fn a_service_that_has_ended_in_order_only_fails_if_it_stays_away() {
+    for (outcome, reported) in [(ok(), 0), (not_running(), 1)] {
+        let mut rig = monitoring();
+        rig.now_ms += 29_000;
+        rig.executor.spare_monitors(rig.now_ms, "db");
+        rig.now_ms += 1_000;
+        let regular = rig.input(Input::Tick).runs[0].run;
+        assert_eq!(reports(&rig.end(regular, not_running())), []);
+        rig.executor.spare_monitors(rig.now_ms, "db");
+        rig.now_ms += 4_000;
+        let after_grace = rig.input(Input::Tick).runs[0].run;
+        assert_eq!(reports(&rig.end(after_grace, outcome)).len(), reported);
+    }
+}
+
+#[test]
+fn a_failed_health_check_fails_the_monitor_until_it_passes() {
+    let mut rig = monitoring();
+    let check = |rig: &mut Rig, failure: Option<&str>| {
+        let failure = failure.map(str::to_owned);
+        reports(&rig.input(Input::Checked { resource: "db".into(), failure }))
+    };
+    let monitor = |rig: &mut Rig| {
+        rig.now_ms += 1_000;
+        let run = suspect_db(rig)[0].run;
+        reports(&rig.end(run, ok()))
+    };
+    let [(_, key, true, ResultCode::UNKNOWN_ERROR, _)] = check(&mut rig, Some("no answer"))[..]
+    else {
+        panic!()
+    };
+    assert_eq!(key.action, 2);
+    assert_eq!((check(&mut rig, Some("refused")), monitor(&mut rig)), (vec![], vec![]));
+    assert_eq!(rig.executor.running_services().count(), 2);
+    check(&mut rig, None);
+    assert_eq!(monitor(&mut rig)[0].3, ResultCode::OK);
+}

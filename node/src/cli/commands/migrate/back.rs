@@ -13,7 +13,7 @@ use lockstep_model::edit::older::to_older;
 
 use super::pacemaker::Pacemaker;
 use super::system::{System, hand_over, lockstep};
-use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, PACEMAKER};
+use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, Orders, PACEMAKER};
 use super::{Failure, Outcome, step};
 use crate::cli::commands::cluster::members;
 use crate::cli::shared::arguments::ConfigFile;
@@ -42,6 +42,7 @@ pub(super) fn back(force: bool, dry_run: DryRun) -> Outcome {
     hand_over(&before, &pacemaker, &config.node)?;
     step("Lockstep ends here; services run on")?;
     leave(&config)?;
+    Orders::forget();
     units::inherit_here(&BY_LOCKSTEP, &BY_PACEMAKER)?;
     for path in [&file.config, &config.data_dir] {
         set_aside(path)?;

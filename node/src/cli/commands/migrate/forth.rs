@@ -7,7 +7,7 @@ use lockstep_model::edit::option;
 
 use super::pacemaker::{Here, Pacemaker};
 use super::system::{MAINTENANCE, System, hand_over, lockstep};
-use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, PACEMAKER};
+use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, Orders, PACEMAKER};
 use super::{Failure, Outcome, is_ours, review, step};
 use crate::cli::commands::cluster::machine::{read_token, warn_of_pauses};
 use crate::cli::commands::cluster::platform::Platform;
@@ -17,6 +17,13 @@ use crate::cli::shared::review::DryRun;
 
 pub(super) fn check() -> Outcome {
     review::look_at(&Pacemaker::running()?.cib()?, false)?;
+    // Without systemd, `migrate begin` says that it cannot go on.
+    if let Some(orders) = Orders::here().ok().filter(|orders| !orders.after.is_empty()) {
+        let units = Vec::from_iter(orders.after).join(", ");
+        output::remark(&format!(
+            "lockstep.service will start after these units, as Pacemaker does: {units}"
+        ));
+    }
     output::print("nothing stands in the way: `lockstep migrate begin` on the first machine\n")
 }
 
@@ -80,6 +87,7 @@ fn change_over(pacemaker: &Pacemaker, live: &Live, node: &str) -> Outcome {
     step("Lockstep finds what runs here")?;
     hand_over(&pacemaker.cib()?, live, node)?;
     step("Pacemaker and Corosync end here; services run on")?;
+    Orders::here()?.keep()?;
     units::stop(&PACEMAKER)?;
     units::inherit_here(&BY_PACEMAKER, &BY_LOCKSTEP)
 }

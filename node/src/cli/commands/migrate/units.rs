@@ -1,5 +1,6 @@
 //! Finds out which of the two systems systemd starts here, and whose services keep running at shutdown.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 use std::{fs, io};
@@ -14,6 +15,10 @@ const SETTINGS: &str = "/run/systemd/system";
 pub(super) const LOCKSTEP: &str = "lockstep.service";
 /// Pacemaker's units, in the order in which they start.
 pub(super) const PACEMAKER: [&str; 2] = ["corosync.service", "pacemaker.service"];
+/// The beginnings of the names of units that belong to one of the two systems.
+const OF_CLUSTERS: [&str; 4] = ["corosync", "lockstep", "pacemaker", "sbd."];
+/// The file with the [`Orders`].
+const KEPT: &str = "/etc/systemd/system/lockstep.service.d/50-migrated.conf";
 
 /// Fails where units cannot be started and stopped.
 pub(super) fn ensure_systemd() -> Outcome {
@@ -104,6 +109,57 @@ pub(super) fn inherit_here(old: &Added, new: &Added) -> Outcome {
     systemctl(&["daemon-reload"]).map(drop)
 }
 
+/// What a site has Pacemaker's units start after, and pull in, and Lockstep's unit lacks. systemd stops those units only
+/// after the cluster.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Orders {
+    pub(super) after: BTreeSet<String>,
+    wants: BTreeSet<String>,
+}
+
+impl Orders {
+    pub(super) fn here() -> Result<Self, Failure> {
+        let show = |units: &[&str]| {
+            systemctl(&[&["show", "--property=After,Wants,Requires"], units].concat())
+        };
+        Ok(Self::of(&show(&PACEMAKER)?, &show(&[LOCKSTEP])?))
+    }
+
+    fn of(pacemaker: &str, lockstep: &str) -> Self {
+        let units = |shown: &str, keys: &[&str]| {
+            let lines = shown.lines().filter_map(|line| line.split_once('='));
+            let units = lines
+                .filter(|(key, _)| keys.contains(key))
+                .flat_map(|(_, all)| all.split_whitespace());
+            let is_foreign = |unit: &&str| !OF_CLUSTERS.iter().any(|name| unit.starts_with(name));
+            units.filter(is_foreign).map(str::to_owned).collect::<BTreeSet<_>>()
+        };
+        let lacking = |keys| &units(pacemaker, keys) - &units(lockstep, keys);
+        Self { after: lacking(&["After"]), wants: lacking(&["Wants", "Requires"]) }
+    }
+
+    /// Gives them to Lockstep's unit.
+    pub(super) fn keep(&self) -> Outcome {
+        let lines = [("After", &self.after), ("Wants", &self.wants)].into_iter();
+        let lines =
+            lines.flat_map(|(key, units)| units.iter().map(move |unit| format!("{key}={unit}\n")));
+        let lines: String = lines.collect();
+        if lines.is_empty() {
+            return Ok(());
+        }
+        let text = format!("# From Pacemaker's units, by `lockstep migrate`.\n[Unit]\n{lines}");
+        let folder = Path::new(KEPT).parent().unwrap_or(Path::new("/"));
+        fs::create_dir_all(folder)
+            .and_then(|()| fs::write(KEPT, text))
+            .map_err(|error| Failure::new(Exit::Io, format!("{KEPT}: {error}")))
+    }
+
+    /// Takes them back, if there were any.
+    pub(super) fn forget() {
+        let _ = fs::remove_file(KEPT);
+    }
+}
+
 /// Returns what it prints.
 fn systemctl(arguments: &[&str]) -> Result<String, Failure> {
     let command = format!("systemctl {}", arguments.join(" "));
@@ -122,6 +178,16 @@ fn systemctl(arguments: &[&str]) -> Result<String, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_orders_of_the_site_are_carried_over() {
+        let pacemaker = "After=dbus.service hana.service corosync.service\nWants=hana.service\n\nRequires=sbd.service\n";
+        let site = || BTreeSet::from(["hana.service".to_owned()]);
+        assert_eq!(
+            Orders::of(pacemaker, "After=dbus.service\n"),
+            Orders { after: site(), wants: site() }
+        );
+    }
 
     #[test]
     fn units_end_after_the_system_that_looks_after_them() {

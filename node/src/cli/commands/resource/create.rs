@@ -10,6 +10,7 @@ use lockstep_model::cluster::status;
 use lockstep_model::edit::constrain;
 use lockstep_model::edit::create::{CannotCreate, New, Place, create};
 use lockstep_model::edit::operation::{self, OperationSetting};
+use lockstep_model::orders::WATCHDOG_AGENT;
 use lockstep_model::orders::{AgentName, Device};
 use lockstep_model::support::{self, Kind};
 use lockstep_model::{policy, sbd};
@@ -206,7 +207,9 @@ pub(crate) fn fence(arguments: &FenceArgs) -> Outcome {
         None => status::node_names(&cib),
     };
     let parameters = arguments.parameters(&nodes)?;
-    let metadata = (!arguments.unchecked).then(|| agents::checked(agent)).transpose()?;
+    // No program operates the nodes' own watchdogs.
+    let is_checked = !arguments.unchecked && agent.kind != WATCHDOG_AGENT;
+    let metadata = is_checked.then(|| agents::checked(agent)).transpose()?;
     let new = New {
         id,
         agent,

@@ -5,7 +5,7 @@ use lockstep_model::controller::PowerStatus;
 use lockstep_model::controller::forecast::controls_access;
 use lockstep_model::orders::{Ask, Device, Operation, Outcome, Reach, ResultCode, Status, TARGET};
 
-use super::{Fence, IS_OFF};
+use super::{Fence, IS_OFF, PAUSE};
 use crate::host::agent::check::fails;
 use crate::host::agent::ocf::read_result;
 use crate::host::agent::{Run, process};
@@ -27,19 +27,31 @@ enum Answer {
 }
 
 impl Fence {
-    /// Whether the device of a fencing would work. The question takes no turn from real fencings, and is not repeated.
+    /// Whether the device of a fencing would work. The question takes no turn from real fencings.
     pub(in crate::host::agent) async fn check(&self, fencing: &Operation, run: &Run) -> Verdict {
         let kind = &fencing.agent.kind;
         // The controllers watch shared disks all the time.
         if self.uses_disks(kind) {
             return Verdict::Works;
         }
-        match self.ask_about_target(fencing, run).await {
+        let fencing = &Operation { task: "status".to_owned(), ..fencing.clone() };
+        let mut answer = self.ask_about_target(fencing, run).await;
+        for _ in 1..Device::new(&fencing.parameters).tries("status") {
+            // An agent that was interrupted or has timed out is not asked again.
+            if matches!(&answer, Answer::Failed(outcome) if outcome.status == Status::Done) {
+                tokio::time::sleep(PAUSE).await;
+                answer = self.ask_about_target(fencing, run).await;
+            }
+        }
+        match answer {
             Answer::On | Answer::Monitored => Verdict::Works,
             // A node has no access to its disks until it is let in.
             Answer::Off { .. } if controls_access(kind) => Verdict::Works,
             Answer::Off { .. } => Verdict::SaysOff,
             Answer::NotListed => Verdict::OutOfReach,
+            Answer::Failed(outcome) if outcome.status == Status::Timeout => {
+                Verdict::Unchecked { why: outcome.reason }
+            }
             Answer::Failed(outcome) => fails(outcome),
         }
     }

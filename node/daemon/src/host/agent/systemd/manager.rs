@@ -150,6 +150,31 @@ impl Manager {
         Ok(files.into_iter().map(|(path, _state)| path).collect())
     }
 
+    /// The names of the running units that match a pattern.
+    pub(super) async fn running(&self, pattern: &str) -> Result<Vec<String>, ManagerError> {
+        /// Name, description, three states, the unit that it follows, its path, and its job with type and path.
+        type Unit = (
+            String,
+            String,
+            String,
+            String,
+            String,
+            String,
+            OwnedObjectPath,
+            u32,
+            String,
+            OwnedObjectPath,
+        );
+        let reply = self.ask("ListUnitsByPatterns", &(vec!["running"], vec![pattern])).await?;
+        let units: Vec<Unit> = reply.body().deserialize().map_err(ManagerError::Refused)?;
+        Ok(units.into_iter().map(|unit| unit.0).collect())
+    }
+
+    /// Sends SIGKILL to all processes of a unit.
+    pub(super) async fn kill(&self, unit: &str) -> Result<(), ManagerError> {
+        self.ask("KillUnit", &(unit, "all", nix::libc::SIGKILL)).await.map(drop)
+    }
+
     /// Whether systemd is restarting the unit that this process belongs to, and not stopping it for good.
     pub(super) async fn restarts_this_process(&self) -> Result<bool, ManagerError> {
         let unit = object_path(&self.ask("GetUnitByPID", &(std::process::id(),)).await?)?;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use lockstep_base::clock::Clock;
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::{Run, Systemd};
+use super::{Run, Systemd, unit};
 
 /// Time for which an agent waits for its scope. Then it starts its service without one.
 const SCOPE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -42,7 +42,8 @@ impl Systemd {
         let started = move |agent| {
             let (paused, clock) = (Paused::new(agent), Clock::start());
             (run.started)(agent);
-            let (systemd, scope) = (Arc::clone(&systemd), name(&resource, agent));
+            let (systemd, scope) =
+                (Arc::clone(&systemd), format!("{}{agent}.scope", prefix(&resource)));
             tokio::spawn(async move {
                 let made = systemd.manager.start_scope(&scope, agent);
                 let result = tokio::time::timeout(SCOPE_TIMEOUT, made).await;
@@ -55,10 +56,33 @@ impl Systemd {
         };
         Run { order: run.order, started: Box::new(started) }
     }
+
+    /// The scopes of a resource that have processes.
+    pub(in crate::host::agent) async fn scopes_of(&self, resource: &str) -> Vec<String> {
+        if !self.is_own_unit {
+            return Vec::new();
+        }
+        let prefix = prefix(resource);
+        let mut all = self.manager.running(&format!("{prefix}*.scope")).await.unwrap_or_default();
+        // The pattern for `web` also matches the scopes of `web-2`.
+        all.retain(|scope| !scope.strip_prefix(&prefix).is_none_or(|rest| rest.contains('-')));
+        all
+    }
+
+    /// Kills all processes in the scopes of a resource, and in its unit if it has one.
+    pub(in crate::host::agent) async fn kill(&self, resource: &str, kind: Option<&str>) {
+        for unit in self.scopes_of(resource).await.into_iter().chain(kind.map(unit::name)) {
+            match self.manager.kill(&unit).await {
+                Ok(()) => tracing::info!(unit, "killed what was left of a service"),
+                Err(error) => tracing::debug!(unit, %error, "nothing was killed"),
+            }
+        }
+    }
 }
 
-fn name(resource: &str, agent: u32) -> String {
+/// The beginning of the names of a resource's scopes. The id of an agent's process follows.
+fn prefix(resource: &str) -> String {
     let permitted = |c: char| if c.is_ascii_alphanumeric() || "-.:".contains(c) { c } else { '_' };
     let resource: String = resource.chars().map(permitted).take(MAX_NAME).collect();
-    format!("resource-{resource}-{agent}.scope")
+    format!("resource-{resource}-")
 }

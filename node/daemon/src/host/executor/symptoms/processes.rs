@@ -6,34 +6,79 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::ops::RangeInclusive;
+use std::path::PathBuf;
+use std::time::Duration;
 
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use lockstep_base::process::Process;
 use rustix::process::{Pid, PidfdFlags, pidfd_open};
 use tokio::io::Interest;
-use tokio::task::{JoinSet, spawn_blocking};
+use tokio::task::spawn_blocking;
 
-use super::pollable;
+use super::{pid_files, pollable};
+use crate::host::agent::Ending;
 
 /// Upper bound on the processes that are watched for one run of an agent.
 const MAX_WATCHED: usize = 16;
 
-/// Calls `on_end` whenever a daemon ends, until none is left. The agent has just ended.
-pub(super) async fn watch_left_by(agent: Process, on_end: impl Fn()) {
+/// Pause between two looks for a daemon that has ended in order.
+const LOOK_AGAIN: Duration = Duration::from_millis(500);
+
+/// Calls `on_end` whenever a daemon ends, until none is left. The agent has just ended. Its parameters name `paths`.
+pub(super) async fn watch_left_by(agent: Process, paths: Vec<PathBuf>, on_end: impl Fn(Ending)) {
     if agent.started == 0 {
         return;
     }
     let began = agent.started..=Process::start_time_now();
+    let mut known = Vec::new();
+    let mut watches = FuturesUnordered::new();
     // A wrapper that ends leaves its child as the daemon. So each end is followed by another search.
     loop {
-        let began = began.clone();
-        let daemons = spawn_blocking(move || orphans(&began)).await.unwrap_or_default();
-        match daemons.into_iter().map(end_of).collect::<JoinSet<_>>().join_next().await {
-            Some(Ok(Ok(()))) => on_end(),
-            Some(Ok(Err(error))) => {
-                return tracing::warn!(%error, "cannot watch a service's process");
+        let (began, paths) = (began.clone(), paths.clone());
+        let with_file = move |daemon| (daemon, pid_files::of(daemon, &paths));
+        let search = move || Vec::from_iter(orphans(&began).into_iter().map(with_file));
+        for (daemon, file) in spawn_blocking(search).await.unwrap_or_default() {
+            if !known.contains(&daemon) {
+                known.push(daemon);
+                watches.push(follow(daemon, file, &on_end));
             }
-            Some(Err(_)) | None => return,
         }
+        match watches.next().await {
+            Some(Ok(())) => {}
+            Some(Err(error)) => return tracing::warn!(%error, "cannot watch a service's process"),
+            None => return,
+        }
+    }
+}
+
+/// Watches a daemon and its successors, until one of them ends without removing its pid file.
+async fn follow(
+    mut daemon: Process,
+    file: Option<PathBuf>,
+    on_end: &impl Fn(Ending),
+) -> io::Result<()> {
+    let named = async || {
+        let file = file.clone();
+        spawn_blocking(move || pid_files::named_by(&file?)).await.ok().flatten()
+    };
+    loop {
+        end_of(daemon).await?;
+        let mut next = named().await;
+        if file.is_none() || next == Some(daemon.id) {
+            on_end(Ending::Abrupt);
+            return Ok(());
+        }
+        if next.is_none() {
+            on_end(Ending::InOrder);
+        }
+        daemon = loop {
+            match next {
+                Some(id) if id != daemon.id => break Process::of(id),
+                _ => tokio::time::sleep(LOOK_AGAIN).await,
+            }
+            next = named().await;
+        };
     }
 }
 
@@ -90,5 +135,30 @@ mod tests {
         ended.unwrap();
         assert!(!is_watched(daemon) && is_watched(worker));
         worker.kill();
+    }
+
+    #[tokio::test]
+    async fn a_pid_file_tells_an_orderly_end_from_a_kill_and_names_the_successor() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("daemon.pid");
+        let start = || {
+            let child = Command::new("sleep").arg("600").spawn().unwrap();
+            std::fs::write(&file, format!("{}\nmore\n", child.id())).unwrap();
+            child
+        };
+        let mut first = start();
+        let daemon = Process::of(first.id());
+        assert_eq!(pid_files::of(daemon, std::slice::from_ref(&file)), Some(file.clone()));
+        let (send, mut endings) = tokio::sync::mpsc::unbounded_channel();
+        let on_end = move |ending| send.send(ending).unwrap();
+        let operator = async {
+            std::fs::remove_file(&file).unwrap();
+            first.kill().and_then(|()| first.wait()).unwrap();
+            assert_eq!(endings.recv().await, Some(Ending::InOrder));
+            let mut second = start();
+            second.kill().and_then(|()| second.wait()).unwrap();
+            assert_eq!(endings.recv().await, Some(Ending::Abrupt));
+        };
+        tokio::join!(follow(daemon, Some(file.clone()), &on_end), operator).0.unwrap();
     }
 }

@@ -1,8 +1,11 @@
 //! Passes each request of an executor or another controller to the code that answers it.
 
+use lockstep_model::controller::Input;
+
 use super::{About, admit_guest};
 use crate::host::fabric::Answer;
 use crate::host::fabric::peer_request::{Decoded, PeerRequest};
+use crate::server::driver::handle::Message;
 use crate::server::http::{self, checks};
 
 /// Answers the executor of a node, or an agent there.
@@ -21,8 +24,12 @@ pub(super) async fn answer_executor(node: &str, request: Decoded, about: &About)
         PeerRequest::Rollout { version, step } => {
             checks::step_rollout(core, node, version, step).await
         }
+        PeerRequest::ListWatching => about.checks.list_watching(core).await,
+        PeerRequest::DeviceTurn(device) => checks::device_turn(core, node, device).await,
         // The connection takes a capacity itself, and only controllers send the other requests.
         PeerRequest::Capacity(_)
+        | PeerRequest::Health(_)
+        | PeerRequest::Padding(_)
         | PeerRequest::OwnFacts
         | PeerRequest::CibOffer
         | PeerRequest::Withdrawal(_) => Some(unknown()),
@@ -34,6 +41,11 @@ pub(super) async fn answer_executor(node: &str, request: Decoded, about: &About)
 pub(super) async fn answer_controller(request: Decoded, about: &About) -> Answer {
     let Decoded::Peer(request) = request else { return unknown() };
     match request {
+        PeerRequest::Health(report) => {
+            about.core.send(Message::Input(Input::Health(report))).await;
+            received()
+        }
+        PeerRequest::Padding(_) => received(),
         PeerRequest::OwnFacts => about.core.answer_with_facts().await,
         PeerRequest::CibOffer => about.core.answer_with_offer(),
         PeerRequest::Withdrawal(withdrawal) => {
@@ -44,9 +56,15 @@ pub(super) async fn answer_controller(request: Decoded, about: &About) -> Answer
         | PeerRequest::Guest(_)
         | PeerRequest::WatchChecks(_)
         | PeerRequest::ListChecks
+        | PeerRequest::ListWatching
+        | PeerRequest::DeviceTurn(_)
         | PeerRequest::ReportChecks(_)
         | PeerRequest::Rollout { .. } => unknown(),
     }
+}
+
+fn received() -> Answer {
+    Answer { code: 200, body: Vec::new() }
 }
 
 /// The body stays empty: a controller would read any JSON object as [`crate::analysis::assessment::OwnFacts`].

@@ -157,10 +157,17 @@ impl Transition {
         self.overtaking.has_ended_chain || !self.overtaking.carried.is_empty() && self.is_over()
     }
 
-    /// If this plan only waits for running actions of earlier ones: the number of the latest of those plans.
-    pub(in crate::cluster) fn only_waits_for(&self) -> Option<u64> {
-        let plans = self.ready().map(|at| self.inherited(at).map(|running| running.key.transition));
-        plans.collect::<Option<Vec<_>>>()?.into_iter().max()
+    /// If this plan only waits for running actions of earlier ones, and for actions that are `excused`: the number of the
+    /// latest of those plans, or 0.
+    pub(in crate::cluster) fn only_waits_for(
+        &self,
+        is_excused: impl Fn(&GraphAction) -> bool,
+    ) -> Option<u64> {
+        let plan_of = |at| match self.inherited(at) {
+            _ if is_excused(self.action(at)) => Some(0),
+            running => running.map(|running| running.key.transition),
+        };
+        self.ready().map(plan_of).collect::<Option<Vec<_>>>()?.into_iter().max()
     }
 
     pub(in crate::cluster) fn carried(&self) -> &[Carried] {

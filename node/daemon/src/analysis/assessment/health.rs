@@ -1,0 +1,132 @@
+//! Problems of machines that are half broken: their disks, their executors, and the paths between them.
+
+use std::collections::BTreeSet;
+
+use lockstep_base::text::listed;
+use lockstep_engine::Severity;
+use lockstep_engine::explain::quoted;
+use lockstep_model::cluster::nodes::unsteady;
+use lockstep_model::controller::health::{Disk, Path, STALL_MS};
+
+use super::{Knowledge, controllers};
+use crate::analysis::problems::Problem;
+
+const WITHOUT_DISK: &str =
+    "its controller has no vote, and a start or stop there can get it fenced";
+const LINKS: &str = "lockstep cluster links";
+
+/// Adds one problem for each cause. It replaces the advice to start Lockstep on a machine where that cannot help.
+pub(super) fn add(known: &Knowledge, all: &mut Vec<Problem>) {
+    let health = &known.health;
+    let disks = health.disks.iter().filter_map(|(node, disk)| of_disk(node, disk));
+    let executors = health.executors.iter().map(|(node, words)| without_executor(node, words));
+    let causes: Vec<Problem> = disks.chain(executors).collect();
+    for problem in all.iter_mut().filter(|problem| problem.starts_lockstep()) {
+        let is_about_it = |cause: &&Problem| {
+            cause.severity == Severity::Error
+                && problem.nodes.iter().any(|it| cause.nodes.contains(it))
+        };
+        if let Some(cause) = causes.iter().find(is_about_it) {
+            problem.take_remedy_of(cause);
+        }
+    }
+    let marked: BTreeSet<&str> = unsteady::marked(&known.cib).collect();
+    let dropping: BTreeSet<&str> =
+        health.unsteady.iter().map(String::as_str).chain(marked).collect();
+    let found = causes
+        .into_iter()
+        .chain(broken(&health.broken))
+        .chain(narrow(&health.narrow))
+        .chain(dropping.into_iter().map(|node| dropping_out(known, node)))
+        .chain(stopped(&health.stopped).filter(|_| known.no_quorum.is_none()));
+    for problem in found {
+        if !all.contains(&problem) {
+            all.push(problem);
+        }
+    }
+}
+
+fn of_disk(node: &str, disk: &Disk) -> Option<Problem> {
+    let seconds = STALL_MS / 1_000;
+    let problem = match disk {
+        Disk::Works => return None,
+        Disk::Full => return Some(controllers::disk_full(node)),
+        Disk::HasPaused => Problem::new(Severity::Warning, format!("The disk of {node} has paused"))
+            .because(&format!("a write took more than {seconds} s within the last five minutes"))
+            .advised(format!("look for backups, snapshots or overload of the storage of {node}")),
+        Disk::Pauses => Problem::new(Severity::Error, format!("The disk of {node} does not answer"))
+            .because(&format!("a write has been waiting for more than {seconds} s, so {WITHOUT_DISK}"))
+            .advised(format!("wait for the end of a backup or a snapshot, or repair the storage of {node}")),
+        Disk::Fails(error) => Problem::new(Severity::Error, format!("The disk of {node} cannot be written"))
+            .because(&format!("{error}; {WITHOUT_DISK}"))
+            .advised(format!("repair the storage of {node}; `journalctl --dmesg` shows the kernel's errors. Then, there:"))
+            .helped_by("systemctl restart lockstep"),
+    };
+    Some(problem.at(node))
+}
+
+fn without_executor(node: &str, last_words: &str) -> Problem {
+    Problem::new(Severity::Error, format!("The executor of {node} does not start"))
+        .because(last_words)
+        .at(node)
+        .advised(format!(
+            "repair the executor of {node}: its log is executor.log in the data folder"
+        ))
+}
+
+fn broken(paths: &BTreeSet<Path>) -> Option<Problem> {
+    let problem = of_paths(paths, "The network is broken")?;
+    Some(
+        problem
+            .because("the controllers run, and hear each other only through a third one")
+            .advised("repair the network: check routes and firewalls. This shows the addresses:"),
+    )
+}
+
+fn narrow(paths: &BTreeSet<Path>) -> Option<Problem> {
+    let problem = of_paths(paths, "Large packets are lost")?;
+    Some(
+        problem
+            .because("small ones arrive, so the machines seem well, but cannot confirm each other's entries")
+            .advised("repair the network: give interfaces, switches and tunnels the same MTU. This shows the addresses:"),
+    )
+}
+
+/// `WHAT between n1 and n2, and between n1 and n3`.
+fn of_paths(paths: &BTreeSet<Path>, what: &str) -> Option<Problem> {
+    paths.first()?;
+    let pairs = Vec::from_iter(paths.iter().map(|(a, b)| format!("between {a} and {b}")));
+    let problem = Problem::new(Severity::Warning, format!("{what} {}", pairs.join(", and ")));
+    let nodes: BTreeSet<&String> = paths.iter().flat_map(|(a, b)| [a, b]).collect();
+    Some(nodes.into_iter().fold(problem, |problem, node| problem.at(node)).helped_by(LINKS))
+}
+
+fn dropping_out(known: &Knowledge, node: &str) -> Problem {
+    let problem = Problem::new(Severity::Warning, format!("{node} keeps dropping out")).at(node);
+    let cause = "its connections broke three times within a minute";
+    let advice = "repair the network: look for lost packets, and for pauses of the machine";
+    if !unsteady::is_emptied(&known.cib, node) {
+        return problem
+            .because(&format!(
+                "{cause}; it stays in use, because some service could not run elsewhere"
+            ))
+            .advised(advice);
+    }
+    problem
+        .because(&format!("{cause}, so it is in standby until it has been steady for five minutes"))
+        .advised(format!("{advice}. To use it again at once:"))
+        .helped_by(format!("lockstep node online {}", quoted(node)))
+}
+
+fn stopped(nodes: &BTreeSet<String>) -> Option<Problem> {
+    nodes.first()?;
+    let names = listed(&Vec::from_iter(nodes.iter().cloned()));
+    let problem = Problem::new(
+        Severity::Notice,
+        format!("Services were stopped or demoted on {names}"),
+    )
+    .because(
+        "there was no quorum within the last five minutes, and no-quorum-policy asked for that",
+    );
+    Some(nodes.iter().fold(problem, |problem, node| problem.at(node)))
+}

@@ -1,0 +1,108 @@
+//! Tries this machine's disk and its paths, again and again. An idle cluster would not notice that either has broken.
+
+use std::collections::BTreeMap;
+use std::fs::OpenOptions;
+use std::io::{self, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use lockstep_model::controller::Input;
+use lockstep_model::controller::health::{Disk, Measured, STALL_MS};
+use tokio::task::spawn_blocking;
+use tokio::time::{sleep, timeout};
+
+use super::handle::{CoreHandle, Message};
+use super::proposer::Forwarder;
+
+/// The file in the data folder that is written.
+const PROBE: &str = "disk-probe";
+const DISK_PAUSE: Duration = Duration::from_secs(1);
+
+/// Pause between two trials of a path that works, and of one that does not.
+const PATH_PAUSE: Duration = Duration::from_secs(5);
+const PATH_AGAIN: Duration = Duration::from_millis(500);
+/// The size of a large message, in bytes. It fills a jumbo frame.
+const LARGE: usize = 10 << 10;
+/// Number of large messages in a row that have to be lost. A path that loses packets at random lets some through.
+const LOSSES: u32 = 4;
+
+impl CoreHandle {
+    /// Tells the core a measurement. Returns `false` if it has ended.
+    pub(crate) async fn measured(&self, measured: Measured) -> bool {
+        self.send(Message::Input(Input::Measured(measured))).await
+    }
+
+    /// Writes to the data folder until the core ends. In a trial, a pause says nothing about a machine.
+    pub(crate) async fn watch_disk(self, data_dir: PathBuf, is_machine: bool) {
+        loop {
+            let path = data_dir.join(PROBE);
+            let mut write = spawn_blocking(move || write_probe(&path));
+            let mut has_paused = false;
+            let written = loop {
+                match timeout(Duration::from_millis(STALL_MS), &mut write).await {
+                    Ok(written) => break written.unwrap_or(Ok(())),
+                    Err(_) if is_machine => {
+                        has_paused = true;
+                        self.measured(Measured::Disk(Disk::Pauses)).await;
+                    }
+                    Err(_) => {}
+                }
+            };
+            let disk = match written {
+                _ if self.is_disk_full() => Disk::Full,
+                // The log has space of its own, and reports when that is used up.
+                Err(error) if !is_short_of_space(&error) => Disk::Fails(error.to_string()),
+                _ if has_paused => Disk::HasPaused,
+                _ => Disk::Works,
+            };
+            if !self.measured(Measured::Disk(disk)).await {
+                return;
+            }
+            sleep(DISK_PAUSE).await;
+        }
+    }
+
+    /// Sends large messages to the other controllers until the core ends.
+    pub(crate) async fn watch_paths(self, others: Forwarder) {
+        let mut losses: BTreeMap<String, u32> = BTreeMap::new();
+        loop {
+            let is_in_doubt = losses.values().any(|count| (1..LOSSES).contains(count));
+            sleep(if is_in_doubt { PATH_AGAIN } else { PATH_PAUSE }).await;
+            let group = self.group();
+            let members = group.members.addresses.iter().filter(|(id, _)| **id != group.node_id);
+            let trials = members.map(async |(id, address)| {
+                let node = group.members.names.get(id).cloned().unwrap_or_default();
+                (node, others.carries(*id, address, LARGE).await)
+            });
+            let earlier = std::mem::take(&mut losses);
+            for (node, carries) in join_all(trials).await {
+                if carries == Some(false) {
+                    losses.insert(
+                        node.clone(),
+                        earlier.get(&node).map_or(1, |it| LOSSES.min(it + 1)),
+                    );
+                }
+            }
+            for node in earlier.keys().chain(losses.keys()) {
+                let (node, is_narrow) = (node.clone(), losses.get(node) == Some(&LOSSES));
+                if !self.measured(Measured::Path { node, is_narrow }).await {
+                    return;
+                }
+            }
+        }
+    }
+}
+
+/// Overwrites one block in place, which needs no more space.
+fn write_probe(path: &Path) -> io::Result<()> {
+    let mut file =
+        OpenOptions::new().create(true).write(true).truncate(false).mode(0o600).open(path)?;
+    file.write_all(b"lockstep\n")?;
+    file.sync_data()
+}
+
+fn is_short_of_space(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+}

@@ -1,0 +1,86 @@
+//! Empties the nodes that keep dropping out.
+//!
+//! The leader marks such a node. Each plan then has it in standby, unless that would cost a service: a machine that
+//! loses packets is better than none. The standby is a transient attribute, so all tools see what the engine sees.
+
+use lockstep_engine::parse::Document;
+use lockstep_engine::time::Timestamp;
+
+use crate::cluster::Cluster;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::status::{self, attributes};
+use crate::edit::is_true;
+
+/// The transient attribute with the leader's mark.
+pub const UNSTEADY: &str = "#unsteady";
+
+/// The transient attribute that says that [`STANDBY`] is the cluster's, and not an operator's.
+const EMPTIED: &str = "#emptied";
+
+const STANDBY: &str = "standby";
+
+/// The nodes that have the mark.
+pub fn marked(cib: &Document) -> impl Iterator<Item = &str> {
+    with_attribute(cib, UNSTEADY)
+}
+
+/// Whether a node is in standby because it keeps dropping out.
+pub fn is_emptied(cib: &Document, node: &str) -> bool {
+    attributes::transient(cib, node, EMPTIED).is_some()
+}
+
+fn with_attribute<'c>(cib: &'c Document, name: &'c str) -> impl Iterator<Item = &'c str> {
+    let lists = status::states(cib)
+        .filter_map(|(node, state)| Some((node, cib.child(state, "transient_attributes")?)));
+    let has_it = move |list| cib.descendants(list).any(|pair| cib.attr(pair, "name") == Some(name));
+    lists.filter(move |(_, list)| has_it(*list)).map(|(node, _)| node)
+}
+
+fn set_emptied(cib: &mut Document, node: &str, value: Option<&str>) {
+    for name in [STANDBY, EMPTIED] {
+        attributes::set_transient(cib, node, name, value);
+    }
+}
+
+impl Cluster {
+    /// Decides for the next plan which marked nodes are in standby.
+    pub(in crate::cluster) fn empty_unsteady_nodes(&mut self, now: Timestamp) {
+        if !Feature::AvoidsUnsteadyNodes.is_in(self.versions.level()) {
+            return;
+        }
+        for node in Vec::from_iter(with_attribute(&self.cib, EMPTIED).map(str::to_owned)) {
+            set_emptied(&mut self.cib, &node, None);
+        }
+        let is_free = |node: &&str| {
+            attributes::transient(&self.cib, node, STANDBY).is_none()
+                && !attributes::permanent(&self.cib, node, "maintenance").is_some_and(is_true)
+        };
+        let nodes = Vec::from_iter(marked(&self.cib).filter(is_free).map(str::to_owned));
+        if nodes.is_empty() {
+            return;
+        }
+        let possible = self.policy.best_roles(&self.cib, now);
+        for node in nodes {
+            set_emptied(&mut self.cib, &node, Some("true"));
+            let without = self.policy.best_roles(&self.cib, now);
+            if possible.iter().any(|(service, role)| without.get(service) < Some(role)) {
+                set_emptied(&mut self.cib, &node, None);
+            }
+        }
+    }
+
+    /// An operator who sets the standby of an emptied node takes it over. One who ends it also removes the mark.
+    pub(in crate::cluster) fn yield_standby(
+        &mut self,
+        node: &str,
+        name: &str,
+        value: Option<&str>,
+    ) {
+        if name == STANDBY && is_emptied(&self.cib, node) {
+            attributes::set_transient(&mut self.cib, node, EMPTIED, None);
+            if value.is_none() {
+                attributes::set_transient(&mut self.cib, node, UNSTEADY, None);
+            }
+        }
+    }
+}

@@ -1,0 +1,330 @@
+//! What controllers measure about their machines and paths, and tell each other.
+//!
+//! None of it is in the log, because it matters most when the log does not work. Each controller sends its [`Health`] to
+//! all others, and passes on that of a machine which another one does not hear. So all of them draw the same
+//! [conclusions](survey). The leader acts on these ([`cures`]).
+
+mod cures;
+mod survey;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use lockstep_base::moment::Moment;
+use lockstep_engine::parse::Document;
+use serde::{Deserialize, Serialize};
+
+pub(super) use self::cures::Cures;
+pub use self::survey::{Path, Survey};
+use super::{Controller, Effect};
+use crate::cluster::nodes::unsteady::UNSTEADY;
+use crate::cluster::status::attributes;
+
+/// Time between two reports while nothing changes, in milliseconds.
+const CALM_MS: u64 = 1_000;
+/// The same after some controller has begun to miss a node. The leader has to know soon who still hears that node.
+const ALERT_MS: u64 = 100;
+/// Time for which reports stay that frequent, in milliseconds.
+const ALERT_FOR_MS: u64 = 1_000;
+/// A report that is older than this says nothing about the present, in milliseconds.
+const FRESH_MS: u64 = 2_500;
+/// A node is unsteady after this many breaks of its connection within [`BREAKS_WITHIN_MS`].
+const BREAKS: usize = 3;
+const BREAKS_WITHIN_MS: u64 = 60_000;
+/// A gap of this length between two ticks is a pause of the controller itself, in milliseconds.
+const GAP_MS: u64 = 400;
+/// Time in which executors connect again after a controller has paused or had no quorum, in milliseconds.
+const RECOVERY_MS: u64 = 2_000;
+/// Time for which a trouble that has passed is remembered, in milliseconds.
+const MEMORY_MS: u64 = 300_000;
+/// Upper bound on the nodes in each list of a report. A report has to fit into a small packet.
+const MAX_NAMED: usize = 8;
+/// Upper bound on the controllers whose reports are kept.
+const MAX_REPORTS: usize = 64;
+
+/// A write that takes longer than this is a pause of the disk, in milliseconds.
+pub const STALL_MS: u64 = 2_000;
+/// Time until a pause has been measured and reported, in milliseconds. A disk is tried once in a second.
+pub(super) const PAUSE_IS_KNOWN_MS: u64 = STALL_MS + 1_500;
+
+/// The state of a controller's disk.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Disk {
+    #[default]
+    Works,
+    /// It has paused within the last minutes.
+    HasPaused,
+    /// A write has been under way for more than [`STALL_MS`].
+    Pauses,
+    Full,
+    /// A write has failed with this error.
+    Fails(String),
+}
+
+/// What a shell has found out about its machine.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Measured {
+    Disk(Disk),
+    /// The last words of an executor that does not start, or `None` once it runs.
+    Executor(Option<String>),
+    /// Whether only small packets reach the controller of this node.
+    Path {
+        node: String,
+        is_narrow: bool,
+    },
+}
+
+/// A controller's report about its machine and its paths. Controllers send it to each other as JSON.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Health {
+    node: String,
+    /// The id of its process, and the time since that has started.
+    process: u64,
+    age_ms: u64,
+    is_relayed: bool,
+    leads: bool,
+    may_lead: bool,
+    disk: Disk,
+    executor: Option<String>,
+    /// The voters that do not answer, each with the milliseconds since then.
+    silent: BTreeMap<String, u64>,
+    /// The same for the online nodes whose executors are not connected.
+    absent: BTreeMap<String, u64>,
+    /// The controllers that only get small packets.
+    narrow: BTreeSet<String>,
+    /// The nodes whose connections keep breaking.
+    unsteady: BTreeSet<String>,
+    /// Whether it has stopped services for lack of a quorum within the last minutes.
+    has_stopped: bool,
+}
+
+/// The measurements of this controller, and the latest report of each other one.
+#[derive(Debug, Default)]
+pub(super) struct Observations {
+    own: Health,
+    paused_ms: Option<u64>,
+    pub(super) stopped_ms: Option<u64>,
+    /// Since when each node has been missing.
+    silent: BTreeMap<String, u64>,
+    absent: BTreeMap<String, u64>,
+    breaks: BTreeMap<String, Breaks>,
+    /// The reports by node, each with the time of its arrival.
+    others: BTreeMap<String, (Health, u64)>,
+    /// The latest tick, and the latest one that followed a pause or found no quorum.
+    ticked_ms: u64,
+    troubled_ms: u64,
+    told_ms: Option<u64>,
+    alert_until_ms: u64,
+}
+
+/// The periods in which a node's controller or executor was not heard. A restart of either erases them.
+#[derive(Debug, Default)]
+struct Breaks {
+    /// When the latest ones ended, the last one first.
+    ended_ms: VecDeque<u64>,
+    /// The process of the executor, and the last two times that it had to connect again, the later one first.
+    executor: Option<u64>,
+    reconnected_ms: [Option<u64>; 2],
+    /// Whether the present period is the executor's restart.
+    is_restart: bool,
+    /// Whether the node has the leader's mark for them.
+    is_marked: bool,
+}
+
+impl Breaks {
+    /// If only the controller drops out, the services are not in danger.
+    fn are_frequent(&self, now: Moment) -> bool {
+        let is_recent = |at_ms: &u64| is_within(BREAKS_WITHIN_MS, *at_ms, now);
+        self.ended_ms.get(BREAKS - 1).is_some_and(is_recent)
+            && self.reconnected_ms[1].as_ref().is_some_and(is_recent)
+    }
+}
+
+impl Disk {
+    /// Whether its controller confirms entries.
+    pub fn can_write(&self) -> bool {
+        matches!(self, Self::Works | Self::HasPaused)
+    }
+}
+
+impl Health {
+    /// The node of the controller that has made it.
+    pub fn node(&self) -> &str {
+        &self.node
+    }
+
+    /// The nodes whose controllers or executors it does not hear.
+    fn unheard(&self) -> BTreeSet<&str> {
+        self.silent.keys().chain(self.absent.keys()).map(String::as_str).collect()
+    }
+
+    fn misses_more_than(&self, earlier: &Self) -> bool {
+        !self.unheard().is_subset(&earlier.unheard())
+    }
+}
+
+impl Observations {
+    pub(super) fn connected(&mut self, node: &str, process: u64, now: Moment) {
+        let breaks = self.breaks.entry(node.to_owned()).or_default();
+        let is_own_fault = !is_within(GAP_MS, self.ticked_ms, now)
+            || is_within(RECOVERY_MS, self.troubled_ms, now);
+        if breaks.executor != Some(process) {
+            let is_restart = self.own.unheard().contains(node);
+            *breaks = Breaks { executor: Some(process), is_restart, ..Breaks::default() };
+        } else if !is_own_fault {
+            breaks.reconnected_ms = [Some(now.monotonic_ms), breaks.reconnected_ms[0]];
+        }
+    }
+
+    /// Counts a break for each node that was missed, and whose controller and executor are both heard again.
+    fn count_breaks(&mut self, latest: &Health, now: Moment) {
+        for node in self.own.unheard().difference(&latest.unheard()) {
+            let Some(breaks) = self.breaks.get_mut(*node) else { continue };
+            if !std::mem::take(&mut breaks.is_restart) {
+                breaks.ended_ms.push_front(now.monotonic_ms);
+                breaks.ended_ms.truncate(BREAKS);
+            }
+        }
+    }
+
+    /// Erases the breaks of each node whose mark has been removed, by an operator for example.
+    fn forgive(&mut self, cib: &Document, now: Moment) {
+        for (node, breaks) in &mut self.breaks {
+            let was_marked = breaks.is_marked;
+            breaks.is_marked =
+                breaks.are_frequent(now) && attributes::transient(cib, node, UNSTEADY).is_some();
+            if was_marked && !breaks.is_marked && breaks.are_frequent(now) {
+                breaks.ended_ms.clear();
+            }
+        }
+    }
+
+    /// The reports that describe the present, this controller's own first.
+    fn fresh(&self, now: Moment) -> impl Iterator<Item = &Health> + Clone {
+        let others =
+            self.others.values().filter(move |(_, at_ms)| is_within(FRESH_MS, *at_ms, now));
+        std::iter::once(&self.own).chain(others.map(|(report, _)| report))
+    }
+
+    fn unsteady(&self, now: Moment) -> BTreeSet<String> {
+        let all = self.breaks.iter().filter(|(_, breaks)| breaks.are_frequent(now));
+        all.map(|(node, _)| node.clone()).take(MAX_NAMED).collect()
+    }
+}
+
+impl Controller {
+    pub(super) fn measured(&mut self, now: Moment, measured: Measured, out: &mut Vec<Effect>) {
+        let Observations { own, paused_ms, told_ms, .. } = &mut self.observations;
+        let before = own.clone();
+        match measured {
+            Measured::Disk(disk) => {
+                if matches!(disk, Disk::Pauses | Disk::HasPaused) {
+                    *paused_ms = Some(now.monotonic_ms);
+                }
+                let has_paused = paused_ms.is_some_and(|at_ms| is_within(MEMORY_MS, at_ms, now));
+                own.disk = if disk == Disk::Works && has_paused { Disk::HasPaused } else { disk };
+            }
+            Measured::Executor(last_words) => own.executor = last_words,
+            Measured::Path { node, is_narrow: true } => drop(own.narrow.insert(node)),
+            Measured::Path { node, is_narrow: false } => drop(own.narrow.remove(&node)),
+        }
+        if *own != before {
+            // A controller whose disk has failed has no further tick.
+            *told_ms = None;
+            self.tell_health(now, out);
+        }
+    }
+
+    /// Brings this controller's report up to date, and sends it if that is due.
+    pub(super) fn tell_health(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let Some(node) = &self.own.node else { return };
+        let is_silent = |voter: &&String| *voter != node && !self.answering.contains(*voter);
+        let online = self.cluster.nodes().iter().filter(|(_, record)| record.online);
+        let absent = online.map(|(node, _)| node).filter(|node| !self.peers.contains_key(*node));
+        let seen = &mut self.observations;
+        if self.quorum_lost.is_some() || !is_within(GAP_MS, seen.ticked_ms, now) {
+            seen.troubled_ms = now.monotonic_ms;
+        }
+        seen.ticked_ms = now.monotonic_ms;
+        seen.forgive(self.cluster.cib(), now);
+        let own = Health {
+            node: node.clone(),
+            process: self.settings.incarnation,
+            age_ms: now.monotonic_ms.saturating_sub(self.started_ms.unwrap_or_default()),
+            leads: self.leading.is_some(),
+            // A witness has no node.
+            may_lead: self.eligible && self.leaving.is_none() && self.own_node.is_some(),
+            silent: missing_for(&mut seen.silent, self.voting_nodes.iter().filter(is_silent), now),
+            absent: missing_for(&mut seen.absent, absent, now),
+            unsteady: seen.unsteady(now),
+            has_stopped: seen.stopped_ms.is_some_and(|at_ms| is_within(MEMORY_MS, at_ms, now)),
+            ..seen.own.clone()
+        };
+        if own.misses_more_than(&seen.own) {
+            seen.alert_until_ms = now.monotonic_ms.saturating_add(ALERT_FOR_MS);
+        }
+        seen.count_breaks(&own, now);
+        seen.own = own;
+        let every_ms = if now.monotonic_ms < seen.alert_until_ms { ALERT_MS } else { CALM_MS };
+        if seen.told_ms.is_none_or(|at_ms| !is_within(every_ms, at_ms, now)) {
+            seen.told_ms = Some(now.monotonic_ms);
+            out.push(Effect::TellHealth(Box::new(seen.own.clone())));
+        }
+    }
+
+    /// Keeps the report of another controller, and passes it on if a third one may not have got it.
+    pub(super) fn hear_of_health(&mut self, now: Moment, report: Health) -> Option<Effect> {
+        let seen = &mut self.observations;
+        let known = seen.others.get(&report.node).map(|(known, _)| known);
+        let is_old =
+            |known: &Health| known.process == report.process && known.age_ms > report.age_ms;
+        if self.own.node.as_ref() == Some(&report.node) || known.is_some_and(is_old) {
+            return None;
+        }
+        if known.is_none_or(|known| report.misses_more_than(known)) {
+            seen.alert_until_ms = now.monotonic_ms.saturating_add(ALERT_FOR_MS);
+        }
+        if known.is_none_or(|known| known.process != report.process) {
+            seen.breaks.get_mut(&report.node).into_iter().for_each(|it| it.ended_ms.clear());
+        }
+        let is_apart = |third: &Health| {
+            third.silent.contains_key(&report.node) || report.silent.contains_key(&third.node)
+        };
+        let relayed = (!report.is_relayed && seen.fresh(now).skip(1).any(is_apart))
+            .then(|| Effect::TellHealth(Box::new(Health { is_relayed: true, ..report.clone() })));
+        seen.others.insert(report.node.clone(), (report, now.monotonic_ms));
+        if seen.others.len() > MAX_REPORTS {
+            seen.others.retain(|_, (_, at_ms)| is_within(FRESH_MS, *at_ms, now));
+        }
+        relayed
+    }
+
+    /// Whether only pausing disks keep a majority that answers from deciding. Then no other controllers can decide
+    /// either, so nothing is started elsewhere, and services may keep running.
+    pub(super) fn awaits_disks(&self, now: Moment) -> bool {
+        let heard = self.observations.fresh(now).filter(|it| self.voting_nodes.contains(&it.node));
+        let pausing = heard.clone().filter(|report| report.disk == Disk::Pauses);
+        let own = &self.observations.own;
+        let blocked = heard.clone().filter(|it| it.disk == Disk::Pauses || it.node == own.node);
+        let voters = self.voting_nodes.len();
+        pausing.count() > 0 && heard.count() * 2 > voters && blocked.count() * 2 >= voters
+    }
+}
+
+/// Updates the times since which nodes have been missing. Returns for how long that is, for the first of them.
+fn missing_for<'n>(
+    since_ms: &mut BTreeMap<String, u64>,
+    missing: impl Iterator<Item = &'n String>,
+    now: Moment,
+) -> BTreeMap<String, u64> {
+    let since = |node: &String| since_ms.get(node).copied().unwrap_or(now.monotonic_ms);
+    *since_ms = missing.take(MAX_NAMED).map(|node| (node.clone(), since(node))).collect();
+    let for_ms = |at_ms: &u64| now.monotonic_ms.saturating_sub(*at_ms);
+    since_ms.iter().map(|(node, at_ms)| (node.clone(), for_ms(at_ms))).collect()
+}
+
+fn is_within(limit_ms: u64, at_ms: u64, now: Moment) -> bool {
+    now.monotonic_ms.saturating_sub(at_ms) < limit_ms
+}

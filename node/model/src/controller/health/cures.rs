@@ -1,0 +1,128 @@
+//! What a leader does before anything has to be fenced: it hands over to a healthier controller, and marks the nodes that
+//! keep dropping out.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_base::moment::Moment;
+
+use super::{Disk, FRESH_MS, Health, MEMORY_MS, is_within};
+use crate::cluster::command::{Command, Lifetime};
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::nodes::unsteady::{UNSTEADY, marked};
+use crate::controller::{Controller, Effect, is_report_due, propose};
+
+/// All controllers notice the loss of a machine within this time of each other, in milliseconds. Only a later report
+/// shows that another one still hears that machine.
+const NOTICED_BY_ALL_MS: u64 = 400;
+/// The same for an executor whose controller answers. It may be restarting, and reach one controller after the other.
+const RECONNECTED_MS: u64 = 3_000;
+/// Pause after a hand-over that did not succeed, in milliseconds. No entry is accepted during an attempt.
+const AGAIN_MS: u64 = 10_000;
+
+/// The state of a leader's cures.
+#[derive(Debug, Default)]
+pub(in crate::controller) struct Cures {
+    handed_over_ms: Option<u64>,
+    /// When each node was last found unsteady.
+    unsteady_ms: BTreeMap<String, u64>,
+    marked_ms: Option<u64>,
+    /// When each node was last seen with its mark. Reports from before the removal of a mark do not renew it.
+    had_mark_ms: BTreeMap<String, u64>,
+}
+
+/// How badly a controller would lead. The fields are in the order of their weight.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Handicap {
+    cannot_write: bool,
+    is_unsteady: bool,
+    unheard: usize,
+    narrow: usize,
+    is_slow: bool,
+}
+
+impl Handicap {
+    fn of(report: &Health, unsteady: &BTreeSet<String>) -> Self {
+        Self {
+            cannot_write: !report.disk.can_write(),
+            is_unsteady: unsteady.contains(&report.node),
+            unheard: report.unheard().len(),
+            narrow: report.narrow.len(),
+            is_slow: report.disk != Disk::Works,
+        }
+    }
+
+    fn reason(self, better: Self) -> &'static str {
+        match self {
+            Self { cannot_write: true, .. } => "its disk does not write",
+            Self { is_unsteady: true, .. } => "it keeps dropping out",
+            _ if self.unheard > better.unheard => "another controller hears more nodes",
+            _ if self.narrow > better.narrow => "its large packets are lost",
+            _ => "its disk has paused",
+        }
+    }
+}
+
+impl Controller {
+    pub(in crate::controller) fn cure(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        if self.is_in_charge() {
+            let unsteady = self.unsteady_nodes(now);
+            out.extend(self.hand_over(now, &unsteady));
+            self.mark_unsteady(now, unsteady, out);
+        }
+    }
+
+    /// The transfer of the lead to the healthiest other voter, if that is healthier than this one.
+    fn hand_over(&mut self, now: Moment, unsteady: &BTreeSet<String>) -> Option<Effect> {
+        let seen = &self.observations;
+        let is_sure_ms = |(node, since_ms): (&String, &u64)| {
+            let answers = self.answering.contains(node);
+            since_ms.saturating_add(if answers { RECONNECTED_MS } else { NOTICED_BY_ALL_MS })
+        };
+        let sure_ms = seen.silent.iter().chain(&seen.absent).map(is_sure_ms).max().unwrap_or(0);
+        let candidates = seen.others.values().filter(|(report, at_ms)| {
+            (*at_ms >= sure_ms && is_within(FRESH_MS, *at_ms, now))
+                && (report.may_lead && self.voting_nodes.contains(&report.node))
+                && self.answering.contains(&report.node)
+        });
+        let rated = candidates.map(|(report, _)| (Handicap::of(report, unsteady), &report.node));
+        let own = Handicap::of(&seen.own, unsteady);
+        let (best, to) = rated.min().filter(|(best, _)| *best < own && !best.cannot_write)?;
+        let handed_over_ms = &mut self.leading.as_mut()?.cures.handed_over_ms;
+        // Of two voters, each needs the other one anyway.
+        if self.voting_nodes.len() < 3
+            || handed_over_ms.is_some_and(|at| is_within(AGAIN_MS, at, now))
+        {
+            return None;
+        }
+        *handed_over_ms = Some(now.monotonic_ms);
+        Some(Effect::HandOver { to: to.clone(), why: own.reason(best) })
+    }
+
+    /// Marks the nodes that keep dropping out, and removes each mark after some calm minutes.
+    fn mark_unsteady(&mut self, now: Moment, unsteady: BTreeSet<String>, out: &mut Vec<Effect>) {
+        let avoids = Feature::AvoidsUnsteadyNodes.is_in(self.cluster.versions().level());
+        let Some(leading) = self.leading.as_mut().filter(|_| avoids) else { return };
+        let (cures, cib) = (&mut leading.cures, self.cluster.cib());
+        cures.unsteady_ms.retain(|_, at_ms| is_within(MEMORY_MS, *at_ms, now));
+        cures.unsteady_ms.extend(unsteady.iter().map(|node| (node.clone(), now.monotonic_ms)));
+        // A new leader does not know when a mark was last confirmed.
+        let may_remove = !is_within(MEMORY_MS, leading.since_ms, now);
+        if unsteady.is_empty() && !may_remove || !is_report_due(&mut cures.marked_ms, now) {
+            return;
+        }
+        let marked: BTreeSet<&str> = marked(cib).collect();
+        let is_online = |node: &&str| self.cluster.nodes().get(*node).is_some_and(|it| it.online);
+        cures.had_mark_ms.retain(|_, at_ms| is_within(FRESH_MS, *at_ms, now));
+        cures.had_mark_ms.extend(marked.iter().map(|node| ((*node).to_owned(), now.monotonic_ms)));
+        let is_new = |node: &&str| !cures.had_mark_ms.contains_key(*node);
+        let new = unsteady.iter().map(String::as_str).filter(is_online).filter(is_new);
+        let calm =
+            marked.iter().copied().filter(|it| may_remove && !cures.unsteady_ms.contains_key(*it));
+        for (node, value) in new.map(|it| (it, Some("true"))).chain(calm.map(|it| (it, None))) {
+            let (node, name, value) =
+                (node.to_owned(), UNSTEADY.to_owned(), value.map(str::to_owned));
+            let lifetime = Lifetime::Transient;
+            out.push(propose(now, Command::SetAttribute { node, name, value, lifetime }));
+        }
+    }
+}

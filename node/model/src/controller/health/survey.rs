@@ -1,0 +1,103 @@
+//! Concludes from all reports which machines and paths are in trouble.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_base::moment::Moment;
+
+use super::{Disk, Health};
+use crate::controller::Controller;
+
+/// A path is broken after this long a silence, in milliseconds. A controller that restarts is back sooner.
+const BROKEN_AFTER_MS: u64 = 3_000;
+/// Time within which the others connect to a controller that has started, in milliseconds.
+const CONNECTED_AFTER_MS: u64 = 5_000;
+
+/// The nodes of two controllers, in alphabetical order.
+pub type Path = (String, String);
+
+/// The health of all machines with a controller, and of the paths between them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Survey {
+    /// The controllers that run, whether this one hears them itself or through another one.
+    pub heard: BTreeSet<String>,
+    /// The one of them that leads.
+    pub leader: Option<String>,
+    /// The disks that do not simply work. A controller ends when its disk fails, so its last report counts.
+    pub disks: BTreeMap<String, Disk>,
+    /// The last words of executors that do not start.
+    pub executors: BTreeMap<String, String>,
+    /// The paths that carry nothing, although both controllers run.
+    pub broken: BTreeSet<Path>,
+    /// The paths that only carry small packets.
+    pub narrow: BTreeSet<Path>,
+    /// The nodes that keep dropping out.
+    pub unsteady: BTreeSet<String>,
+    /// The nodes that have stopped services for lack of a quorum within the last minutes.
+    pub stopped: BTreeSet<String>,
+}
+
+impl Survey {
+    /// The controllers that confirm no entry, although they may answer.
+    pub fn without_vote(&self) -> impl Iterator<Item = &String> {
+        self.disks.iter().filter(|(_, disk)| !disk.can_write()).map(|(node, _)| node)
+    }
+
+    /// The paths that carry no entries.
+    pub fn cuts(&self) -> BTreeSet<Path> {
+        &self.broken | &self.narrow
+    }
+
+    fn add(&mut self, report: &Health, all: &BTreeMap<&str, &Health>) {
+        let node = &report.node;
+        self.heard.insert(node.clone());
+        if report.leads {
+            self.leader = Some(node.clone());
+        }
+        self.disks
+            .extend((report.disk != Disk::Works).then(|| (node.clone(), report.disk.clone())));
+        self.executors.extend(report.executor.clone().map(|words| (node.clone(), words)));
+        self.stopped.extend(report.has_stopped.then(|| node.clone()));
+        let runs = |other: &str| all.get(other).is_some_and(|it| it.age_ms >= CONNECTED_AFTER_MS);
+        let path = |other: &String| (node.min(other).clone(), node.max(other).clone());
+        let silent = report.silent.iter().filter(|(_, for_ms)| **for_ms >= BROKEN_AFTER_MS);
+        self.broken.extend(silent.map(|(other, _)| other).filter(|it| runs(it)).map(path));
+        self.narrow.extend(report.narrow.iter().filter(|it| runs(it)).map(path));
+    }
+}
+
+impl Controller {
+    /// What all controllers have reported.
+    #[doc(hidden)]
+    pub fn survey(&self, now: Moment) -> Survey {
+        let mut survey = Survey { unsteady: self.unsteady_nodes(now), ..Survey::default() };
+        let fresh = self.observations.fresh(now).filter(|report| !report.node.is_empty());
+        let fresh: BTreeMap<&str, &Health> = fresh.map(|it| (it.node.as_str(), it)).collect();
+        for report in fresh.values() {
+            survey.add(report, &fresh);
+        }
+        survey.narrow.retain(|path| !survey.broken.contains(path));
+        for (node, (report, _)) in &self.observations.others {
+            if matches!(report.disk, Disk::Fails(_)) && self.voting_nodes.contains(node) {
+                survey.disks.insert(node.clone(), report.disk.clone());
+            }
+        }
+        survey
+    }
+
+    /// The nodes whose connections keep breaking at most of the other voters, and at two at least. A single controller
+    /// may be the cause itself. If that concerns half of the voters, no machine is to blame.
+    pub(super) fn unsteady_nodes(&self, now: Moment) -> BTreeSet<String> {
+        let voters = &self.voting_nodes;
+        let mut witnesses: BTreeMap<&String, usize> = BTreeMap::new();
+        for report in self.observations.fresh(now).filter(|it| voters.contains(&it.node)) {
+            for node in report.unsteady.iter().filter(|node| **node != report.node) {
+                *witnesses.entry(node).or_default() += 1;
+            }
+        }
+        witnesses.retain(|node, count| {
+            *count >= 2 && *count * 2 > voters.len() - usize::from(voters.contains(*node))
+        });
+        let blamed_voters = witnesses.keys().filter(|node| voters.contains(**node)).count();
+        witnesses.into_keys().filter(|_| blamed_voters * 2 < voters.len()).cloned().collect()
+    }
+}

@@ -1,0 +1,199 @@
+//! Controllers that only exchange their reports, and the emptying of a node with the real engine.
+
+use std::sync::Arc;
+
+use super::*;
+use crate::cluster::command::{Command, Lifetime};
+use crate::cluster::nodes::unsteady::{UNSTEADY, is_emptied};
+use crate::controller::testing::loops::{CIB, runs_on, started};
+use crate::controller::testing::{Sim, settings};
+use crate::controller::{Input, Patience};
+use crate::policy::Engine;
+
+struct Machines {
+    controllers: Vec<Controller>,
+    /// The pairs that do not hear each other.
+    cuts: Vec<[usize; 2]>,
+    now_ms: u64,
+}
+
+fn name(at: usize) -> String {
+    format!("n{}", at + 1)
+}
+
+impl Machines {
+    fn new(count: usize) -> Self {
+        let controller = |at| {
+            Controller::new(settings(at as u64 + 1), Arc::new(Engine))
+                .on_node(&name(at), Patience::default())
+        };
+        let mut all =
+            Self { controllers: (0..count).map(controller).collect(), cuts: Vec::new(), now_ms: 0 };
+        for at in 0..count {
+            all.step(at, Input::VotingNodes { nodes: (0..count).map(name).collect() });
+        }
+        all
+    }
+
+    fn now(&self) -> Moment {
+        Moment { monotonic_ms: self.now_ms, at: 0, utc_offset: 0 }
+    }
+
+    fn reached_by(&self, at: usize) -> Vec<usize> {
+        let is_cut = |other: &usize| self.cuts.contains(&[at.min(*other), at.max(*other)]);
+        (0..self.controllers.len()).filter(|other| *other != at && !is_cut(other)).collect()
+    }
+
+    fn step(&mut self, at: usize, input: Input) {
+        let now = self.now();
+        for effect in self.controllers[at].step(now, input).unwrap() {
+            if let Effect::TellHealth(report) = effect {
+                self.reached_by(at)
+                    .into_iter()
+                    .for_each(|to| self.step(to, Input::Health(report.clone())));
+            }
+        }
+    }
+
+    fn run(&mut self, seconds: u64) {
+        for _ in 0..seconds * 10 {
+            self.now_ms += 100;
+            for at in 0..self.controllers.len() {
+                self.step(
+                    at,
+                    Input::Answering { nodes: self.reached_by(at).into_iter().map(name).collect() },
+                );
+                self.step(at, Input::Tick);
+            }
+        }
+    }
+
+    /// Cuts these paths for a second, three times. `meanwhile` happens in each of these seconds.
+    fn flap(&mut self, paths: &[[usize; 2]], meanwhile: impl Fn(&mut Self)) {
+        for _ in 0..3 {
+            self.run(1);
+            self.cuts = paths.to_vec();
+            self.run(1);
+            meanwhile(self);
+            self.cuts.clear();
+        }
+        self.run(3);
+    }
+
+    fn surveys(&self) -> Vec<Survey> {
+        self.controllers.iter().map(|controller| controller.survey(self.now())).collect()
+    }
+}
+
+#[test]
+fn all_controllers_name_a_broken_path_and_none_takes_a_dead_machine_for_one() {
+    let mut all = Machines::new(3);
+    all.cuts = vec![[0, 2]];
+    all.run(8);
+    let heard = (0..3).map(name).collect();
+    let expected = Survey { heard, broken: [(name(0), name(2))].into(), ..Survey::default() };
+    assert_eq!(all.surveys(), vec![expected; 3]);
+    all.cuts.push([1, 2]);
+    all.run(8);
+    assert!(all.surveys().iter().all(|survey| survey.broken.is_empty()));
+}
+
+#[test]
+fn a_failed_disk_is_remembered_after_its_controller_has_ended() {
+    let mut all = Machines::new(3);
+    all.step(2, Input::Measured(Measured::Disk(Disk::Fails("read-only".into()))));
+    all.cuts = vec![[0, 2], [1, 2]];
+    all.run(60);
+    assert!(all.surveys()[0].without_vote().eq([&name(2)]));
+}
+
+#[test]
+fn a_node_is_only_blamed_for_breaks_that_most_others_see() {
+    fn connect(all: &mut Machines, process: u64) {
+        let now = all.now();
+        for (at, node) in (0..3).flat_map(|at| (0..3).map(move |node| (at, node))) {
+            all.controllers[at].observations.connected(&name(node), process, now);
+        }
+    }
+    let same_executor: fn(&mut Machines) = |all| connect(all, 1);
+    let new_executor = |all: &mut Machines| connect(all, all.now_ms);
+    let new_controller = |all: &mut Machines| {
+        all.controllers[2].settings.incarnation += 1;
+        connect(all, 1);
+    };
+    let only_controllers = |_: &mut Machines| {};
+    for (breaks, meanwhile, blamed) in [
+        (&[[0, 2], [1, 2]][..], same_executor, &[2][..]),
+        (&[[0, 2]], same_executor, &[]),
+        (&[[0, 1], [0, 2], [1, 2]], same_executor, &[]),
+        (&[[0, 2], [1, 2]], new_executor, &[]),
+        (&[[0, 2], [1, 2]], new_controller, &[]),
+        (&[[0, 2], [1, 2]], only_controllers, &[]),
+    ] {
+        let mut all = Machines::new(3);
+        connect(&mut all, 1);
+        all.flap(breaks, meanwhile);
+        let blamed: BTreeSet<String> = blamed.iter().copied().map(name).collect();
+        assert!(all.surveys().iter().all(|survey| survey.unsteady == blamed), "{breaks:?}");
+        all.run(60);
+        assert!(all.surveys()[0].unsteady.is_empty());
+    }
+}
+
+#[test]
+fn services_only_wait_for_disks_if_no_other_controllers_can_decide() {
+    for (voters, pausing, cuts, waits) in [
+        (3, &[0, 1, 2][..], &[][..], true),
+        (3, &[1, 2], &[], true),
+        (3, &[1], &[[0, 2], [1, 2]], true),
+        (3, &[], &[], false),
+        (3, &[0], &[], false),
+        (3, &[0, 1, 2], &[[0, 1], [0, 2]], false),
+        (5, &[1], &[], false),
+    ] {
+        let mut all = Machines::new(voters);
+        all.cuts = cuts.to_vec();
+        pausing.iter().for_each(|at| all.step(*at, Input::Measured(Measured::Disk(Disk::Pauses))));
+        all.run(5);
+        assert_eq!(
+            all.controllers[0].awaits_disks(all.now()),
+            waits,
+            "{pausing:?} of {voters}, {cuts:?}"
+        );
+    }
+}
+
+fn set(sim: &mut Sim, node: &str, name: &str, value: Option<&str>) {
+    let (node, name, value) = (node.to_owned(), name.to_owned(), value.map(str::to_owned));
+    sim.propose(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
+    sim.play();
+}
+
+#[test]
+fn an_unsteady_node_is_emptied_unless_a_service_needs_it() {
+    let ban = r#"<rsc_location id="b" rsc="web" node="n2" score="-INFINITY"/></constraints>"#;
+    let mut sim = started(&CIB.replace("</constraints>", ban));
+    sim.play();
+    set(&mut sim, "n3", UNSTEADY, Some("true"));
+    assert_eq!(runs_on(&sim, "web"), ["n1"]);
+    set(&mut sim, "n1", "standby", Some("on"));
+    assert_eq!(runs_on(&sim, "web"), ["n3"]);
+    set(&mut sim, "n1", "standby", None);
+    assert!(is_emptied(sim.leading().cluster().cib(), "n3"));
+    set(&mut sim, "n3", UNSTEADY, None);
+    assert_eq!(runs_on(&sim, "web"), ["n3"]);
+    sim.assert_equal_states();
+}
+
+#[test]
+fn an_operator_takes_over_the_standby_of_an_emptied_node_or_ends_it() {
+    for (standby, host_is_n3) in [(Some("true"), false), (None, true)] {
+        let mut sim = started(CIB);
+        sim.play();
+        set(&mut sim, "n3", UNSTEADY, Some("true"));
+        set(&mut sim, "n3", "standby", standby);
+        assert_eq!(runs_on(&sim, "web") == ["n3"], host_is_n3);
+        set(&mut sim, "n3", UNSTEADY, None);
+        assert_eq!(runs_on(&sim, "web") == ["n3"], host_is_n3);
+    }
+}

@@ -1,0 +1,108 @@
+//! Checks that a half-broken machine is named on every node, and gets the mildest cure.
+
+use std::collections::BTreeMap;
+
+use super::super::check::STATUS_RULE;
+use super::super::grey::Grey;
+use super::super::members::Membership;
+use super::super::world::{MachineId, ServiceRole, World, note};
+use super::damage::Damage;
+
+const RULE: &str = "14 (the mildest cure comes first)";
+
+/// What held when the state began.
+#[derive(Clone)]
+pub(super) struct Before {
+    services: Vec<BTreeMap<String, ServiceRole>>,
+    boots: Vec<u64>,
+    /// The machines whose controllers voted, if all of them ran together with their executors.
+    voters: Vec<MachineId>,
+}
+
+impl World {
+    pub(super) fn begin_lasting_grey(&mut self, grey: Grey) {
+        let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
+        let members = leader.map(|leader| leader.group.members()).unwrap_or_default();
+        let voters = Vec::from_iter(members.voters.iter().map(|id| *id as MachineId - 1));
+        let works = |at: &MachineId| {
+            let machine = &self.machines[*at];
+            machine.membership == Membership::Member
+                && machine.controller.is_some()
+                && machine.executor.is_some()
+        };
+        let before = Before {
+            services: self.machines.iter().map(|machine| machine.services.clone()).collect(),
+            boots: self.machines.iter().map(|machine| machine.boots).collect(),
+            voters: if voters.iter().all(works) { voters } else { Vec::new() },
+        };
+        self.aftermath.iter_mut().for_each(|aftermath| aftermath.before = Some(before.clone()));
+        self.begin_grey(grey);
+        // Disks and large packets only matter when something is written.
+        self.check_machines();
+    }
+
+    /// Checks the cluster after it has had the time to notice the state.
+    pub(super) fn check_lasting_grey(&mut self) {
+        let before = self.aftermath.as_mut().and_then(|aftermath| aftermath.before.take());
+        let (Some(Damage::Grey(grey)), Some(before)) = (self.damage(), before) else { return };
+        let (cause, machines) = match grey {
+            Grey::Frozen { first, count } => {
+                ("does not answer: a write", Vec::from_iter(first..first + count))
+            }
+            Grey::ReadOnly(machine) => ("Read-only file system", vec![machine]),
+            Grey::BrokenPath(a, b) => ("The network is broken", vec![a, b]),
+            Grey::SmallPackets(machine) => ("Large packets are lost", vec![machine]),
+            Grey::Lossy(machine) => ("keeps dropping out", vec![machine]),
+            Grey::NoExecutor(machine) => ("does not start", vec![machine]),
+        };
+        if !machines.iter().all(|machine| before.voters.contains(machine)) {
+            return;
+        }
+        // It takes a third controller to tell a broken path from a dead machine, and two to blame a machine.
+        let needs_third = matches!(grey, Grey::BrokenPath(..) | Grey::Lossy(_));
+        if needs_third && before.voters.len() < 3 {
+            return;
+        }
+        self.check_mildest_cure(grey, &before);
+        // A machine that has been fenced meanwhile is another problem.
+        if machines
+            .iter()
+            .any(|at| !self.machines[*at].on || self.machines[*at].boots != before.boots[*at])
+        {
+            return;
+        }
+        for at in before
+            .voters
+            .into_iter()
+            .filter(|at| self.machines[*at].boots == before.boots[*at])
+            .collect::<Vec<_>>()
+        {
+            let Some((_, status)) = self.quick_status(at) else { continue };
+            if !status.problems.iter().any(|problem| problem.text.contains(cause)) {
+                for problem in &status.problems {
+                    note!(self, "controller {} says: {}", at + 1, problem.text);
+                }
+                self.violate(
+                    STATUS_RULE,
+                    format!("controller {} does not name the cause: {grey:?}", at + 1),
+                );
+            }
+        }
+    }
+
+    /// A broken path and pausing disks cost no service. A watchdog has to reset a machine that cannot decide.
+    fn check_mildest_cure(&mut self, grey: Grey, before: &Before) {
+        let is_harmless = match grey {
+            Grey::BrokenPath(..) => true,
+            Grey::Frozen { .. } => self.has_fence_devices(),
+            _ => false,
+        };
+        let is_changed = |at: &MachineId| {
+            let machine = &self.machines[*at];
+            machine.services != before.services[*at] || machine.boots != before.boots[*at]
+        };
+        if let Some(at) = (0..self.machines.len()).find(is_changed).filter(|_| is_harmless) {
+            self.violate(RULE, format!("{grey:?} has ended or moved a service of n{}", at + 1));
+        }
+    }
+}
