@@ -71,6 +71,10 @@ impl Situation<'_> {
         if goal == Goal::Policy {
             cib.set_attr(cib.root(), "have-quorum", "0");
             forget_lost_nodes(&mut cib, cluster);
+            // The engine manages nothing without a fence device. The plans that have started services here had one.
+            if self.has_missed_plans() && lacks_fencing(&cib, time) {
+                option::set(&mut cib, "fencing-enabled", "false");
+            }
         }
         let graph = policy.plan(&cib, cluster.planned(), time, cluster.versions().level())?.graph;
         let has = |task| {
@@ -101,10 +105,14 @@ impl Situation<'_> {
         Ok(steps)
     }
 
+    fn has_missed_plans(&self) -> bool {
+        self.inventory.is_some_and(|all| all.newest_transition > self.cluster.planned())
+    }
+
     /// Whether a resource may have been promoted here without this controller's knowledge. The executor does not tell roles.
     fn may_have_promoted(&self, name: &str) -> bool {
         let (cluster, cib) = (self.cluster, self.cluster.cib());
-        if self.inventory.is_some_and(|all| all.newest_transition > cluster.planned()) {
+        if self.has_missed_plans() {
             return edit::resource(cib, base_name(name))
                 .is_some_and(|it| edit::is_promotable(cib, it));
         }
@@ -115,6 +123,11 @@ impl Situation<'_> {
                 && resource(action) == Some(base_name(name))
         })
     }
+}
+
+fn lacks_fencing(cib: &Document, now: Timestamp) -> bool {
+    let read = guarded(|| lockstep_engine::Cluster::read(cib, now).ok()).flatten();
+    read.is_some_and(|read| !read.state.have_fencing)
 }
 
 /// Configuration and status with this node online. The others may have declared it lost, but it is
