@@ -168,11 +168,12 @@ impl World {
             else {
                 continue;
             };
-            // No machine joins again under a removed name, so keys do not matter.
+            // All machines have the same key.
             let restriction = controller.core.cluster().restriction(&state.name);
             let incarnation = executor.core.identity().incarnation;
             let is_refused = restriction.is_some_and(|only| !only.admits(&[0; 32], incarnation));
-            if is_refused && executor.links.contains_key(&by) {
+            // An outdated state may lack a later admission.
+            if is_refused && executor.links.contains_key(&by) && self.is_up_to_date(by) {
                 note!(self, "executor n{} is refused, and ends", machine + 1);
                 self.end_process(machine, Part::Executor, true);
             }

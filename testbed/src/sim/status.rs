@@ -29,6 +29,11 @@ impl World {
         Some(assessment)
     }
 
+    /// Whether a controller knows that its state is the present one.
+    pub(super) fn is_up_to_date(&self, machine: MachineId) -> bool {
+        self.knowledge(machine).is_some_and(|known| known.behind.is_none())
+    }
+
     fn knowledge(&self, machine: MachineId) -> Option<Knowledge> {
         let controller = self.machines[machine].controller.as_ref()?;
         let cluster = controller.core.cluster();

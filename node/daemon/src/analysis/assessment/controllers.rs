@@ -95,10 +95,10 @@ fn with_way_to_quorum(problem: Problem, outlook: Outlook) -> Problem {
         }
         (Outlook::NeedsConfirmation, Some(node)) => problem
             .helped_by(format!("lockstep node confirm-down {}", quoted(&node)))
-            .advised(format!("start Lockstep on {node}, or repair its fencing; or, if {node} is certainly off:")),
+            .advised(format!("start Lockstep on {node}, or repair the network or its fencing; or, if {node} is certainly off:")),
         _ => problem.helped_by("systemctl start lockstep").advised(
             "if the missing machines are lost for good, `lockstep cluster take-over --force` continues without them. \
-             What they decided last is lost, and if one still runs, services run twice. Otherwise, on the missing machines:",
+             What they decided last is lost, and if one still runs, services run twice. Otherwise repair the network, or on the missing machines:",
         ),
     }
 }
