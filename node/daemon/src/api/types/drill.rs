@@ -108,6 +108,7 @@ pub struct DrillConditions {
     pub silent: BTreeSet<String>,
     /// The pairs of them between which no entries arrive.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[schema(value_type = Vec<Vec<String>>)]
     pub cuts: BTreeSet<(String, String)>,
     /// Time until a machine without power counts as lost.
     pub notice_ms: u64,
