@@ -16,7 +16,7 @@ use lockstep_engine::parse::Document;
 use serde::{Deserialize, Serialize};
 
 pub(super) use self::cures::Cures;
-pub use self::survey::{Path, Survey};
+pub use self::survey::{Path, Survey, path};
 use super::{Controller, Effect};
 use crate::cluster::nodes::unsteady::UNSTEADY;
 use crate::cluster::status::attributes;

@@ -146,9 +146,7 @@ impl World {
                 });
             }
             // These only show something.
-            [""]
-            | ["df" | "journalctl" | "wdctl", ..]
-            | ["lockstep", "drill" | "explain" | "history", ..] => {}
+            [""] | ["df" | "wdctl", ..] | ["lockstep", "drill" | "explain" | "history", ..] => {}
             ["lockstep", "node", "list"]
             | ["lockstep", "cluster", "links" | "members" | "token"] => {}
             _ => {

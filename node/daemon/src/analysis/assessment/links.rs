@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
-use lockstep_model::controller::health::Path;
+use lockstep_model::controller::health::{Path, path};
 
 use super::OwnFacts;
 use crate::analysis::problems::Problem;
@@ -16,9 +16,7 @@ pub(super) fn unconnected(facts: &[OwnFacts], broken: &BTreeSet<Path>) -> Vec<Pr
     let is_awaited = |node: &String| facts.iter().any(|facts| facts.awaited.contains_key(node));
     let mut unreached: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for OwnFacts { node: controller, unconnected, .. } in facts {
-        let is_broken = |node: &String| {
-            broken.contains(&(node.min(controller).clone(), node.max(controller).clone()))
-        };
+        let is_broken = |node: &String| broken.contains(&path(node, controller));
         for node in unconnected.iter().filter(|node| !is_awaited(node) && !is_broken(node)) {
             unreached.entry(node).or_default().push(controller.clone());
         }

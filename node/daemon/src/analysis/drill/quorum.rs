@@ -7,6 +7,7 @@ use lockstep_model::cluster::sandbox::Sandbox;
 use lockstep_model::cluster::view::Role;
 use lockstep_model::cluster::{Cluster, status};
 use lockstep_model::controller::forecast::can_switch_off;
+use lockstep_model::controller::health::path;
 
 use super::listed;
 use super::services::Services;
@@ -24,8 +25,7 @@ pub(super) fn why_lost(
         return None;
     }
     if left.len() > missing.len() {
-        let reaches =
-            |a: &String, b: &String| !cuts.contains(&(a.min(b).clone(), a.max(b).clone()));
+        let reaches = |a: &String, b: &String| !cuts.contains(&path(a, b));
         let could_lead =
             |own: &&String| left.iter().filter(|it| reaches(own, it)).count() * 2 > voters.len();
         return (!left.iter().any(could_lead)).then(|| {

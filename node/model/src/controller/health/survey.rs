@@ -15,6 +15,11 @@ const CONNECTED_AFTER_MS: u64 = 5_000;
 /// The nodes of two controllers, in alphabetical order.
 pub type Path = (String, String);
 
+/// The path between two nodes, whichever is named first.
+pub fn path(a: &str, b: &str) -> Path {
+    (a.min(b).to_owned(), a.max(b).to_owned())
+}
+
 /// The health of all machines with a controller, and of the paths between them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Survey {
@@ -58,7 +63,7 @@ impl Survey {
         self.executors.extend(report.executor.clone().map(|words| (node.clone(), words)));
         self.stopped.extend(report.has_stopped.then(|| node.clone()));
         let runs = |other: &str| all.get(other).is_some_and(|it| it.age_ms >= CONNECTED_AFTER_MS);
-        let path = |other: &String| (node.min(other).clone(), node.max(other).clone());
+        let path = |other: &String| path(node, other);
         let silent = report.silent.iter().filter(|(_, for_ms)| **for_ms >= BROKEN_AFTER_MS);
         self.broken.extend(silent.map(|(other, _)| other).filter(|it| runs(it)).map(path));
         self.narrow.extend(report.narrow.iter().filter(|it| runs(it)).map(path));
