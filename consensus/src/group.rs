@@ -9,7 +9,8 @@
 //!   everything else continues;
 //! - results of proposals reach their senders, and reads are retried (`requests`, `read_attempts`);
 //! - membership changes are applied, and remembered by index for snapshots (`membership`);
-//! - half of the voters can continue once the others are switched off ([`takeover`]).
+//! - half of the voters can continue once the others are switched off ([`takeover`]);
+//! - a member that has lost its log gets it back before it votes again (`recovery`).
 
 mod contacts;
 mod convert;
@@ -24,6 +25,7 @@ mod mirror;
 mod position;
 mod read_attempts;
 mod ready;
+mod recovery;
 mod requests;
 pub mod takeover;
 mod takeover_poll;
@@ -50,6 +52,7 @@ use in_step::InStep;
 use membership::MembersLog;
 use mirror::Mirror;
 pub use position::{PeerPosition, Position};
+use recovery::Recoveries;
 use requests::Requests;
 use takeover::{Prepared, TakeOvers};
 use timer::ElectionTimer;
@@ -140,6 +143,7 @@ pub struct Group {
     in_step: InStep,
     contacts: Contacts,
     take_overs: TakeOvers,
+    recoveries: Recoveries,
     role: RoleChange,
     eligible: bool,
     is_witness: bool,
@@ -197,6 +201,7 @@ impl Group {
             in_step: InStep::default(),
             contacts: Contacts::new(&config),
             take_overs: TakeOvers::default(),
+            recoveries: Recoveries::default(),
             role: RoleChange::default(),
             eligible: true,
             is_witness: false,
@@ -208,6 +213,9 @@ impl Group {
             node,
             config,
         };
+        if hard_state.is_lost() {
+            group.begin_recovery();
+        }
         group.watch_timer();
         group.count_by_log(start);
         group.first_election();
@@ -290,7 +298,7 @@ impl Group {
     fn campaign(&mut self) {
         // The member could not vouch for entries that are still being written, and raft would
         // stumble over them.
-        if !self.eligible || self.node.raft.state == StateRole::Leader || self.is_writing() {
+        if !self.may_lead() || self.node.raft.state == StateRole::Leader || self.is_writing() {
             return;
         }
         self.count_by_log(self.node.raft.raft_log.applied);
@@ -302,6 +310,10 @@ impl Group {
         let _ = self.node.campaign();
         self.watch_timer();
         self.timer.campaigned();
+    }
+
+    fn may_lead(&self) -> bool {
+        self.eligible && !self.is_recovering()
     }
 
     /// Whether entries or a snapshot are on their way to the disk.

@@ -7,20 +7,26 @@
 //! A data folder holds
 //! - `identity`: format version, cluster, node ([`identity`]);
 //! - `lock`: held while a process uses the folder ([`folder`]);
-//! - `log-N`: segments of checksummed records; one record is one write and one fsync (`wal`);
+//! - `log-N`: segments of checksummed records; one record is one write and one fsync (`wal`, `segment`);
+//! - `extent`: how far the log reaches at least (`extent`);
 //! - `snapshot-INDEX-TERM`: the application's state, checksummed, in place before the record
 //!   that names it (`snapshot`).
 //!
 //! On start the records are read back in order (`replay`). What a crash left half-written can
-//! only be the last record, and is cut; anything else that does not check out is damage, and
-//! the member refuses to start, naming the place.
+//! only be the last record, and is cut; anything else that does not check out is damage.
+//! [`LogStore::open`] refuses it, naming the place. [`LogStore::open_mending`] saves what it can
+//! (`salvage`), and leaves the rest to the group. [`Store::scrub`] finds and repairs damage while
+//! the member runs.
 
+mod extent;
 pub mod faulty;
 pub mod folder;
 pub mod identity;
 mod look;
 pub mod memory;
 mod replay;
+mod salvage;
+mod segment;
 mod snapshot;
 mod store;
 mod wal;
@@ -28,6 +34,7 @@ mod wal;
 use std::io;
 use std::path::PathBuf;
 
+use rustix::io::Errno;
 use thiserror::Error;
 
 pub use folder::DiskFolder;
@@ -100,6 +107,21 @@ pub trait Store: Send + 'static {
     /// of them counts, and the same call may be made again. After any other error what is on
     /// disk is no longer known, and the store must not be used any more.
     fn persist(&mut self, batches: &[Batch]) -> Result<(), StoreError>;
+
+    /// Reads everything back, and writes it again from memory if it is damaged. Errors mean what they mean for
+    /// [`Self::persist`].
+    fn scrub(&mut self) -> Result<Option<Damage>, StoreError> {
+        Ok(None)
+    }
+}
+
+/// Damage to a member's files, each with its place and kind.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Damage {
+    /// The files are whole again, and nothing was lost.
+    Repaired(String),
+    /// The member may lack what it has acknowledged. It does not vote until a leader has sent it the log.
+    Lost(String),
 }
 
 /// Why the data folder cannot be used, or not any more.
@@ -191,6 +213,37 @@ impl StoreError {
         StoreError::Io { what, path, source }
     }
 
+    /// Whether stored bytes have changed, are missing, or cannot be read any more.
+    fn is_damage(&self) -> bool {
+        match self {
+            Self::Io { what: "read", source, .. } => {
+                Errno::from_io_error(source) == Some(Errno::IO)
+            }
+            error => matches!(error, Self::Damaged { .. }),
+        }
+    }
+
+    /// Whether damage could have led to this error. Only sound records of this member prove that it has.
+    fn may_be_damage(&self) -> bool {
+        self.is_damage() || matches!(self, Self::Newer { .. } | Self::NotOurs { .. })
+    }
+
+    fn is_missing_file(&self) -> bool {
+        matches!(self, Self::Io { what: "read", source, .. } if source.kind() == io::ErrorKind::NotFound)
+    }
+
+    /// The place and the kind of damage, without a remedy.
+    fn finding(&self) -> String {
+        match self {
+            Self::Damaged { file, offset, what } => {
+                format!("{}, byte {offset}: {what}", file.display())
+            }
+            Self::Newer { path, .. } => format!("{}: it names a wrong format", path.display()),
+            Self::NotOurs { path } => format!("{}: the file 'identity' is missing", path.display()),
+            error => error.to_string(),
+        }
+    }
+
     /// Whether the write may succeed later: there was no room, or no free file descriptor.
     pub fn is_full(&self) -> bool {
         matches!(self, StoreError::Full { .. })
@@ -204,8 +257,7 @@ impl StoreError {
 
 /// Whether this process, or the whole system, has too many files open.
 fn lacks_descriptors(error: &io::Error) -> bool {
-    let errno = rustix::io::Errno::from_io_error(error);
-    matches!(errno, Some(rustix::io::Errno::MFILE | rustix::io::Errno::NFILE))
+    matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE))
 }
 
 #[cfg(test)]

@@ -107,6 +107,18 @@ pub enum Plain {
         /// Mark of the read.
         context: Payload,
     },
+    /// The sender has lost its log, and asks the leader for proof that the group does not depend on it.
+    Recover {
+        /// Mark of the recovery.
+        mark: Payload,
+    },
+    /// The answer to [`Plain::Recover`].
+    Recovered {
+        /// Mark of the recovery.
+        mark: Payload,
+        /// An entry that the leader has appended after the request, and has committed since.
+        index: u64,
+    },
 }
 
 impl Plain {

@@ -22,7 +22,7 @@ pub use handle::{
 };
 
 use crate::group::{bootstrap, bootstrapped};
-use crate::log::{DiskFolder, Identity, LogStore, Recovered, Store};
+use crate::log::{Damage, DiskFolder, Identity, LogSizes, LogStore, Recovered, Store};
 use crate::transport::{Folders, Peering};
 use crate::types::{HardState, Members};
 
@@ -56,17 +56,19 @@ pub async fn start_through(
     let identity = Identity { cluster_id: config.cluster_id.clone(), node_id: config.node_id };
     let path = config.data_dir.clone();
     let open = move || {
-        let (store, recovered) = LogStore::open(DiskFolder::open(path.clone())?, &identity)?;
+        let folder = DiskFolder::open(path.clone())?;
+        let opened = LogStore::open_mending(folder, &identity, LogSizes::default())?;
         // The time of its making tells one folder from another of the same member.
         let folders = Folders::open(&path, now_ns()).map_err(StartError::Folders)?;
-        Ok::<_, StartError>((store, recovered, folders))
+        Ok::<_, StartError>((opened, folders))
     };
     // Reading back a long log takes its time; the caller may have other things going on.
-    let (store, recovered, folders) = match tokio::task::spawn_blocking(open).await {
+    let ((store, recovered, damage), folders) = match tokio::task::spawn_blocking(open).await {
         Ok(opened) => opened?,
         Err(panicked) => std::panic::resume_unwind(panicked.into_panic()),
     };
-    start_with(config, peering, folders, store, recovered)
+    damage.iter().for_each(disk::log_damage);
+    start_after(damage, config, peering, folders, store, recovered)
 }
 
 /// [`start`], with everything that it needs there already. A new group is bootstrapped through the
@@ -75,10 +77,21 @@ pub fn start_with(
     config: RuntimeConfig,
     peering: Peering,
     folders: Folders,
-    mut store: impl Store,
+    store: impl Store,
     recovered: Recovered,
 ) -> Result<(Handle, mpsc::Receiver<Event>), StartError> {
     config.validate()?;
+    start_after(None, config, peering, folders, store, recovered)
+}
+
+fn start_after(
+    damage: Option<Damage>,
+    config: RuntimeConfig,
+    peering: Peering,
+    folders: Folders,
+    mut store: impl Store,
+    recovered: Recovered,
+) -> Result<(Handle, mpsc::Receiver<Event>), StartError> {
     let is_new = recovered.snapshot.is_none() && recovered.hard_state == HardState::default();
     let recovered = if is_new && !config.peers.is_empty() {
         let mut members = Members::of_voters(addresses(&config));
@@ -90,7 +103,7 @@ pub fn start_with(
     } else {
         recovered
     };
-    driver::spawn(config, peering, folders, store, recovered)
+    driver::spawn(config, peering, folders, store, recovered, damage)
 }
 
 /// Nanoseconds since 1970.

@@ -63,6 +63,16 @@ pub struct HardState {
     pub commit: u64,
 }
 
+impl HardState {
+    /// The state of a member that may have lost its votes and its entries. No member has the id in `vote`.
+    pub const LOST: Self = Self { term: 0, vote: NodeId::MAX, commit: 0 };
+
+    /// Whether the member has lost its votes and entries, and has not got them back yet.
+    pub fn is_lost(&self) -> bool {
+        self.vote == Self::LOST.vote
+    }
+}
+
 /// The members of the group, as of one log index.
 ///
 /// Outside of a membership change `outgoing` and `learners_next` are empty. During one (joint

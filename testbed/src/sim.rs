@@ -22,6 +22,7 @@ pub mod campaign;
 mod check;
 mod cib;
 mod controller;
+mod damage;
 mod disk;
 #[cfg(test)]
 mod drills;

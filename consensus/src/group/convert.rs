@@ -151,13 +151,13 @@ pub(super) fn message_to_raft(message: Message) -> Option<eraftpb::Message> {
             meta.term = snapshot.meta.term;
             meta.set_conf_state(conf_state(&snapshot.meta.members));
         }
-        Body::Plain(plain) => plain_to_raft(plain, &mut out),
+        Body::Plain(plain) => plain_to_raft(plain, &mut out)?,
         Body::Muster(_) => return None,
     }
     Some(out)
 }
 
-fn plain_to_raft(plain: Plain, out: &mut eraftpb::Message) {
+fn plain_to_raft(plain: Plain, out: &mut eraftpb::Message) -> Option<()> {
     match plain {
         Plain::Append { prev_index, prev_term, commit, entries } => {
             out.set_msg_type(MessageType::MsgAppend);
@@ -210,6 +210,8 @@ fn plain_to_raft(plain: Plain, out: &mut eraftpb::Message) {
             out.commit = commit;
             out.context = context.0;
         }
+        // The group handles these itself.
+        Plain::Recover { .. } | Plain::Recovered { .. } => return None,
         Plain::TimeoutNow => out.set_msg_type(MessageType::MsgTimeoutNow),
         Plain::ReadIndex { context } => {
             out.set_msg_type(MessageType::MsgReadIndex);
@@ -221,6 +223,7 @@ fn plain_to_raft(plain: Plain, out: &mut eraftpb::Message) {
             out.set_entries(vec![mark_entry(context.0)].into());
         }
     }
+    Some(())
 }
 
 fn mark_entry(mark: bytes::Bytes) -> eraftpb::Entry {

@@ -26,6 +26,8 @@ impl Group {
             self.effects.malformed.push((message.from, malformed));
             return;
         }
+        // A member that has lost its log decides nothing, so it must not keep another one from taking over.
+        let Some(message) = self.screen(message) else { return };
         self.heard_of(message.from);
         match message.body {
             Body::Muster(poll) => self.handle_poll(message.from, message.term, poll),

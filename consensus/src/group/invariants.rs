@@ -19,6 +19,10 @@ impl Group {
             ),
             (log.persisted <= log.last_index(), "what is durable is in the log"),
             (members.voters.is_disjoint(&members.learners), "a learner does not vote"),
+            (
+                !self.is_recovering() || raft.state == StateRole::Follower,
+                "a member that has lost its log asks for no vote",
+            ),
             (!leads || raft.leader_id == self.config.id, "a leader follows no other member"),
             (
                 attempt.is_none_or(|prepared| {

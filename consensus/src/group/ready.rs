@@ -28,6 +28,7 @@ impl Group {
             self.finish_writes();
         }
         self.incoming.clear();
+        self.finish_recovery();
         let applied = self.node.raft.raft_log.applied;
         self.in_step.applied(applied);
         self.requests.answer_reads(applied, self.delivered, &mut self.effects);
@@ -54,7 +55,7 @@ impl Group {
     fn take_writes(&mut self, ready: &mut Ready) {
         let at_once = self.outgoing(&ready.take_messages());
         let mut held = self.outgoing(&ready.take_persisted_messages());
-        let hard_state = convert::hard_state_from_raft(&self.node.raft.hard_state());
+        let hard_state = self.hard_state();
         // Raft lets a leader speak at once, because others' votes came after its own was durable. A
         // sole voter needs no others' votes: after a crash it could lead in the same term again,
         // with other entries than those that a learner has.

@@ -104,7 +104,7 @@ impl fmt::Display for Risk {
 pub enum NoTakeOver {
     #[error("this member does not vote")]
     NoVoter,
-    /// It is a witness, or told not to lead, or its disk cannot write.
+    /// It is a witness, or told not to lead, or its disk cannot write, or it has lost its log.
     #[error("this member may not lead")]
     CannotLead,
     /// There is a leader, or no voter is missing.
@@ -234,7 +234,7 @@ impl Group {
         if !may {
             return Err(NoTakeOver::NoVoter);
         }
-        if !self.eligible || self.is_witness {
+        if !self.may_lead() || self.is_witness {
             return Err(NoTakeOver::CannotLead);
         }
         let everyone: BTreeSet<NodeId> = members.voters.union(&members.outgoing).copied().collect();
@@ -281,7 +281,7 @@ impl Group {
 
     /// Whether this member is eligible to lead a take-over.
     pub(super) fn can_take_over(&self) -> bool {
-        self.eligible && !self.is_witness && self.is_in_step() && self.is_settled()
+        self.may_lead() && !self.is_witness && self.is_in_step() && self.is_settled()
     }
 
     /// Whether the others may have decided something with other voters than this member knows. A
@@ -378,7 +378,7 @@ impl Group {
     /// Continues a take-over whose missing voters are off: asks for votes or, if elected, commits
     /// it.
     pub(super) fn press_claim(&mut self) {
-        let can_lead = self.eligible && !self.is_writing();
+        let can_lead = self.may_lead() && !self.is_writing();
         let Some(attempt) = &mut self.take_overs.attempt else {
             return;
         };

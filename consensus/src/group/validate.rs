@@ -1,6 +1,5 @@
-//! Checks messages of peers. Raft-rs trusts its peers, and panics on a heartbeat that commits
-//! missing entries, on gaps between entries, and on impossible members. This module refuses such
-//! messages.
+//! Checks messages of peers. Raft-rs trusts its peers, and panics on gaps between entries and on
+//! impossible members. This module refuses such messages.
 
 use super::convert::{members_change, take_over};
 use super::io::Malformed;
@@ -104,11 +103,7 @@ fn check_plain(plain: &Plain, message: &Message, view: View) -> Check {
         }
         Plain::Heartbeat { commit, context } => {
             check_leader(message, view)?;
-            let counts = message.term >= view.term;
-            ensure(
-                !counts || *commit <= view.last_index,
-                "it commits entries that this member does not have",
-            )?;
+            index(*commit)?;
             check_mark(context, false)
         }
         Plain::HeartbeatResponse { commit, context } => {
@@ -116,6 +111,12 @@ fn check_plain(plain: &Plain, message: &Message, view: View) -> Check {
             check_mark(context, false)
         }
         Plain::TimeoutNow => Ok(()),
+        Plain::Recover { mark } => check_mark(mark, true),
+        Plain::Recovered { mark, index: at } => {
+            check_leader(message, view)?;
+            index(*at)?;
+            check_mark(mark, true)
+        }
         Plain::ReadIndex { context } => {
             // The leader's heartbeats carry the mark together with the number of the attempt.
             ensure(context.len() + NUMBER_BYTES <= MAX_MARK, "the mark of a read is too long")?;

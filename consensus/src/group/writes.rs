@@ -123,6 +123,15 @@ impl Writes {
         self.waiting.push_back(Waiting { number: Some(self.next), done });
     }
 
+    /// A hard state that differs from raft's, or no longer does.
+    pub(super) fn hard_state(&mut self, hard_state: HardState) {
+        if hard_state.term != self.current.term {
+            self.term_in = self.next;
+        }
+        (self.current, self.batch.hard_state) = (hard_state, Some(hard_state));
+        self.waiting.push_back(Waiting { number: Some(self.next), done: Done::default() });
+    }
+
     /// The next thing that waits no longer.
     pub(super) fn next_done(&mut self) -> Option<Done> {
         let durable = self.durable;

@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{FlockOperation, flock};
+use rustix::fs::{Advice, FlockOperation, fadvise, flock};
 
 use super::StoreError;
 use crate::durable::is_full;
@@ -32,6 +32,9 @@ pub trait Folder: std::fmt::Debug + Send + 'static {
     fn sync(&mut self) -> io::Result<()>;
     /// The folder, for messages.
     fn path(&self) -> &Path;
+
+    /// Makes the next reads come from the disk, and not from the system's cache.
+    fn drop_cache(&self) {}
 
     /// A file, for messages.
     fn path_of(&self, name: &str) -> PathBuf {
@@ -196,6 +199,14 @@ impl Folder for DiskFolder {
 
     fn path(&self) -> &Path {
         &self.path
+    }
+
+    fn drop_cache(&self) {
+        for name in self.list().unwrap_or_default() {
+            // If this fails, the read only proves less.
+            let _ = File::open(self.path.join(name))
+                .map(|file| fadvise(file, 0, None, Advice::DontNeed));
+        }
     }
 }
 

@@ -32,10 +32,14 @@ impl Identity {
         if names.iter().any(|name| name != LOCK && name != NEW) {
             return Err(StoreError::NotOurs { path: folder.path().to_owned() });
         }
+        self.write(folder)
+    }
+
+    pub(super) fn write<F: Folder>(&self, folder: &mut F) -> Result<(), StoreError> {
         write_whole(folder, NEW, NAME, &[self.to_text().as_bytes()])
     }
 
-    fn check<F: Folder>(&self, folder: &F) -> Result<(), StoreError> {
+    pub(super) fn check<F: Folder>(&self, folder: &F) -> Result<(), StoreError> {
         let path = folder.path_of(NAME);
         let bytes =
             folder.read(NAME).map_err(|source| StoreError::io("read", path.clone(), source))?;

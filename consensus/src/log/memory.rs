@@ -193,6 +193,35 @@ impl MemoryFolder {
         hit
     }
 
+    /// Flips a bit of some file, cuts it, or deletes it, as `random` has it. Returns a description, if there is a file.
+    pub fn damage_any(&self, random: &mut Random) -> Option<String> {
+        let name = random.pick(&self.list_now())?.clone();
+        let used = self.read_now(&name).iter().rposition(|byte| *byte != 0).unwrap_or(0) + 1;
+        let at = random.below(used as u64) as usize;
+        let mut state = self.lock();
+        let number = *state.names.get(&name)?;
+        let inode = state.inodes.get_mut(&number)?;
+        let how = match random.below(4) {
+            0 => {
+                state.names.remove(&name);
+                state.durable_names = state.names.clone();
+                state.unsynced_names.clear();
+                return Some(format!("{name} is deleted"));
+            }
+            1 => {
+                inode.content.truncate(at);
+                "cut"
+            }
+            _ => {
+                *inode.content.get_mut(at)? ^= 1 << random.below(8);
+                "flipped"
+            }
+        };
+        inode.unsynced.clear();
+        inode.durable.clone_from(&inode.content);
+        Some(format!("{name} is {how} at byte {at}"))
+    }
+
     fn lock(&self) -> MutexGuard<'_, State> {
         lock(&self.state)
     }

@@ -54,13 +54,16 @@ fn stored_snapshot(
 }
 
 /// The state that the records so far lead to.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Replay {
     pub(super) hard_state: HardState,
     pub(super) snapshot: Option<SnapshotRecord>,
     /// Without a gap, from any index on: what is missing in front must be in the snapshot that
     /// a later record names.
     pub(super) entries: Vec<Entry>,
+    has_hard_state: bool,
+    /// The lowest index from which on the records have replaced the whole log.
+    replaced_from: Option<u64>,
 }
 
 impl Replay {
@@ -82,38 +85,56 @@ impl Replay {
             codec::decode(payload).map_err(|error: CodecError| error.to_string())?;
         let mut last_index = 0;
         for batch in batches {
-            if let Some(StoredSnapshot { record, keep_log }) = batch.snapshot {
-                let index = record.meta.index;
-                if keep_log {
-                    self.entries.retain(|entry| entry.index > index);
-                } else {
-                    self.entries.clear();
-                }
-                self.snapshot = Some(record);
-            }
-            if let Some(last) = batch.entries.last() {
-                last_index = last_index.max(last.index);
-            }
-            self.append(batch.entries)?;
-            if let Some(hard_state) = batch.hard_state {
-                self.hard_state = hard_state;
-            }
-        }
-        Ok(last_index)
-    }
-
-    fn append(&mut self, new: Vec<Entry>) -> Result<(), String> {
-        let Some(first) = new.first() else {
-            return Ok(());
-        };
-        for pair in new.windows(2) {
-            if pair[1].index != pair[0].index + 1 || pair[1].term < pair[0].term {
+            if let Some(pair) = batch.entries.windows(2).find(|pair| !follows(&pair[0], &pair[1])) {
                 return Err(format!(
                     "entries {} and {} do not follow",
                     pair[0].index, pair[1].index
                 ));
             }
+            last_index = last_index.max(batch.entries.last().map_or(0, |last| last.index));
+            self.take(batch);
         }
+        Ok(last_index)
+    }
+
+    /// Takes in a batch that was just written, with the description of its snapshot.
+    pub(super) fn follow(&mut self, batch: &Batch, record: Option<&SnapshotRecord>) {
+        let snapshot = stored_snapshot(record, batch.snapshot.as_ref());
+        self.take(Stored {
+            snapshot,
+            entries: batch.entries.clone(),
+            hard_state: batch.hard_state,
+        });
+    }
+
+    fn take(&mut self, batch: Stored) {
+        if let Some(StoredSnapshot { record, keep_log }) = batch.snapshot {
+            let index = record.meta.index;
+            if keep_log {
+                self.entries.retain(|entry| entry.index > index);
+            } else {
+                self.entries.clear();
+                self.replaced_from = Some(0);
+            }
+            self.snapshot = Some(record);
+        }
+        self.append(batch.entries);
+        if let Some(hard_state) = batch.hard_state {
+            (self.hard_state, self.has_hard_state) = (hard_state, true);
+        }
+    }
+
+    /// Whether earlier records would change nothing: these have the hard state, a snapshot, and all that follows it.
+    pub(super) fn is_complete(&self) -> bool {
+        let covered = self.snapshot.as_ref().zip(self.replaced_from);
+        self.has_hard_state && covered.is_some_and(|(it, from)| from <= it.meta.index + 1)
+    }
+
+    fn append(&mut self, new: Vec<Entry>) {
+        let Some(first) = new.first() else {
+            return;
+        };
+        self.replaced_from = Some(self.replaced_from.map_or(first.index, |it| it.min(first.index)));
         let start = self.entries.first().map_or(first.index, |entry| entry.index);
         let end = start + self.entries.len() as u64;
         if (start..=end).contains(&first.index) {
@@ -122,7 +143,6 @@ impl Replay {
             self.entries.clear();
         }
         self.entries.extend(new);
-        Ok(())
     }
 
     /// Checks that the parts of the final state fit together.
@@ -160,4 +180,8 @@ impl Replay {
         self.hard_state.commit = self.hard_state.commit.max(index);
         Ok(self)
     }
+}
+
+fn follows(earlier: &Entry, later: &Entry) -> bool {
+    later.index == earlier.index + 1 && later.term >= earlier.term
 }

@@ -4,18 +4,26 @@ use super::folder::Folder;
 use super::identity::{Identity, list};
 use super::replay::{Replay, record_of};
 use super::snapshot::{self, SnapshotRecord};
-use super::wal::{LogSizes, Wal};
-use super::{Batch, Recovered, Store, StoreError};
-use crate::types::HardState;
+use super::wal::{LogSizes, Scanned, Wal};
+use super::{Batch, Damage, NewSnapshot, Recovered, Store, StoreError, TornTail, salvage};
+use crate::types::{HardState, Snapshot};
 
 /// The durable storage of one member in one folder.
 #[derive(Debug)]
 pub struct LogStore<F: Folder> {
     folder: F,
-    wal: Wal<F>,
-    /// The hard state with which the next segment begins.
-    hard_state: HardState,
-    snapshot: Option<SnapshotRecord>,
+    identity: Identity,
+    sizes: LogSizes,
+    /// `None` while the files are known to be damaged. The next write then replaces them.
+    wal: Option<Wal<F>>,
+    content: Content,
+}
+
+/// All that the files have to contain. It shares its bytes with the group's log in memory.
+#[derive(Clone, Debug, Default)]
+struct Content {
+    log: Replay,
+    snapshot: Option<Snapshot>,
 }
 
 impl<F: Folder> LogStore<F> {
@@ -26,76 +34,107 @@ impl<F: Folder> LogStore<F> {
 
     /// [`LogStore::open`], with sizes of the caller's choice.
     pub fn open_with(
-        mut folder: F,
+        folder: F,
         identity: &Identity,
         sizes: LogSizes,
     ) -> Result<(Self, Recovered), StoreError> {
-        identity.claim(&mut folder)?;
-        let salt = identity.salt();
-        let mut replay = Replay::default();
-        let mut place = (folder.path().to_owned(), 0);
-        let opened = Wal::open(&mut folder, salt, sizes, |found| {
-            place = (found.file.clone(), found.offset);
-            replay.apply(found.payload).map_err(|what| StoreError::Damaged {
-                file: found.file,
-                offset: found.offset,
-                what,
-            })
-        })?;
-        let Some(opened) = opened else {
-            return Self::create(folder, salt, sizes);
-        };
-        let torn = opened.torn;
+        let mut store = Self::closed(folder, identity, sizes);
+        let torn = store.load()?;
+        let recovered = store.content.recovered(torn);
+        Ok((store, recovered))
+    }
 
+    /// [`LogStore::open_with`], for a member that can get its log from its peers. Damage that has cost nothing is
+    /// repaired. After other damage the member begins with [`HardState::LOST`], and the files stay as they are until
+    /// its first write.
+    pub fn open_mending(
+        folder: F,
+        identity: &Identity,
+        sizes: LogSizes,
+    ) -> Result<(Self, Recovered, Option<Damage>), StoreError> {
+        let mut store = Self::closed(folder, identity, sizes);
+        let (torn, damage) = match store.load() {
+            Ok(torn) => (torn, None),
+            Err(error) => (None, Some(store.mend(error)?)),
+        };
+        let recovered = store.content.recovered(torn);
+        Ok((store, recovered, damage))
+    }
+
+    fn closed(folder: F, identity: &Identity, sizes: LogSizes) -> Self {
+        Self { folder, identity: identity.clone(), sizes, wal: None, content: Content::default() }
+    }
+
+    /// Reads the files, and opens the log for writing.
+    fn load(&mut self) -> Result<Option<TornTail>, StoreError> {
+        self.identity.claim(&mut self.folder)?;
+        let (salt, sizes) = (self.identity.salt(), self.sizes);
+        let Some((scanned, content)) = read(&self.folder, salt)? else {
+            let checkpoint = Replay::checkpoint(HardState::default(), None);
+            self.wal = Some(Wal::create(&mut self.folder, salt, sizes, &checkpoint)?);
+            return Ok(None);
+        };
+        let torn = scanned.torn(&self.folder);
         if let Some(torn) = &torn {
             tracing::warn!(
                 file = %torn.file.display(),
                 offset = torn.offset,
-                "cut an unfinished write off the end of the log; nothing in it was acknowledged"
+                "cut an unfinished write off the end of the log"
             );
         }
-        let Replay { hard_state, snapshot: record, entries } = replay
-            .finish()
-            .map_err(|what| StoreError::Damaged { file: place.0, offset: place.1, what })?;
-        // Segments go when a snapshot has all of their entries, and not before.
-        let covered = record.as_ref().map_or(0, |record| record.meta.index);
-        if opened.gone_through > covered {
-            let through = opened.gone_through;
-            return Err(StoreError::Damaged {
-                file: opened.first,
-                offset: 0,
-                what: format!("older segments with entries up to {through} are missing"),
-            });
-        }
-        let snapshot = record.as_ref().map(|record| snapshot::read(&folder, record)).transpose()?;
-        snapshot::sweep(&mut folder, record.as_ref());
-        let recovered = Recovered { hard_state, snapshot, entries, torn };
-        Ok((LogStore { folder, wal: opened.wal, hard_state, snapshot: record }, recovered))
+        self.wal = Some(Wal::resume(&mut self.folder, salt, sizes, scanned)?);
+        snapshot::sweep(&mut self.folder, content.log.snapshot.as_ref());
+        self.content = content;
+        Ok(torn)
     }
 
-    fn create(mut folder: F, salt: u32, sizes: LogSizes) -> Result<(Self, Recovered), StoreError> {
-        // A log that was there has left snapshots behind; a folder without both is new.
-        if let Some(name) = list(&folder)?.iter().find(|name| name.starts_with("snapshot-")) {
-            return Err(StoreError::Damaged {
-                file: folder.path_of(name),
-                offset: 0,
-                what: "there is a snapshot, and the log is missing".into(),
-            });
+    /// Saves what can be saved after `error`, or returns that error if it does not come from damage.
+    fn mend(&mut self, error: StoreError) -> Result<Damage, StoreError> {
+        if !error.may_be_damage() {
+            return Err(error);
         }
-        let checkpoint = Replay::checkpoint(HardState::default(), None);
-        let wal = Wal::create(&mut folder, salt, sizes, &checkpoint)?;
-        let store = LogStore { folder, wal, hard_state: HardState::default(), snapshot: None };
-        Ok((store, Recovered::default()))
+        let log = salvage::read(&self.folder, self.identity.salt());
+        match log.and_then(|log| Content::with_snapshot(&self.folder, log).ok()) {
+            Some(content) => {
+                self.rewrite(content)?;
+                Ok(Damage::Repaired(error.finding()))
+            }
+            None if error.is_damage() => {
+                self.content.log.hard_state = HardState::LOST;
+                Ok(Damage::Lost(error.finding()))
+            }
+            None => Err(error),
+        }
     }
 
-    /// Lets go of segments and snapshots that the present snapshot replaces.
-    fn compact(&mut self) {
-        let Some(record) = &self.snapshot else { return };
-        // Not having removed them costs room, and nothing else.
-        if let Err(error) = self.wal.drop_through(&mut self.folder, record.meta.index) {
-            tracing::warn!(%error, "cannot remove old log segments");
-        }
-        snapshot::sweep(&mut self.folder, Some(record));
+    /// Replaces all files by new ones with this content. After a crash, either can be read back.
+    fn rewrite(&mut self, content: Content) -> Result<(), StoreError> {
+        self.wal = None;
+        let Self { folder, identity, sizes, .. } = self;
+        let batch = Batch {
+            snapshot: content
+                .snapshot
+                .clone()
+                .map(|snapshot| NewSnapshot { snapshot, keep_log: false }),
+            entries: content.log.entries.clone(),
+            hard_state: Some(content.log.hard_state),
+        };
+        let batches = [batch];
+        let record = record_of(&batches, &write_snapshots(folder, &batches)?);
+        let wal = Wal::replace(folder, identity.salt(), *sizes, &record, last_index(&batches))?;
+        identity.write(folder)?;
+        snapshot::sweep(folder, content.log.snapshot.as_ref());
+        (self.wal, self.content) = (Some(wal), content);
+        Ok(())
+    }
+
+    /// Reads all files again.
+    fn verify(&mut self) -> Result<(), StoreError> {
+        let Some(wal) = &mut self.wal else { return Ok(()) };
+        self.folder.drop_cache();
+        self.identity.check(&self.folder)?;
+        let scanned = read(&self.folder, self.identity.salt())?.map(|(scanned, _)| scanned);
+        wal.compare(&mut self.folder, scanned)
     }
 }
 
@@ -104,28 +143,112 @@ impl<F: Folder> Store for LogStore<F> {
         if batches.iter().all(Batch::is_empty) {
             return Ok(());
         }
-        let mut records = Vec::with_capacity(batches.len());
-        for batch in batches {
-            records.push(match &batch.snapshot {
-                Some(new) => Some(snapshot::write(&mut self.folder, &new.snapshot)?),
-                None => None,
-            });
+        let Self { folder, wal: Some(wal), content, .. } = self else {
+            let mut content = self.content.clone();
+            let record =
+                |batch: &Batch| Some(SnapshotRecord::of(&batch.snapshot.as_ref()?.snapshot));
+            content.follow(batches, &Vec::from_iter(batches.iter().map(record)));
+            return self.rewrite(content);
+        };
+        let records = write_snapshots(folder, batches)?;
+        if wal.is_segment_full() {
+            let checkpoint =
+                Replay::checkpoint(content.log.hard_state, content.log.snapshot.as_ref());
+            wal.rotate(folder, &checkpoint)?;
         }
-        if self.wal.is_segment_full() {
-            let checkpoint = Replay::checkpoint(self.hard_state, self.snapshot.as_ref());
-            self.wal.rotate(&mut self.folder, &checkpoint)?;
-        }
-        let last_index =
-            batches.iter().flat_map(|batch| &batch.entries).map(|e| e.index).max().unwrap_or(0);
-        self.wal.append(&self.folder, &record_of(batches, &records), last_index)?;
-
-        for batch in batches {
-            self.hard_state = batch.hard_state.unwrap_or(self.hard_state);
-        }
-        if let Some(newest) = records.into_iter().flatten().next_back() {
-            self.snapshot = Some(newest);
-            self.compact();
+        wal.append(folder, &record_of(batches, &records), last_index(batches))?;
+        content.follow(batches, &records);
+        if let Some(newest) = records.iter().flatten().next_back() {
+            // Not having removed them costs room, and nothing else.
+            if let Err(error) = wal.drop_through(folder, newest.meta.index) {
+                tracing::warn!(%error, "cannot remove old log segments");
+            }
+            snapshot::sweep(folder, Some(newest));
         }
         Ok(())
     }
+
+    fn scrub(&mut self) -> Result<Option<Damage>, StoreError> {
+        match self.verify() {
+            Ok(()) => Ok(None),
+            Err(error) if error.may_be_damage() || error.is_missing_file() => {
+                self.rewrite(self.content.clone())?;
+                Ok(Some(Damage::Repaired(error.finding())))
+            }
+            Err(error) => Err(error),
+        }
+    }
+}
+
+impl Content {
+    /// Reads the snapshot that a log names.
+    fn with_snapshot<F: Folder>(folder: &F, log: Replay) -> Result<Self, StoreError> {
+        let snapshot = log.snapshot.as_ref().map(|record| snapshot::read(folder, record));
+        Ok(Self { snapshot: snapshot.transpose()?, log })
+    }
+
+    fn follow(&mut self, batches: &[Batch], records: &[Option<SnapshotRecord>]) {
+        for (batch, record) in batches.iter().zip(records) {
+            self.log.follow(batch, record.as_ref());
+            if let Some(new) = &batch.snapshot {
+                self.snapshot = Some(new.snapshot.clone());
+            }
+        }
+    }
+
+    fn recovered(&self, torn: Option<TornTail>) -> Recovered {
+        let (hard_state, entries) = (self.log.hard_state, self.log.entries.clone());
+        Recovered { hard_state, snapshot: self.snapshot.clone(), entries, torn }
+    }
+}
+
+/// Reads and checks the log and its snapshot, and changes nothing. `None` if the folder is new.
+fn read<F: Folder>(folder: &F, salt: u32) -> Result<Option<(Scanned, Content)>, StoreError> {
+    let mut replay = Replay::default();
+    let mut place = (folder.path().to_owned(), 0);
+    let scanned = Scanned::read(folder, salt, |found| {
+        place = (found.file.clone(), found.offset);
+        replay.apply(found.payload).map_err(|what| StoreError::Damaged {
+            file: found.file,
+            offset: found.offset,
+            what,
+        })
+    })?;
+    let Some(scanned) = scanned else {
+        // A log that was there has left snapshots behind; a folder without both is new.
+        return match list(folder)?.iter().find(|name| name.starts_with("snapshot-")) {
+            Some(name) => Err(StoreError::Damaged {
+                file: folder.path_of(name),
+                offset: 0,
+                what: "there is a snapshot, and the log is missing".into(),
+            }),
+            None => Ok(None),
+        };
+    };
+    let log = replay.finish().map_err(|what| StoreError::Damaged {
+        file: place.0,
+        offset: place.1,
+        what,
+    })?;
+    // Segments go when a snapshot has all of their entries, and not before.
+    let (covered, gone) =
+        (log.snapshot.as_ref().map_or(0, |it| it.meta.index), scanned.gone_through);
+    if gone > covered {
+        let what = format!("older segments with entries up to {gone} are missing");
+        return Err(StoreError::Damaged { file: scanned.first, offset: 0, what });
+    }
+    Ok(Some((scanned, Content::with_snapshot(folder, log)?)))
+}
+
+/// Writes the snapshot of each batch that has one, and returns their descriptions.
+fn write_snapshots<F: Folder>(
+    folder: &mut F,
+    batches: &[Batch],
+) -> Result<Vec<Option<SnapshotRecord>>, StoreError> {
+    let new = batches.iter().map(|batch| batch.snapshot.as_ref());
+    new.map(|new| new.map(|new| snapshot::write(folder, &new.snapshot)).transpose()).collect()
+}
+
+fn last_index(batches: &[Batch]) -> u64 {
+    batches.iter().flat_map(|batch| &batch.entries).map(|entry| entry.index).max().unwrap_or(0)
 }

@@ -1,3 +1,4 @@
+mod damage;
 mod recovery;
 
 use std::collections::BTreeMap;
@@ -160,6 +161,8 @@ fn a_write_cut_short_anywhere_is_dropped_and_the_rest_kept() {
     let kept = reopen(&folder_with(&[bootstrap(), append(2..=4, 1)]));
     for cut in last..used_len(&bytes) {
         let folder = whole.clone();
+        // The write had extended the file, and the crash came before its length was durable.
+        let _ = folder.restart().remove("extent");
         overwrite(&folder, &name, &bytes[..cut]);
         let (mut store, recovered) = open(&folder).unwrap_or_else(|e| panic!("cut at {cut}: {e}"));
         assert_eq!(recovered.entries, kept.entries, "cut at {cut}");
@@ -236,11 +239,8 @@ fn a_missing_segment_stops_the_member() {
         let folder = folder_with(&batches);
         let name = files(&folder, "log-").swap_remove(missing);
         folder.restart().remove(&name).expect("it is there");
-        // Without its newest segment a log looks like a shorter one: no single node can tell.
-        if missing + 1 < count {
-            let error = open(&folder).expect_err("a gap");
-            assert!(matches!(error, StoreError::Damaged { .. }), "{error}");
-        }
+        let error = open(&folder).expect_err("a gap");
+        assert!(matches!(error, StoreError::Damaged { .. }), "{error}");
     }
     let folder = folder_with(&batches);
     for name in files(&folder, "log-") {

@@ -1,17 +1,6 @@
-//! The write-ahead log: segments of records, each record one write and one sync.
+//! The write-ahead log: [segments](super::segment) of records, each record one write and one sync.
 //!
-//! A segment is a file `log-N`: a header, then records back to back, then zeros up to its end.
-//! The zeros are written ahead in steps, so that a record's sync need not wait for the file
-//! system to note a new length. A segment begins with a record that repeats what is in force, so
-//! older segments can go as soon as nothing of their entries is needed; its header says up to which
-//! entry they are, so that segments that went too early are missed.
-//!
-//! What does a record that does not check out mean? A write is synced before the next one begins,
-//! so only the last record can be half-written, and the half that is missing was never
-//! acknowledged: cut it. [`classify`] tells that case from damage: behind damage there is a later
-//! record, or the bytes are all there and wrong. A disk writes sectors whole, and a sector that was
-//! not written is still zero. So a record of which a sector is all zeros, as its last byte may be,
-//! is not acknowledged before an empty record follows it.
+//! Zeros are written ahead in steps, so that a record's sync need not wait for the file system to note a new length.
 //!
 //! The bytes that are read back may be in the system's cache only, written by a process that died
 //! before it could sync, or whose sync failed. A member acts on what it finds, so the newest
@@ -21,9 +10,14 @@
 use std::collections::VecDeque;
 use std::path::PathBuf;
 
+use super::extent::Extent;
 use super::folder::{Folder, FolderFile, persist_content, persist_names, reserve};
 use super::identity::list;
 use super::replay::Replay;
+use super::segment::{
+    Expected, Found, Head, PREFIX, Scan, damage, has_zero_sector, record_bytes, scan_segment,
+    segment_header, segment_name,
+};
 use super::{StoreError, TornTail};
 
 /// Sizes of a log. They may differ from run to run.
@@ -41,24 +35,7 @@ impl Default for LogSizes {
     }
 }
 
-/// The unit that a disk writes whole or not at all.
-const SECTOR_BYTES: usize = 512;
-
-const PREFIX: &str = "log-";
 const TEMPORARY: &str = "log.new";
-
-const SEGMENT_MAGIC: &[u8; 8] = b"LSLOG\x00\x00\x01";
-const SEGMENT_HEADER: usize = 8 + 4 + 4 + 8 + 8 + 8 + 4;
-/// The format of segments and of the records in them.
-const SEGMENT_FORMAT: u32 = 1;
-/// The version given to old headers, which do not know of the segments before them. They say 1 as
-/// well, but are shorter.
-const SHORT_FORMAT: u32 = 0;
-const SHORT_HEADER: usize = 8 + 4 + 4 + 8 + 8 + 4;
-
-/// Begins each record. The last byte is the format.
-const RECORD_MAGIC: [u8; 4] = *b"LSr\x01";
-const RECORD_HEADER: usize = 4 + 4 + 8 + 4 + 4;
 
 /// The open log of one folder.
 #[derive(Debug)]
@@ -70,6 +47,8 @@ pub(super) struct Wal<F: Folder> {
     active: Active<F::File>,
     /// Sequence number of the next record.
     next_seq: u64,
+    /// What the file `extent` says.
+    noted: Option<Extent>,
 }
 
 #[derive(Debug)]
@@ -90,43 +69,43 @@ struct Active<File> {
     allocated: u64,
 }
 
-/// A log that was there.
-pub(super) struct Opened<F: Folder> {
-    pub(super) wal: Wal<F>,
-    pub(super) torn: Option<TornTail>,
+/// A log as it was read.
+pub(super) struct Scanned {
+    sealed: VecDeque<Sealed>,
+    newest: u64,
+    scan: Scan,
+    extent: Option<Extent>,
     /// Its oldest segment.
     pub(super) first: PathBuf,
     /// Highest index of an entry in the segments that are gone; 0 for none.
     pub(super) gone_through: u64,
 }
 
-/// A record as it was read, with its place for messages.
-pub(super) struct Found<'a> {
-    pub(super) payload: &'a [u8],
-    pub(super) file: PathBuf,
-    pub(super) offset: u64,
+/// The numbers of a folder's segments, in ascending order.
+pub(super) fn segments<F: Folder>(folder: &F) -> Result<Vec<u64>, StoreError> {
+    let mut numbers = Vec::new();
+    for name in list(folder)? {
+        if let Some(number) = name.strip_prefix(PREFIX) {
+            let damaged = |_| damage(folder, &name, 0, "not a segment number in its name");
+            numbers.push(number.parse::<u64>().map_err(damaged)?);
+        }
+    }
+    numbers.sort_unstable();
+    Ok(numbers)
 }
 
-impl<F: Folder> Wal<F> {
+impl Scanned {
     /// Reads all records back in order, giving each to `visit`, which says the highest entry
     /// index in it (0 for none). `None` if the folder has no log yet.
-    pub(super) fn open(
-        folder: &mut F,
+    pub(super) fn read<F: Folder>(
+        folder: &F,
         salt: u32,
-        sizes: LogSizes,
         mut visit: impl FnMut(Found<'_>) -> Result<u64, StoreError>,
-    ) -> Result<Option<Opened<F>>, StoreError> {
-        let mut numbers = Vec::new();
-        for name in list(folder)? {
-            if name == TEMPORARY {
-                // A segment that was never put in place.
-                remove(folder, &name)?;
-            } else if let Some(number) = name.strip_prefix(PREFIX) {
-                let damaged = |_| damage(folder, &name, 0, "not a segment number in its name");
-                numbers.push(number.parse::<u64>().map_err(damaged)?);
-            }
+    ) -> Result<Option<Self>, StoreError> {
+        let (numbers, extent) = (segments(folder)?, Extent::read(folder, salt));
+        if let Some(extent) = extent.filter(|extent| numbers.last() < Some(&extent.segment)) {
+            return Err(damage(folder, &segment_name(extent.segment), 0, "the segment is missing"));
         }
-        numbers.sort_unstable();
         let Some((&newest, older)) = numbers.split_last() else {
             return Ok(None);
         };
@@ -141,13 +120,49 @@ impl<F: Folder> Wal<F> {
             expected = Some(Expected { number: number + 1, seq: scan.next_seq });
         }
         let scan = scan_segment(folder, newest, salt, expected, true, &mut visit)?;
+        if scan.is_cut(newest, extent) {
+            let what = "the segment is shorter than it was";
+            return Err(damage(folder, &segment_name(newest), scan.bytes.len(), what));
+        }
+        Ok(Some(Self {
+            first: folder.path_of(&segment_name(numbers[0])),
+            gone_through: gone_through.unwrap_or(scan.older_index),
+            sealed,
+            newest,
+            scan,
+            extent,
+        }))
+    }
+
+    /// The half-written record at the end, if a crash left one.
+    pub(super) fn torn<F: Folder>(&self, folder: &F) -> Option<TornTail> {
+        let file = folder.path_of(&segment_name(self.newest));
+        self.scan.torn.then_some(TornTail { file, offset: self.scan.end })
+    }
+}
+
+impl<F: Folder> Wal<F> {
+    /// Continues a log behind its last whole record.
+    pub(super) fn resume(
+        folder: &mut F,
+        salt: u32,
+        sizes: LogSizes,
+        Scanned { sealed, newest, scan, extent, .. }: Scanned,
+    ) -> Result<Self, StoreError> {
+        if list(folder)?.iter().any(|name| name == TEMPORARY) {
+            // A segment that was never put in place.
+            remove(folder, TEMPORARY)?;
+        }
         let name = segment_name(newest);
         let mut file = folder
             .open(&name)
             .map_err(|source| StoreError::io("open", folder.path_of(&name), source))?;
-        let torn = scan.torn.then(|| TornTail { file: folder.path_of(&name), offset: scan.end });
         // What is torn is gone for good before anything is written behind it.
         let allocated = if scan.torn { scan.end } else { scan.bytes.len() as u64 };
+        let noted = extent.filter(|extent| extent.segment < newest || extent.len <= allocated);
+        if noted != extent {
+            Extent::remove(folder)?;
+        }
         persist_content(&mut file, &scan.bytes[..scan.end as usize], allocated)
             .and_then(|()| persist_names(folder, TEMPORARY))
             .map_err(|source| StoreError::io("write", folder.path_of(&name), source))?;
@@ -158,12 +173,63 @@ impl<F: Folder> Wal<F> {
             offset: scan.end,
             allocated,
         };
-        Ok(Some(Opened {
-            wal: Wal { salt, sizes, sealed, active, next_seq: scan.next_seq },
-            torn,
-            first: folder.path_of(&segment_name(numbers[0])),
-            gone_through: gone_through.unwrap_or(scan.older_index),
-        }))
+        let mut wal = Wal { salt, sizes, sealed, active, next_seq: scan.next_seq, noted };
+        wal.note_extent(folder)?;
+        Ok(wal)
+    }
+
+    /// Replaces whatever log a folder has by one record. `last_index` is the highest index of an entry in it.
+    pub(super) fn replace(
+        folder: &mut F,
+        salt: u32,
+        sizes: LogSizes,
+        record: &[u8],
+        last_index: u64,
+    ) -> Result<Self, StoreError> {
+        let mut old = list(folder)?;
+        old.retain(|name| name.starts_with(PREFIX));
+        let numbers = old.iter().filter_map(|name| name[PREFIX.len()..].parse::<u64>().ok());
+        let newest = numbers.chain(Extent::read(folder, salt).map(|extent| extent.segment)).max();
+        // The gap in the numbers keeps the old segments from being read with the new one, if a crash leaves them.
+        let head = Head { number: newest.unwrap_or(0).saturating_add(2), seq: 1, older_index: 0 };
+        let active = Active { last_index, ..begin_segment(folder, salt, sizes, head, record)? };
+        let mut wal =
+            Wal { salt, sizes, sealed: VecDeque::new(), active, next_seq: 2, noted: None };
+        old.iter().try_for_each(|name| remove(folder, name))?;
+        folder.sync().map_err(|source| StoreError::io("sync", folder.path().to_owned(), source))?;
+        wal.note_extent(folder)?;
+        Ok(wal)
+    }
+
+    /// Checks that the log, as it was just read, ends where this process has left it. Brings `extent` up to date.
+    pub(super) fn compare(
+        &mut self,
+        folder: &mut F,
+        read: Option<Scanned>,
+    ) -> Result<(), StoreError> {
+        let end = (self.active.number, self.next_seq, false);
+        let Some(read) = read.filter(|it| (it.newest, it.scan.next_seq, it.scan.torn) == end)
+        else {
+            let (name, offset) = (segment_name(self.active.number), self.active.offset as usize);
+            return Err(damage(folder, &name, offset, "the log does not end as it was written"));
+        };
+        self.noted = read.extent;
+        // A file that has lost some of its zeros grows again.
+        self.active.allocated = self.active.allocated.min(read.scan.bytes.len() as u64);
+        self.note_extent(folder)
+    }
+
+    /// Records how far the log reaches, if that has changed. On a full disk, the smaller claim stays.
+    fn note_extent(&mut self, folder: &mut F) -> Result<(), StoreError> {
+        let extent = Extent { segment: self.active.number, len: self.active.allocated };
+        if self.noted != Some(extent) {
+            match extent.write(folder, self.salt) {
+                Ok(()) => self.noted = Some(extent),
+                Err(error) if error.is_full() => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
     }
 
     /// Begins the log of a new folder.
@@ -175,7 +241,7 @@ impl<F: Folder> Wal<F> {
     ) -> Result<Self, StoreError> {
         let first = Head { number: 1, seq: 1, older_index: 0 };
         let active = begin_segment(folder, salt, sizes, first, checkpoint)?;
-        Ok(Wal { salt, sizes, sealed: VecDeque::new(), active, next_seq: 2 })
+        Ok(Wal { salt, sizes, sealed: VecDeque::new(), active, next_seq: 2, noted: None })
     }
 
     /// Whether the next record should begin a new segment.
@@ -202,7 +268,7 @@ impl<F: Folder> Wal<F> {
     /// in it (0 for none).
     pub(super) fn append(
         &mut self,
-        folder: &F,
+        folder: &mut F,
         payload: &[u8],
         last_index: u64,
     ) -> Result<(), StoreError> {
@@ -217,7 +283,7 @@ impl<F: Folder> Wal<F> {
         active.offset = end;
         active.last_index = active.last_index.max(last_index);
         self.next_seq += records.len() as u64;
-        Ok(())
+        self.note_extent(folder)
     }
 
     /// Removes the segments that hold nothing after `index`.
@@ -256,17 +322,8 @@ impl<File: FolderFile> Active<File> {
     }
 }
 
-fn segment_name(number: u64) -> String {
-    format!("{PREFIX}{number:020}")
-}
-
 fn remove<F: Folder>(folder: &mut F, name: &str) -> Result<(), StoreError> {
     folder.remove(name).map_err(|source| StoreError::io("remove", folder.path_of(name), source))
-}
-
-fn damage<F: Folder>(folder: &F, name: &str, offset: usize, what: &str) -> StoreError {
-    let (file, offset) = (folder.path_of(name), offset as u64);
-    StoreError::Damaged { file, offset, what: what.to_owned() }
 }
 
 /// Extends the file with zeros until `end` fits, and by more if the disk has it. If there is no
@@ -315,257 +372,4 @@ fn begin_segment<F: Folder>(
             Err(StoreError::io("write", folder.path_of(&name), source))
         }
     }
-}
-
-/// The content of a segment's header.
-#[derive(Clone, Copy)]
-struct Head {
-    number: u64,
-    /// Sequence number of the first record.
-    seq: u64,
-    /// Highest index of an entry in the segments before it; 0 for none.
-    older_index: u64,
-}
-
-fn segment_header(salt: u32, head: Head) -> Vec<u8> {
-    let mut header = Vec::with_capacity(SEGMENT_HEADER);
-    header.extend_from_slice(SEGMENT_MAGIC);
-    header.extend_from_slice(&SEGMENT_FORMAT.to_le_bytes());
-    header.extend_from_slice(&salt.to_le_bytes());
-    for field in [head.number, head.seq, head.older_index] {
-        header.extend_from_slice(&field.to_le_bytes());
-    }
-    let sum = crc32fast::hash(&header);
-    header.extend_from_slice(&sum.to_le_bytes());
-    header
-}
-
-fn record_bytes(salt: u32, seq: u64, payload: &[u8]) -> Vec<u8> {
-    let mut record = Vec::with_capacity(RECORD_HEADER + payload.len());
-    record.extend_from_slice(&RECORD_MAGIC);
-    // Batches are bounded far below 4 GiB by the limits on commands and on what may wait.
-    let len = u32::try_from(payload.len()).expect("a record is shorter than 4 GiB");
-    record.extend_from_slice(&len.to_le_bytes());
-    record.extend_from_slice(&seq.to_le_bytes());
-    record.extend_from_slice(&crc32fast::hash(payload).to_le_bytes());
-    let sum = header_sum(salt, &record);
-    record.extend_from_slice(&sum.to_le_bytes());
-    record.extend_from_slice(payload);
-    record
-}
-
-fn header_sum(salt: u32, header: &[u8]) -> u32 {
-    let mut hasher = crc32fast::Hasher::new_with_initial(salt);
-    hasher.update(header);
-    hasher.finalize()
-}
-
-#[derive(Clone, Copy)]
-struct RecordHeader {
-    len: usize,
-    seq: u64,
-    payload_sum: u32,
-}
-
-/// The record header at the start of `bytes`, if a whole and valid one is there.
-fn parse_record_header(salt: u32, bytes: &[u8]) -> Option<RecordHeader> {
-    let header: &[u8; RECORD_HEADER] = bytes.first_chunk()?;
-    let u32_at = |at: usize| {
-        u32::from_le_bytes([header[at], header[at + 1], header[at + 2], header[at + 3]])
-    };
-    if record_format(salt, bytes) != Some(RECORD_MAGIC[3]) {
-        return None;
-    }
-    let seq = u64::from(u32_at(8)) | u64::from(u32_at(12)) << 32;
-    Some(RecordHeader { len: u32_at(4) as usize, seq, payload_sum: u32_at(16) })
-}
-
-/// The format of the record whose header is at the start of `bytes`, if the header checks out. All
-/// formats keep magic and sum where they are, so that a program can tell another format from
-/// damage.
-fn record_format(salt: u32, bytes: &[u8]) -> Option<u8> {
-    let header: &[u8; RECORD_HEADER] = bytes.first_chunk()?;
-    let (body, sum) = header.split_last_chunk::<4>()?;
-    let is_record = header[..3] == RECORD_MAGIC[..3];
-    (is_record && u32::from_le_bytes(*sum) == header_sum(salt, body)).then_some(header[3])
-}
-
-/// Whether a segment begins with a whole header of [`SHORT_FORMAT`].
-fn is_short_header(bytes: &[u8]) -> bool {
-    let Some(header) = bytes.first_chunk::<SHORT_HEADER>() else {
-        return false;
-    };
-    let Some((body, sum)) = header.split_last_chunk::<4>() else {
-        return false;
-    };
-    body.starts_with(SEGMENT_MAGIC) && u32::from_le_bytes(*sum) == crc32fast::hash(body)
-}
-
-fn other_format(path: PathBuf, found: u32) -> StoreError {
-    let supported = SEGMENT_FORMAT;
-    if found > supported {
-        return StoreError::Newer { path, found, supported };
-    }
-    StoreError::Older { path, found, supported }
-}
-
-struct Expected {
-    number: u64,
-    seq: u64,
-}
-
-struct Scan {
-    /// Highest index of an entry in the segments before it, from its header.
-    older_index: u64,
-    last_index: u64,
-    next_seq: u64,
-    /// The whole file, as it was read.
-    bytes: Vec<u8>,
-    /// End of the last good record.
-    end: u64,
-    /// Whether a half-written record follows.
-    torn: bool,
-}
-
-/// Reads one segment. `expected` is what must follow the segment before it, if there is one.
-fn scan_segment<F: Folder>(
-    folder: &F,
-    number: u64,
-    salt: u32,
-    expected: Option<Expected>,
-    is_newest: bool,
-    visit: &mut impl FnMut(Found<'_>) -> Result<u64, StoreError>,
-) -> Result<Scan, StoreError> {
-    let name = segment_name(number);
-    let damaged = |offset: usize, what: &str| Err(damage(folder, &name, offset, what));
-    let bytes = folder
-        .read(&name)
-        .map_err(|source| StoreError::io("read", folder.path_of(&name), source))?;
-
-    let other_format = |found| Err(other_format(folder.path_of(&name), found));
-    if is_short_header(&bytes) {
-        return other_format(SHORT_FORMAT);
-    }
-    let Some(header) = bytes.first_chunk::<SEGMENT_HEADER>() else {
-        return damaged(bytes.len(), "the segment is cut off in its header");
-    };
-    let format = u32::from_le_bytes([header[8], header[9], header[10], header[11]]);
-    if &header[..8] == SEGMENT_MAGIC && format > SEGMENT_FORMAT {
-        return other_format(format);
-    }
-    let u64_at = |at: usize| {
-        let bytes = header[at..].first_chunk().copied();
-        u64::from_le_bytes(bytes.expect("both numbers are within the header"))
-    };
-    let head = Head { number, seq: u64_at(24), older_index: u64_at(32) };
-    // A segment is put in place only when its beginning is durable, so here nothing can be torn.
-    if header[..] != segment_header(salt, head)[..] {
-        return damaged(0, "the segment header does not check out");
-    }
-    if let Some(expected) = expected {
-        if number != expected.number {
-            return damaged(0, &format!("segment {} before it is missing", expected.number));
-        }
-        if head.seq != expected.seq {
-            let what = format!("it begins with record {}, not {}", head.seq, expected.seq);
-            return damaged(0, &what);
-        }
-    }
-
-    let (mut at, mut seq) = (SEGMENT_HEADER, head.seq);
-    let mut last_index = 0;
-    let torn = loop {
-        let rest = &bytes[at..];
-        let header = parse_record_header(salt, rest).filter(|header| header.seq == seq);
-        let payload = header.and_then(|header| {
-            rest.get(RECORD_HEADER..RECORD_HEADER + header.len)
-                .filter(|payload| crc32fast::hash(payload) == header.payload_sum)
-        });
-        match payload {
-            Some(payload) => {
-                let (file, offset) = (folder.path_of(&name), at as u64);
-                last_index = last_index.max(visit(Found { payload, file, offset })?);
-                at += RECORD_HEADER + payload.len();
-                seq += 1;
-            }
-            None => match classify(salt, &bytes, at, seq, header) {
-                Tail::OtherFormat(found) => return other_format(found),
-                Tail::Clean | Tail::Torn if at == SEGMENT_HEADER => {
-                    return damaged(at, "the segment's first record is missing");
-                }
-                Tail::Clean => break false,
-                Tail::Torn if is_newest => break true,
-                Tail::Torn => {
-                    return damaged(at, "a record is incomplete, and newer segments follow");
-                }
-                Tail::Damaged(what) => return damaged(at, &what),
-            },
-        }
-    };
-    Ok(Scan {
-        older_index: head.older_index,
-        last_index,
-        next_seq: seq,
-        bytes,
-        end: at as u64,
-        torn,
-    })
-}
-
-enum Tail {
-    /// Nothing was ever written there.
-    Clean,
-    /// The last write did not get to its end.
-    Torn,
-    /// A good record, in another format than this program's.
-    OtherFormat(u32),
-    /// Something else, described.
-    Damaged(String),
-}
-
-/// Why is there no good record number `seq` at `at`? `header` is its header if that is good.
-fn classify(salt: u32, bytes: &[u8], at: usize, seq: u64, header: Option<RecordHeader>) -> Tail {
-    let rest = &bytes[at..];
-    let Some(first_nonzero) = rest.iter().position(|&byte| byte != 0) else {
-        return Tail::Clean;
-    };
-    if let Some(format) = record_format(salt, rest).filter(|format| *format != RECORD_MAGIC[3]) {
-        return Tail::OtherFormat(format.into());
-    }
-
-    let mut search = first_nonzero + usize::from(first_nonzero == 0);
-    while let Some(found) = rest[search..].windows(4).position(|window| window == RECORD_MAGIC) {
-        search += found;
-        if let Some(later) = parse_record_header(salt, &rest[search..]).filter(|h| h.seq > seq) {
-            return Tail::Damaged(format!(
-                "record {seq} does not check out, and record {} follows at byte {}",
-                later.seq,
-                at + search
-            ));
-        }
-        search += 1;
-    }
-
-    let written = RECORD_HEADER + header.map_or(0, |header| header.len);
-    // Without a header the length is not known, but the sector in which the header ends was written
-    // whole.
-    let sector_end = (at + written).next_multiple_of(SECTOR_BYTES) - at;
-    let seen = if header.is_some() { written } else { sector_end.min(rest.len()) };
-    if rest.len() < written || has_zero_sector(&rest[..seen], at) {
-        return Tail::Torn;
-    }
-    Tail::Damaged(match header {
-        Some(_) => {
-            format!("the checksum of record {seq} does not match, and all of it was written")
-        }
-        None => format!("the header of record {seq} does not check out"),
-    })
-}
-
-/// Whether the part of `record` in any one sector is all zeros. `offset` is its place in the file.
-fn has_zero_sector(record: &[u8], offset: usize) -> bool {
-    let first = (SECTOR_BYTES - offset % SECTOR_BYTES).min(record.len());
-    let (first, others) = record.split_at(first);
-    let is_zero = |part: &[u8]| part.iter().all(|&byte| byte == 0);
-    is_zero(first) || others.chunks(SECTOR_BYTES).any(is_zero)
 }

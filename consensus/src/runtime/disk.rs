@@ -1,4 +1,5 @@
-//! The thread that writes to the disk. It combines all pending writes into one sync.
+//! The thread that writes to the disk. It combines all pending writes into one sync, and reads the files back
+//! from time to time.
 
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::Duration;
@@ -6,12 +7,18 @@ use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use crate::group::Persist;
-use crate::log::{Batch, Store, StoreError};
+use crate::log::{Batch, Damage, Store, StoreError};
 
 /// No more than this is written with one sync, in bytes, unless one batch has more.
 const MAX_WRITE_BYTES: usize = 32 << 20;
 /// Pause between two attempts to write to a full disk.
 const RETRY: Duration = Duration::from_millis(200);
+
+/// The files are read back after this many writes and idle seconds together, and when the member stops.
+const SCRUB_AFTER: u32 = 600;
+/// That waits for an idle second, up to this many of them.
+const SCRUB_BY: u32 = 100 * SCRUB_AFTER;
+const IDLE: Duration = Duration::from_secs(1);
 
 /// News from the disk thread.
 #[derive(Debug)]
@@ -24,6 +31,8 @@ pub(super) enum DiskEvent {
     Short,
     /// There is room again.
     Room,
+    /// The files were damaged.
+    Damaged(Damage),
     /// The disk failed: nothing more will be written.
     Failed(StoreError),
 }
@@ -57,8 +66,27 @@ impl Disk {
 }
 
 fn write_all(mut store: impl Store, work: &Receiver<Persist>, events: &UnboundedSender<DiskEvent>) {
-    let mut next = None;
-    while let Some(first) = next.take().or_else(|| work.recv().ok()) {
+    let (mut next, mut rounds) = (None, 0);
+    loop {
+        let first = next.take().map_or_else(|| work.recv_timeout(IDLE), Ok);
+        rounds += 1;
+        let due = match first {
+            Ok(_) => SCRUB_BY,
+            Err(RecvTimeoutError::Timeout) => SCRUB_AFTER,
+            Err(RecvTimeoutError::Disconnected) => 0,
+        };
+        if rounds >= due {
+            rounds = 0;
+            if let Err(error) = scrub(&mut store, events) {
+                let _ = events.send(DiskEvent::Failed(error));
+                return;
+            }
+        }
+        let first = match first {
+            Ok(first) => first,
+            Err(RecvTimeoutError::Timeout) => continue,
+            Err(RecvTimeoutError::Disconnected) => return,
+        };
         let mut upto = first.number;
         let mut size = first.batch.size();
         let mut batches: Vec<Batch> = vec![first.batch];
@@ -82,6 +110,31 @@ fn write_all(mut store: impl Store, work: &Receiver<Persist>, events: &Unbounded
         if events.send(DiskEvent::Persisted(upto)).is_err() {
             return;
         }
+    }
+}
+
+fn scrub(store: &mut impl Store, events: &UnboundedSender<DiskEvent>) -> Result<(), StoreError> {
+    match store.scrub() {
+        Ok(Some(damage)) => {
+            log_damage(&damage);
+            let _ = events.send(DiskEvent::Damaged(damage));
+            Ok(())
+        }
+        // The next write repeats the repair, and reports the shortage.
+        Err(error) if error.is_full() => Ok(()),
+        scrubbed => scrubbed.map(drop),
+    }
+}
+
+pub(super) fn log_damage(damage: &Damage) {
+    match damage {
+        Damage::Repaired(finding) => {
+            tracing::warn!(finding, "the log was damaged, and is repaired; nothing was lost");
+        }
+        Damage::Lost(finding) => tracing::error!(
+            finding,
+            "the log is damaged: this member does not vote until a majority of the others has sent it theirs"
+        ),
     }
 }
 

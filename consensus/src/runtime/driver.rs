@@ -17,7 +17,7 @@ use super::{
 };
 use crate::group::takeover::Prepared;
 use crate::group::{Apply, Effects, Group, GroupConfig, Input, Rejection};
-use crate::log::{Recovered, Store};
+use crate::log::{Damage, Recovered, Store};
 use crate::transport::{
     Connection, Folders, NetworkCounts, NetworkEvent, Peering, Roster, Transport, TransportConfig,
 };
@@ -41,6 +41,7 @@ pub(super) fn spawn(
     folders: Folders,
     store: impl Store,
     recovered: Recovered,
+    damage: Option<Damage>,
 ) -> Result<(Handle, mpsc::Receiver<Event>), StartError> {
     let group = Group::new(group_config(&config), recovered)?;
     let (disk, writes) = Disk::spawn(store).map_err(StartError::Thread)?;
@@ -48,6 +49,7 @@ pub(super) fn spawn(
     let (network_in, network) = mpsc::channel(MAX_WAITING);
     let (events, events_out) = mpsc::channel(MAX_EVENTS);
     let (status, status_out) = watch::channel(GroupStatus::default());
+    let (damage, damage_out) = watch::channel(damage);
     let transport = Transport::start(transport_config(&config), folders, peering, network_in);
     let mut driver = Driver {
         config,
@@ -56,6 +58,7 @@ pub(super) fn spawn(
         disk,
         events,
         status,
+        damage,
         backlog: VecDeque::new(),
         inputs: Vec::new(),
         unreachable: BTreeSet::new(),
@@ -75,7 +78,7 @@ pub(super) fn spawn(
     // The first step tells what was recovered, so that the status is right from the start.
     driver.step();
     tokio::spawn(driver.run(requests, network, writes));
-    Ok((Handle { requests: requests_in, status: status_out }, events_out))
+    Ok((Handle { requests: requests_in, status: status_out, damage: damage_out }, events_out))
 }
 
 fn group_config(config: &RuntimeConfig) -> GroupConfig {
@@ -129,6 +132,8 @@ pub(super) struct Driver {
     disk: Disk,
     events: mpsc::Sender<Event>,
     pub(super) status: watch::Sender<GroupStatus>,
+    /// The latest damage to the files.
+    pub(super) damage: watch::Sender<Option<Damage>>,
     /// Events that the application has not taken yet.
     backlog: VecDeque<Event>,
     /// The inputs that came since the last step.
@@ -265,6 +270,7 @@ impl Driver {
             // If it lasts, this counts as a disk that does not answer.
             DiskEvent::Short => {}
             DiskEvent::Room => self.set_disk_full(false),
+            DiskEvent::Damaged(damage) => drop(self.damage.send_replace(Some(damage))),
             DiskEvent::Failed(error) => self.ended = Some(End::Fatal(error.into())),
         }
     }

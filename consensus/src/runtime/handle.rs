@@ -9,6 +9,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::group::Rejection;
 use crate::group::takeover::Prepared;
+use crate::log::Damage;
 use crate::types::{BOOTSTRAP_INDEX, Committed, Members, MembersChange, NodeId, Role, RoleChange};
 
 /// Position of a command in the log, once it is committed.
@@ -232,6 +233,7 @@ pub(super) enum Request {
 pub struct Handle {
     pub(super) requests: mpsc::Sender<Request>,
     pub(super) status: watch::Receiver<GroupStatus>,
+    pub(super) damage: watch::Receiver<Option<Damage>>,
 }
 
 impl Handle {
@@ -239,7 +241,7 @@ impl Handle {
     /// and answers as one that has stopped.
     pub fn played(status: watch::Receiver<GroupStatus>) -> Self {
         let (requests, _) = mpsc::channel(1);
-        Self { requests, status }
+        Self { requests, status, damage: watch::channel(None).1 }
     }
 
     /// Has a command replicated. Resolves when it is committed and durable on this member,
@@ -322,6 +324,11 @@ impl Handle {
     /// The member's status after its latest step.
     pub fn status(&self) -> GroupStatus {
         self.status.borrow().clone()
+    }
+
+    /// The latest damage to this member's files, if this process has found any.
+    pub fn damage(&self) -> Option<Damage> {
+        self.damage.borrow().clone()
     }
 
     /// Waits until the status satisfies `wanted`, or this member stops (`None`).

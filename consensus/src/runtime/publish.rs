@@ -1,8 +1,10 @@
 //! The published state of a running member.
 
+use super::disk::log_damage;
 use super::driver::Driver;
 use super::{GroupStatus, PeerStatus, now_ns};
 use crate::group::Position;
+use crate::log::Damage;
 use crate::types::NodeId;
 
 impl Driver {
@@ -13,6 +15,7 @@ impl Driver {
             self.connections = self.transport.connections();
             self.network_counts = self.transport.counts();
         }
+        self.publish_recovery();
         let status = self.status(position);
         self.status.send_if_modified(|published| {
             let is_news = *published != status;
@@ -20,6 +23,27 @@ impl Driver {
                 *published = status;
             }
             is_news
+        });
+    }
+
+    /// Follows the beginning and the end of the group's recovery.
+    fn publish_recovery(&self) {
+        let is_recovering = self.group.is_recovering();
+        self.damage.send_if_modified(|damage| {
+            let next = match (&*damage, is_recovering) {
+                (Some(Damage::Lost(finding)), false) => {
+                    tracing::info!("this member has got its log back from the leader");
+                    Damage::Repaired(finding.clone())
+                }
+                (None | Some(Damage::Repaired(_)), true) => {
+                    let lost = Damage::Lost("it lacks entries that it had acknowledged".into());
+                    log_damage(&lost);
+                    lost
+                }
+                _ => return false,
+            };
+            *damage = Some(next);
+            true
         });
     }
 

@@ -1,11 +1,12 @@
-//! Faults and operators' work: crashes, partitions, suspensions, full disks, membership changes.
+//! Faults and operators' work: crashes, partitions, suspensions, full disks, damaged files, membership changes.
 //! Also ends all faults.
 
 use std::collections::BTreeSet;
 
-use super::world::{Event, Node, Outcome, World};
+use super::world::{Event, Node, Outcome, Running, World};
 use crate::group::Input;
 use crate::log::Store;
+use crate::random::Random;
 use crate::types::{MemberStep, MembersChange, NodeId};
 
 impl World {
@@ -145,6 +146,9 @@ impl World {
         node.folder.set_capacity(None);
         self.summary.crashes += 1;
         self.trace(|| format!("node {id} crashes"));
+        if disk_random.per_mille(400) && self.settings.fencing.is_none() {
+            self.damage(id, &mut disk_random);
+        }
         self.after(down_for, Event::Restart { node: id });
         // A dead process closes its connections; a machine without power does not.
         if !power_is_lost {
@@ -156,6 +160,24 @@ impl World {
             }
         }
         Ok(())
+    }
+
+    /// Damages a file of a node that is down. The others are whole, and are a majority of every set of voters: no group
+    /// survives more.
+    fn damage(&mut self, id: NodeId, random: &mut Random) {
+        let is_whole = |earlier: NodeId| {
+            let node = &self.nodes[&earlier];
+            let is_back = |own: &Running| !own.group.is_recovering() && own.disk.is_empty();
+            earlier == id || !node.is_damaged && node.running.as_ref().is_some_and(is_back)
+        };
+        let Some(node) = self.nodes.get(&id).filter(|node| !node.is_damaged) else { return };
+        if self.damaged.is_none_or(is_whole)
+            && let Some(damage) = node.folder.damage_any(random)
+        {
+            self.trace(|| format!("node {id}: {damage}"));
+            self.damaged = Some(id);
+            self.nodes.entry(id).and_modify(|node| node.is_damaged = true);
+        }
     }
 
     /// Adds, promotes, demotes or removes a member, or transfers leadership, through the leader.

@@ -125,11 +125,19 @@ pub(super) struct Node {
     /// Number of starts: events that were scheduled for an earlier life are void.
     pub(super) life: u64,
     pub(super) paused_until: u64,
+    /// Whether its files were damaged, and it has not read them since.
+    pub(super) is_damaged: bool,
 }
 
 impl Node {
     pub(super) fn new() -> Self {
-        Node { folder: MemoryFolder::new(), running: None, life: 0, paused_until: 0 }
+        Node {
+            folder: MemoryFolder::new(),
+            running: None,
+            life: 0,
+            paused_until: 0,
+            is_damaged: false,
+        }
     }
 }
 
@@ -203,6 +211,8 @@ pub(super) struct World {
     pub(super) summary: Summary,
     pub(super) requests: u64,
     pub(super) healed: bool,
+    /// The node whose files were last damaged.
+    pub(super) damaged: Option<NodeId>,
 }
 
 pub(super) type Outcome = Result<(), String>;
@@ -221,6 +231,7 @@ impl World {
             summary: Summary::default(),
             requests: 0,
             healed: false,
+            damaged: None,
         }
     }
 
@@ -364,10 +375,14 @@ impl World {
         node.paused_until = 0;
         let life = node.life;
         let identity = Identity { cluster_id: "sim".into(), node_id: id };
-        let opened = LogStore::open_with(node.folder.clone(), &identity, SIZES);
-        let (mut store, mut recovered) =
+        let opened = LogStore::open_mending(node.folder.clone(), &identity, SIZES);
+        let (mut store, mut recovered, damage) =
             opened.map_err(|error| format!("node {id} cannot read back its log: {error}"))?;
-        if recovered.snapshot.is_none() && id <= voters {
+        if let Some(damage) = damage.filter(|_| self.damaged != Some(id)) {
+            return Err(format!("node {id} finds damage where there was none: {damage:?}"));
+        }
+        node.is_damaged = false;
+        if recovered.snapshot.is_none() && !recovered.hard_state.is_lost() && id <= voters {
             let members = (1..=voters).map(|id| (id, format!("node-{id}")));
             let batch = bootstrap(Members::of_voters(members));
             store.persist(std::slice::from_ref(&batch)).map_err(|error| error.to_string())?;

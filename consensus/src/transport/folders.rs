@@ -19,7 +19,8 @@ use std::sync::{Mutex, PoisonError};
 use crate::durable::{self, Access};
 use crate::types::NodeId;
 
-const NAME: &str = "folders";
+/// The file, and its copy. The own number cannot be learned from the peers.
+const NAMES: [&str; 2] = ["folders", "folders.spare"];
 /// Numbers of more members than any group will ever have had.
 const MAX_KNOWN: usize = 10_000;
 
@@ -37,20 +38,24 @@ impl Folders {
     /// Reads what this member knows. A folder without that gets `new` as its number.
     ///
     /// # Errors
-    /// If the file cannot be read or written, or is damaged.
+    /// If the files cannot be read or written, or both are damaged.
     pub fn open(folder: &Path, new: u64) -> io::Result<Self> {
-        let (own, known) = match std::fs::read_to_string(folder.join(NAME)) {
-            Ok(text) => parse(&text).ok_or_else(|| {
-                let what = format!("{} is damaged", folder.join(NAME).display());
-                io::Error::new(io::ErrorKind::InvalidData, what)
-            })?,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                let own = new.max(1);
-                write(folder, own, &BTreeMap::new())?;
-                (own, BTreeMap::new())
-            }
-            Err(error) => return Err(error),
+        let is_missing = |error: &io::Error| error.kind() == io::ErrorKind::NotFound;
+        let [first, spare] = NAMES.map(|name| read(&folder.join(name)));
+        let is_whole = matches!((&first, &spare), (Ok(first), Ok(spare)) if first == spare);
+        let is_new = first.as_ref().is_err_and(is_missing) && spare.as_ref().is_err_and(is_missing);
+        let (own, known) = if is_new {
+            (new.max(1), BTreeMap::new())
+        } else {
+            first.or_else(|error| spare.or(Err(error)))?
         };
+        match (!is_whole).then(|| write(folder, own, &known)) {
+            Some(Err(error)) if is_new => return Err(error),
+            Some(Err(error)) => {
+                tracing::warn!(%error, "cannot repair the numbers of the data folders")
+            }
+            _ => {}
+        }
         Ok(Folders { own, path: Some(folder.to_owned()), known: Mutex::new(known) })
     }
 
@@ -83,6 +88,12 @@ impl Folders {
     }
 }
 
+fn read(path: &Path) -> io::Result<(u64, BTreeMap<NodeId, u64>)> {
+    let damaged =
+        || io::Error::new(io::ErrorKind::InvalidData, format!("{} is damaged", path.display()));
+    parse(&String::from_utf8_lossy(&std::fs::read(path)?)).ok_or_else(damaged)
+}
+
 fn parse(text: &str) -> Option<(u64, BTreeMap<NodeId, u64>)> {
     let (body, sum) = text.rsplit_once("sum ")?;
     if u32::from_str_radix(sum.trim_end(), 16).ok()? != crc32fast::hash(body.as_bytes()) {
@@ -108,7 +119,9 @@ fn write(folder: &Path, own: u64, known: &BTreeMap<NodeId, u64>) -> io::Result<(
     }
     let sum = crc32fast::hash(text.as_bytes());
     let _ = writeln!(text, "sum {sum:08x}");
-    durable::replace(&folder.join(NAME), text.as_bytes(), Access::Shared)
+    NAMES
+        .iter()
+        .try_for_each(|name| durable::replace(&folder.join(name), text.as_bytes(), Access::Shared))
 }
 
 #[cfg(test)]
@@ -128,16 +141,22 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_file_is_not_believed() {
+    fn a_damaged_file_is_not_believed_and_its_copy_is() {
         let home = tempfile::tempdir().expect("a folder");
         Folders::open(home.path(), 7).expect("a new one");
-        let path = home.path().join(NAME);
-        let text = std::fs::read_to_string(&path).expect("it is there");
-        for at in 0..text.len() - 1 {
-            let mut bytes = text.clone().into_bytes();
+        let paths = NAMES.map(|name| home.path().join(name));
+        let sound = std::fs::read(&paths[0]).expect("it is there");
+        for at in 0..sound.len() - 1 {
+            let mut bytes = sound.clone();
             bytes[at] = if bytes[at] == b'1' { b'2' } else { b'1' };
-            std::fs::write(&path, bytes).expect("it is there");
-            assert!(Folders::open(home.path(), 7).is_err(), "byte {at}");
+            for path in &paths {
+                std::fs::write(path, &bytes).expect("it is there");
+                assert_eq!(Folders::open(home.path(), 8).expect("one is sound").own(), 7);
+                assert_eq!(std::fs::read(path).expect("it is there"), sound, "byte {at}");
+            }
+            paths.iter().for_each(|path| std::fs::write(path, &bytes).expect("it is there"));
+            assert!(Folders::open(home.path(), 8).is_err(), "byte {at}");
+            paths.iter().for_each(|path| std::fs::write(path, &sound).expect("it is there"));
         }
     }
 }

@@ -23,6 +23,7 @@ pub mod status;
 pub mod testing;
 #[cfg(test)]
 mod tests;
+mod time;
 mod upkeep;
 pub mod view;
 
@@ -137,7 +138,7 @@ pub struct Cluster {
     cib: Document,
     /// Whether there has been a configuration.
     configured: bool,
-    /// The time of the latest entry. It never goes back.
+    /// The cluster's [`time`].
     clock: i64,
     /// The log index of the latest entry.
     index: u64,
@@ -360,8 +361,7 @@ impl Cluster {
     /// Applies the next entry of the log.
     pub fn apply(&mut self, index: u64, entry: Entry) -> Applied {
         self.index = index;
-        // Time never goes back, even if the clocks of two leaders differ.
-        self.clock = self.clock.max(entry.at);
+        self.keep_time(entry.at, &entry.command);
         let mut happened = Vec::new();
         let original = self.original_for(&entry.command);
         let outcome = self.carry_out(entry.command, &mut happened);

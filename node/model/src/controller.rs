@@ -333,6 +333,8 @@ pub struct Controller {
     /// Time of its first step.
     started_ms: Option<u64>,
     last_step_ms: Option<u64>,
+    /// What this machine's clocks showed at the latest step. Decisions use the [agreed](Self::agreed) date.
+    clock: Moment,
     term: u64,
     leading: Option<Leading>,
     /// Connected executors, by node.
@@ -354,6 +356,8 @@ pub struct Controller {
     version: u16,
     /// When that version was last proposed.
     version_reported_ms: Option<u64>,
+    /// Whether it has applied an announcement of this process, and so everything from before its start.
+    has_read_log: bool,
     /// This controller's own node, if the controller manages it without a quorum.
     own_node: Option<String>,
     own: OwnTenure,
@@ -387,6 +391,7 @@ impl Controller {
             cluster,
             started_ms: None,
             last_step_ms: None,
+            clock: Moment::default(),
             term: 0,
             leading: None,
             peers: BTreeMap::new(),
@@ -399,6 +404,7 @@ impl Controller {
             digest_reported_ms: None,
             version: VERSION,
             version_reported_ms: None,
+            has_read_log: false,
             own_node: None,
             own: OwnTenure::default(),
             sign_offs: BTreeMap::new(),
@@ -480,6 +486,8 @@ impl Controller {
 
     /// Handles one input.
     pub fn step(&mut self, now: Moment, input: Input) -> Result<Vec<Effect>, ControllerError> {
+        self.clock = now;
+        let now = self.agreed(now);
         self.started_ms.get_or_insert(now.monotonic_ms);
         self.wake(now);
         let mut out = Vec::new();
@@ -609,6 +617,7 @@ impl Controller {
         let planned = self.cluster.planned();
         let applied = self.cluster.apply(index, entry);
         let accepted = applied.outcome.is_ok();
+        self.note_announcement(request);
         self.followed.applied(&command);
         self.own.applied(&command, &self.settings);
         if let Some(leading) = &mut self.leading {

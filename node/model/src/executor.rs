@@ -354,6 +354,7 @@ impl Executor {
         let mut reports = Vec::new();
         if term == self.term {
             self.leader = Some(from);
+            self.cancel_take_over(out);
             self.alone.clear();
             self.is_inventory_current = false;
             self.plan_looks(now_ms);

@@ -5,6 +5,7 @@ mod changes;
 mod check;
 mod config;
 mod controllers;
+mod damage;
 mod delete;
 mod demo;
 mod documentation;

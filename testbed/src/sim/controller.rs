@@ -108,7 +108,8 @@ impl World {
         let process = self.process(machine, Part::Controller);
         let identity = Identity { cluster_id: CLUSTER.into(), node_id: id };
         let folder = self.machines[machine].log_disk.clone();
-        let opened = open_log(folder, &identity, self.scenario.voters as u64);
+        let opened =
+            open_log(folder, &identity, self.scenario.voters as u64, self.damage.concerns(machine));
         let (store, mut recovered) = match opened {
             Ok(opened) => opened,
             // As a process that ends with an error and is started again.
@@ -181,6 +182,7 @@ impl World {
             knows_decided_at_ms: None,
             start_up: self.machines[machine].has_restored_file.then(StartUp::default),
         });
+        self.damage.was_read(machine);
         self.checks.log.controller_starts(machine);
         note!(self, "controller {id} starts, life {}", process.life);
         let jitter = self.random.below(super::world::TICK_US);

@@ -64,6 +64,11 @@ impl Disk {
         self.inner = self.inner.restart();
     }
 
+    /// Damages one of the files. Returns a description, if there is a file.
+    pub(super) fn damage(&self, random: &mut Random) -> Option<String> {
+        self.inner.damage_any(random)
+    }
+
     /// Leaves room for only this many more bytes; `None` for no limit.
     pub(super) fn set_room(&self, bytes: Option<u64>) {
         self.inner.set_capacity(bytes.map(|bytes| self.inner.used() + bytes));

@@ -66,8 +66,16 @@ impl World {
         let name = self.machines[machine].name.clone();
         let unix_us = self.date(machine) as u64 * 1_000_000 + self.now % 1_000_000;
         let fresh = Header { cluster: CLUSTER.into(), node: name.clone(), journal: unix_us };
-        let folder = self.machines[machine].journal_disk.clone();
-        let (mut journal, records) = match Journal::open(folder, fresh) {
+        let state = &self.machines[machine];
+        let (mut folder, host) =
+            (state.journal_disk.clone(), Host { machine: state.hardware, boot: state.boots });
+        let has_nothing_running =
+            state.tenancy.as_ref().is_some_and(|it| it.has_nothing_running(host));
+        // No crash may look like damage.
+        let may_put_aside = state.has_damaged_journal && has_nothing_running;
+        let cleared =
+            if may_put_aside { Journal::put_aside_if_damaged(&mut folder) } else { Ok(()) };
+        let (mut journal, records) = match cleared.and_then(|()| Journal::open(folder, fresh)) {
             Ok(opened) => opened,
             Err(JournalError::Io { .. }) => {
                 self.machines[machine].journal_disk.lose_process();
@@ -87,11 +95,7 @@ impl World {
             core.after_boot();
         }
         if self.knows_tenures(machine) {
-            let state = &self.machines[machine];
-            core.take_up(
-                state.tenancy.clone(),
-                Host { machine: state.hardware, boot: state.boots },
-            );
+            core.take_up(self.machines[machine].tenancy.clone(), host);
         }
         for orphan in orphans {
             self.kill_run(machine, orphan.process);

@@ -137,8 +137,15 @@ pub(super) const FAULTS: &[Fault] = &[
     }),
     fault("a clock jumps", 2, true, |w| {
         let victim = w.some_machine();
-        let seconds = w.random.below(120) as i64 - 60;
-        w.machines[victim].clock.offset_s += seconds;
+        w.set_clock_wrong(victim);
+    }),
+    fault("a controller's log is damaged", 2, true, |w| {
+        let victim = w.some_controller();
+        w.damage_log(victim);
+    }),
+    fault("an executor's journal is damaged", 1, false, |w| {
+        let victim = w.some_machine();
+        w.damage_journal(victim);
     }),
     fault("a service dies", 3, false, |w| {
         let victim = w.some_machine();
@@ -247,7 +254,7 @@ impl World {
         }
     }
 
-    fn kill_controller(&mut self, victim: MachineId, writing: bool) {
+    pub(super) fn kill_controller(&mut self, victim: MachineId, writing: bool) {
         if self.machines[victim].controller.is_none() {
             return;
         }
@@ -434,6 +441,7 @@ impl World {
         note!(self, "ALL FAULTS END");
         let until = self.now + self.scenario.settle_us;
         self.phase = Phase::Healed { until };
+        self.damage.clocks_right_us = self.now;
         self.end_all_greys();
         self.network.heal();
         self.no_fencing_until = 0;
@@ -444,6 +452,7 @@ impl World {
             state.log_disk.set_room(None);
             state.journal_disk.set_room(None);
             state.disk_slowness = 1;
+            state.clock.offset_s = 0;
             state.paused_until = [self.now, self.now];
             state.frozen_until = self.now;
             state.left = false;

@@ -167,7 +167,7 @@ impl World {
         if self.has_fence_devices() || self.stands_still(machine, Part::Controller) {
             return;
         }
-        let (at, now_ms) = (self.date(machine), self.monotonic_us(machine) / 1_000);
+        let (at, now_ms) = (self.agreed_date(machine), self.monotonic_us(machine) / 1_000);
         let (id, process) = (self.number(), self.process(machine, Part::Controller));
         let Some(controller) = self.controller(machine) else { return };
         controller.asked.insert(id, now_ms);

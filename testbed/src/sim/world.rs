@@ -20,6 +20,7 @@ use super::bugs::Bug;
 use super::check::Checks;
 use super::cib::{Configuration, EPOCH};
 use super::controller::ControllerProcess;
+use super::damage::Decay;
 use super::disk::Disk;
 use super::executor::ExecutorProcess;
 use super::failed_syncs::FailedSyncs;
@@ -98,6 +99,7 @@ pub(super) struct Machine {
     pub(super) on: bool,
     pub(super) clock: MachineClock,
     pub(super) log_disk: Disk,
+    pub(super) has_damaged_journal: bool,
     pub(super) journal_disk: Disk,
     /// Factor by which writes take longer.
     pub(super) disk_slowness: u64,
@@ -173,6 +175,7 @@ impl Machine {
             unannounced: BTreeSet::new(),
             booted: false,
             boots: 0,
+            has_damaged_journal: false,
             tenancy: None,
             devices: BTreeSet::new(),
             membership: Membership::Spare,
@@ -321,6 +324,7 @@ pub(super) struct World {
     pub(super) links: BTreeMap<LinkId, Link>,
     pub(super) half_open: HalfOpen,
     pub(super) greys: Greys,
+    pub(super) damage: Decay,
     pub(super) harmless: Option<Harmless>,
     pub(super) next_number: u64,
     pub(super) runs: BTreeMap<RunNumber, AgentRun>,
@@ -430,6 +434,7 @@ impl World {
             links: BTreeMap::new(),
             half_open: HalfOpen::new(),
             greys: Greys::of(simulation, setup, &scenario),
+            damage: Decay::default(),
             harmless,
             next_number: 1,
             runs: BTreeMap::new(),
@@ -656,8 +661,18 @@ impl World {
 
     /// A machine's date, in seconds since the epoch.
     pub(super) fn date(&self, machine: MachineId) -> i64 {
-        let seconds = (self.monotonic_us(machine) / 1_000_000) as i64;
-        EPOCH + seconds + self.machines[machine].clock.offset_s
+        self.true_date() + self.machines[machine].clock.offset_s
+    }
+
+    /// The date that a synchronised clock shows, whatever its own speed is.
+    pub(super) fn true_date(&self) -> i64 {
+        EPOCH + (self.now / 1_000_000) as i64
+    }
+
+    /// The date that a machine's controller gives its entries.
+    pub(super) fn agreed_date(&self, machine: MachineId) -> i64 {
+        let (own, controller) = (self.moment(machine), self.machines[machine].controller.as_ref());
+        controller.map_or(own, |controller| controller.core.agreed(own)).at
     }
 
     /// The present time by a machine's clocks.

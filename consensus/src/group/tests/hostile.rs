@@ -47,7 +47,7 @@ fn each_of_them_is_named_and_has_no_effect() {
         message(leader, follower, 0, heartbeat(1, 0)),
         message(leader, follower, u64::MAX, heartbeat(1, 0)),
         message(leader, follower, term + (1 << 40), heartbeat(1, 0)),
-        plain(heartbeat(last + 1, 0)),
+        plain(heartbeat(u64::MAX, 0)),
         plain(heartbeat(1, 1_000)),
         plain(append(0, 0, vec![])),
         plain(append(last + 5, 0, vec![entry(last + 6, term)])),
@@ -172,8 +172,10 @@ fn twist_message(message: &mut Message, random: &mut Random) {
             Plain::Heartbeat { commit, .. } | Plain::HeartbeatResponse { commit, .. } => {
                 n(commit, random);
             }
-            Plain::TimeoutNow | Plain::ReadIndex { .. } => {}
-            Plain::ReadIndexResponse { index, .. } => n(index, random),
+            Plain::TimeoutNow | Plain::ReadIndex { .. } | Plain::Recover { .. } => {}
+            Plain::ReadIndexResponse { index, .. } | Plain::Recovered { index, .. } => {
+                n(index, random)
+            }
         },
         Body::Muster(poll) => match poll {
             TakeOverPoll::Watch { absent, .. } => _ = absent.insert(random.below(6)),

@@ -249,6 +249,9 @@ fn files_on_the_real_disk_are_cut_removed_and_named() {
     let mut bytes = std::fs::read(&segment).expect("it is there");
     bytes.truncate(used_len(&bytes) - 10);
     std::fs::write(&segment, &bytes).expect("there is room");
+    let error = open().expect_err("it was longer");
+    assert!(error.to_string().contains("shorter than it was"), "{error}");
+    std::fs::remove_file(path.join("extent")).expect("it is there");
     let (store, recovered) = open().expect("an unfinished write is not damage");
     let torn = recovered.torn.expect("it is reported");
     assert_eq!(torn.file, segment);

@@ -3,6 +3,7 @@
 //! `status`, its check, the page and the metrics only render an [`Assessment`]. Pacemaker's tools read the CIB from
 //! which its [`Placement`] is made. The simulator compares it with what really runs.
 
+mod clocks;
 mod controllers;
 mod facts;
 mod headline;
@@ -132,6 +133,7 @@ impl Knowledge {
         let mut all = self.own.clone();
         controllers::add(self, &mut all);
         all.extend(waits::problems(self));
+        all.extend(clocks::problems(self));
         for (node, left_s) in self.facts.iter().flat_map(|facts| &facts.awaited) {
             placement.mark_unknown(node);
             all.push(controllers::awaited(node, *left_s, &starting, &placement));

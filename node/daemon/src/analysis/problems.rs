@@ -34,7 +34,7 @@ use crate::api::types::{TroubleText, severity_text};
 
 pub(crate) use causes::as_advice;
 pub(crate) use checks::little_space;
-pub(crate) use loops::repeated;
+pub(crate) use loops::{duration, repeated};
 pub use past::Past;
 pub(crate) use stalled::failed_plans;
 

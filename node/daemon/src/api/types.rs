@@ -55,6 +55,9 @@ pub struct Status {
     /// do not report it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub level: Option<u16>,
+    /// Whether the option `hold-level` keeps the level from rising.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub level_held: bool,
     /// The version of each voting controller, by the name of its node.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub versions: BTreeMap<String, u16>,

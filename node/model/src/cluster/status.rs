@@ -11,6 +11,7 @@ mod history;
 mod node;
 pub mod recurring;
 pub mod ticket;
+mod times;
 mod transition_key;
 
 use lockstep_engine::parse::{Document, Limits};
@@ -31,12 +32,14 @@ pub use node::Offline;
 pub use node::has_left_in_order;
 pub(super) use node::{
     connection_begins, connection_ends, forget_node, forget_unlisted, has_connection, is_member,
-    is_remote_state, mark_departure, member_is_remote, remote_is_fenced, states,
+    is_remote_state, mark_deletion, mark_departure, member_is_remote, remote_is_fenced, states,
+    with_deleted_connection,
 };
 pub use node::{
     find_state, has_history, is_expected, member_since, members, node_is_expected_down,
     node_is_gone, node_joined, node_left, renumber_states,
 };
+pub(super) use times::limit_times;
 pub(super) use transition_key::TransitionKey;
 
 /// The CIB with which a cluster starts.

@@ -6,17 +6,19 @@
 
 use lockstep_base::moment::Moment;
 
-use super::{Controller, ControllerError, Effect, is_report_due, propose};
-use crate::cluster::command::{Command, ControllerId};
+use super::{Controller, ControllerError, Effect, is_report_due};
+use crate::cluster::command::{Command, ControllerId, Entry, RequestId};
+use crate::cluster::levels::versions;
 
 impl Controller {
-    /// Whether this leader may make a learner a voter: it has announced at least the leader's own version. The present
+    /// Whether this leader may make a learner a voter: it has announced at least what the leader announces. The present
     /// level would not be enough, because it may rise to that version before the learner votes.
     ///
     /// A single voter stays alone while an online node is to be fenced: that node may just have lost its vote.
     pub fn may_promote(&self, learner: ControllerId) -> bool {
         let announced = self.leading.as_ref().and_then(|leading| leading.announced.get(&learner));
-        announced.is_some_and(|version| *version >= self.version) && !self.is_alone_and_fencing()
+        announced.is_some_and(|version| *version >= self.version_to_announce())
+            && !self.is_alone_and_fencing()
     }
 
     fn is_alone_and_fencing(&self) -> bool {
@@ -33,13 +35,41 @@ impl Controller {
         Ok(())
     }
 
+    fn version_to_announce(&self) -> u16 {
+        let level = self.cluster.versions().level();
+        if level < self.version && versions::is_held(self.cluster.cib()) {
+            level
+        } else {
+            self.version
+        }
+    }
+
     /// Announces this controller's version: as a voter until the state has recorded it, as a learner until it votes.
+    ///
+    /// A process that is still reading the log may not have come to the operator's hold. So it first announces the
+    /// present level, which raises nothing, and waits until it applies that entry.
     pub(super) fn announce_version(&mut self, now: Moment, out: &mut Vec<Effect>) {
         let (id, versions) = (self.settings.id, self.cluster.versions());
-        let is_needed = versions.awaits(id, self.version) || versions.is_learner(id);
+        let wanted = self.version_to_announce();
+        let is_needed = versions.awaits(id, wanted) || versions.is_learner(id);
         if is_needed && is_report_due(&mut self.version_reported_ms, now) {
-            let command = Command::Understands { controller: id, version: self.version };
-            out.push(propose(now, command));
+            let is_first = wanted > versions.level() && !self.has_read_log;
+            let version = if is_first { versions.level() } else { wanted };
+            let command = Command::Understands { controller: id, version };
+            let request = is_first.then(|| self.first_announcement());
+            out.push(Effect::Propose(Entry { at: now.at, request, command }));
         }
+    }
+
+    /// Notices this process's first announcement in the log.
+    pub(super) fn note_announcement(&mut self, request: Option<RequestId>) {
+        if !self.has_read_log && request == Some(self.first_announcement()) {
+            (self.has_read_log, self.version_reported_ms) = (true, None);
+        }
+    }
+
+    /// The requests of clients get the numbers after this one.
+    fn first_announcement(&self) -> RequestId {
+        RequestId { controller: self.settings.id, number: self.settings.incarnation }
     }
 }

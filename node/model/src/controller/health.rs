@@ -4,6 +4,7 @@
 //! all others, and passes on that of a machine which another one does not hear. So all of them draw the same
 //! [conclusions](survey). The leader acts on these ([`cures`]).
 
+mod clocks;
 mod cures;
 mod survey;
 #[cfg(test)]
@@ -15,6 +16,7 @@ use lockstep_base::moment::Moment;
 use lockstep_engine::parse::Document;
 use serde::{Deserialize, Serialize};
 
+use self::clocks::Reading;
 pub(super) use self::cures::Cures;
 pub use self::survey::{Path, Survey, path};
 use super::{Controller, Effect};
@@ -60,6 +62,8 @@ pub enum Disk {
     Full,
     /// A write has failed with this error.
     Fails(String),
+    /// The log has this damage, and has to come from the leader.
+    Damaged(String),
 }
 
 /// What a shell has found out about its machine.
@@ -98,6 +102,7 @@ pub struct Health {
     unsteady: BTreeSet<String>,
     /// Whether it has stopped services for lack of a quorum within the last minutes.
     has_stopped: bool,
+    clock: Option<Reading>,
 }
 
 /// The measurements of this controller, and the latest report of each other one.
@@ -260,6 +265,7 @@ impl Controller {
             absent: missing_for(&mut seen.absent, absent, now),
             unsteady: seen.unsteady(now),
             has_stopped: seen.stopped_ms.is_some_and(|at_ms| is_within(MEMORY_MS, at_ms, now)),
+            clock: Some(self.clock.into()),
             ..seen.own.clone()
         };
         if own.misses_more_than(&seen.own) {
@@ -287,6 +293,8 @@ impl Controller {
             seen.alert_until_ms = now.monotonic_ms.saturating_add(ALERT_FOR_MS);
         }
         if known.is_none_or(|known| known.process != report.process) {
+            // It may have booted with a wrong date.
+            seen.told_ms = None;
             seen.breaks.get_mut(&report.node).into_iter().for_each(|it| it.ended_ms.clear());
         }
         let is_apart = |third: &Health| {

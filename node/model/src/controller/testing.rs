@@ -194,7 +194,7 @@ impl Sim {
 
     /// Has the leader propose a command.
     pub fn propose(&mut self, command: Command) {
-        let entry = Entry { at: 1_000, request: None, command };
+        let entry = Entry { at: self.now().at, request: None, command };
         let leader = self.leader.expect("there is a leader");
         self.mail.push_back(Parcel::Effect(leader, Effect::Propose(entry)));
         self.settle();

@@ -8,7 +8,7 @@
 use std::collections::VecDeque;
 
 use super::{Cut, Effects, Executor, Job, JobKind};
-use crate::orders::{Operation, Outcome, ResultCode, Status, Work};
+use crate::orders::{FENCE, Operation, Outcome, ResultCode, Status, Work};
 
 impl Executor {
     /// Cancels everything that a new order pre-empts, and kills its agent if that is running.
@@ -37,6 +37,27 @@ impl Executor {
         }
         for job in cancelled {
             self.end_cancelled(&job, out);
+        }
+    }
+
+    /// Cancels the fencings that were ordered without a quorum, and have not begun. There is a leader again, and their
+    /// targets may be part of its quorum.
+    pub(super) fn cancel_take_over(&mut self, out: &mut Effects) {
+        let mut cancelled = Vec::new();
+        for lane in self.lanes.values_mut() {
+            lane.waiting.retain(|job| match &job.what {
+                JobKind::Order(order)
+                    if order.work.task() == FENCE && self.alone.contains(&order.key) =>
+                {
+                    cancelled.push(order.clone());
+                    false
+                }
+                _ => true,
+            });
+        }
+        self.waiting -= cancelled.len();
+        for order in cancelled {
+            self.finish(&order, Outcome::error("cancelled, because the quorum is back"), out);
         }
     }
 

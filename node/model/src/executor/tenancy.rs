@@ -50,6 +50,12 @@ impl Tenancy {
         self.end.as_ref().filter(is_final).filter(|_| Some(self) != at_start)
     }
 
+    /// Whether nothing runs that the journal knows: the machine has booted since, or has left without services.
+    pub fn has_nothing_running(&self, host: Host) -> bool {
+        let has_left = matches!(&self.end, Some(End::SignedOff(said)) if said.running.is_empty());
+        has_left || self.tenure.boot != host.boot
+    }
+
     fn next_number(&self) -> u64 {
         let known = match self.end {
             Some(End::Superseded { number }) => number,

@@ -462,6 +462,17 @@ fn a_fencing_without_a_leader_is_answered_whatever_came_between_and_runs_once() 
 }
 
 #[test]
+fn a_fencing_that_waits_without_a_leader_is_cancelled_once_there_is_one() {
+    let own = ConnectionId(9);
+    let fence = |action| ToExecutor::Alone { order: run(3, action, "power", FENCE) };
+    let mut rig = Rig::new();
+    let first = rig.tell(own, fence(1 << 31)).runs[0].run;
+    assert!(rig.tell(own, fence((1 << 31) + 1)).runs.is_empty());
+    rig.tell(LEADER, ToExecutor::Lead { term: 5 });
+    assert!(rig.end(first, ok()).runs.is_empty());
+}
+
+#[test]
 fn a_controller_that_missed_the_latest_plans_does_not_settle_its_node_without_a_leader() {
     let own = ConnectionId(9);
     let mut rig = Rig::led_by(LEADER, 4);

@@ -15,6 +15,7 @@ const RULE: &str = "14 (the mildest cure comes first)";
 pub(super) struct Before {
     services: Vec<BTreeMap<String, ServiceRole>>,
     boots: Vec<u64>,
+    on: Vec<bool>,
     /// The machines whose controllers voted, if all of them ran together with their executors.
     voters: Vec<MachineId>,
 }
@@ -33,6 +34,7 @@ impl World {
         let before = Before {
             services: self.machines.iter().map(|machine| machine.services.clone()).collect(),
             boots: self.machines.iter().map(|machine| machine.boots).collect(),
+            on: self.machines.iter().map(|machine| machine.on).collect(),
             voters: if voters.iter().all(works) { voters } else { Vec::new() },
         };
         self.aftermath.iter_mut().for_each(|aftermath| aftermath.before = Some(before.clone()));
@@ -99,7 +101,8 @@ impl World {
         };
         let is_changed = |at: &MachineId| {
             let machine = &self.machines[*at];
-            machine.services != before.services[*at] || machine.boots != before.boots[*at]
+            let was_reset = before.on[*at] && machine.boots != before.boots[*at];
+            machine.services != before.services[*at] || was_reset
         };
         if let Some(at) = (0..self.machines.len()).find(is_changed).filter(|_| is_harmless) {
             self.violate(RULE, format!("{grey:?} has ended or moved a service of n{}", at + 1));

@@ -220,7 +220,7 @@ impl World {
     }
 
     pub(in crate::sim) fn time_at(&self, leader: MachineId) -> Timestamp {
-        Timestamp { seconds: self.date(leader), offset: 0 }
+        Timestamp { seconds: self.agreed_date(leader), offset: 0 }
     }
 
     /// Whether the configuration gives the engine no rest: with every action doing what it is to, it

@@ -162,7 +162,7 @@ impl World {
         machine: MachineId,
         command: Command,
     ) -> Option<RequestId> {
-        let at = self.date(machine);
+        let at = self.agreed_date(machine);
         let count = self.number();
         let controller = self.controller(machine)?;
         let command = match command {

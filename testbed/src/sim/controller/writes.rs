@@ -122,14 +122,33 @@ pub(super) fn open_log(
     folder: Disk,
     identity: &Identity,
     voters: u64,
+    is_damaged: bool,
 ) -> Result<Opened, StoreError> {
-    let (mut store, mut recovered) = LogStore::open_with(folder, identity, SIZES)?;
+    // No crash may look like damage.
+    let (mut store, mut recovered) = if is_damaged {
+        let (store, recovered, _) = LogStore::open_mending(folder, identity, SIZES)?;
+        (store, recovered)
+    } else {
+        LogStore::open_with(folder, identity, SIZES)?
+    };
     // One that joins waits for the leader's snapshot.
-    if recovered.snapshot.is_none() && identity.node_id <= voters {
+    if recovered.snapshot.is_none() && !recovered.hard_state.is_lost() && identity.node_id <= voters
+    {
         let members = (1..=voters).map(|id| (id, format!("n{id}")));
         let batch = bootstrap(Members::of_voters(members));
         store.persist(std::slice::from_ref(&batch))?;
         recovered = bootstrapped(&batch);
     }
     Ok((store, recovered))
+}
+
+impl ControllerProcess {
+    pub(in crate::sim) fn is_writing(&self) -> bool {
+        !self.writes.is_empty()
+    }
+
+    /// Reads the log back and repairs it, unless a write is under way. Returns whether the log is sound.
+    pub(in crate::sim) fn scrub(&mut self) -> bool {
+        !self.is_writing() && self.store.scrub().is_ok()
+    }
 }

@@ -5,6 +5,7 @@ use std::fmt;
 
 use lockstep_base::moment::Moment;
 use lockstep_base::text::counted;
+use lockstep_consensus::log::Damage;
 use lockstep_engine::explain::quoted;
 use lockstep_model::checks::LITTLE_SPACE;
 use lockstep_model::cluster::nodes::rollout::Rollout;
@@ -172,6 +173,16 @@ impl Remark {
                 format!("restart the machine {node}"),
             ),
         }
+    }
+
+    /// A notice about damage that has been repaired. A disk that has done this once may do it again.
+    pub(crate) fn of_damage(damage: Damage) -> Option<Self> {
+        let Damage::Repaired(finding) = damage else { return None };
+        let advice = "check the disk. This notice ends when Lockstep restarts there";
+        Some(Self {
+            weight: Weight::Notice,
+            ..Self::warning("A damaged log was repaired", finding, advice)
+        })
     }
 
     fn of_rollout(rollout: &Rollout) -> Option<Self> {

@@ -57,12 +57,23 @@ fn of_disk(node: &str, disk: &Disk) -> Option<Problem> {
         Disk::Pauses => Problem::new(Severity::Error, format!("The disk of {node} does not answer"))
             .because(&format!("a write has been waiting for more than {seconds} s, so {WITHOUT_DISK}"))
             .advised(format!("wait for the end of a backup or a snapshot, or repair the storage of {node}")),
+        Disk::Damaged(finding) => return Some(lost_log(node, finding)),
         Disk::Fails(error) => Problem::new(Severity::Error, format!("The disk of {node} cannot be written"))
             .because(&format!("{error}; {WITHOUT_DISK}"))
             .advised(format!("repair the storage of {node}; `journalctl --dmesg` shows the kernel's errors. Then, there:"))
             .helped_by("systemctl restart lockstep"),
     };
     Some(problem.at(node))
+}
+
+fn lost_log(node: &str, finding: &str) -> Problem {
+    Problem::new(Severity::Error, format!("The log of {node} is damaged"))
+        .because(&format!("{finding}; its controller has no vote until a majority of the others has sent it their log"))
+        .at(node)
+        .advised(format!(
+            "start the other controllers, and {node} returns by itself. If too few of them have a sound log, run \
+             `lockstep cluster take-over --force` on one that has. If none has, see \"No sound log is left\" in restore.md"
+        ))
 }
 
 fn without_executor(node: &str, last_words: &str) -> Problem {

@@ -2,14 +2,22 @@
 
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
+use lockstep_model::cluster::levels::versions::HOLD;
 
 use crate::analysis::problems::Problem;
 use crate::api::types::Status;
 
-/// Names the voters that understand less than the newest controller.
+/// Says that an operator holds the level, or names the voters that understand less than the newest controller.
 pub(super) fn held_back(status: &Status) -> Option<Problem> {
     // A controller that is reading its log passes through earlier levels.
     let level = status.level.filter(|_| status.behind.is_none() && status.no_quorum.is_none())?;
+    if status.level_held {
+        let problem = Problem::new(Severity::Notice, format!("The level is held at {level}"))
+            .because("newer features stay off, and an upgrade can be taken back")
+            .advised("to finish an upgrade, for good:")
+            .helped_by(format!("lockstep option set {HOLD}=false"));
+        return Some(problem);
+    }
     let newest = status.versions.values().copied().chain(status.controller.version).max()?;
     let older = status.versions.iter().filter(|(_, version)| **version < newest);
     let older: Vec<String> = older.map(|(node, _)| node.clone()).collect();

@@ -72,11 +72,12 @@ pub(crate) fn repeated(action: &Repeated) -> Problem {
 }
 
 /// A length of time in its largest unit.
-fn duration(seconds: i64) -> String {
+pub(crate) fn duration(seconds: i64) -> String {
     let (count, unit) = match seconds {
         ..120 => (seconds.max(1), "second"),
         120..7200 => (seconds / 60, "minute"),
-        _ => (seconds / 3600, "hour"),
+        7200..172_800 => (seconds / 3600, "hour"),
+        _ => (seconds / 86_400, "day"),
     };
     let plural = if count == 1 { "" } else { "s" };
     format!("{count} {unit}{plural}")

@@ -4,7 +4,7 @@
 //! [`Record`]s. Where it matters a batch is made durable before anything is done because of it, so only
 //! frames behind all that was durable can be incomplete, or missing before others: such a torn tail is
 //! cut. Anything else that does not check is damage, and the executor does not start on it: a forgotten
-//! order would be run twice.
+//! order would be run twice. Once nothing runs on the machine, a damaged journal is put aside.
 //!
 //! Behind the last frame are zeros: room that was taken while there was some. So an executor whose disk
 //! fills up can go on for some hundred orders, and among them are those that move services away.
@@ -76,7 +76,7 @@ pub enum JournalError {
     /// A frame before the last one does not check.
     #[error(
         "{path} is damaged at byte {offset}: orders may be forgotten and could be run twice. Restart \
-         this machine, and delete the file before Lockstep starts",
+         this machine: Lockstep then begins a new journal",
         path = path.display()
     )]
     Damaged {
@@ -90,6 +90,9 @@ pub enum JournalError {
 const NAME: &str = "journal";
 /// Name under which a new one is written before it takes the other's place.
 const BESIDE: &str = "journal.new";
+
+/// Name under which the latest damaged one is kept.
+const ASIDE: &str = "journal.damaged";
 
 /// An open journal.
 #[derive(Debug)]
@@ -172,6 +175,19 @@ impl<F: Folder> Journal<F> {
             .and_then(|()| persist_names(&mut journal.folder, BESIDE))
             .map_err(failed)?;
         Ok((journal, contents.records))
+    }
+
+    /// Puts the journal aside if it is damaged. Only for a machine on which nothing runs that the journal knows. The
+    /// cluster takes a new journal for another machine's, and probes it.
+    #[doc(hidden)]
+    pub fn put_aside_if_damaged(folder: &mut F) -> Result<(), JournalError> {
+        let path = folder.path_of(NAME);
+        let bytes = folder.read(NAME).unwrap_or_default();
+        if MAGIC.starts_with(&bytes) || parse(&path, &bytes).is_ok() {
+            return Ok(());
+        }
+        tracing::warn!(path = %path.display(), "putting a damaged journal aside");
+        folder.rename(NAME, ASIDE).map_err(|error| JournalError::Io { path, error })
     }
 
     /// The header, which identifies the journal.

@@ -265,7 +265,12 @@ fn recover(settings: &ExecutorSettings, clock: &Clock) -> Result<(Executor, Stor
         node: settings.site.node.clone(),
         journal: clock.unix_us(),
     };
-    let folder = PrivateFolder::new(&settings.folder);
+    let mut folder = PrivateFolder::new(&settings.folder);
+    let mut tenancy = TenancyFile::open(&settings.folder)?;
+    let host = boot::host(&settings.folder, is_worker(&settings.files));
+    if tenancy.stored.as_ref().is_some_and(|stored| stored.has_nothing_running(host)) {
+        Journal::put_aside_if_damaged(&mut folder)?;
+    }
     let (mut journal, records) = Journal::open(folder, fresh)?;
     let identity = Identity {
         node: settings.site.node.clone(),
@@ -274,11 +279,10 @@ fn recover(settings: &ExecutorSettings, clock: &Clock) -> Result<(Executor, Stor
     };
     let operations = runner::operations_by_group(&records);
     let (mut core, recovered, orphans) = Executor::recover(identity, records);
-    let mut tenancy = TenancyFile::open(&settings.folder)?;
     if boot::is_first_start_since(&settings.folder) {
         core.after_boot();
     }
-    core.take_up(tenancy.stored.clone(), boot::host(&settings.folder, is_worker(&settings.files)));
+    core.take_up(tenancy.stored.clone(), host);
     runner::kill_orphans(&orphans, &operations, &Survivors::open(&settings.folder));
     journal.append(&recovered.records, true)?;
     tenancy.store(core.tenancy())?;

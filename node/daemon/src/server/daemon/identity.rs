@@ -3,13 +3,18 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use lockstep_base::hex::hex;
 use lockstep_consensus::durable::{self, Access};
+use lockstep_consensus::log;
+use lockstep_model::cluster::digest_of;
 use serde::{Deserialize, Serialize};
 
 use crate::host::config::Config;
 
 /// Format of the data folder as a whole.
 const FORMAT: u32 = 1;
+/// Begins the first line, which has the checksum of the others.
+const CHECKSUM: &str = "# checksum ";
 
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Identity {
@@ -79,20 +84,23 @@ pub fn check(config: &Config, controller: u64) -> Result<bool, IdentityError> {
         controller,
         joined: false,
     };
-    let confirmed = durable::confirm(&config.data_dir);
-    let text = match confirmed.and_then(|()| std::fs::read_to_string(&path)) {
-        Ok(text) => text,
-        Err(error) if error.kind() == ErrorKind::NotFound => {
-            let written = write(&path, &ours).map(|()| false);
-            return written.map_err(|error| IdentityError::Io { path, error });
-        }
-        Err(error) => return Err(IdentityError::Io { path, error }),
+    let io = |error| IdentityError::Io { path: path.clone(), error };
+    let bytes = match durable::confirm(&config.data_dir).and_then(|()| std::fs::read(&path)) {
+        Ok(bytes) => Some(bytes),
+        Err(error) if error.kind() == ErrorKind::NotFound => None,
+        Err(error) => return Err(io(error)),
     };
-    let found: Identity = match toml::from_str(&text) {
-        Ok(found) => found,
-        Err(error) => {
-            return Err(IdentityError::Newer { path, reason: error.to_string() });
+    let text = bytes.as_deref().map(String::from_utf8_lossy);
+    let found = text.as_deref().map(parse);
+    let found = match found {
+        Some(Ok(found)) => found,
+        // The log names its owner, too. A controller with a log founds no group.
+        None | Some(Err(_)) if has_own_log(config, controller) => {
+            tracing::warn!(path = %path.display(), "writing a missing or damaged file again");
+            return write(&path, &Identity { joined: true, ..ours }).map(|()| true).map_err(io);
         }
+        None => return write(&path, &ours).map(|()| false).map_err(io),
+        Some(Err(reason)) => return Err(IdentityError::Newer { path, reason }),
     };
     if found.format != FORMAT {
         let reason = format!("its format is {}, this version knows {FORMAT}", found.format);
@@ -103,10 +111,34 @@ pub fn check(config: &Config, controller: u64) -> Result<bool, IdentityError> {
         let Identity { cluster, node, controller, .. } = found;
         return Err(IdentityError::OfAnother { path, cluster, node, controller });
     }
+    if text.is_some_and(|text| !text.starts_with(CHECKSUM)) {
+        // Without the checksum, the file is as good as it was.
+        let _ = write(&path, &found);
+    }
     Ok(joined)
 }
 
+fn has_own_log(config: &Config, node_id: u64) -> bool {
+    let identity = log::Identity { cluster_id: config.cluster.clone(), node_id };
+    log::look(&config.controller_dir(), &identity).is_ok_and(|log| log.snapshot.is_some())
+}
+
+/// Earlier versions wrote no checksum.
+fn parse(text: &str) -> Result<Identity, String> {
+    if let Some((sum, body)) = text.strip_prefix(CHECKSUM).and_then(|rest| rest.split_once('\n'))
+        && sum != checksum(body)
+    {
+        return Err("its checksum does not match".to_owned());
+    }
+    toml::from_str(text).map_err(|error| error.to_string())
+}
+
+fn checksum(body: &str) -> String {
+    hex(&digest_of(body.as_bytes())[..4])
+}
+
 fn write(path: &Path, identity: &Identity) -> std::io::Result<()> {
-    let text = toml::to_string(identity).map_err(std::io::Error::other)?;
+    let body = toml::to_string(identity).map_err(std::io::Error::other)?;
+    let text = format!("{CHECKSUM}{}\n{body}", checksum(&body));
     durable::replace(path, text.as_bytes(), Access::Shared)
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use lockstep_base::clock::{Clock, thread_time};
 use lockstep_base::lock;
+use lockstep_base::moment::Moment;
 use lockstep_base::process::Process;
 use lockstep_consensus::runtime::{Event as GroupEvent, FatalError, Handle};
 use lockstep_consensus::types::Role;
@@ -262,6 +263,11 @@ impl Core {
         Ok(())
     }
 
+    /// The present time, as the controllers agree on it.
+    pub(super) fn now(&self) -> Moment {
+        self.controller.agreed(self.about.clock.moment())
+    }
+
     fn step(&mut self, input: Input) -> Result<(), Ended> {
         let now = self.about.clock.moment();
         let effects = self.controller.step(now, input).map_err(|error| error.to_string())?;
@@ -299,7 +305,7 @@ impl Core {
         };
         match watchdog.in_touch(&self.controller, asked_ms) {
             Ok(commands) => {
-                let at = self.about.clock.unix_s();
+                let at = self.now().at;
                 for command in commands {
                     self.propose(Entry { at, request: None, command });
                 }
@@ -498,7 +504,7 @@ impl Core {
             return;
         }
         let request = self.submissions.add(reply, self.about.clock.elapsed());
-        let at = self.about.clock.unix_s();
+        let at = self.now().at;
         self.propose(Entry { at, request: Some(request), command });
     }
 
@@ -524,7 +530,7 @@ impl Core {
         }
         let level = self.controller.cluster().versions().level();
         if let Some(command) = first_cib::command(&self.about, level) {
-            let at = self.about.clock.unix_s();
+            let at = self.now().at;
             self.propose(Entry { at, request: None, command });
         }
     }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use lockstep_consensus::log::Damage;
 use lockstep_model::controller::Input;
 use lockstep_model::controller::health::{Disk, Measured, STALL_MS};
 use tokio::task::spawn_blocking;
@@ -50,10 +51,11 @@ impl CoreHandle {
                     Err(_) => {}
                 }
             };
-            let disk = match written {
+            let disk = match (written, self.freshness.group.damage()) {
                 _ if self.is_disk_full() => Disk::Full,
+                (_, Some(Damage::Lost(finding))) => Disk::Damaged(finding),
                 // The log has space of its own, and reports when that is used up.
-                Err(error) if !is_short_of_space(&error) => Disk::Fails(error.to_string()),
+                (Err(error), _) if !is_short_of_space(&error) => Disk::Fails(error.to_string()),
                 _ if has_paused => Disk::HasPaused,
                 _ => Disk::Works,
             };

@@ -11,7 +11,7 @@ use lockstep_model::cluster::levels::feature::Feature;
 use super::board::Findings;
 use super::handle::CoreHandle;
 use super::proposer::Forwarder;
-use crate::analysis::assessment::OwnFacts;
+use crate::analysis::assessment::{OwnFacts, Remark};
 use crate::host::fabric::Answer;
 use crate::host::fabric::peer_request::PeerRequest;
 use crate::host::security::files::Files;
@@ -68,6 +68,7 @@ impl CoreHandle {
             remarks: blocked
                 .into_iter()
                 .chain(late)
+                .chain(self.freshness.group.damage().and_then(Remark::of_damage))
                 .chain(remarks)
                 .chain(of_core.remarks)
                 .collect(),

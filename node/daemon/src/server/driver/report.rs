@@ -11,6 +11,7 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::command::VERSION;
 use lockstep_model::cluster::event::short;
+use lockstep_model::cluster::levels::versions::is_held;
 use lockstep_model::cluster::plans::transition::{Progress, Transition};
 use lockstep_model::cluster::{Cluster, digest_of};
 use lockstep_model::controller::health::Survey;
@@ -115,9 +116,9 @@ impl<'c> View<'c> {
         self.core.controller.survey(self.now())
     }
 
-    /// The present time.
+    /// The present time, as the controllers agree on it.
     pub fn now(&self) -> Moment {
-        self.core.about.clock.moment()
+        self.core.now()
     }
 
     /// This node's configuration file.
@@ -203,6 +204,7 @@ impl<'c> View<'c> {
             configured: cluster.is_configured(),
             configured_at: self.core.configured_at,
             level: Some(cluster.versions().level()),
+            level_held: is_held(self.cluster().cib()),
             versions: self.versions_of_voters(),
             nodes: Vec::new(),
             remote_nodes: Vec::new(),

@@ -10,8 +10,9 @@ use axum::response::{IntoResponse, Response};
 use lockstep_base::clock;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
-use lockstep_model::cluster::command::{Command, Epoch};
+use lockstep_model::cluster::command::{Command, Epoch, VERSION};
 use lockstep_model::cluster::levels::feature::Feature;
+use lockstep_model::cluster::levels::versions::{HOLD, is_held};
 use lockstep_model::cluster::{Refusal, as_patch, status};
 use lockstep_model::policy::{self, Admitted, NotAdmitted};
 use lockstep_model::support::{self, Missing};
@@ -87,6 +88,9 @@ async fn replaced(
     // They are about the whole configuration, and quote its values.
     let notes = std::mem::take(&mut admitted.notes).into_iter().filter(|_| !hides);
     let mut cib = admitted.for_level(level);
+    if level < VERSION && status::option(&cib, HOLD).is_none() {
+        refuse_to_drop_hold(core).await?;
+    }
     // The cluster keeps its own status, so that of the given CIB need not be replicated.
     let root = cib.root();
     places::remove_children(&mut cib, root, "status");
@@ -133,6 +137,20 @@ async fn refuse_new_harm(core: &CoreHandle, harmful: &[Missing]) -> Result<(), A
     };
     let hint = "Nothing was changed. `--force` (`force=true`) applies it anyway.";
     Err(ApiError::from(problem(StatusCode::UNPROCESSABLE_ENTITY, harm.to_string(), Some(hint))))
+}
+
+/// The level never falls, so an older file or a revert must not end the hold on it by the way.
+async fn refuse_to_drop_hold(core: &CoreHandle) -> Result<(), ApiError> {
+    if !core.ask(|view| is_held(view.cluster().cib())).await.ok_or_else(stopping)? {
+        return Ok(());
+    }
+    let text = format!(
+        "without the option {HOLD}, the level would rise, and the upgrade could not be taken back"
+    );
+    let hint = format!(
+        "Nothing was changed. Keep {HOLD}=true, or finish the upgrade: `lockstep option set {HOLD}=false`."
+    );
+    Err(ApiError::from(problem(StatusCode::UNPROCESSABLE_ENTITY, text, Some(&hint))))
 }
 
 /// Replicates a patch if there is one that is shorter than the new configuration, and otherwise all of that.

@@ -66,6 +66,14 @@ impl FencingLoops {
         self.held.remove(node);
     }
 
+    /// Replaces each time after `now` by `now`.
+    pub(in crate::cluster) fn limit_times(&mut self, now: i64) {
+        for streak in self.streaks.values_mut().flatten() {
+            (streak.first_at, streak.latest_at) =
+                (streak.first_at.min(now), streak.latest_at.min(now));
+        }
+    }
+
     /// Counts the planned fencing of a node, and returns its streak. A second result of the same incident finds no
     /// planned fencing any more.
     fn count(&mut self, node: &str, at: i64) -> Option<&Streak> {

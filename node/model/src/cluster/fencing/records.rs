@@ -60,6 +60,11 @@ impl Fencings {
         }
     }
 
+    /// Replaces each time after `now` by `now`.
+    pub(in crate::cluster) fn limit_times(&mut self, now: i64) {
+        self.0.iter_mut().for_each(|record| record.at = record.at.min(now));
+    }
+
     /// All recorded fencings, oldest first.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &FencingRecord> {
         self.0.iter()

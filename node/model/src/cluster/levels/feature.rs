@@ -110,6 +110,9 @@ pub enum Feature {
     /// A new cluster moves a service that keeps failing.
     #[doc(hidden)]
     PresetsThreshold,
+    /// A plan sets the cluster's time back if that is ahead.
+    #[doc(hidden)]
+    CorrectsTime,
 }
 
 impl Feature {
@@ -163,6 +166,7 @@ impl Feature {
             | Self::DoubtsMonitors
             | Self::FollowsUp
             | Self::AvoidsUnsteadyNodes
+            | Self::CorrectsTime
             | Self::PresetsThreshold => 6,
         }
     }

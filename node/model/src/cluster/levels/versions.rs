@@ -5,7 +5,8 @@
 //! A controller that understands more announces it in an entry. When the last one has done so, the
 //! level rises, for all controllers at the same index. It never falls, because the log and snapshots
 //! then contain entries of that level; an older controller can no longer take part. Learners do not
-//! count, so a leader gives no vote to a learner that is older than itself.
+//! count, so a leader gives no vote to a learner that is older than itself. While an operator
+//! [holds](is_held) the level, no controller announces more.
 //!
 //! Everything on which controllers must agree depends on the level, not on the program:
 //!
@@ -20,11 +21,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bincode::{Decode, Encode};
+use lockstep_engine::parse::Document;
+use lockstep_engine::value::boolean;
 
 use crate::cluster::command::{Command, ControllerId};
+use crate::cluster::status;
 
 /// The level of an empty log: the commands of the first release. The first leader raises it by [`Command::Found`].
 pub const FIRST: u16 = 2;
+
+/// Whether an operator holds the level. That is an option, because older controllers have to replicate it.
+#[doc(hidden)]
+pub fn is_held(cib: &Document) -> bool {
+    status::option(cib, HOLD).and_then(boolean) == Some(true)
+}
+
+/// The name of that option.
+#[doc(hidden)]
+pub const HOLD: &str = "hold-level";
 
 /// The versions of commands that the voters understand.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]

@@ -69,17 +69,20 @@ impl Cluster {
     }
 
     /// Undoes a new configuration that lacks the connection to a remote node with services which no plan can stop.
-    /// Without its connection, the node could not be fenced either.
+    /// Without its connection, the node could not be fenced either. Marks the other connections that were deleted.
     pub(in crate::cluster) fn keep_needed_connections(
         &mut self,
         before: Option<Document>,
     ) -> Result<(), Refusal> {
-        let Some(before) = before.filter(|_| self.is_fencing_enabled()) else { return Ok(()) };
-        let kept = self.remote_nodes_in_force();
+        let Some(before) = before else { return Ok(()) };
+        let (kept, is_guarded) = (self.policy.remote_nodes(&self.cib), self.is_fencing_enabled());
         let after = std::mem::replace(&mut self.cib, before);
-        for (node, how) in &self.derived.remote_nodes {
+        let remote = self.derived.remote_nodes.iter().filter(|(_, how)| **how == Reached::Remote);
+        let remote: Vec<&String> = remote.map(|(node, _)| node).collect();
+        let is_new = |node: &str| status::with_deleted_connection(&self.cib).all(|it| it != node);
+        for &node in remote.iter().filter(|node| is_guarded && is_new(node)) {
             let services = match self.lives.get(node).map(|life| &life.phase) {
-                _ if *how != Reached::Remote || kept.contains_key(node) => continue,
+                _ if kept.contains_key(node) => continue,
                 None | Some(Phase::Down | Phase::Fenced) => continue,
                 Some(Phase::Up) => self.unmanaged_services(node),
                 Some(Phase::Lost | Phase::Parked(_)) => self.known_services(node),
@@ -92,6 +95,9 @@ impl Cluster {
             }
         }
         self.cib = after;
+        for node in remote {
+            status::mark_deletion(&mut self.cib, node, !kept.contains_key(node));
+        }
         Ok(())
     }
 

@@ -16,13 +16,14 @@ use lockstep_engine::config::Role;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::{Document, ElementId};
 
+use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::action::{expected_code, is_on, meta};
 use crate::cluster::plans::policy::Reached;
 use crate::cluster::probes::unasked::may_run;
 use crate::cluster::{Cluster, Refusal, status};
-use crate::orders::{OrderKey, Outcome, Report, ResultCode, Status};
+use crate::orders::{AgentName, OrderKey, Outcome, Remains, Report, ResultCode, Status};
 
 /// The host of a connection, and the connection's recurring monitor.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,13 +80,44 @@ impl Cluster {
         }
     }
 
-    /// The remote nodes of the configuration, according to the group's level.
+    /// The remote nodes, according to the group's level. One whose connection was deleted counts until that has stopped.
     pub(in crate::cluster) fn remote_nodes_in_force(&self) -> BTreeMap<String, Reached> {
-        if Feature::Connections.is_in(self.versions.level()) {
-            self.policy.remote_nodes(&self.cib)
-        } else {
-            BTreeMap::new()
+        if !Feature::Connections.is_in(self.versions.level()) {
+            return BTreeMap::new();
         }
+        let deleted = status::with_deleted_connection(&self.cib);
+        let deleted = deleted.map(|node| (node.to_owned(), Reached::Remote));
+        deleted.chain(self.policy.remote_nodes(&self.cib)).collect()
+    }
+
+    /// Settles what was left open for remote nodes whose connections have ended without a stop, with their hosts for
+    /// example.
+    pub(in crate::cluster) fn settle_connections(&mut self) {
+        let nodes = self.derived.remote_nodes.keys().filter(|node| self.connection(node).is_none());
+        for node in nodes.cloned().collect::<Vec<_>>() {
+            if status::with_deleted_connection(&self.cib).any(|deleted| deleted == node) {
+                self.show_deleted_connection(&node);
+            } else {
+                // The engine would never connect to the node again.
+                attributes::set_transient(&mut self.cib, &node, SHUTDOWN, None);
+            }
+        }
+    }
+
+    /// Lets any member hold a deleted connection. Without it, the engine knows neither the node nor its services.
+    fn show_deleted_connection(&mut self, node: &str) {
+        let mut hosts =
+            status::states(&self.cib).filter(|(_, it)| status::is_member(&self.cib, *it));
+        let Some(host) = hosts.find(|(host, _)| !self.is_remote(host)) else { return };
+        let host = host.0.to_owned();
+        drop(hosts);
+        let agent = AgentName {
+            class: "ocf".to_owned(),
+            provider: Some("pacemaker".to_owned()),
+            kind: "remote".to_owned(),
+        };
+        let connection = Remains { task: "start".to_owned(), agent, parameters: Vec::new() };
+        self.show_as_running(&host, node, &connection);
     }
 
     /// A connection was started, stopped or checked by the leader.
@@ -108,6 +140,7 @@ impl Cluster {
             Task::Start if succeeded => self.begin_connection(&node),
             Task::Stop if succeeded => {
                 status::connection_ends(&mut self.cib, &node);
+                self.derived.remote_nodes = self.remote_nodes_in_force();
                 false
             }
             _ => false,
@@ -189,6 +222,7 @@ impl Cluster {
     pub(in crate::cluster) fn remote_is_down(&mut self, node: &str) {
         if self.is_remote(node) {
             status::remote_is_fenced(&mut self.cib, node, self.clock);
+            self.derived.remote_nodes = self.remote_nodes_in_force();
         }
     }
 }

@@ -104,6 +104,7 @@ impl Cluster {
         self.hide_excuses_of_lost_nodes();
         let now = Timestamp { seconds: self.clock, offset: utc_offset };
         if self.has_lives() {
+            self.settle_connections();
             self.show_all_parked_services();
             self.assume_unprobed_run(now);
         }

@@ -13,6 +13,8 @@ use crate::edit::nvpairs;
 
 /// The attribute of a node that has left in order, and has not joined since. The engine reads it, too.
 const LEFT_IN_ORDER: &str = "lockstep-left-in-order";
+/// The attribute of a remote node's state which says that its connection was deleted, and has not been stopped yet.
+const DELETED: &str = "lockstep-connection-deleted";
 
 /// Every `node_state`, with the name of its node.
 pub(in crate::cluster) fn states(cib: &Document) -> impl Iterator<Item = (&str, ElementId)> {
@@ -275,6 +277,22 @@ pub(in crate::cluster) fn connection_ends(cib: &mut Document, name: &str) {
     let state = remote_state(cib, name);
     cib.set_attr(state, "in_ccm", "0");
     remove_children(cib, state, "transient_attributes");
+    mark_deletion(cib, name, false);
+}
+
+/// Records whether the configuration lacks the established connection to a remote node.
+pub(in crate::cluster) fn mark_deletion(cib: &mut Document, name: &str, is_deleted: bool) {
+    let Some(state) = find_state(cib, name) else { return };
+    if is_deleted && has_connection(cib, name) {
+        cib.set_attr(state, DELETED, "true");
+    } else if let Some(deleted) = cib.find_name(DELETED) {
+        cib.remove_attr(state, deleted);
+    }
+}
+
+/// The remote nodes whose connections were deleted, and have not been stopped yet.
+pub(in crate::cluster) fn with_deleted_connection(cib: &Document) -> impl Iterator<Item = &str> {
+    states(cib).filter(|(_, state)| cib.attr(*state, DELETED).is_some()).map(|(name, _)| name)
 }
 
 /// Records that a remote node was fenced at that time, or that a guest ended with its host

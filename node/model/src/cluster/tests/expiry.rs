@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::cluster::command::{Command, VERSION};
+use crate::cluster::command::{Cleanup, Command, Entry, VERSION};
 use crate::cluster::plans::action::{expected_code, is_probe};
 use crate::cluster::testing::Rig;
 use crate::cluster::{Cluster, status};
@@ -70,6 +70,34 @@ fn after_expiry(settings: Settings) -> Rig {
     let synapses = &rig.transition().graph.synapses;
     assert!(synapses.iter().any(|synapse| synapse.action.task == "clear_failcount"));
     rig
+}
+
+#[test]
+fn a_failure_from_a_time_that_was_years_ahead_expires_after_its_timeout() {
+    let cluster = Cluster::new("test", 1, Arc::new(Engine)).founded_at(VERSION);
+    let mut rig = Rig { replicas: vec![cluster], index: 1, events: Vec::new() };
+    rig.apply(Command::Lead { controller: 1, term: 2 }).unwrap();
+    rig.apply(Command::ReplaceConfig { expected: None, cib: UNHANDLED.cib().into() }).unwrap();
+    rig.up("n1", 10);
+    let wrong = Entry { at: 400_000_000, request: None, command: Command::Preset };
+    rig.replicas[0].apply(rig.index, wrong);
+    fail_starts(&mut rig);
+    assert!(rig.transition().now.seconds < 2_000, "the entry of a wrong clock decides no plan");
+
+    rig.index += 400_000_000;
+    rig.plan();
+    rig.apply(Command::Cleanup { what: Cleanup { everything: true, ..Cleanup::default() } })
+        .unwrap();
+    fail_starts(&mut rig);
+    let clears = |rig: &Rig| {
+        rig.transition().graph.synapses.iter().any(|it| it.action.task == "clear_failcount")
+    };
+    rig.index -= 400_000_000;
+    fail_starts(&mut rig);
+    assert!(!clears(&rig) && rig.transition().now.seconds < 2_000);
+    rig.index += 2 * 3600;
+    rig.plan();
+    assert!(clears(&rig));
 }
 
 fn has_history(rig: &Rig) -> bool {

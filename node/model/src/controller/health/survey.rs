@@ -39,6 +39,12 @@ pub struct Survey {
     pub unsteady: BTreeSet<String>,
     /// The nodes that have stopped services for lack of a quorum within the last minutes.
     pub stopped: BTreeSet<String>,
+    /// The clocks that differ from the agreed date, each with the seconds by which it is ahead.
+    pub wrong_clocks: BTreeMap<String, i64>,
+    /// The nodes whose time zones differ from the agreed one.
+    pub other_zones: BTreeSet<String>,
+    /// The seconds by which the cluster's time is ahead, at a level that cannot correct it.
+    pub time_ahead_s: Option<i64>,
 }
 
 impl Survey {
@@ -86,6 +92,7 @@ impl Controller {
                 survey.disks.insert(node.clone(), report.disk.clone());
             }
         }
+        self.survey_clocks(now, &mut survey);
         survey
     }
 

@@ -109,14 +109,15 @@ impl Controller {
 
     /// Whether it is time for a new plan without an event: at the time given by the engine, or
     /// after the recheck interval. The interval covers what the engine does not foresee, for
-    /// example an expired failure without a failed operation.
+    /// example an expired failure without a failed operation. A plan also sets the cluster's time right.
     fn is_recheck_due(&self, now: Moment) -> bool {
         let transition = self.cluster.transition();
         let foreseen = transition.and_then(|t| {
             let by = t.graph.attributes.recheck_by;
             by.filter(|by| *by > t.now.seconds)
         });
-        if foreseen.is_some_and(|by| now.at >= by) {
+        let is_ahead = self.cluster.corrects_time() && self.cluster.time_ahead(now.at).is_some();
+        if is_ahead || foreseen.is_some_and(|by| now.at >= by) {
             return true;
         }
         let every_ms = status::recheck_interval_ms(self.cluster.cib());

@@ -90,6 +90,31 @@ fn the_first_leader_hears_at_once_what_a_controller_understands() {
 }
 
 #[test]
+fn a_controller_that_is_still_reading_its_log_does_not_raise_a_held_level() {
+    for (hold, expected) in [("true", VERSION - 1), ("false", VERSION)] {
+        let policy: Arc<dyn Policy> = Scripted::new(Vec::new());
+        let mut controller = Controller::new(settings(1), policy).of_versions(VERSION - 1, VERSION);
+        let now = Moment { monotonic_ms: 10_000, at: 1_000, utc_offset: 0 };
+        let cib = format!(
+            "<cib><configuration><crm_config><cluster_property_set id='options'>
+            <nvpair id='hold' name='hold-level' value='{hold}'/></cluster_property_set></crm_config></configuration></cib>"
+        );
+        // The hold is in the log before everything that this process proposes.
+        let command = Command::ReplaceConfig { expected: None, cib: cib.into() };
+        let mut log = vec![Entry { at: now.at, request: None, command }];
+        let mut input = Input::Members { index: 1, voters: [1].into() };
+        for index in 2.. {
+            for effect in controller.step(now, input).expect("a well-formed input") {
+                log.extend(if let Effect::Propose(entry) = effect { Some(entry) } else { None });
+            }
+            let Some(entry) = log.get(index as usize - 2) else { break };
+            input = Input::Committed { index, data: entry.encode() };
+        }
+        assert_eq!(controller.cluster().versions().level(), expected, "{log:?}");
+    }
+}
+
+#[test]
 fn a_leader_promotes_only_a_learner_that_has_announced_the_leaders_version() {
     let policy: Arc<dyn Policy> = Scripted::new(Vec::new());
     let mut leader = Controller::new(settings(1), policy);

@@ -1,0 +1,59 @@
+//! Members that have lost their logs.
+
+use super::*;
+
+fn lost() -> Recovered {
+    Recovered { hard_state: HardState::LOST, ..Recovered::default() }
+}
+
+/// A group of three in which only the leader and one follower have the command `a`: these two, and the third member.
+fn with_one_behind() -> (Net, [NodeId; 3]) {
+    let (mut net, leader) = Net::with_leader(3);
+    let (follower, behind) = (leader % 3 + 1, (leader + 1) % 3 + 1);
+    net.cut_off = vec![behind];
+    net.propose(leader, 1, "a");
+    net.ticks(30);
+    assert_eq!(net.commands(follower), ["a"]);
+    (net, [leader, follower, behind])
+}
+
+#[test]
+fn a_member_without_its_log_elects_no_leader_that_lacks_what_it_had_acknowledged() {
+    let (mut net, [leader, damaged, behind]) = with_one_behind();
+    net.add(damaged, lost());
+    net.cut_off = vec![leader];
+    net.ticks(1_000);
+    assert_eq!(net.group(behind).role().leader, None);
+
+    net.cut_off.clear();
+    net.ticks(1_000);
+    assert!(!net.group(damaged).is_recovering() && !net.disks[&damaged].hard_state.is_lost());
+    assert_eq!([net.commands(damaged), net.commands(behind)], [["a"], ["a"]]);
+}
+
+#[test]
+fn a_leader_does_not_count_on_a_member_without_its_log_also_after_a_restart() {
+    let (mut net, [leader, damaged, _]) = with_one_behind();
+    net.add(damaged, lost());
+    net.propose(leader, 2, "b");
+    net.ticks(60);
+    net.add(damaged, net.disks[&damaged].clone());
+    net.ticks(500);
+    assert!(net.group(damaged).is_recovering());
+    assert_eq!(net.commands(leader), ["a"]);
+}
+
+#[test]
+fn a_member_with_an_old_copy_of_its_log_learns_of_the_loss_from_the_leader() {
+    let (mut net, leader) = Net::with_leader(3);
+    let follower = leader % 3 + 1;
+    let copy = net.disks[&follower].clone();
+    net.propose(leader, 1, "a");
+    net.ticks(30);
+    net.add(follower, copy);
+    net.ticks(15);
+    assert!(net.disks[&follower].hard_state.is_lost());
+    net.ticks(100);
+    assert_eq!((net.leader(), net.commands(follower)), (Some(leader), vec!["a"]));
+    assert!(!net.group(follower).is_recovering());
+}

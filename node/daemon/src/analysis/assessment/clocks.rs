@@ -1,0 +1,40 @@
+//! Problems with clocks and time zones.
+
+use lockstep_base::text::listed;
+use lockstep_engine::Severity;
+
+use super::Knowledge;
+use crate::analysis::problems::{Problem, duration};
+
+pub(super) fn problems(known: &Knowledge) -> Vec<Problem> {
+    let wrong = known.health.wrong_clocks.iter().map(|(node, ahead_s)| wrong_clock(node, *ahead_s));
+    wrong.chain(known.health.time_ahead_s.map(time_ahead)).chain(other_zones(known)).collect()
+}
+
+fn wrong_clock(node: &str, ahead_s: i64) -> Problem {
+    let direction = if ahead_s > 0 { "ahead of" } else { "behind" };
+    Problem::new(Severity::Warning, format!("The clock of {node} is wrong"))
+        .because(&format!(
+            "it is {} {direction} the cluster's time",
+            duration(ahead_s.saturating_abs())
+        ))
+        .at(node)
+        .advised("compare `date -u` on all machines, and synchronise their clocks")
+}
+
+fn time_ahead(ahead_s: i64) -> Problem {
+    Problem::new(Severity::Error, format!("The cluster's time is {} ahead", duration(ahead_s)))
+        .because("a wrong clock has moved it, so failures and bans do not expire when they should")
+        .advised("let the cluster rise to level 6, which sets its time right: upgrade all controllers, and do not hold the level")
+}
+
+/// Zones only matter to rules about the time.
+fn other_zones(known: &Knowledge) -> Option<Problem> {
+    let (cib, nodes) = (&known.cib, Vec::from_iter(known.health.other_zones.iter().cloned()));
+    nodes.first()?;
+    cib.descendants(cib.root()).find(|element| cib.name(*element) == "date_spec")?;
+    let problem = Problem::new(Severity::Warning, format!("The time zone of {} differs", listed(&nodes)))
+        .because("rules about hours and days follow the zone of most controllers, which changes if some are lost")
+        .advised("set the same zone on all controllers, with `timedatectl set-timezone`");
+    Some(nodes.iter().fold(problem, |problem, node| problem.at(node)))
+}

@@ -1,0 +1,114 @@
+//! Files of a data folder that are damaged while Lockstep is stopped, or while it runs.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::harness::machines::{Machines, Setup};
+
+const NODES: [&str; 3] = ["n1", "n2", "n3"];
+
+fn flip(path: &Path) {
+    let mut bytes = fs::read(path).unwrap();
+    if let Some(used) = bytes.iter().rposition(|byte| *byte != 0) {
+        bytes[used / 2] ^= 4;
+    }
+    fs::write(path, bytes).unwrap();
+}
+
+fn cut(path: &Path) {
+    let bytes = fs::read(path).unwrap();
+    let used = bytes.iter().rposition(|byte| *byte != 0).unwrap_or(0);
+    fs::write(path, &bytes[..used / 2]).unwrap();
+}
+
+fn delete(path: &Path) {
+    fs::remove_file(path).unwrap();
+}
+
+/// The files in which n3 keeps data, in a fixed order.
+fn files(machines: &Machines) -> Vec<PathBuf> {
+    let found = machines.ok(
+        "find n3 -type f ! -path 'n3/ocf/*' ! -name 'lockstep.toml' ! -name '*.log' ! -name '*.damaged' | sort",
+    );
+    found.lines().map(|line| machines.path(line)).collect()
+}
+
+fn stop(machines: &mut Machines, node: &str) {
+    machines.signal(node, "TERM");
+    assert_eq!(machines.exit_code(node), Some(0), "{}", machines.log(node));
+}
+
+/// Waits until n3 runs services and votes.
+fn start_and_await(machines: &mut Machines) {
+    machines.start("n3");
+    machines.until_db_runs_on(&["n3"]);
+    machines.until(&machines.at(2, "lockstep status | grep 'All is well'"));
+}
+
+fn every_file_heals(damage: fn(&Path)) {
+    let mut machines = Machines::running(&Setup::new(&NODES, "n3"));
+    stop(&mut machines, "n3");
+    let count = files(&machines).len();
+    assert!(count > 8, "{:?}", files(&machines));
+    for number in 0..count {
+        let all = files(&machines);
+        let file = &all[number.min(all.len() - 1)];
+        println!("{}", file.display());
+        damage(file);
+        start_and_await(&mut machines);
+        machines.ok(&machines.at(2, &format!("lockstep node attribute set n1 change-{number} 1")));
+        machines.ok(&machines.at(
+            2,
+            &format!("lockstep config show | grep -c 'name=\"change-' | grep -x {}", number + 1),
+        ));
+        stop(&mut machines, "n3");
+    }
+}
+
+#[test]
+fn a_machine_returns_after_a_flipped_bit_in_any_file() {
+    every_file_heals(flip);
+}
+
+#[test]
+fn a_machine_returns_after_any_file_was_cut() {
+    every_file_heals(cut);
+}
+
+#[test]
+fn a_machine_returns_after_any_file_was_deleted() {
+    every_file_heals(delete);
+}
+
+fn log_of(machines: &Machines, node: &str) -> PathBuf {
+    machines.path(machines.ok(&format!("ls {node}/controller/log-*")).trim())
+}
+
+#[test]
+fn a_controller_repairs_its_log_from_memory_before_it_stops() {
+    let mut machines = Machines::running(&Setup::new(&["n1"], "n1"));
+    delete(&log_of(&machines, "n1"));
+    machines.ok("lockstep node attribute set n1 after-the-damage 1");
+    stop(&mut machines, "n1");
+    machines.start("n1");
+    machines.until("lockstep config show | grep after-the-damage");
+}
+
+#[test]
+fn without_a_sound_majority_the_status_names_the_command_that_helps() {
+    let mut machines = Machines::running(&Setup::new(&NODES, "n1"));
+    machines.ok("lockstep node attribute set n1 before-the-damage 1");
+    for node in ["n2", "n3"] {
+        machines.kill(node);
+        cut(&log_of(&machines, node));
+    }
+    machines.start("n2");
+    machines.start("n3");
+    for controller in [1, 0] {
+        let line = "lockstep status | tr -s '\\n ' ' ' | grep 'The log of n2 is damaged.*take-over --force'";
+        machines.until(&machines.at(controller, line));
+    }
+    machines.until("lockstep cluster take-over --force");
+    machines.until(&machines.at(2, "lockstep config show | grep before-the-damage"));
+    machines.until("lockstep cluster members | grep -cE 'voter|leader' | grep -x 3");
+}
