@@ -64,6 +64,7 @@ use crate::cluster::{self, Cluster, status};
 use crate::orders::tenure::{End, Tenant, Tenure};
 use crate::orders::{Capacity, FromExecutor, OrderKey, ToExecutor};
 use absence::Absence;
+use announcements::Soundings;
 use boot_grace::FollowedTerms;
 use departure::Leaving;
 use health::{Health, Measured, Observations};
@@ -356,8 +357,7 @@ pub struct Controller {
     version: u16,
     /// When that version was last proposed.
     version_reported_ms: Option<u64>,
-    /// Whether it has applied an announcement of this process, and so everything from before its start.
-    has_read_log: bool,
+    soundings: Soundings,
     /// This controller's own node, if the controller manages it without a quorum.
     own_node: Option<String>,
     own: OwnTenure,
@@ -404,7 +404,7 @@ impl Controller {
             digest_reported_ms: None,
             version: VERSION,
             version_reported_ms: None,
-            has_read_log: false,
+            soundings: Soundings::default(),
             own_node: None,
             own: OwnTenure::default(),
             sign_offs: BTreeMap::new(),
@@ -617,7 +617,9 @@ impl Controller {
         let planned = self.cluster.planned();
         let applied = self.cluster.apply(index, entry);
         let accepted = applied.outcome.is_ok();
-        self.note_announcement(request);
+        if request.is_some_and(|request| self.soundings.applied(request, &self.settings)) {
+            self.version_reported_ms = None;
+        }
         self.followed.applied(&command);
         self.own.applied(&command, &self.settings);
         if let Some(leading) = &mut self.leading {

@@ -105,7 +105,8 @@ fn without_a_sound_majority_the_status_names_the_command_that_helps() {
     machines.start("n2");
     machines.start("n3");
     for controller in [1, 0] {
-        let line = "lockstep status | tr -s '\\n ' ' ' | grep 'The log of n2 is damaged.*take-over --force'";
+        let line =
+            "lockstep status | tr -s '\\n ' ' ' | grep 'log.* is damaged.*take-over --force'";
         machines.until(&machines.at(controller, line));
     }
     machines.until("lockstep cluster take-over --force");

@@ -126,6 +126,11 @@ impl Knowledge {
 
     /// Finds all problems, and what they mean for nodes and services.
     pub fn assess(&self, mut placement: Placement) -> Assessment {
+        if let Some(problem) = health::without_log(self) {
+            let problems = vec![problem];
+            let headline = headline::of(&problems, &[], &placement);
+            return Assessment { headline, problems, placement, reserve: None };
+        }
         let Overview { problems, mut down, mut without_primary, starting, unprobed } =
             self.overview();
         down.retain(|name, _| !unprobed.contains(name) && !self.past.being_started.contains(name));

@@ -6,7 +6,7 @@
 
 use lockstep_base::moment::Moment;
 
-use super::{Controller, ControllerError, Effect, is_report_due};
+use super::{Controller, ControllerError, Effect, Settings, is_report_due};
 use crate::cluster::command::{Command, ControllerId, Entry, RequestId};
 use crate::cluster::levels::versions;
 
@@ -53,23 +53,40 @@ impl Controller {
         let wanted = self.version_to_announce();
         let is_needed = versions.awaits(id, wanted) || versions.is_learner(id);
         if is_needed && is_report_due(&mut self.version_reported_ms, now) {
-            let is_first = wanted > versions.level() && !self.has_read_log;
+            let is_first = wanted > versions.level() && !self.soundings.has_returned;
             let version = if is_first { versions.level() } else { wanted };
             let command = Command::Understands { controller: id, version };
-            let request = is_first.then(|| self.first_announcement());
+            let request = is_first.then(|| self.soundings.next(&self.settings));
             out.push(Effect::Propose(Entry { at: now.at, request, command }));
         }
     }
+}
 
-    /// Notices this process's first announcement in the log.
-    pub(super) fn note_announcement(&mut self, request: Option<RequestId>) {
-        if !self.has_read_log && request == Some(self.first_announcement()) {
-            (self.has_read_log, self.version_reported_ms) = (true, None);
-        }
+/// The announcements by which a process finds out that it has read the log.
+#[derive(Debug, Default)]
+pub(super) struct Soundings {
+    /// Each has an id of its own, because the leader may have refused an earlier one for good.
+    sent: u64,
+    /// Whether one was applied, and so was everything from before the start of this process.
+    has_returned: bool,
+}
+
+impl Soundings {
+    /// The ids of clients' requests follow the id of the process, which is a time. These have the highest bit set.
+    fn first_number(settings: &Settings) -> u64 {
+        settings.incarnation | 1 << 63
     }
 
-    /// The requests of clients get the numbers after this one.
-    fn first_announcement(&self) -> RequestId {
-        RequestId { controller: self.settings.id, number: self.settings.incarnation }
+    fn next(&mut self, settings: &Settings) -> RequestId {
+        let number = Self::first_number(settings).wrapping_add(self.sent);
+        self.sent += 1;
+        RequestId { controller: settings.id, number }
+    }
+
+    /// Notes an applied request. Returns whether it is the first of these announcements to return.
+    pub(super) fn applied(&mut self, request: RequestId, settings: &Settings) -> bool {
+        let is_own = request.controller == settings.id
+            && request.number.wrapping_sub(Self::first_number(settings)) < self.sent;
+        is_own && !std::mem::replace(&mut self.has_returned, true)
     }
 }

@@ -46,6 +46,14 @@ pub(super) fn add(known: &Knowledge, all: &mut Vec<Problem>) {
     }
 }
 
+/// The only problem of a controller that has lost its log: it knows nothing about its cluster.
+pub(super) fn without_log(known: &Knowledge) -> Option<Problem> {
+    known.health.disks.iter().find_map(|(node, disk)| match disk {
+        Disk::Damaged(finding) if known.voters.count == 0 => Some(lost_log(node, finding)),
+        _ => None,
+    })
+}
+
 fn of_disk(node: &str, disk: &Disk) -> Option<Problem> {
     let seconds = STALL_MS / 1_000;
     let problem = match disk {

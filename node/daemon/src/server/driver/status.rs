@@ -41,8 +41,8 @@ impl CoreHandle {
         let patience_s =
             if group.members.voters.len().is_multiple_of(2) { TAKE_OVER_S } else { ELECTION_S };
         let since = self.behind(super::Asker::Operator).await?.since;
-        self.ask(move |view| view.no_quorum().filter(|_| view.now().at - since >= patience_s))
-            .await?
+        let has_lasted = self.freshness.clock.unix_s() - since >= patience_s;
+        self.ask(move |view| view.no_quorum().filter(|_| has_lasted)).await?
     }
 
     /// The status without problems; `None` if the core has ended.
