@@ -8,20 +8,21 @@
 
 mod authority;
 pub mod browsers;
+mod certificate;
 mod common_name;
 mod credentials;
 mod pinned;
 pub mod port;
 
-use rustls::client::verify_server_name;
+use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::{self, PemObject};
-use rustls::pki_types::{CertificateDer, ServerName};
-use rustls::server::ParsedCertificate;
 use thiserror::Error;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsStream;
 
 pub use authority::{Authority, KeyPair, PublicKey, Validity};
+#[doc(hidden)]
+pub use certificate::Certificate;
 pub use credentials::Credentials;
 pub use pinned::{connect_pinned, connect_unverified};
 
@@ -91,21 +92,16 @@ pub fn sha256(bytes: &[u8]) -> [u8; 32] {
 /// Whether the other side's certificate, which was checked when the connection was made, has
 /// `name`.
 pub fn is_called(stream: &TlsStream<TcpStream>, name: &str) -> bool {
-    let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
-    let parsed = certificate.and_then(|der| ParsedCertificate::try_from(der).ok());
-    match (parsed, ServerName::try_from(name)) {
-        (Some(parsed), Ok(name)) => verify_server_name(&parsed, &name).is_ok(),
-        _ => false,
-    }
+    peer_certificate(stream).is_some_and(|certificate| certificate.is_called(name))
 }
 
 /// The public key in the other side's certificate. `None` unless it is of the kind that an [`Authority`] certifies.
 pub fn peer_key(stream: &TlsStream<TcpStream>) -> Option<PublicKey> {
-    /// What precedes the 32 bytes of an Ed25519 key in a certificate (RFC 8410).
-    const ED25519: [u8; 12] = [0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0x21, 0];
-    let certificate = stream.get_ref().1.peer_certificates()?.first()?;
-    let info = ParsedCertificate::try_from(certificate).ok()?.subject_public_key_info();
-    info.strip_prefix(&ED25519)?.try_into().ok().map(PublicKey)
+    peer_certificate(stream)?.key()
+}
+
+fn peer_certificate(stream: &TlsStream<TcpStream>) -> Option<Certificate> {
+    Certificate::from_der(stream.get_ref().1.peer_certificates()?.first()?.clone())
 }
 
 /// Why a connection failed, in words. Certificates that are out of date mostly mean that a clock is
@@ -122,6 +118,12 @@ pub fn describe(error: &std::io::Error) -> String {
         Some(Error::InvalidCertificate(
             CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. },
         )) => "by this machine's clock, the other node's certificate is not valid yet",
+        // All authorities of a cluster have one name, so only the signature tells them apart.
+        Some(Error::InvalidCertificate(CertificateError::BadSignature)) => {
+            return "the other node's certificate is of another authority: a machine that has missed the \
+                    replacement of its cluster's authority has to join again"
+                .to_owned();
+        }
         _ => return error.to_string(),
     };
     format!("{what}: compare the clocks of both machines (`date -u`)")

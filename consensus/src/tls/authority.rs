@@ -2,7 +2,7 @@
 
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
-    Issuer, KeyUsagePurpose, PKCS_ED25519, PublicKeyData, SignatureAlgorithm,
+    Issuer, KeyUsagePurpose, PKCS_ED25519, PublicKeyData, SignatureAlgorithm, SigningKey,
 };
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
 use time::OffsetDateTime;
@@ -61,6 +61,12 @@ impl KeyPair {
         // Ed25519's are that long.
         key.copy_from_slice(self.0.public_key_raw());
         PublicKey(key)
+    }
+
+    /// Signs a message.
+    #[doc(hidden)]
+    pub fn sign(&self, message: &[u8]) -> Result<Vec<u8>, TlsError> {
+        Ok(self.0.sign(message)?)
     }
 }
 

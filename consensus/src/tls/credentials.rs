@@ -7,7 +7,7 @@ use std::sync::{Arc, PoisonError, RwLock};
 use rustls::client::Resumption;
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{PrivateKeyDer, ServerName};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::server::WebPkiClientVerifier;
 use rustls::version::TLS13;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
@@ -15,7 +15,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
 use super::common_name::CommonName;
-use super::{Protocol, TlsError, certificate, not_a};
+use super::{ANY_MEMBER, Protocol, TlsError, certificate, not_a};
 
 /// A node's certificate and key, and its cluster's authority.
 #[derive(Debug)]
@@ -34,7 +34,8 @@ pub(super) fn provider() -> Arc<CryptoProvider> {
 }
 
 impl Credentials {
-    /// Reads the authority's certificate, this node's certificate and its key, all as PEM.
+    /// Reads the authority's certificate, this node's certificate and its key, all as PEM. If `authority` has several
+    /// certificates, all of them are trusted.
     pub fn from_pem(authority: &str, own: &str, key: &str) -> Result<Self, TlsError> {
         let configs = Configs::new(authority, own, key)?;
         Ok(Self(RwLock::new(Arc::new(configs))))
@@ -76,6 +77,23 @@ impl Credentials {
         Ok(connected.await?.into())
     }
 
+    /// Connects to any member without showing a certificate.
+    #[doc(hidden)]
+    pub async fn connect_anonymously(
+        &self,
+        stream: TcpStream,
+        protocol: Protocol,
+    ) -> io::Result<TlsStream<TcpStream>> {
+        let mut config = ClientConfig::builder_with_provider(provider())
+            .with_protocol_versions(&[&TLS13])
+            .map_err(io::Error::other)?
+            .with_root_certificates(self.current().roots.clone())
+            .with_no_client_auth();
+        config.alpn_protocols = vec![protocol.name.into()];
+        let name = ServerName::try_from(ANY_MEMBER).map_err(io::Error::other)?;
+        Ok(TlsConnector::from(Arc::new(config)).connect(name, stream).await?.into())
+    }
+
     /// Makes an encrypted connection, which fails unless the subject of the peer's certificate is `CN=name`.
     pub async fn connect_by_common_name(
         &self,
@@ -108,15 +126,18 @@ impl Credentials {
 
 impl Configs {
     fn new(authority: &str, own: &str, key: &str) -> Result<Self, TlsError> {
-        let authority = certificate(authority)?;
+        let further = CertificateDer::pem_slice_iter(authority.as_bytes()).skip(1).flatten();
+        let authorities: Vec<_> = [certificate(authority)?].into_iter().chain(further).collect();
         let key = || {
             PrivateKeyDer::from_pem_slice(key.as_bytes())
                 .map_err(|error| not_a("private key", &error))
         };
-        // With the authority's: who joins knows that one only.
-        let chain = vec![certificate(own)?, authority.clone()];
+        // A joining machine only knows the fingerprint of an authority, and finds its certificate here.
+        let chain = [&[certificate(own)?], &authorities[..]].concat();
         let mut roots = RootCertStore::empty();
-        roots.add(authority)?;
+        for authority in authorities {
+            roots.add(authority)?;
+        }
         let roots = Arc::new(roots);
 
         let mut client = ClientConfig::builder_with_provider(provider())
