@@ -3,8 +3,8 @@
 use arbitrary::Arbitrary;
 use lockstep_node::agent::{Outcome, ResultCode, Status};
 use lockstep_node::cluster::command::{
-    Cleanup, CleanupOperation, Command, Epoch, Lifetime, NodeNews, PowerAction, RolloutJob,
-    RolloutStep, Running, TicketChange, VERSION,
+    Cleanup, CleanupOperation, Command, Epoch, Lifetime, NodeNews, Party, PowerAction,
+    RolloutJob, RolloutStep, RotationStep, Running, TicketChange, VERSION,
 };
 use lockstep_node::cluster::life::Spared;
 use lockstep_node::cluster::{Cluster, as_patch};
@@ -144,6 +144,11 @@ pub enum AnyCommand {
         node: Name,
         back: u8,
     },
+    Rotation {
+        step: u8,
+        round: u8,
+        node: Name,
+    },
     ForgetFencings {
         node: Option<Name>,
     },
@@ -193,6 +198,7 @@ const _: fn(&Command) = |command| match command {
     | Command::Preset
     | Command::ForgetFencings { .. }
     | Command::Rollout { .. }
+    | Command::Rotation { .. }
     | Command::Life { .. }
     | Command::Found { .. }
     | Command::AdmitNode { .. } => {}
@@ -446,6 +452,16 @@ impl AnyCommand {
                 ];
                 let version = state.index().saturating_sub(u64::from(*back));
                 Command::Rollout { version, step: crate::pick(&steps, *step).clone() }
+            }
+            AnyCommand::Rotation { step, round, node } => {
+                let round = u64::from(*round % 8);
+                let steps = [
+                    RotationStep::Begin,
+                    RotationStep::Propose { round, authority: String::new() },
+                    RotationStep::Confirm { round, party: Party::Executor(node.text()) },
+                    RotationStep::Advance { round },
+                ];
+                Command::Rotation { step: crate::pick(&steps, *step).clone() }
             }
             AnyCommand::ForgetFencings { node } => {
                 Command::ForgetFencings { node: node.as_ref().map(Name::text) }

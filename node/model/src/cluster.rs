@@ -47,6 +47,7 @@ use fencing::records::{FencingRecord, Fencings};
 use levels::additions::Additions;
 use levels::versions::{Earlier, Versions};
 use life::Life;
+use nodes::rotation::Rotation;
 use plans::agreement::Agreement;
 use plans::history::{Endings, History};
 use plans::policy::{Digest, Policy, Reached};
@@ -165,6 +166,7 @@ pub struct Cluster {
     additions: Additions,
     /// From level 6 on: the life of each node that has a record.
     lives: BTreeMap<String, Life>,
+    rotation: Rotation,
     derived: Derived,
     policy: Arc<dyn Policy>,
 }
@@ -218,6 +220,7 @@ impl Cluster {
             earlier: Earlier::default(),
             joined_after: BTreeMap::new(),
             lives: BTreeMap::new(),
+            rotation: Rotation::default(),
             additions: Additions::default(),
             derived: Derived::new(name),
             policy,
@@ -387,6 +390,7 @@ impl Cluster {
             Command::ReplaceConfig { expected, cib } => self.replace_config(expected, &cib, news),
             Command::PatchConfig { expected, patch } => self.patch_config(expected, &patch, news),
             Command::Rollout { version, step } => self.step_rollout(version, step, news),
+            Command::Rotation { step } => self.step_rotation(step),
             Command::Preset => self.preset(),
             Command::Disable { resource } => self.disable(&resource, news),
             Command::NodeUp { node, .. } if self.is_removed(&node) => Err(Refusal::Superseded),

@@ -56,6 +56,7 @@ impl Rights {
             | Command::RemoveNode { .. }
             | Command::Report { .. }
             | Command::Rollout { .. }
+            | Command::Rotation { .. }
             | Command::Sign { .. }
             | Command::SwitchedOff { .. }
             | Command::Understands { .. } => Err(self.denied("do what only root may do")),

@@ -231,6 +231,32 @@ pub enum Command {
     /// [`Self::Plan`], while the leader of `term` knows these orders to be under way, and no others.
     #[doc(hidden)]
     Overtake { transition: u64, utc_offset: i32, term: u64, under_way: Vec<Running> },
+    /// Take a step in the replacement of the cluster's authority.
+    #[doc(hidden)]
+    Rotation { step: RotationStep },
+}
+
+/// A step of a [rotation](super::nodes::rotation).
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum RotationStep {
+    /// An operator wants a new authority.
+    Begin,
+    /// The leader has made an authority with this certificate.
+    Propose { round: u64, authority: String },
+    /// A process has done what the round demands.
+    Confirm { round: u64, party: Party },
+    /// The leader has seen all confirmations.
+    Advance { round: u64 },
+}
+
+/// A process that shows and checks certificates.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub enum Party {
+    Controller(ControllerId),
+    /// The executor of this node.
+    Executor(String),
 }
 
 /// An order that is under way while a plan is made.
@@ -336,6 +362,7 @@ impl Command {
             Self::ForgetFencings { .. } => Feature::ForgetsFencings.since(),
             Self::Life { .. } | Self::Found { .. } => Feature::HasLives.since(),
             Self::Overtake { .. } => Feature::Overtakes.since(),
+            Self::Rotation { .. } => Feature::RotatesAuthority.since(),
             Self::Preset => Feature::HasPresets.since(),
             Self::Fence { .. } => Feature::FencesInAnyState.since(),
         }

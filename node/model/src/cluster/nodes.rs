@@ -8,4 +8,6 @@ pub mod remote;
 pub mod removal;
 pub mod rollout;
 #[doc(hidden)]
+pub mod rotation;
+#[doc(hidden)]
 pub mod unsteady;

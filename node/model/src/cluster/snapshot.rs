@@ -22,6 +22,7 @@ use super::fencing::records::Fencings;
 use super::levels::additions::Additions;
 use super::levels::versions::{Earlier, Versions};
 use super::life::Life;
+use super::nodes::rotation::Rotation;
 use super::plans::agreement::Agreement;
 use super::plans::carried::Carried;
 use super::plans::dependence::Input;
@@ -62,9 +63,9 @@ struct Snapshot {
     joined_after: BTreeMap<String, u64>,
 }
 
-/// Layout 8. Layouts that are still written for older members are shorter: layout 7 lacks the last two parts, layout 5
+/// Layout 8. Layouts that are still written for older members are shorter: layout 7 lacks the last three parts, layout 5
 /// also the third, and layout 4 also the second.
-type Newest = (Snapshot, Earlier, Additions, BTreeMap<String, Life>, Carrying);
+type Newest = (Snapshot, Earlier, Additions, BTreeMap<String, Life>, Carrying, Rotation);
 
 /// The actions that the latest plan and the one before it have taken along.
 type Carrying = [Vec<Carried>; 2];
@@ -142,6 +143,7 @@ impl Cluster {
             joined_after,
             additions,
             lives,
+            rotation,
             derived: _,
             policy: _,
         } = self;
@@ -187,6 +189,7 @@ impl Cluster {
             bytes.extend(codec::encode(lives));
             let carried = [transition, previous].map(|it| it.as_ref().map(Transition::carried));
             bytes.extend(codec::encode(&carried.map(Option::unwrap_or_default)));
+            bytes.extend(codec::encode(rotation));
         }
         bytes
     }
@@ -219,8 +222,9 @@ impl Cluster {
         if layout < 8 {
             whole.extend(codec::encode(&BTreeMap::<String, Life>::new()));
             whole.extend(codec::encode(&Carrying::default()));
+            whole.extend(codec::encode(&Rotation::default()));
         }
-        let (snapshot, earlier, additions, lives, [carried, carried_before]): Newest =
+        let (snapshot, earlier, additions, lives, [carried, carried_before], rotation): Newest =
             codec::decode(&whole).map_err(|error| malformed(error.to_string()))?;
         if snapshot.name != name {
             return Err(SnapshotError::OfAnother(snapshot.name));
@@ -249,6 +253,7 @@ impl Cluster {
             versions: snapshot.versions,
             joined_after: snapshot.joined_after,
             lives,
+            rotation,
             earlier,
             additions,
             derived: Derived::new(name),

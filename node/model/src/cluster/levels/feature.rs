@@ -107,6 +107,9 @@ pub enum Feature {
     /// A node that keeps dropping out is emptied.
     #[doc(hidden)]
     AvoidsUnsteadyNodes,
+    /// The cluster's certificate authority can be replaced.
+    #[doc(hidden)]
+    RotatesAuthority,
     /// A new cluster moves a service that keeps failing.
     #[doc(hidden)]
     PresetsThreshold,
@@ -162,6 +165,7 @@ impl Feature {
             | Self::Overtakes
             | Self::DoubtsMonitors
             | Self::FollowsUp
+            | Self::RotatesAuthority
             | Self::AvoidsUnsteadyNodes
             | Self::PresetsThreshold => 6,
         }

@@ -13,6 +13,7 @@ use lockstep_engine::value::boolean;
 use crate::cluster::attributes::SHUTDOWN;
 use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::event::What;
+use crate::cluster::levels::feature::Feature;
 use crate::cluster::{Cluster, Refusal, status};
 
 #[cfg(test)]
@@ -56,6 +57,20 @@ pub enum Obstacle {
     Unfenced,
 }
 
+/// The cluster's view of a machine that proves a name and a key with an expired certificate.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Recognition {
+    /// It is that node, and may have a new certificate.
+    Known,
+    /// The node is being removed, and still has to stop its services.
+    Leaving,
+    /// The node was removed, or another machine has taken its place.
+    Removed,
+    /// The cluster has no record of the node, or would have none of its removal.
+    Unknown,
+}
+
 impl Cluster {
     /// Whether a node was removed, and no machine has joined under its name since.
     pub fn is_removed(&self, node: &str) -> bool {
@@ -84,6 +99,19 @@ impl Cluster {
         self.nodes.contains_key(node)
             || status::node_id(&self.cib, node).is_some()
             || self.is_removed(node)
+    }
+
+    /// Judges the machine with this key that claims to be a node.
+    #[doc(hidden)]
+    pub fn recognition(&self, node: &str, key: [u8; 32]) -> Recognition {
+        let records_removals = Feature::RevokesAccess.is_in(self.versions.level());
+        match self.restriction(node) {
+            Some(Restriction::Key(only)) if only == key => Recognition::Known,
+            Some(Restriction::Key(_) | Restriction::Closed) => Recognition::Removed,
+            Some(Restriction::Process(_)) => Recognition::Leaving,
+            None if records_removals && self.knows_node(node) => Recognition::Known,
+            None => Recognition::Unknown,
+        }
     }
 
     /// Whether a node was a remote node or guest, and its connection is deleted and stopped. Its executor may still be

@@ -100,3 +100,18 @@ fn only_a_replacement_restricts_a_name_that_was_never_removed() {
     let older = rig.replicas.remove(0).founded_at(4);
     assert_eq!(older.admission("n2", NEW_KEY, true), None, "not every controller knows it");
 }
+
+#[test]
+fn only_the_present_machine_of_a_known_node_may_renew_an_expired_certificate() {
+    let mut rig = rig();
+    let recognition = |rig: &Rig, key| rig.cluster().recognition("n2", key);
+    assert_eq!(rig.cluster().recognition("n9", OLD_KEY), Recognition::Unknown);
+    assert_eq!(recognition(&rig, OLD_KEY), Recognition::Known);
+    remove(&mut rig);
+    assert_eq!(recognition(&rig, OLD_KEY), Recognition::Leaving);
+    lose(&mut rig, true);
+    assert_eq!(recognition(&rig, OLD_KEY), Recognition::Removed);
+    rig.apply(Command::AdmitNode { node: "n2".into(), key: NEW_KEY }).unwrap();
+    assert_eq!(recognition(&rig, OLD_KEY), Recognition::Removed);
+    assert_eq!(recognition(&rig, NEW_KEY), Recognition::Known);
+}
