@@ -337,8 +337,9 @@ fn an_endless_file_is_refused_with_the_limit() {
 }
 
 #[test]
-fn a_damaged_key_of_the_authority_is_named_at_the_start() {
+fn a_damaged_key_of_the_authority_without_a_spare_is_named_at_the_start() {
     let node = Node::new();
+    std::fs::remove_file(node.data().join("tls/spare")).unwrap();
     std::fs::write(node.data().join("tls/authority.key"), "").unwrap();
     // A port in use ends the start after the keys were read.
     let _taken = TcpListener::bind(node.api()).unwrap();

@@ -19,6 +19,7 @@
 //! | `cancellation.rs` | how the agent of a pre-empted run is killed |
 //! | `keeper.rs` | attributes that agents set without a quorum |
 //! | `capacity.rs` | how much work this machine can do at a time |
+//! | `certificates.rs` | renews the certificate, and follows a replacement of the authority |
 //! | `container.rs` | files that make a container a node of its own |
 //! | `departure.rs` | moves all services off a worker before its executor ends |
 //! | `directory.rs` | the addresses of the controllers, and which of them is believed |
@@ -31,6 +32,7 @@ pub(crate) mod boot;
 mod callbacks;
 mod cancellation;
 mod capacity;
+mod certificates;
 mod checker;
 mod container;
 mod departure;

@@ -9,21 +9,29 @@
 //! | file | question |
 //! |---|---|
 //! | `files.rs` | which files are there, and who can read them |
+//! | `keyring.rs`, `store.rs` | which of them are sound, and how is a damaged one restored |
 //! | `token.rs` | what does an operator carry from the cluster to a new machine |
 //! | `join.rs` | how does the new machine become a node |
 //! | `guest.rs` | how does a container |
 //! | `renew.rs` | when does a node get a new certificate |
+//! | `expired.rs` | how does a worker whose certificate has expired |
+//! | `rotation.rs` | how do the files change when the authority is replaced |
 //! | `browsers.rs` | what does a browser get to see |
 
 pub mod browsers;
+pub(crate) mod expired;
 pub mod files;
 pub mod guest;
 pub mod join;
+mod keyring;
 pub mod renew;
+pub(crate) mod rotation;
+mod store;
 pub mod token;
 
 use std::path::PathBuf;
 
+use lockstep_base::clock::date_and_time;
 use lockstep_base::exit::Exit;
 use lockstep_base::hex::hex;
 use lockstep_consensus::tls::{self, Protocol, TlsError};
@@ -77,6 +85,13 @@ pub enum SecurityError {
     /// The system has no randomness to give.
     #[error("the system gives no random numbers")]
     NoRandomness,
+    /// This machine's clock shows a time, in seconds since the epoch, that cannot be right.
+    #[doc(hidden)]
+    #[error(
+        "this machine's clock shows {}, and no certificate is valid at that time: set the clock",
+        date_and_time(*.0)
+    )]
+    ClockNotSet(i64),
 }
 
 impl SecurityError {
@@ -91,7 +106,7 @@ impl SecurityError {
                 Exit::NoPermission
             }
             Self::Io { .. } => Exit::Io,
-            Self::NoRandomness => Exit::OsError,
+            Self::NoRandomness | Self::ClockNotSet(_) => Exit::OsError,
         }
     }
 }

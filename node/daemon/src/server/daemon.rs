@@ -11,11 +11,11 @@ mod network;
 mod page;
 mod planning;
 pub(crate) mod presets;
+mod renewals;
 mod settings;
 mod start_up;
 mod supervisor;
 
-use std::future::Future;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -45,9 +45,11 @@ use crate::host::fabric::address_book::AddressBook;
 use crate::host::founding::QDEVICE;
 use crate::host::founding::admission::Elsewhere;
 use crate::host::founding::ask::ADMISSIONS;
+use crate::host::security::expired::RENEWALS;
 use crate::host::security::files::Files;
 use crate::host::security::join::Doorkeeper;
-use crate::host::security::{JOINS, NODES, SecurityError, TENANTS, renew};
+use crate::host::security::{JOINS, NODES, SecurityError, TENANTS};
+use crate::server::driver::certificates::Certificates;
 use crate::server::driver::links::Links;
 use crate::server::driver::membership::addresses;
 use crate::server::driver::withdrawal::Forwarded;
@@ -320,19 +322,29 @@ async fn open_ports(
         None => None,
     };
     // TLS agrees on the first of these that the client offers.
-    let protocols = [PEERS, TENANTS, NODES, JOINS, REPORTS, ADMISSIONS];
+    let protocols = [PEERS, TENANTS, NODES, JOINS, REPORTS, ADMISSIONS, RENEWALS];
     let mut port = Port::open(listener, credentials, &protocols);
     let connections = std::mem::take(&mut port.connections);
-    let Ok([peers, tenants, nodes, joins, reports, admissions]) =
-        <[Connections; 6]>::try_from(connections)
+    let Ok([peers, tenants, nodes, joins, reports, admissions, renewals]) =
+        <[Connections; 7]>::try_from(connections)
     else {
         unreachable!("each protocol has a receiver");
     };
     let nodes = [tenants, nodes];
     let rejected = port.rejected.clone();
     let entrance = port.entrance();
-    let sockets =
-        Sockets { entrance, nodes, joins, reports, admissions, api, metrics, page, rejected };
+    let sockets = Sockets {
+        entrance,
+        nodes,
+        joins,
+        reports,
+        admissions,
+        renewals,
+        api,
+        metrics,
+        page,
+        rejected,
+    };
     Ok((port, peers, sockets))
 }
 
@@ -348,6 +360,7 @@ struct Sockets {
     joins: Connections,
     reports: Connections,
     admissions: Connections,
+    renewals: Connections,
     api: TcpListener,
     metrics: Option<TcpListener>,
     page: Option<TcpListener>,
@@ -378,7 +391,7 @@ impl Running {
         executor: ExecutorProgram,
         stays: watch::Receiver<bool>,
     ) -> JoinSet<()> {
-        let Self { config, id, files, credentials, group, core, forwarder, .. } = self;
+        let Self { config, id, files, group, core, forwarder, .. } = self;
         let Self { membership, admissions, .. } = self;
         let is_described = admissions.is_described();
         let start_up = StartUp::new(config, is_described, !executor.inherit_stdin);
@@ -408,13 +421,19 @@ impl Running {
             membership: membership.clone(),
         };
         let rejected = sockets.rejected;
+        tasks.spawn(renewals::serve(
+            sockets.renewals,
+            doorkeeper.clone(),
+            core.clone(),
+            rejected.clone(),
+        ));
         tasks.spawn(report::wire::serve(sockets.reports, source, rejected));
         tasks.spawn(forwarder.clone().follow(group.clone()));
         tasks.spawn(proposer::run(*id, group.clone(), forwarder.clone(), core.clone()));
         tasks.spawn(membership.clone().promote());
         tasks.spawn(membership.clone().watch_pair(group.clone()));
         tasks.spawn(listener::serve_joins(sockets.joins, doorkeeper, membership.clone()));
-        tasks.spawn(keep_fresh(config, *id, files.clone(), credentials.clone()));
+        tasks.spawn(self.certificates().keep());
         tasks.spawn(listener::serve(sockets.nodes, about));
         tasks.spawn(admissions.clone().serve(sockets.admissions));
         let (asked, changed) = (core.clone(), membership.clone());
@@ -445,6 +464,17 @@ impl Running {
         tasks.spawn(start_up.run(core.clone(), membership.clone()));
         tasks.spawn(tick(core.clone()));
         tasks
+    }
+
+    fn certificates(&self) -> Certificates {
+        Certificates {
+            cluster: self.config.cluster.clone(),
+            node: self.config.node.clone(),
+            id: self.id,
+            files: self.files.clone(),
+            credentials: self.credentials.clone(),
+            core: self.core.clone(),
+        }
     }
 
     /// Waits until the core ends by itself.
@@ -507,24 +537,6 @@ async fn tick(core: CoreHandle) {
     while core.tick().await {
         ticks.tick().await;
     }
-}
-
-/// Renews this controller's certificate in time.
-fn keep_fresh(
-    config: &Config,
-    id: u64,
-    files: Files,
-    credentials: Arc<Credentials>,
-) -> impl Future<Output = ()> + use<> {
-    let (cluster, node) = (config.cluster.clone(), config.node.clone());
-    let clock = lockstep_base::clock::Clock::start();
-    renew::keep_fresh(files.clone(), credentials, move || {
-        match renew::renew(&files, &cluster, &node, id, clock.unix_s()) {
-            Ok(until) => tracing::info!(until, "renewed this node's certificate"),
-            Err(error) => tracing::error!(%error, "cannot renew this node's certificate"),
-        }
-        std::future::ready(())
-    })
 }
 
 /// The core of this controller. It looks after its own node without a quorum if it has an executor.

@@ -11,6 +11,7 @@
 //! alive meanwhile. Sockets, timers and processes belong to [`crate::server::daemon`].
 
 mod board;
+pub(crate) mod certificates;
 pub(crate) mod core;
 mod delays;
 mod drills;

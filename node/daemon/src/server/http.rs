@@ -21,6 +21,7 @@
 
 mod agents;
 mod author;
+mod authority;
 mod behalf;
 mod caller;
 mod change;

@@ -222,6 +222,12 @@ impl Client {
         self.get("/v1/restart").await
     }
 
+    /// Begins to replace the cluster's certificate authority.
+    #[doc(hidden)]
+    pub async fn renew_authority(&self) -> Result<AppliedAnswer, ClientError> {
+        self.post("/v1/authority/renew", Vec::new()).await
+    }
+
     /// Hands the lead to a controller, or to any other one.
     pub async fn transfer_lead(&self, to: Option<&str>) -> Result<MemberAnswer, ClientError> {
         let query = to.map_or_else(String::new, |to| format!("?to={}", encoded(to)));

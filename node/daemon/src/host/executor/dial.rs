@@ -5,11 +5,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use lockstep_consensus::tls::{ANY_MEMBER, Credentials};
+use lockstep_consensus::tls::{self, ANY_MEMBER, Credentials};
 use lockstep_model::executor::Input;
 use lockstep_model::orders::{ConnectionId, FromExecutor};
 use tokio::sync::{broadcast, mpsc, watch};
 
+use super::certificates::Whereabouts;
 use super::directory::Directory;
 use super::relay::Relay;
 use super::shell::Event;
@@ -18,7 +19,7 @@ use crate::host::fabric::{
     self, FromController, GreetingError, Heartbeat, Hello, Link, ToController,
 };
 use crate::host::security::files::Files;
-use crate::host::security::{NODES, TENANTS};
+use crate::host::security::{NODES, TENANTS, renew};
 
 /// Time limit for making a connection.
 const CONNECT_TIME: Duration = Duration::from_secs(2);
@@ -97,6 +98,11 @@ impl Dialers {
     /// A connection is gone.
     pub(super) fn closed(&mut self, connection: ConnectionId) {
         self.directory.closed(connection);
+    }
+
+    pub(super) fn whereabouts(&self) -> Whereabouts {
+        let addresses = self.wanted.keys().cloned().collect();
+        Whereabouts { addresses, routes: self.links.routes.clone() }
     }
 
     /// Dials all that are in the directory, and no others.
@@ -196,6 +202,10 @@ impl Dialer {
                 }
                 Err(error) => {
                     if !std::mem::replace(&mut complained, true) {
+                        let error = match error {
+                            GreetingError::Frame(error) => tls::describe(&error.into()),
+                            error => error.to_string(),
+                        };
                         tracing::warn!(address = %self.address, %error, "cannot reach a controller");
                     }
                     tokio::time::sleep(pause).await;
@@ -263,10 +273,8 @@ impl Dialer {
                 }
                 FromController::Controllers(addresses) => Event::Controllers(connection, addresses),
                 FromController::Renewed { certificate, until } => {
-                    // Shown at the next look; what is no good is not shown.
-                    if let Err(error) = self.dialling.files.write_certificate(&certificate, until) {
-                        tracing::error!(%error, "cannot keep the renewed certificate");
-                    }
+                    let files = self.dialling.files.clone();
+                    tokio::spawn(renew::keep_certificate(files, certificate, until));
                     continue;
                 }
                 FromController::Answered { number: ANNOUNCEMENT, answer } => {

@@ -20,6 +20,7 @@ use lockstep_model::orders::{ConnectionId, FromExecutor};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::cancellation::Cancel;
+use super::certificates::{Certificates, Whereabouts};
 use super::checker::Checker;
 use super::container::Containers;
 use super::departure::Departure;
@@ -39,8 +40,8 @@ use crate::host::agent::{Agents, Site};
 use crate::host::config::addresses::EXECUTOR_LIST;
 use crate::host::fabric::peer_request::{CapacityReport, PeerRequest};
 use crate::host::fabric::{Greeter, Heartbeat, Hello, ToController};
+use crate::host::security::SecurityError;
 use crate::host::security::files::Files;
-use crate::host::security::{SecurityError, renew};
 
 /// A journal longer than this is rewritten at the next start, in bytes.
 const COMPACT_FROM: u64 = 1 << 20;
@@ -193,8 +194,6 @@ async fn run_tenure(
 
     let (events, mut inbox) = mpsc::channel(1024);
     let relay = Relay::default();
-    let renewal = keep_fresh(settings.files.clone(), credentials.clone(), events.clone());
-    let _renewal = AbortOnDrop(tokio::spawn(renewal).abort_handle());
     let keeper = Keeper::new(&settings.site.node, relay.clone());
     let _callbacks = callbacks::serve(&settings.site, keeper).map(AbortOnDrop);
     let departed = departed(settings.site.node.clone(), relay.clone(), leave);
@@ -278,7 +277,7 @@ fn recover(settings: &ExecutorSettings, clock: &Clock) -> Result<(Executor, Stor
     if boot::is_first_start_since(&settings.folder) {
         core.after_boot();
     }
-    core.take_up(tenancy.stored.clone(), boot::host(&settings.folder, is_worker(&settings.files)));
+    core.take_up(tenancy.stored.clone(), boot::host(&settings.folder, settings.files.is_worker()));
     runner::kill_orphans(&orphans, &operations, &Survivors::open(&settings.folder));
     journal.append(&recovered.records, true)?;
     tenancy.store(core.tenancy())?;
@@ -316,6 +315,9 @@ struct Shell {
     /// What new connections begin with.
     hello: watch::Sender<Hello>,
     files: Files,
+    /// Has the certificate renewed without a connection.
+    unconnected: mpsc::Sender<Whereabouts>,
+    _certificates: AbortOnDrop,
     /// The controller that was told this machine's capacity.
     told: Option<ConnectionId>,
     /// Whether nothing real is started.
@@ -336,6 +338,14 @@ impl Shell {
     ) -> Self {
         let ExecutorSettings { cluster, folder, controllers, files, site, heartbeat } = settings;
         let (hello, hello_watch) = watch::channel(Hello { cluster, greeter: greeter(&core) });
+        let certificates = Certificates {
+            node: site.node.clone(),
+            files: files.clone(),
+            credentials: credentials.clone(),
+            relay: relay.clone(),
+            events: events.clone(),
+        };
+        let (unconnected, renewals) = mpsc::channel(1);
         let dialling = Dialling {
             relay: relay.clone(),
             hello: hello_watch,
@@ -362,6 +372,8 @@ impl Shell {
             dialers: Dialers::begin(dialling, folder.join(EXECUTOR_LIST), controllers),
             hello,
             files,
+            unconnected,
+            _certificates: AbortOnDrop(tokio::spawn(certificates.keep(renewals)).abort_handle()),
             told: None,
             simulates: site.stand_in,
             leaving: false,
@@ -501,7 +513,8 @@ impl Shell {
         let mut ways = self.connections.values();
         let asked = ways.any(|way| way.send.try_send(ToController::Renew { key }).is_ok());
         if !asked {
-            tracing::warn!("no controller to renew this node's certificate is connected");
+            // If the queue is full, an attempt is under way.
+            let _ = self.unconnected.try_send(self.dialers.whereabouts());
         }
     }
 
@@ -558,29 +571,4 @@ impl Drop for AbortOnDrop {
     fn drop(&mut self) {
         self.0.abort();
     }
-}
-
-fn is_worker(files: &Files) -> bool {
-    !files.folder().join("authority.key").exists()
-}
-
-/// Shows the newest certificate. A controller on this node renews it; without one, it is asked for.
-async fn keep_fresh(files: Files, credentials: Arc<Credentials>, events: mpsc::Sender<Event>) {
-    let is_worker = is_worker(&files);
-    let clock = Clock::start();
-    renew::keep_fresh(files.clone(), credentials, || async {
-        if !is_worker {
-            return;
-        }
-        // No controller may accept a certificate from the future, not even to renew it.
-        let now = clock.unix_s();
-        let is_unusable =
-            files.good_until().is_ok_and(|until| renew::is_from_the_future(until, now));
-        if is_unusable && files.restore_certificate(now).is_ok_and(|restored| restored) {
-            return;
-        }
-        // When there is no receiver any more, the executor ends.
-        let _ = events.send(Event::Renew).await;
-    })
-    .await;
 }

@@ -35,6 +35,8 @@ const PADDING: Route = (false, "/v1/padding");
 const LIST_WATCHING: Route = (true, "/v1/checks/watching");
 const DEVICE_TURN: Route = (true, "/v1/checks/turn");
 const WITHDRAWAL: Route = (true, "/v1/withdrawal");
+const ROTATION: Route = (false, "/v1/authority/rotation");
+const AUTHORITY_KEY: Route = (false, "/v1/authority/key");
 
 /// A request of an executor or a controller to a controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -55,6 +57,10 @@ pub(crate) enum PeerRequest {
     ListWatching,
     /// From an executor: answer whether its check may ask this fence device, or go on asking. `None` ends its turn.
     DeviceTurn(Option<String>),
+    /// From an executor: it has met the requirement of this round of a rotation; send the next one.
+    Rotation { met: Option<u64> },
+    /// From a controller: send the key of the new authority, which has this certificate.
+    AuthorityKey(String),
     /// From a controller: its report, or one that it passes on.
     Health(Box<Health>),
     /// From a controller: answer once this many bytes have arrived.
@@ -125,6 +131,8 @@ impl PeerRequest {
             Self::Rollout { version, step } => (ROLLOUT, json(&(version, step))),
             Self::ListWatching => (LIST_WATCHING, Vec::new()),
             Self::DeviceTurn(device) => (DEVICE_TURN, json(device)),
+            Self::Rotation { met } => (ROTATION, json(met)),
+            Self::AuthorityKey(authority) => (AUTHORITY_KEY, json(authority)),
             Self::Health(report) => (HEALTH, json(report)),
             Self::Padding(bytes) => (PADDING, vec![0; *bytes]),
             Self::OwnFacts => (OWN_FACTS, Vec::new()),
@@ -152,6 +160,8 @@ impl PeerRequest {
             ROLLOUT => from_slice(body).map(|(version, step)| Self::Rollout { version, step })?,
             LIST_WATCHING => Self::ListWatching,
             DEVICE_TURN => Self::DeviceTurn(from_slice(body)?),
+            ROTATION => Self::Rotation { met: from_slice(body)? },
+            AUTHORITY_KEY => Self::AuthorityKey(from_slice(body)?),
             HEALTH => Self::Health(from_slice(body)?),
             PADDING => Self::Padding(body.len()),
             OWN_FACTS => Self::OwnFacts,

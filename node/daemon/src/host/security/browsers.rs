@@ -6,13 +6,13 @@ use std::net::IpAddr;
 use lockstep_consensus::tls::browsers::self_signed;
 
 use super::SecurityError;
-use super::files::{DAY, Files, until_of, validity};
+use super::files::{DAY, Files, until_of, validity, with_until};
+use super::keyring::Part;
 
 /// The life of such a certificate, in seconds.
 const LIFE: i64 = 2 * 365 * DAY;
 /// With less than that left, there is a new one.
 const LEFT: i64 = 30 * DAY;
-const NAME: &str = "browsers.pem";
 
 /// The certificate and its key, in one text. A new one is for these addresses, and for the host of
 /// this name.
@@ -22,7 +22,7 @@ pub fn certificate(
     host: &str,
     now: i64,
 ) -> Result<String, SecurityError> {
-    match files.read(NAME) {
+    match files.part(Part::Browsers) {
         Ok(kept) if until_of(&kept) - now > LEFT => return Ok(kept),
         Ok(_) | Err(SecurityError::NoNode { .. }) => {}
         Err(error) => return Err(error),
@@ -32,9 +32,11 @@ pub fn certificate(
     let is_host = |c: char| c.is_ascii_alphanumeric() || "-.".contains(c);
     names.extend(host.chars().all(is_host).then(|| host.to_owned()));
     let validity = validity(now, LIFE);
-    let made = self_signed(&names, validity).map_err(|error| files.unusable(NAME, error))?;
-    files.write_until(NAME, &made, validity.until)?;
-    files.read(NAME)
+    let made = self_signed(&names, validity);
+    let made = made.map_err(|error| files.unusable(Part::Browsers.file(), error))?;
+    let text = with_until(&made, validity.until);
+    files.update(|keyring| keyring.set(Part::Browsers, Some(&text)))?;
+    Ok(text)
 }
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
 //! The files that make a machine a node, and who can read them.
 //!
-//! In `tls` of the data folder, which only its owner can enter: `authority.pem` and `node.pem`, the
-//! certificates; `node.key`; on controllers also `authority.key` and, in `tokens`, the join tokens
-//! that were given out here, and `browsers.pem`, for its page. `node.pem` begins with a line that says until when it is good.
+//! They are in `tls` of the data folder, which only its owner can enter. [`Part`] lists the certificates and keys. A
+//! controller also has `tokens`, with the join tokens that were given out there. `node.pem` begins with a line that says
+//! until when it is good.
 
 use std::fs::DirBuilder;
 use std::io::ErrorKind;
@@ -13,7 +13,9 @@ use lockstep_consensus::durable::{self, Access};
 use lockstep_consensus::tls::{Authority, Credentials, KeyPair, Validity};
 use lockstep_consensus::types::NodeId;
 
+use super::keyring::{Keyring, Part, Slot};
 use super::renew::is_due;
+use super::store::SPARE;
 use super::{SecurityError, names_of};
 use crate::host::config::Config;
 
@@ -25,8 +27,8 @@ pub const CERTIFICATE_LIFE: i64 = 90 * DAY;
 /// Certificates are valid from this long before they are made, in seconds: the clock of another node may be behind.
 const CLOCKS_APART: i64 = 30 * DAY;
 
-/// The node's certificate before the present one.
-const REPLACED: &str = "node.old.pem";
+/// The last line of a certificate.
+const END: &str = "-----END CERTIFICATE-----\n";
 
 /// The comment in `node.pem` that tells the end of its validity.
 const UNTIL: &str = "# good until ";
@@ -39,9 +41,9 @@ pub struct Files {
 
 /// The certificates and keys that make a machine a node.
 pub struct Admission<'a> {
-    /// The authority's certificate.
+    /// The authority's certificate. During a rotation, the new authority's follows it.
     pub authority: &'a str,
-    /// The authority's key, for a controller.
+    /// For a controller, the key of the authority that has issued `certificate`.
     pub authority_key: Option<&'a str>,
     /// The node's certificate.
     pub certificate: &'a str,
@@ -68,28 +70,30 @@ impl Files {
         &self.folder
     }
 
-    fn path(&self, name: &str) -> PathBuf {
+    pub(super) fn path(&self, name: &str) -> PathBuf {
         self.folder.join(name)
     }
 
     /// Fails if the machine is a node already.
     pub fn ensure_new(&self) -> Result<(), SecurityError> {
-        let path = self.path("node.pem");
-        match path.symlink_metadata() {
-            Ok(_) => Err(SecurityError::IsNode { path }),
-            Err(_) => Ok(()),
+        let mut paths = [Part::Node.file(), SPARE].into_iter().map(|name| self.path(name));
+        match paths.find(|path| path.symlink_metadata().is_ok()) {
+            Some(path) => Err(SecurityError::IsNode { path }),
+            None => Ok(()),
         }
     }
 
-    /// Writes what makes this machine a node; its certificate last, so that it is one or is not.
+    /// Writes what makes this machine a node, so that it is one or is not.
     pub fn admit(&self, admission: &Admission<'_>) -> Result<(), SecurityError> {
-        self.make_private()?;
-        self.write("authority.pem", admission.authority)?;
-        if let Some(key) = admission.authority_key {
-            self.write("authority.key", key)?;
+        let mut admitted = Keyring::default();
+        for (slot, authority) in Slot::BOTH.iter().zip(admission.authority.split_inclusive(END)) {
+            admitted.set(slot.certificate, Some(authority).filter(|text| !text.trim().is_empty()));
         }
-        self.write("node.key", admission.key)?;
-        self.write_certificate(admission.certificate, admission.until)
+        admitted.set(Part::NodeKey, Some(admission.key));
+        admitted.set(Part::Node, Some(&with_until(admission.certificate, admission.until)));
+        admitted.set(admitted.issuer().unwrap_or(Slot::PRESENT).key, admission.authority_key);
+        self.make_private()?;
+        self.update(|keyring| *keyring = admitted)
     }
 
     /// The files of node n1 in a cluster "c" that is founded for a test.
@@ -125,89 +129,93 @@ impl Files {
         })
     }
 
-    /// Takes all keys away: this machine is not a node any more.
-    pub fn forget(&self) -> Result<(), SecurityError> {
-        match std::fs::remove_dir_all(&self.folder) {
-            Err(error) if error.kind() != ErrorKind::NotFound => Err(self.io(".", error)),
-            _ => Ok(()),
-        }
-    }
-
-    /// Makes durable what an earlier process put here. To be called before a process relies on it.
+    /// Makes durable what an earlier process put here, and repairs damage. To be called before a process relies on it.
     pub fn confirm(&self) -> Result<(), SecurityError> {
         match durable::confirm(&self.folder) {
-            Err(error) if error.kind() != ErrorKind::NotFound => Err(self.io("", error)),
+            Err(error) if error.kind() != ErrorKind::NotFound => return Err(self.io("", error)),
             // `credentials` says that this machine is not a node.
-            _ => Ok(()),
+            _ => self.repair(),
         }
+        Ok(())
     }
 
-    /// This node's certificate and key, and the authority whose certificates it accepts.
+    /// This node's certificate and key, and the authorities whose certificates it accepts.
     pub fn credentials(&self) -> Result<Credentials, SecurityError> {
-        let (authority, own) = (self.read("authority.pem")?, self.read("node.pem")?);
-        let key = self.read("node.key")?;
-        Credentials::from_pem(&authority, &own, &key).map_err(|error| {
-            let is_rest_sound = Credentials::from_pem(&own, &own, &key).is_ok();
-            let damaged = match self.key() {
-                _ if is_rest_sound => "authority.pem",
-                Err(_) => "node.key",
-                Ok(_) => "node.pem",
+        let keyring = self.keyring()?;
+        let part = |part| keyring.get(part).ok_or_else(|| self.missing(part));
+        let (_, own, key) = (part(Part::Authority)?, part(Part::Node)?, part(Part::NodeKey)?);
+        Credentials::from_pem(&keyring.trusted(), own, key).map_err(|error| {
+            let damaged = match KeyPair::from_pem(key) {
+                _ if Credentials::from_pem(own, own, key).is_ok() => Part::Authority,
+                Err(_) => Part::NodeKey,
+                Ok(_) => Part::Node,
             };
-            self.unusable(damaged, error)
+            self.unusable(damaged.file(), error)
         })
     }
 
-    /// The cluster's authority, on a controller.
+    /// The authority with which this controller issues certificates.
     pub fn authority(&self, cluster: &str) -> Result<Authority, SecurityError> {
-        let certificate = self.read("authority.pem")?;
-        let key = match self.read("authority.key") {
-            Err(SecurityError::NoNode { path }) => return Err(SecurityError::NoAuthority { path }),
-            key => key?,
+        let keyring = self.keyring()?;
+        self.authority_in(&keyring, keyring.issuer().unwrap_or(Slot::PRESENT), cluster)
+    }
+
+    pub(super) fn authority_in(
+        &self,
+        keyring: &Keyring,
+        Slot { certificate, key }: Slot,
+        cluster: &str,
+    ) -> Result<Authority, SecurityError> {
+        let certificate = keyring.get(certificate).ok_or_else(|| self.missing(certificate))?;
+        let Some(text) = keyring.get(key) else {
+            return Err(SecurityError::NoAuthority { path: self.path(key.file()) });
         };
-        Authority::load(cluster, &certificate, &key)
-            .map_err(|error| self.unusable("authority.key", error))
+        Authority::load(cluster, certificate, text)
+            .map_err(|error| self.unusable(key.file(), error))
+    }
+
+    /// Whether this machine has no key of an authority.
+    pub(crate) fn is_worker(&self) -> bool {
+        !self.keyring().is_ok_and(|keyring| Slot::BOTH.iter().any(|slot| keyring.has(slot.key)))
     }
 
     /// This node's key.
     pub fn key(&self) -> Result<KeyPair, SecurityError> {
-        let text = self.read("node.key")?;
-        KeyPair::from_pem(&text).map_err(|error| self.unusable("node.key", error))
+        KeyPair::from_pem(&self.part(Part::NodeKey)?)
+            .map_err(|error| self.unusable(Part::NodeKey.file(), error))
     }
 
     /// End of the validity of the node's certificate, in seconds since the epoch.
     pub fn good_until(&self) -> Result<i64, SecurityError> {
-        Ok(until_of(&self.read("node.pem")?))
+        Ok(until_of(&self.part(Part::Node)?))
     }
 
     /// Replaces the node's certificate with another one for the same key. The old one is kept for
     /// [`Files::restore_certificate`].
     pub fn write_certificate(&self, certificate: &str, until: i64) -> Result<(), SecurityError> {
-        if let Ok(old) = self.read("node.pem") {
-            self.write(REPLACED, &old)?;
-        }
-        self.write_until("node.pem", certificate, until)
+        self.update(|keyring| {
+            let mut renewed = keyring.clone();
+            renewed.set(Part::Previous, keyring.get(Part::Node));
+            renewed.set(Part::Node, Some(&with_until(certificate, until)));
+            // During a rotation, a late answer must not lead back to the old authority.
+            if (keyring.issuer(), renewed.issuer()) != (Some(Slot::NEXT), Some(Slot::PRESENT)) {
+                *keyring = renewed;
+            }
+        })
     }
 
     /// Puts the certificate before the present one back if it is still valid and not yet due. Whether it was.
     pub fn restore_certificate(&self, now: i64) -> Result<bool, SecurityError> {
-        let Ok(old) = self.read(REPLACED) else {
+        let Some(old) = self.part(Part::Previous).ok().filter(|old| !is_due(until_of(old), now))
+        else {
             return Ok(false);
         };
-        if is_due(until_of(&old), now) {
-            return Ok(false);
-        }
-        self.write("node.pem", &old)?;
+        self.update(|keyring| keyring.set(Part::Node, Some(&old)))?;
         Ok(true)
     }
 
-    /// Writes a certificate that is good until then.
-    pub(super) fn write_until(
-        &self,
-        name: &str,
-        certificate: &str,
-        until: i64,
-    ) -> Result<(), SecurityError> {
-        self.write(name, &format!("{UNTIL}{until}\n{certificate}"))
+    pub(super) fn part(&self, part: Part) -> Result<String, SecurityError> {
+        self.keyring()?.take(part).ok_or_else(|| self.missing(part))
     }
 
     /// Makes the folder, for its owner only.
@@ -236,6 +244,10 @@ impl Files {
             .map_err(|error| self.io(name, error))
     }
 
+    pub(super) fn missing(&self, part: Part) -> SecurityError {
+        SecurityError::NoNode { path: self.path(part.file()) }
+    }
+
     pub(super) fn io(&self, name: &str, error: std::io::Error) -> SecurityError {
         let path = self.path(name);
         SecurityError::Io { path, error }
@@ -249,6 +261,11 @@ impl Files {
         let path = self.path(name);
         SecurityError::Unusable { path, error }
     }
+}
+
+/// The text of a file with a certificate that is good until then.
+pub(super) fn with_until(certificate: &str, until: i64) -> String {
+    format!("{UNTIL}{until}\n{certificate}")
 }
 
 /// End of the validity of a certificate that was written here. One from elsewhere does not say it: it is
@@ -268,5 +285,6 @@ pub fn found(cluster: &str, now: i64) -> Result<Authority, SecurityError> {
 
 /// The validity of a certificate from now on, for `life` seconds.
 pub(crate) fn validity(now: i64, life: i64) -> Validity {
-    Validity { from: now - CLOCKS_APART, until: now + life }
+    // TLS cannot read a date before 1970.
+    Validity { from: (now - CLOCKS_APART).max(0), until: now + life }
 }

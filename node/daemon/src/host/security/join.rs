@@ -473,6 +473,26 @@ impl Doorkeeper {
         Ok((node, welcome))
     }
 
+    /// Makes a new certificate for a worker that has proved its name. Logs why it cannot.
+    pub(crate) async fn renew_worker(
+        &self,
+        node: &str,
+        key: PublicKey,
+        now: i64,
+    ) -> Option<(String, i64)> {
+        let (cluster, name) = (self.cluster.clone(), node.to_owned());
+        self.files
+            .aside(move |files| {
+                renew::certify(&files.authority(&cluster)?, files, &name, None, &key, now)
+            })
+            .await
+            .inspect(|(_, until)| tracing::info!(node, until, "renewed a worker's certificate"))
+            .inspect_err(
+                |error| tracing::error!(node, %error, "cannot renew a worker's certificate"),
+            )
+            .ok()
+    }
+
     /// The answer to a node that is let in. `id` is its number if it is a controller, `all` has all
     /// controllers.
     pub(super) fn welcome(
@@ -488,7 +508,7 @@ impl Doorkeeper {
         Ok(Welcome {
             cluster: self.cluster.clone(),
             id,
-            authority: authority.certificate_pem().to_owned(),
+            authority: self.files.keyring().map_err(|error| error.to_string())?.trusted(),
             authority_key: id.map(|_| authority.key_pem().to_owned()),
             certificate,
             until,

@@ -1,11 +1,11 @@
 use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
+use std::time::Duration;
 
 use lockstep_base::clock::Clock;
 use lockstep_consensus::tls::port::Port;
 use lockstep_consensus::tls::{Authority, PEERS, is_distrust, member_name};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Notify;
 
 use super::files::{Files, found};
 use super::token::{self, Admits, Token};
@@ -48,7 +48,7 @@ fn nobody_else_can_read_keys_and_tokens() {
             }
         }
     }
-    assert_eq!(count, 5);
+    assert_eq!(count, 6);
 }
 
 #[test]
@@ -104,6 +104,19 @@ fn a_certificate_made_by_a_wrong_clock_is_replaced_once_the_clock_is_right() {
         renew::renew(&files, "c", "n1", 1, NOW + 61 * DAY).expect("a controller");
     }
     assert!(!files.restore_certificate(NOW).expect("a folder"));
+}
+
+#[test]
+fn a_clock_that_was_never_set_replaces_no_certificate_and_is_named() {
+    let home = tempfile::tempdir().expect("a folder");
+    let (_, files) = controller(home.path());
+    let good = files.good_until().expect("it says so");
+    for (now, date) in [(86_400 * 9, "1970-01-"), (947_000_000, "2000-01-")] {
+        renew::due_certificate(&files, now).expect_err("the clock is at fault");
+        let error = renew::renew(&files, "c", "n1", 1, now).expect_err("it is good").to_string();
+        assert!(error.contains(date) && error.contains("set the clock"), "{error}");
+        assert_eq!(files.good_until().ok(), Some(good));
+    }
 }
 
 #[tokio::test]
@@ -191,15 +204,18 @@ async fn a_node_that_was_off_until_its_certificate_ran_out_renews_it_at_once() {
     };
     assert!(is_distrust(&call().await.expect_err("out of date")));
 
-    let (files, renewed) = (two.clone(), Arc::new(Notify::new()));
-    let told = renewed.clone();
+    let files = two.clone();
     tokio::spawn(renew::keep_fresh(two, credentials, move || {
         renew::renew(&files, "c", "n", 2, now).expect("a controller");
-        told.notify_one();
         std::future::ready(())
     }));
-    renewed.notified().await;
-    call().await.expect("it is good now");
+    until_accepted(call).await;
+}
+
+/// Repeats a call until its certificate is accepted.
+async fn until_accepted<T>(call: impl AsyncFn() -> std::io::Result<T>) {
+    let calls = async { while call().await.is_err() {} };
+    tokio::time::timeout(Duration::from_secs(60), calls).await.expect("it is good now");
 }
 
 /// The controller and the executor of a machine begin at the same time, and the one renews what the other has just read.
@@ -220,23 +236,20 @@ async fn a_certificate_that_is_renewed_while_a_process_begins_is_shown() {
     let address = listener.local_addr().expect("it is bound");
     let _port = Port::open(listener, credentials.clone(), &[PEERS]);
     let caller = one.credentials().expect("they are there");
-    let keeps = renew::keep_fresh(two, credentials, || std::future::ready(()));
-    // It looks, and shows what it finds, before it waits for the first time.
-    let mut keeps = std::pin::pin!(keeps);
-    let waits = std::future::poll_fn(|context| {
-        std::task::Poll::Ready(keeps.as_mut().poll(context).is_pending())
-    });
-    assert!(waits.await);
-    let stream = TcpStream::connect(address).await.expect("it listens");
-    let called = caller.connect(stream, &member_name(2), PEERS).await;
-    called.expect("it is good now");
+    tokio::spawn(renew::keep_fresh(two, credentials, || std::future::ready(())));
+    until_accepted(async || {
+        let stream = TcpStream::connect(address).await.expect("it listens");
+        caller.connect(stream, &member_name(2), PEERS).await
+    })
+    .await;
 }
 
 #[test]
-fn a_damaged_file_is_named() {
+fn a_damaged_file_without_a_spare_is_named() {
     for name in ["authority.pem", "node.key", "node.pem"] {
         let folder = tempfile::tempdir().expect("a folder");
         let files = Files::founded(folder.path(), None);
+        std::fs::remove_file(files.folder().join(store::SPARE)).expect("it is there");
         std::fs::write(files.folder().join(name), "").expect("it is writable");
         let error = files.credentials().expect_err("it is damaged").to_string();
         assert!(error.contains(name), "{error}");

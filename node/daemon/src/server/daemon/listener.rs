@@ -30,7 +30,7 @@ use crate::host::fabric::{
     self, Answer, FromController, Greeter, GreetingError, Heartbeat, Link, ToController, Welcome,
 };
 use crate::host::security::join::Doorkeeper;
-use crate::host::security::{guest, node_name, renew};
+use crate::host::security::{guest, node_name};
 use crate::server::driver::handle::{CoreHandle, Message};
 use crate::server::driver::membership::{self, Membership};
 use crate::server::driver::proposer::{self, NotProposed};
@@ -128,11 +128,14 @@ async fn attend(
         Greeter::Executor { node, .. } | Greeter::Tenant { node, .. } => node_name(node),
         Greeter::Controller { id } => member_name(*id),
     };
-    let Some(key) = peer_key(&stream).filter(|_| is_called(&stream, &name)) else {
+    let Some(mut key) = peer_key(&stream).filter(|_| is_called(&stream, &name)) else {
         return Err(GreetingError::CertificateMismatch(name));
     };
     let (greeter, tenure) = hello.greeter.without_tenure();
     if let Greeter::Executor { ref node, incarnation, .. } = greeter {
+        if is_controller_of(node, &stream, about) {
+            key = access::admitted_key(node, &about.core).await.unwrap_or(key);
+        }
         let applicant = Applicant { node: node.clone(), key: key.clone(), incarnation };
         if let Some(refusal) = applicant.refusal(&about.core).await {
             fabric::welcome(&mut stream, &refusal).await?;
@@ -145,6 +148,9 @@ async fn attend(
         let why = format!("controller {id} is not a member (any more, or yet)");
         fabric::welcome(&mut stream, &Welcome::No(why.clone())).await?;
         return Err(GreetingError::Refused(why));
+    }
+    if let Greeter::Executor { node, .. } = &greeter {
+        about.core.board.send_modify(|findings| findings.expired.record(node, None));
     }
     let controller = about.id;
     fabric::welcome(&mut stream, &Welcome::Yes { controller }).await?;
@@ -159,6 +165,13 @@ async fn attend(
         attend_controller(link, about).await;
     }
     Ok(())
+}
+
+/// Whether the peer's certificate is that of the group's latest controller on a node.
+fn is_controller_of(node: &str, stream: &TlsStream<TcpStream>, about: &About) -> bool {
+    let members = about.group.status().members;
+    let latest = members.names.iter().rfind(|(id, name)| *name == node && members.contains(**id));
+    latest.is_some_and(|(id, _)| is_called(stream, &member_name(*id)))
 }
 
 async fn attend_executor(
@@ -197,7 +210,7 @@ async fn attend_executor(
             Some(ToController::Executor(message)) => message,
             Some(ToController::Renew { key }) => {
                 if restrictions.allow_renewal(&node, &PublicKey(key)) {
-                    renew_worker(&node, key, &queue, about);
+                    renew_worker(&node, key, &queue, about).await;
                 }
                 continue;
             }
@@ -308,24 +321,17 @@ async fn next_members(group: &Handle, known: &Arc<Members>) -> Option<Arc<Member
 }
 
 /// Gives a worker, whose certificate says that it is this node, a new one.
-fn renew_worker(
+async fn renew_worker(
     node: &str,
     key: [u8; 32],
     queue: &mpsc::WeakSender<FromController>,
     about: &About,
 ) {
     let now = Clock::start().unix_s();
-    let key = PublicKey(key);
-    let Doorkeeper { cluster, files, .. } = &about.doorkeeper;
-    let made = files
-        .authority(cluster)
-        .and_then(|authority| renew::certify(&authority, files, node, None, &key, now));
-    match made {
-        Ok((certificate, until)) => {
-            tracing::info!(node, until, "renewed a worker's certificate");
-            offer(queue, FromController::Renewed { certificate, until });
-        }
-        Err(error) => tracing::error!(node, %error, "cannot renew a worker's certificate"),
+    if let Some((certificate, until)) =
+        about.doorkeeper.renew_worker(node, PublicKey(key), now).await
+    {
+        offer(queue, FromController::Renewed { certificate, until });
     }
 }
 

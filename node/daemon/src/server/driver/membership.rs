@@ -330,7 +330,10 @@ impl join::Members for Membership {
     }
 
     async fn admit(&self, node: &str, key: &PublicKey, replaces: bool) -> Result<(), String> {
-        self.core.admit_node(node, key.0, replaces).await
+        // Otherwise the earlier machine of this name could renew its certificate for ever.
+        let name = node.to_owned();
+        let is_taken = self.core.ask(move |view| view.cluster().nodes().contains_key(&name)).await;
+        self.core.admit_node(node, key.0, replaces || is_taken == Some(true)).await
     }
 
     async fn is_online(&self, node: &str) -> bool {

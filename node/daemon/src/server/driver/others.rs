@@ -5,16 +5,18 @@
 
 use std::time::Duration;
 
+use lockstep_base::clock::{Clock, date_and_time};
 use lockstep_base::machine::free_space;
 use lockstep_model::cluster::levels::feature::Feature;
 
 use super::board::Findings;
 use super::handle::CoreHandle;
 use super::proposer::Forwarder;
-use crate::analysis::assessment::OwnFacts;
+use crate::analysis::assessment::{OwnFacts, Remark, Weight};
 use crate::host::fabric::Answer;
 use crate::host::fabric::peer_request::PeerRequest;
 use crate::host::security::files::Files;
+use crate::host::security::renew::check_clock;
 
 /// Time limit for the answers of other controllers.
 const ANSWER_TIME: Duration = Duration::from_millis(500);
@@ -34,7 +36,10 @@ impl CoreHandle {
         let ids = self.group().members.ids().into_iter().filter(|id| !silent.contains(id));
         let answers: Vec<_> =
             ids.filter_map(|id| others?.question(id, PeerRequest::OwnFacts)).collect();
-        let mut facts = vec![self.own_facts().await];
+        let mut own = self.own_facts().await;
+        // Every controller knows of it, so only this one reports it.
+        own.remarks.extend(self.rotation_remark().await);
+        let mut facts = vec![own];
         let until = tokio::time::Instant::now() + ANSWER_TIME;
         for answer in answers {
             let Ok(Ok(answer)) = tokio::time::timeout_at(until, answer).await else {
@@ -57,7 +62,9 @@ impl CoreHandle {
         };
         let (until, free_space) = tokio::task::spawn_blocking(read).await.unwrap_or_default();
         let until = until.filter(|until| *until > 0);
-        let Findings { remarks, link_numbers, blocked, late, .. } = self.board.borrow().clone();
+        let Findings { remarks, link_numbers, blocked, late, expired, .. } =
+            self.board.borrow().clone();
+        let clock = until.and_then(|until| clock_remark(&of_core.node, until));
         OwnFacts {
             disk_full: self.is_disk_full(),
             free_space,
@@ -67,7 +74,9 @@ impl CoreHandle {
             link_numbers,
             remarks: blocked
                 .into_iter()
+                .chain(clock)
                 .chain(late)
+                .chain(expired.remarks())
                 .chain(remarks)
                 .chain(of_core.remarks)
                 .collect(),
@@ -79,4 +88,16 @@ impl CoreHandle {
         let body = serde_json::to_vec(&self.own_facts().await).unwrap_or_default();
         Answer { code: 200, body }
     }
+}
+
+/// The error of a machine whose clock is not set, and whose certificate is good until then.
+fn clock_remark(node: &str, good_until: i64) -> Option<Remark> {
+    let now = Clock::start().unix_s();
+    check_clock(good_until, now).err()?;
+    let remark = Remark::warning(
+        format!("The clock of {node} is not set"),
+        format!("it shows {}, and no certificate is valid at that time", date_and_time(now)),
+        format!("on {node}, set the clock. The node then returns by itself:"),
+    );
+    Some(Remark { weight: Weight::Error, ..remark }.with_command("timedatectl set-ntp true"))
 }

@@ -109,7 +109,7 @@ impl CoreHandle {
 
     /// The voting controllers, and which of them do not answer this one.
     pub(crate) fn voters(&self) -> Voters {
-        let members = self.group().members;
+        let (members, refusals) = (self.group().members, self.refused_connections());
         let silent = self.silence.at(self.freshness.clock.unix_s());
         let device = members.names.iter().find(|(_, node)| *node == QDEVICE).map(|(id, node)| {
             let address = members.addresses.get(id).cloned().unwrap_or_default();
@@ -121,6 +121,8 @@ impl CoreHandle {
         let mut voters = Voters { count: members.voters.len(), device, ..Voters::default() };
         for (id, Silent { since, error }) in silent {
             voters.silent.insert(name(id), since);
+            // A controller that refuses a connection can be reached, and its reason is a problem of its own.
+            let error = error.filter(|_| refusals.iter().all(|(node, _)| *node != name(id)));
             voters.errors.extend(error.map(|error| (name(id), error)));
         }
         voters

@@ -7,7 +7,7 @@ use lockstep_base::clock::Clock;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::host::address;
 use lockstep_daemon::host::config::{Config, Timers};
-use lockstep_daemon::host::founding::origin::host_name;
+use lockstep_daemon::host::founding::origin::{self, host_name};
 use lockstep_daemon::host::security::files::Files;
 use lockstep_daemon::host::security::token::Admits;
 use lockstep_daemon::host::security::{SecurityError, renew as renewal};
@@ -296,13 +296,16 @@ pub(crate) fn read_token(argument: &str) -> Result<String, Failure> {
     Ok(line)
 }
 
-/// Renew this controller's certificate now; it is renewed by itself when a third of its life is
-/// left
+/// Renew this controller's certificate now, or replace the cluster's authority
 ///
-/// The daemon shows the new one within a minute.
+/// A certificate is renewed by itself when a third of its life is left. The daemon shows the new one within a minute.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Example: lockstep cluster renew")]
+#[command(after_help = "Example: lockstep cluster renew --authority")]
 pub(super) struct Renew {
+    /// Replace the authority and the certificates of all machines, so that a leaked key is worth nothing. Services keep
+    /// running
+    #[arg(long)]
+    authority: bool,
     #[command(flatten)]
     file: ConfigFile,
     #[command(flatten)]
@@ -317,9 +320,26 @@ pub(super) fn renew(arguments: &Renew) -> Outcome {
         let message = format!("node '{}' has no controller", config.node);
         return Err(Failure::new(Exit::Config, message));
     };
+    if arguments.authority {
+        return renew_authority(arguments, &config);
+    }
     arguments.dry_run.stops_before(&format!("renew the certificate of {}", config.node))?;
     let now = Clock::start().unix_s();
     let renewed = renewal::renew(&files, &config.cluster, &config.node, me.id, now);
     let days = (renewed.map_err(security)? - now) / (24 * 3_600);
     output::print(&format!("the certificate is good for {days} days\n"))
+}
+
+fn renew_authority(arguments: &Renew, config: &Config) -> Outcome {
+    arguments.dry_run.stops_before("replace the cluster's authority, and all certificates")?;
+    runtime(1)?.block_on(Target { api: config.api }.client().renew_authority())?;
+    output::print(
+        "The replacement of the authority has begun. The old key counts until `lockstep status` no longer warns of it.\n",
+    )?;
+    if origin::path(&arguments.file.config).exists() {
+        output::print(
+            "Corosync's authkey also lets a machine join. If it may have leaked, replace it on all machines now.\n",
+        )?;
+    }
+    Ok(())
 }

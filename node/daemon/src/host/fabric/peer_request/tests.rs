@@ -44,6 +44,8 @@ fn the_requests_of_executors_keep_their_bytes() {
             r#"{"epoch":"0.2","request":null,"has_report":false,"chore":null}"#,
         ),
     );
+    let rotation = Asked { body: b"3".into(), ..get("/v1/authority/rotation") };
+    assert_bytes(PeerRequest::Rotation { met: Some(3) }, rotation);
     assert_bytes(PeerRequest::ListChecks, post("/v1/checks/list", "null"));
     let verdict = Verdict::ClockDiffers { seconds: 9 };
     let findings = vec![Finding { subject: Subject::Machine, verdict }];
@@ -67,6 +69,8 @@ fn the_requests_of_executors_keep_their_bytes() {
 #[test]
 fn the_requests_of_controllers_keep_their_bytes() {
     assert_bytes(PeerRequest::OwnFacts, get("/v1/own-facts"));
+    let key = Asked { body: br#""pem""#.into(), ..get("/v1/authority/key") };
+    assert_bytes(PeerRequest::AuthorityKey("pem".into()), key);
     assert_bytes(PeerRequest::CibOffer, get("/v1/cib-offer"));
     let request = RequestId { controller: 2, number: 300 };
     assert_bytes(

@@ -43,6 +43,18 @@ impl Applicant {
     }
 }
 
+/// The key with which the present machine of a name has joined, if no other key is accepted.
+///
+/// It stands in for the key of a controller, which changes with the authority. The id in a controller's certificate
+/// already tells it from earlier machines of that name.
+pub(super) async fn admitted_key(node: &str, core: &CoreHandle) -> Option<PublicKey> {
+    let node = node.to_owned();
+    match core.ask(move |view| view.cluster().restriction(&node)).await?? {
+        Restriction::Key(key) => Some(PublicKey(key)),
+        Restriction::Closed | Restriction::Process(_) => None,
+    }
+}
+
 /// A copy of the restrictions in the replicated state. All connections watch it, so that they do not each query the
 /// core after every entry.
 #[derive(Clone, Debug, Default)]

@@ -26,8 +26,10 @@ pub(super) async fn answer_executor(node: &str, request: Decoded, about: &About)
         }
         PeerRequest::ListWatching => about.checks.list_watching(core).await,
         PeerRequest::DeviceTurn(device) => checks::device_turn(core, node, device).await,
+        PeerRequest::Rotation { met } => Some(core.instruct_executor(node, met).await),
         // The connection takes a capacity itself, and only controllers send the other requests.
         PeerRequest::Capacity(_)
+        | PeerRequest::AuthorityKey(_)
         | PeerRequest::Health(_)
         | PeerRequest::Padding(_)
         | PeerRequest::OwnFacts
@@ -48,6 +50,13 @@ pub(super) async fn answer_controller(request: Decoded, about: &About) -> Answer
         PeerRequest::Padding(_) => received(),
         PeerRequest::OwnFacts => about.core.answer_with_facts().await,
         PeerRequest::CibOffer => about.core.answer_with_offer(),
+        PeerRequest::AuthorityKey(authority) => {
+            let key = about.doorkeeper.files.aside(move |files| Ok(files.next_key(&authority)));
+            key.await
+                .ok()
+                .flatten()
+                .map_or_else(unknown, |key| Answer { code: 200, body: key.into_bytes() })
+        }
         PeerRequest::Withdrawal(withdrawal) => {
             about.forwarded.answer(withdrawal, &about.group.status())
         }
@@ -59,6 +68,7 @@ pub(super) async fn answer_controller(request: Decoded, about: &About) -> Answer
         | PeerRequest::ListWatching
         | PeerRequest::DeviceTurn(_)
         | PeerRequest::ReportChecks(_)
+        | PeerRequest::Rotation { .. }
         | PeerRequest::Rollout { .. } => unknown(),
     }
 }
