@@ -1,4 +1,4 @@
-//! Links the C library and the unwinder into the program, where they can be had.
+//! Records the commit for `--version`, and links the C library and the unwinder into the program, where they can be had.
 //!
 //! To find, map, relocate and bind shared libraries takes a third of the time in which `lockstep`
 //! starts, and agents call it many times. What is linked in also runs whatever C library a host
@@ -20,8 +20,47 @@ use std::{env, fs, io};
 /// Libraries that the standard library links on Linux with glibc, beside the unwinder.
 const LIBRARIES: [&str; 6] = ["util", "rt", "pthread", "m", "dl", "c"];
 
+/// `git archive` writes the commit here, because `.gitattributes` marks this file.
+const ARCHIVED_COMMIT: &str = "$Format:%H$";
+
 fn main() -> io::Result<()> {
     println!("cargo:rerun-if-changed=build.rs");
+    let commit = commit().unwrap_or_else(|| "unknown".to_owned());
+    // Git's own abbreviation depends on the clone.
+    println!("cargo:rustc-env=LOCKSTEP_BUILT_FROM={commit:.8}");
+    link_statically()
+}
+
+/// The commit of the sources. `LOCKSTEP_COMMIT` overrides it, and spares the build after each commit.
+fn commit() -> Option<String> {
+    println!("cargo:rerun-if-env-changed=LOCKSTEP_COMMIT");
+    let given = env::var("LOCKSTEP_COMMIT").ok().filter(|commit| !commit.is_empty());
+    let archived = || (!ARCHIVED_COMMIT.starts_with('$')).then(|| ARCHIVED_COMMIT.to_owned());
+    given.or_else(archived).or_else(checked_out_commit)
+}
+
+/// Asks git for the commit, and has Cargo watch the files that change with it.
+fn checked_out_commit() -> Option<String> {
+    // A copy of the sources may lie in a folder of an unrelated repository.
+    git(&["ls-files", "--error-unmatch", "build.rs"])?;
+    let branch = git(&["symbolic-ref", "--quiet", "HEAD"]);
+    // A packed branch has no file, so only the log shows its next commit.
+    for name in ["HEAD", "logs/HEAD"].into_iter().chain(branch.as_deref()) {
+        let path = git(&["rev-parse", "--git-path", name])?;
+        // A missing file would count as changed in every build.
+        if Path::new(&path).exists() {
+            println!("cargo:rerun-if-changed={path}");
+        }
+    }
+    git(&["rev-parse", "HEAD"])
+}
+
+fn git(arguments: &[&str]) -> Option<String> {
+    let output = Command::new("git").args(arguments).output().ok()?;
+    output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}
+
+fn link_statically() -> io::Result<()> {
     println!("cargo:rerun-if-env-changed=LOCKSTEP_LINK");
     let target = |what: &str| env::var(format!("CARGO_CFG_TARGET_{what}")).unwrap_or_default();
     // Only for the machine itself: another one's compiler is not known here.

@@ -13,10 +13,11 @@ mod tools;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use clap::{CommandFactory, Parser, Subcommand};
 use lockstep_base::exit::Exit;
+use lockstep_model::cluster::command::VERSION as LEVEL;
 use lockstep_model::cluster::plans::policy::Policy;
 use lockstep_model::policy::Replanner;
 
@@ -32,10 +33,19 @@ use shared::output;
 
 /// Keeps services running when machines fail. Compatible with Pacemaker's configuration and agents.
 #[derive(Debug, Parser)]
-#[command(name = "lockstep", version, arg_required_else_help = true)]
+#[command(name = "lockstep", version, long_version = long_version(), arg_required_else_help = true)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
+}
+
+/// The text of `--version` after the program's name. Other machines and scripts read its first word.
+fn long_version() -> &'static str {
+    static TEXT: LazyLock<String> = LazyLock::new(|| {
+        let (version, commit) = (env!("CARGO_PKG_VERSION"), env!("LOCKSTEP_BUILT_FROM"));
+        format!("{version} (commit {commit}, level {LEVEL})")
+    });
+    &TEXT
 }
 
 // Arguments are described only for the command that is called: there are many, and scripts start

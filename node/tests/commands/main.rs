@@ -27,4 +27,5 @@ mod simulate;
 mod slow_actions;
 mod users;
 mod verify;
+mod version;
 mod without_quorum;

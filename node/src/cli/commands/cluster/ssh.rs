@@ -150,9 +150,10 @@ mod tests {
 
     #[test]
     fn a_machine_describes_itself() {
-        let printed = "Welcome!\nversion=lockstep 0.1.0\nnode=n2\ncluster=shop\n";
+        let printed =
+            "Welcome!\nversion=lockstep 0.1.5 (commit 1234abcd, level 6)\nnode=n2\ncluster=shop\n";
         let found =
-            Found { version: "0.1.0".into(), node: "n2".into(), cluster: Some("shop".into()) };
+            Found { version: "0.1.5".into(), node: "n2".into(), cluster: Some("shop".into()) };
         assert_eq!(read(printed), Some(found));
         assert_eq!(read("missing\n"), None);
     }
