@@ -1,12 +1,19 @@
 # packaging/build has put everything into a tree, and says where it is and which version.
 %global debug_package %{nil}
 %global __os_install_post %{nil}
+# Two builds give the same bytes.
+%global _buildhost reproducible
+%global use_source_date_epoch_as_buildtime 1
+%global clamp_mtime_to_source_date_epoch 1
 
 Name:           lockstep
 Version:        %{version}
 Release:        %{release}
 Summary:        High-availability cluster manager that reads Pacemaker's configuration
-License:        GPL-2.0-or-later
+# The program as a whole. NOTICES.txt has the licences of its parts.
+License:        GPL-3.0-or-later
+Packager:       %{maintainer}
+%{?repository:URL: %{repository}}
 Recommends:     fence-agents-all, resource-agents
 Suggests:       lockstep-tools
 
@@ -42,7 +49,7 @@ mkdir -p %{buildroot}/usr/lib/ocf/resource.d %{buildroot}/usr/share/pacemaker
 cp -r %{tree}/agents %{buildroot}/usr/lib/ocf/resource.d/pacemaker
 cp -r %{tree}/alerts %{buildroot}/usr/share/pacemaker/alerts
 cp -r %{tree}/doc/README.md %{tree}/doc/CHANGELOG.md %{tree}/doc/SECURITY.md %{tree}/doc/docs %{tree}/doc/packaging %{buildroot}%{_docdir}/lockstep/
-cp %{tree}/doc/LICENSE %{buildroot}%{_datadir}/licenses/lockstep/
+cp %{tree}/doc/LICENSE %{tree}/licences/* %{buildroot}%{_datadir}/licenses/lockstep/
 
 %post
 systemctl daemon-reload >/dev/null 2>&1 || :
