@@ -28,4 +28,5 @@ mod simulate;
 mod slow_actions;
 mod users;
 mod verify;
+mod version;
 mod without_quorum;
