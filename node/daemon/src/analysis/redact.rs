@@ -1,4 +1,4 @@
-//! Removes secrets from a report: passwords, keys and tokens in the configuration, and wherever
+//! Removes secrets from texts: passwords, keys and tokens in the configuration, and wherever
 //! else they appear, for example in an agent's output.
 
 use std::collections::BTreeSet;
@@ -16,6 +16,8 @@ const TAKEN_OUT: &str = "(taken out)";
 /// Minimum length of a value that is removed wherever it appears. Shorter ones would match
 /// everywhere.
 const SHORTEST: usize = 5;
+/// Minimum length of the beginning of a value that is removed from the end of a text.
+const SHORTEST_BEGINNING: usize = 3;
 /// Minimum length of a value that is also removed from longer words.
 const NO_WORD: usize = 8;
 /// Parts of names that mark a parameter as secret.
@@ -84,16 +86,12 @@ impl Secrets {
         secrets
     }
 
-    /// Begins with the secrets among an agent's parameters.
-    pub(crate) fn of_parameters(parameters: &[(String, String)]) -> Self {
-        let mut secrets = Self::default();
-        for (name, value) in parameters {
-            if is_secret(name) {
-                secrets.learn(value);
-            }
-            secrets.learn_from_urls(value);
+    /// Remembers the value of a parameter if it is secret, or the passwords in it.
+    pub(crate) fn learn_from_parameter(&mut self, name: &str, value: &str) {
+        if is_secret(name) {
+            self.learn(value);
         }
-        secrets
+        self.learn_from_urls(value);
     }
 
     fn learn_from_urls(&mut self, text: &str) {
@@ -202,6 +200,15 @@ impl Secrets {
         });
         lines.collect()
     }
+
+    /// Removes the beginning of a known secret from the end of a text, whose writer was interrupted there.
+    pub(crate) fn without_unfinished<'t>(&self, text: &'t str) -> &'t str {
+        let beginnings = self.values.iter().flat_map(|value| {
+            (SHORTEST_BEGINNING..value.len()).filter_map(|length| value.get(..length))
+        });
+        let rests = beginnings.filter_map(|beginning| text.strip_suffix(beginning));
+        rests.min_by_key(|rest| rest.len()).unwrap_or(text)
+    }
 }
 
 fn replaced(pattern: &Regex, text: &str, by: &str) -> String {
@@ -230,7 +237,9 @@ pub fn without_secret(name: &str, value: &str) -> String {
     if is_secret(name) {
         return "(hidden)".to_owned();
     }
-    Secrets::of_parameters(&[(name.to_owned(), value.to_owned())]).take_out(value)
+    let mut secrets = Secrets::default();
+    secrets.learn_from_urls(value);
+    secrets.take_out(value)
 }
 
 #[cfg(test)]
@@ -259,7 +268,7 @@ mod tests {
             let texts = [
                 secrets.take_out_of_cib(&pair),
                 secrets.take_out(&format!("cannot log in with {value}")),
-                Secrets::of_parameters(&[(name.into(), value.into())]).take_out(value),
+                without_secret(name, value),
             ];
             assert!(!texts.concat().contains("Sesame"), "{texts:?}");
         }

@@ -15,6 +15,7 @@ pub mod metadata;
 mod ocf;
 pub mod power;
 pub mod process;
+mod redaction;
 mod reload;
 pub mod remote;
 pub mod secrets;

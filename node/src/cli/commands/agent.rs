@@ -235,7 +235,7 @@ fn by_hand(
     let mut invocation =
         invocation.map_err(|outcome| Failure::new(Exit::Unavailable, outcome.reason))?;
     invocation.keep = Some(MAX_OUTPUT);
-    let finished = runtime(1)?.block_on(process::run(invocation, |_| ()));
+    let finished = runtime(1)?.block_on(process::run_verbatim(invocation, |_| ()));
     eprint!("{}", String::from_utf8_lossy(&finished.stderr));
     output::print(&String::from_utf8_lossy(&finished.stdout))?;
     let (agent, action) = (&operation.agent, &operation.task);

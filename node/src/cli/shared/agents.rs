@@ -118,7 +118,7 @@ pub(crate) fn act(mut operation: Operation, timeout: Duration) -> Result<Acted, 
     let mut invocation =
         invocation.map_err(|outcome| Failure::new(Exit::NotInstalled, outcome.reason))?;
     invocation.keep = Some(MAX_OUTPUT);
-    let finished = runtime(1)?.block_on(process::run(invocation, |_| ()));
+    let finished = runtime(1)?.block_on(process::run_verbatim(invocation, |_| ()));
     let code = match &finished.ended {
         Ended::Exited(status) => status.code(),
         Ended::TimedOut => return Err(Failure::new(Exit::Timeout, "the agent timed out")),

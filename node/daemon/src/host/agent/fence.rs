@@ -178,13 +178,21 @@ impl Fence {
         &self,
         operation: &Operation,
         action: &str,
-        keep: usize,
         run: &Run,
     ) -> Result<Finished, Outcome> {
-        let metadata = self.metadata(&operation.agent).await;
-        let mut invocation = self.invocation(operation, action, metadata.as_deref(), &run.order)?;
-        invocation.keep = Some(keep);
+        let invocation = self.question(operation, action, run).await?;
         Ok(process::run(invocation, |group| (run.started)(group)).await)
+    }
+
+    /// The call for an action, with the parameters that the agent's meta-data names.
+    async fn question(
+        &self,
+        operation: &Operation,
+        action: &str,
+        run: &Run,
+    ) -> Result<Invocation, Outcome> {
+        let metadata = self.metadata(&operation.agent).await;
+        self.invocation(operation, action, metadata.as_deref(), &run.order)
     }
 
     /// The meta-data of an agent, if it can be had.
@@ -264,7 +272,7 @@ impl Fence {
             // 0 means no limit.
             this.timeout_ms = timeout_ms.saturating_sub(spent_ms).max(timeout_ms.min(1));
             let agents = device.action(action);
-            let outcome = match self.ask(&this, agents, process::KEPT, run).await {
+            let outcome = match self.ask(&this, agents, run).await {
                 Ok(finished) => {
                     this.timeout_ms = timeout_ms;
                     read_result(&this, finished)

@@ -1,6 +1,6 @@
 //! Reads what agents log. `ocf_log` writes to the system's log, and also to the file that `HA_LOGFILE` names. Under
 //! Pacemaker that is Pacemaker's own; here each resource has one, so that what is logged while an operation fails can
-//! be told with the failure.
+//! be told with the failure. A resource only has a file while it runs, so deleted resources leave none behind.
 
 use std::fs::{self, File};
 use std::io::{Read, Seek, SeekFrom};
@@ -12,9 +12,11 @@ use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-use super::Site;
+use super::process::Invocation;
+use super::redaction::{MARGIN, redact};
+use super::{Outcome, Site};
 
-/// Time limit for opening a file.
+/// Time limit for opening or removing a file.
 const PATIENCE: Duration = Duration::from_secs(1);
 /// The threads that may wait for the disk at once.
 static THREADS: Semaphore = Semaphore::const_new(4);
@@ -22,7 +24,7 @@ static THREADS: Semaphore = Semaphore::const_new(4);
 /// Size in bytes from which the file is started from scratch: the log of earlier operations is not needed.
 const LONG: u64 = 64 << 10;
 /// Number of bytes that are read of what one operation logged, from the end.
-const READ: u64 = 4 << 10;
+const READ: usize = 4 << 10;
 /// End of the prefix that `ocf_log` puts before a message: name and process of the agent.
 const SAYS: &str = "]:    ";
 /// Prefix of what `ocf_exit_reason` logs, which is on standard error already.
@@ -32,6 +34,8 @@ const REASON: &str = "ERROR: ";
 pub(super) struct Log {
     pub(super) path: PathBuf,
     from: u64,
+    /// Whether this operation has created the file.
+    is_new: bool,
 }
 
 impl Log {
@@ -49,6 +53,7 @@ impl Log {
         let folder = fs::DirBuilder::new().recursive(true).mode(0o700).create(logs);
         folder.ok()?;
         let path = logs.join(resource);
+        let is_new = !path.exists();
         let file = File::options().create(true).append(true).mode(0o600).open(&path);
         let file = file.ok()?;
         let mut from = file.metadata().ok()?.len();
@@ -56,13 +61,21 @@ impl Log {
             file.set_len(0).ok()?;
             from = 0;
         }
-        Some(Self { path, from })
+        Some(Self { path, from, is_new })
+    }
+
+    /// Removes the file, unless the resource is running or has yet to be stopped.
+    pub(super) async fn end(self, task: &str, outcome: &Outcome) {
+        let has_found_service = task != "validate-all" && outcome.is_running();
+        if task == "stop" || self.is_new && !has_found_service {
+            unless_stuck(move || fs::remove_file(self.path)).await;
+        }
     }
 
     /// The messages logged since, one a line, without those that are in `stderr` as well.
-    pub(super) fn lines(&self, stderr: &[u8]) -> String {
+    pub(super) fn lines(&self, invocation: &Invocation, stderr: &[u8]) -> String {
         let stderr = String::from_utf8_lossy(stderr);
-        let logged = self.read().unwrap_or_default();
+        let logged = redact(invocation, &self.read().unwrap_or_default(), READ);
         let logged = String::from_utf8_lossy(&logged);
         let said = logged.lines().map(|line| match line.split_once(SAYS) {
             Some((_, said)) => said,
@@ -80,9 +93,10 @@ impl Log {
         let end = file.metadata()?.len();
         // Another operation of the resource may have started a new file.
         let from = if end < self.from { 0 } else { self.from };
-        file.seek(SeekFrom::Start(from.max(end.saturating_sub(READ))))?;
+        let limit = (READ + MARGIN) as u64;
+        file.seek(SeekFrom::Start(from.max(end.saturating_sub(limit))))?;
         let mut bytes = Vec::new();
-        file.take(READ).read_to_end(&mut bytes)?;
+        file.take(limit).read_to_end(&mut bytes)?;
         Ok(bytes)
     }
 }

@@ -117,7 +117,7 @@ impl Agent for Lsb {
                 Err(outcome) => return outcome,
             };
             let finished =
-                process::run_for(Some(&operation.resource), invocation, run.started).await;
+                process::run_for(Some(&operation.resource), &invocation, run.started).await;
             let exited = match &finished.ended {
                 Ended::Exited(status) => status.code(),
                 Ended::TimedOut | Ended::NotStarted(_) => None,

@@ -16,7 +16,7 @@ impl MetadataSource for Invocation {
     async fn print(mut self) -> Result<Vec<u8>, MetadataError> {
         self.keep = Some(MAX_BYTES + 1);
         self.timeout.get_or_insert(METADATA_TIMEOUT);
-        let finished = process::run(self, |_| ()).await;
+        let finished = process::run_verbatim(self, |_| ()).await;
         let why = match &finished.ended {
             Ended::Exited(status) if status.success() => return Ok(finished.stdout),
             Ended::Exited(status) => status.to_string(),

@@ -15,7 +15,6 @@ use super::log::Log;
 use super::process::{self, Ended, Finished, Invocation};
 use super::reload::{self, Reload, Reloads};
 use super::{Agent, Callbacks, Pending, Run, Site};
-use crate::analysis::redact::Secrets;
 
 /// The provider whose agents are part of this binary.
 pub(crate) const BUNDLED_PROVIDER: &str = "lockstep";
@@ -198,14 +197,17 @@ impl Agent for Ocf {
                 invocation.environment.push(place);
             }
             let finished =
-                process::run_for(Some(&operation.resource), invocation, run.started).await;
+                process::run_for(Some(&operation.resource), &invocation, run.started).await;
             let stderr = finished.stderr.clone();
             let mut outcome = read_result(&operation, finished);
-            if let (Some(log), false) = (log, outcome.is_no_failure()) {
-                let logged = log.lines(&stderr).into_bytes();
-                outcome = outcome.with_output(&[logged, stderr].concat());
+            if let Some(log) = log {
+                if !outcome.is_no_failure() {
+                    let logged = log.lines(&invocation, &stderr).into_bytes();
+                    outcome = outcome.with_output(&[logged, stderr].concat());
+                }
+                log.end(&operation.task, &outcome).await;
             }
-            complete_reason(&mut outcome, &operation);
+            complete_reason(&mut outcome);
             if reload::is_compared(&operation, &outcome) {
                 outcome.restart_for = self.reload(&operation).await.restart_for;
             }
@@ -248,17 +250,12 @@ pub fn read_result(operation: &Operation, finished: Finished) -> Outcome {
     if outcome.is_no_failure() { outcome } else { outcome.with_output(&finished.stderr) }
 }
 
-/// Gives a failure without a reason the agent's last error line. Every user sees reasons, so secrets are taken out.
-fn complete_reason(outcome: &mut Outcome, operation: &Operation) {
-    if outcome.is_no_failure() {
-        return;
+/// Gives a failure without a reason the agent's last error line.
+fn complete_reason(outcome: &mut Outcome) {
+    if outcome.reason.is_empty() && !outcome.is_no_failure() {
+        let reason = last_error(&outcome.output);
+        outcome.reason = Outcome::new(outcome.code, outcome.status, reason).reason;
     }
-    let reason = match outcome.reason.as_str() {
-        "" => last_error(&outcome.output),
-        given => given,
-    };
-    let reason = Secrets::of_parameters(&operation.parameters).take_out(reason);
-    outcome.reason = Outcome::new(outcome.code, outcome.status, reason).reason;
 }
 
 /// The last line of an agent's output that is marked as an error, without the mark.
@@ -284,10 +281,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failure_has_the_exit_reason_or_the_last_error_and_no_password() {
-        let agent = "ocf:heartbeat:nginx".parse().expect("it is an agent");
-        let mut operation = Operation::alone(agent, "start");
-        operation.parameters.push(("db_pass".into(), "Sesame123".into()));
+    fn a_failure_has_the_exit_reason_or_the_last_error() {
         for (code, given, output, reason) in [
             (
                 1,
@@ -296,14 +290,13 @@ mod tests {
                 "unknown directive",
             ),
             (1, "", "ERROR: cannot open:", "cannot open"),
-            (1, "", "ERROR: Sesame123 is refused", "(taken out) is refused"),
-            (1, "Sesame123 is refused", "ERROR: other", "(taken out) is refused"),
+            (1, "refused", "ERROR: other", "refused"),
             (1, "", "INFO: starting", ""),
             (7, "", "ERROR: not running", ""),
         ] {
             let mut outcome =
                 Outcome::new(ResultCode(code), Status::Done, given).with_output(output.as_bytes());
-            complete_reason(&mut outcome, &operation);
+            complete_reason(&mut outcome);
             assert_eq!(outcome.reason, reason, "{output}");
         }
     }

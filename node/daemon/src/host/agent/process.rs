@@ -3,6 +3,8 @@
 //! The program gets a process group of its own; at its deadline the whole group is killed. Of what
 //! it writes only the end is kept. When the program itself ends we take what is in the pipes and
 //! leave: a service that it started may hold them open for ever. Its later output goes to the journal.
+//!
+//! Callers get the output without secrets ([`super::redaction`]), unless they ask for [`run_verbatim`].
 
 use std::ffi::OsString;
 use std::os::fd::AsFd;
@@ -18,6 +20,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::{Child, Command};
 
 use super::environment;
+use super::redaction::{MARGIN, redact};
 
 /// Number of bytes that are kept of each output stream, from its end.
 pub const KEPT: usize = 16 << 10;
@@ -79,15 +82,35 @@ impl Finished {
     }
 }
 
-/// Runs a program to its end; `started` gets its process group.
+/// Runs a program to its end, and removes the secrets from its output; `started` gets its process group.
 pub async fn run(invocation: Invocation, started: impl FnOnce(u32)) -> Finished {
-    run_for(None, invocation, started).await
+    run_for(None, &invocation, started).await
 }
 
 /// The same for the agent of a resource. The journal gets the later output of its service under that name.
 pub(super) async fn run_for(
     resource: Option<&str>,
-    invocation: Invocation,
+    invocation: &Invocation,
+    started: impl FnOnce(u32),
+) -> Finished {
+    let keep = invocation.keep.unwrap_or(KEPT);
+    let Finished { ended, stdout, stderr } =
+        capture(resource, invocation, keep.saturating_add(MARGIN), started).await;
+    let [stdout, stderr] = [stdout, stderr].map(|end| redact(invocation, &end, keep));
+    Finished { ended, stdout, stderr }
+}
+
+/// Like [`run`], but the output keeps its secrets. This is for answers that are parsed, and for the terminal of the
+/// operator who runs the program. It must reach neither a log nor a result.
+#[doc(hidden)]
+pub async fn run_verbatim(invocation: Invocation, started: impl FnOnce(u32)) -> Finished {
+    capture(None, &invocation, invocation.keep.unwrap_or(KEPT), started).await
+}
+
+async fn capture(
+    resource: Option<&str>,
+    invocation: &Invocation,
+    keep: usize,
     started: impl FnOnce(u32),
 ) -> Finished {
     let mut command = Command::new(&invocation.program);
@@ -95,7 +118,7 @@ pub(super) async fn run_for(
         .args(&invocation.arguments)
         .env_clear()
         .envs(environment::inherited())
-        .envs(invocation.environment)
+        .envs(invocation.environment.iter().map(|(name, value)| (name, value)))
         .current_dir("/")
         .stdin(if invocation.input.is_empty() { Stdio::null() } else { Stdio::piped() })
         .stdout(Stdio::piped())
@@ -113,8 +136,8 @@ pub(super) async fn run_for(
         started(group);
     }
 
-    let mut output = Output::of(&mut child, invocation.keep.unwrap_or(KEPT));
-    let input = child.stdin.take().map(|pipe| (pipe, invocation.input));
+    let mut output = Output::of(&mut child, keep);
+    let input = child.stdin.take().map(|pipe| (pipe, invocation.input.as_slice()));
     let ended = tokio::select! {
         ended = attend(&mut child, &mut output, input) => ended,
         () = deadline(invocation.timeout) => {
@@ -180,12 +203,12 @@ async fn deadline(timeout: Option<Duration>) {
 async fn attend(
     child: &mut Child,
     output: &mut Output,
-    input: Option<(tokio::process::ChildStdin, Vec<u8>)>,
+    input: Option<(tokio::process::ChildStdin, &[u8])>,
 ) -> Ended {
     let feed = async {
         if let Some((mut pipe, bytes)) = input {
             // A program may end without reading what it was given: its exit code tells.
-            let _ = pipe.write_all(&bytes).await;
+            let _ = pipe.write_all(bytes).await;
         }
     };
     let exit = async {

@@ -26,6 +26,7 @@ use self::manager::{Job, Manager, ManagerError};
 use self::unit::Override;
 use super::metadata::{Described, service_description};
 use super::{Agent, Ending, Pending, Run, Services};
+use crate::analysis::redact::Secrets;
 
 /// Longest pause before a unit between two states is looked at again.
 const LOOK_AGAIN: Duration = Duration::from_secs(2);
@@ -317,6 +318,6 @@ fn read_result(task: &str, name: &str, result: &str) -> Outcome {
 fn read_error(kind: &str, error: &ManagerError) -> Outcome {
     match error {
         ManagerError::NoUnit(_) => Outcome::not_installed(format!("systemd unit {kind} not found")),
-        _ => Outcome::error(error.to_string()),
+        _ => Outcome::error(Secrets::default().take_out(&error.to_string())),
     }
 }

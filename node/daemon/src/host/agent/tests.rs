@@ -418,3 +418,37 @@ async fn agents_find_the_environment_that_they_find_under_pacemaker() {
         assert!(is_inherited || name.starts_with("LOCKSTEP_"), "{name} comes from nowhere");
     }
 }
+
+#[tokio::test]
+async fn a_failure_has_no_secret_whichever_way_the_agent_prints_it() {
+    for print in [
+        "echo ocf-exit-reason:$secret is refused >&2",
+        "echo ERROR: $secret is refused >&2",
+        "echo ERROR: $secret is refused >>$HA_LOGFILE",
+        // The reason is cut within the secret.
+        "printf 'ocf-exit-reason:%0120d %s is refused' 0 $secret >&2",
+    ] {
+        let script = format!("secret=$OCF_RESKEY_db_pass; {print}; exit 1");
+        let outcome = run_script(&script, operation("start", &[("db_pass", "Sesame123")])).await;
+        assert!(outcome.output.contains("(taken out) is refused"), "{outcome:?}");
+        assert!(!format!("{outcome:?}").contains("Ses"), "{outcome:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_resource_only_has_a_log_file_while_it_runs() {
+    let folder = tempfile::tempdir().unwrap();
+    install(folder.path(), "exit $OCF_RESKEY_code");
+    let agents = Agents::new(site(folder.path()));
+    for (task, code, has_file) in [
+        ("monitor", "7", false),
+        ("validate-all", "0", false),
+        ("start", "0", true),
+        ("validate-all", "0", true),
+        ("monitor", "1", true),
+        ("stop", "0", false),
+    ] {
+        agents.run(operation(task, &[("code", code)]), quiet()).await;
+        assert_eq!(folder.path().join("logs/rsc1").exists(), has_file, "{task}: {code}");
+    }
+}

@@ -133,6 +133,13 @@ mod tests {
 
     use super::*;
 
+    #[tokio::test]
+    async fn the_failure_of_a_hook_has_no_password() {
+        let script = "echo E: Failed to fetch https://apt:RepoPw98765@repo.example/x; exit 1";
+        let why = run(Path::new("/bin/sh"), vec!["-c", script]).await.unwrap_err();
+        assert!(why.ends_with("https://apt:(taken out)@repo.example/x"), "{why}");
+    }
+
     #[test]
     fn a_hook_that_other_users_could_replace_is_refused() {
         let folder = tempfile::tempdir().unwrap();

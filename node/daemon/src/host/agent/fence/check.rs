@@ -6,9 +6,9 @@ use lockstep_model::controller::forecast::controls_access;
 use lockstep_model::orders::{Ask, Device, Operation, Outcome, Reach, ResultCode, Status, TARGET};
 
 use super::{Fence, IS_OFF, PAUSE};
+use crate::host::agent::Run;
 use crate::host::agent::check::fails;
 use crate::host::agent::ocf::read_result;
-use crate::host::agent::{Run, process};
 
 /// The line that agents print beside [`IS_OFF`].
 const OFF_LINE: &str = "Status: OFF";
@@ -75,7 +75,7 @@ impl Fence {
             return Answer::NotListed;
         }
         let action = if has("status") { "status" } else { "monitor" };
-        let finished = match self.ask(fencing, device.action(action), process::KEPT, run).await {
+        let finished = match self.ask(fencing, device.action(action), run).await {
             Ok(finished) => finished,
             Err(outcome) => return Answer::Failed(outcome),
         };

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use lockstep_model::orders::{Ask, Device, Operation, Reach, ResultCode, lists};
 
 use super::{Fence, IS_OFF, locked};
-use crate::host::agent::Run;
+use crate::host::agent::{Run, process};
 
 /// Greatest length of a device's answer to `list`, in bytes.
 const MAX_LIST: usize = 1 << 20;
@@ -92,16 +92,19 @@ impl Fence {
         // It is not about a node.
         question.parameters = device.own();
         let action = device.action("list");
-        let listed = match self.ask(&question, action, MAX_LIST, run).await {
-            Ok(finished) if finished.succeeded() => finished.stdout,
-            _ => return,
-        };
+        let Ok(mut invocation) = self.question(&question, action, run).await else { return };
+        invocation.keep = Some(MAX_LIST);
+        // A plug may have the same name as a password.
+        let finished = process::run_verbatim(invocation, |group| (run.started)(group)).await;
+        if !finished.succeeded() {
+            return;
+        }
         let mut devices = locked(&self.devices);
         let device = devices.entry(operation.resource.clone()).or_default();
         device.listed = Some(Listed {
             parameters: question.parameters,
             at_ms: self.clock.monotonic_ms(),
-            output: listed.into(),
+            output: finished.stdout.into(),
         });
     }
 

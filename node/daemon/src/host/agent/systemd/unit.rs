@@ -81,7 +81,11 @@ impl Override {
     /// Takes it away; whether there was one, so that systemd has to reload.
     pub(super) fn remove(&self) -> io::Result<bool> {
         match std::fs::remove_file(&self.file) {
-            Ok(()) => Ok(true),
+            Ok(()) => {
+                // This fails if the folder has other files.
+                let _ = self.file.parent().map(std::fs::remove_dir);
+                Ok(true)
+            }
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
             Err(error) => Err(error),
         }
