@@ -39,6 +39,8 @@ mod directory;
 pub mod journal;
 mod keeper;
 mod leftovers;
+#[doc(hidden)]
+pub mod log_file;
 mod relay;
 mod rollout;
 mod runner;

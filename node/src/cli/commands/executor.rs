@@ -6,8 +6,8 @@ use lockstep_base::exit::Exit;
 use lockstep_base::lock::LockError;
 use lockstep_daemon::host::agent::{Services, Site, is_unit_restarting};
 use lockstep_daemon::host::executor::journal::JournalError;
-use lockstep_daemon::host::executor::react;
 use lockstep_daemon::host::executor::shell::{self, ExecutorSettings, StartError};
+use lockstep_daemon::host::executor::{log_file, react};
 use lockstep_daemon::host::security::files::Files;
 use lockstep_daemon::server::enrolment::data_owner;
 use tokio::sync::{oneshot, watch};
@@ -57,6 +57,7 @@ pub(crate) fn run(arguments: Args) -> Outcome {
     }
     runtime.block_on(async {
         let mut count = signals()?;
+        tokio::spawn(log_file::keep_short(config.data_dir.clone()));
         let (stop, stopped) = watch::channel(false);
         let (leave, asked_to_leave) = oneshot::channel();
         tokio::spawn(async move {

@@ -19,6 +19,7 @@ use tokio::process::{Child, Command};
 use tokio::sync::watch;
 
 use crate::host::config::Config;
+use crate::host::executor::log_file;
 use crate::host::executor::tenancy_file::TenancyFile;
 use crate::server::driver::CoreHandle;
 use crate::server::driver::handle::Message;
@@ -30,11 +31,7 @@ const LOOK: Duration = Duration::from_millis(500);
 const AGAIN: Duration = Duration::from_millis(200);
 /// The longest such pause.
 const AGAIN_LAST: Duration = Duration::from_secs(5);
-/// A log file longer than this is put aside when an executor starts, in bytes.
-const MAX_LOG: u64 = 16 << 20;
-/// The executor's log in the data folder.
-const LOG: &str = "executor.log";
-/// The part of its end that is searched for an error, in bytes, and the beginning of such a line.
+/// The part of the log's end that is searched for an error, in bytes, and the beginning of such a line.
 const TAIL: u64 = 4 << 10;
 const ERROR: &str = "lockstep: ";
 /// Number of characters of that error that the other controllers are told.
@@ -96,7 +93,7 @@ pub(super) async fn run(
         };
         // A single early end may be an operator's doing.
         if let Some(why) = early_end.clone().filter(|_| pause > AGAIN) {
-            let words = last_words(&config.data_dir.join(LOG)).unwrap_or(why);
+            let words = last_words(&config.data_dir.join(log_file::NAME)).unwrap_or(why);
             core.measured(Measured::Executor(Some(words))).await;
         }
         pause = if early_end.is_some() { (pause * 2).min(AGAIN_LAST) } else { AGAIN };
@@ -136,10 +133,9 @@ fn last_words(log: &Path) -> Option<String> {
 }
 
 fn start(config: &Config, executor: &ExecutorProgram) -> std::io::Result<Child> {
-    let path = config.data_dir.join(LOG);
-    if path.metadata().is_ok_and(|meta| meta.len() > MAX_LOG) {
-        std::fs::rename(&path, path.with_extension("log.1"))?;
-    }
+    let path = config.data_dir.join(log_file::NAME);
+    // An executor that keeps ending at once has no time for that.
+    log_file::rotate_if_long(&config.data_dir);
     let log = OpenOptions::new().create(true).append(true).mode(0o600).open(path)?;
     Command::new(&executor.program)
         .args(&executor.arguments)
