@@ -401,6 +401,7 @@ impl Executor {
         if key.transition > self.newest_transition {
             self.newest_transition = key.transition;
             self.trim_ledger();
+            self.holdings.forget_absent(key.transition);
         }
         self.ledger.insert(key, KnownOrder::UnderWay);
         out.records.push(Record::Began(order.clone()));

@@ -13,6 +13,10 @@ use crate::orders::{
     SENT_AS, SENT_FROM, Status, Work,
 };
 
+/// Number of plans after which a resource that does not run here is forgotten. The executor is not told when a resource is
+/// deleted. Since level 5, the orders for the target of a migration say again what it has to know.
+pub(super) const ABSENCE_KEPT: u64 = 1_000;
+
 /// The agents and parameters by which resources were started here, by resource.
 #[derive(Debug, Default)]
 pub(super) struct Holdings {
@@ -60,6 +64,8 @@ pub(super) struct Holding {
     pub(super) order: Order,
     /// The result of that order.
     pub(super) report: Report,
+    /// The plan that has last started, stopped or probed it.
+    latest_plan: u64,
 }
 
 impl Holding {
@@ -124,7 +130,8 @@ impl Holdings {
             outcome: Outcome::new(ResultCode::NOT_RUNNING, Status::Done, ""),
         };
         let order = Order { key: order.key, work: Work::Operate(arrived) };
-        self.absent.insert(operation.resource.clone(), Holding { order, report });
+        let latest_plan = order.key.transition;
+        self.absent.insert(operation.resource.clone(), Holding { order, report, latest_plan });
     }
 
     /// An order ended, in whatever way: also half a start has to be stopped.
@@ -146,7 +153,8 @@ impl Holdings {
         let Some(holds) = after(operation, &report.outcome) else {
             return;
         };
-        let this = || Holding { order: order.clone(), report: report.clone() };
+        let latest_plan = order.key.transition;
+        let this = || Holding { order: order.clone(), report: report.clone(), latest_plan };
         let absent = self.absent.remove(resource);
         if !holds {
             self.unseen.remove(resource);
@@ -154,7 +162,7 @@ impl Holdings {
             let stopped = || absent.filter(|_| operation.task == "stop");
             let last = self.held.remove(resource).or_else(stopped);
             let last = last.unwrap_or_else(this);
-            self.absent.insert(resource.to_owned(), last);
+            self.absent.insert(resource.to_owned(), Holding { latest_plan, ..last });
             return;
         }
         let is_known = self.held.contains_key(resource);
@@ -268,6 +276,11 @@ impl Holdings {
         held.filter_map(|(resource, holding)| {
             Some((resource.clone(), started_by(holding.operation()?)))
         })
+    }
+
+    /// Forgets the resources that have not run here for [`ABSENCE_KEPT`] plans.
+    pub(super) fn forget_absent(&mut self, newest_plan: u64) {
+        self.absent.retain(|_, last| newest_plan.saturating_sub(last.latest_plan) <= ABSENCE_KEPT);
     }
 
     /// Takes over from an earlier executor.

@@ -313,3 +313,20 @@ fn a_migrated_service_is_only_held_by_a_new_agent_that_took_it_over() {
         assert_eq!(ordered(&mut rig, 3, by("Dummy", "stop", 0), ResultCode::OK).0, holder);
     }
 }
+
+#[test]
+fn a_resource_that_has_long_been_stopped_is_forgotten_and_a_running_one_is_not() {
+    use crate::executor::holdings::ABSENCE_KEPT;
+
+    let mut rig = running_nginx();
+    let mut carry_out = |plan, resource, task| {
+        let effects = rig.order(1, run(plan, 1, resource, task));
+        rig.end(effects.runs[0].run, ok());
+        let holdings = &rig.executor.holdings;
+        (holdings.is_absent("vm"), holdings.holds("web"))
+    };
+    carry_out(2, "vm", "start");
+    carry_out(500, "vm", "stop");
+    assert_eq!(carry_out(500 + ABSENCE_KEPT, "db", "start"), (true, true));
+    assert_eq!(carry_out(501 + ABSENCE_KEPT, "db", "stop"), (false, true));
+}
