@@ -4,6 +4,9 @@
 //! not become an allocation. It also refuses trailing bytes: a longer structure comes from a newer
 //! version, and if it were only understood in part, controllers could disagree.
 
+use std::io::{self, Read, Write};
+
+use bincode::error::DecodeError;
 use bincode::{Decode, Encode};
 
 /// Maximum size of a structure in the log or between processes, in bytes.
@@ -14,7 +17,7 @@ pub const MAX_BYTES: usize = 256 << 20;
 pub enum CodecError {
     /// Truncated, malformed, or claiming to be larger than the limit.
     #[error("malformed data: {0}")]
-    Malformed(#[from] bincode::error::DecodeError),
+    Malformed(#[from] DecodeError),
     /// Well-formed, but followed by unknown bytes.
     #[error("{extra} unexpected bytes after the end (written by a newer version?)")]
     Trailing { extra: usize },
@@ -33,5 +36,25 @@ pub fn decode<T: Decode<()>>(bytes: &[u8]) -> Result<T, CodecError> {
     match bytes.len() - used {
         0 => Ok(value),
         extra => Err(CodecError::Trailing { extra }),
+    }
+}
+
+/// Like [`encode`], for a value whose bytes are too many to have in memory at once.
+#[doc(hidden)]
+pub fn write<T: Encode>(value: &T, to: &mut impl Write) -> io::Result<()> {
+    bincode::encode_into_std_write(value, to, bincode::config::standard())
+        .map(drop)
+        .map_err(io::Error::other)
+}
+
+/// Like [`decode`], for such a value.
+#[doc(hidden)]
+pub fn read<T: Decode<()>>(mut from: impl Read) -> Result<T, CodecError> {
+    let config = bincode::config::standard().with_limit::<MAX_BYTES>();
+    let value = bincode::decode_from_std_read(&mut from, config)?;
+    match io::copy(&mut from.take(MAX_BYTES as u64), &mut io::sink()) {
+        Ok(0) => Ok(value),
+        Ok(extra) => Err(CodecError::Trailing { extra: extra as usize }),
+        Err(inner) => Err(DecodeError::Io { inner, additional: 0 }.into()),
     }
 }

@@ -370,6 +370,7 @@ impl Cluster {
         }
         self.complete_removals(&mut happened);
         self.note_watchdogs();
+        self.compact_cib_if_due();
         let event = |what| Event { index, at: self.clock, what };
         Applied { outcome, events: happened.into_iter().map(event).collect() }
     }

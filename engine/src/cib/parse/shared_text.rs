@@ -1,5 +1,6 @@
 //! A text that shares its unchanged parts with earlier versions.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -44,6 +45,30 @@ impl SharedText {
                 .concat()
                 .into(),
         }
+    }
+
+    /// Another text, which shares the lines that it has in common with this one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn share_lines_with(&self, text: &str) -> Self {
+        let own = self.joined();
+        let (mut starts, mut end) = (BTreeMap::new(), 0);
+        for line in own.split_inclusive('\n') {
+            starts.entry(line).or_insert(end);
+            end += line.len();
+        }
+        let (mut next, mut end) = (NextText::default(), 0);
+        for line in text.split_inclusive('\n') {
+            // Many lines occur several times. The one that follows the previous match needs no further piece.
+            let following = own[end..].starts_with(line).then_some(end);
+            if let Some(start) = following.or_else(|| starts.get(line).copied()) {
+                end = start + line.len();
+                next.keep(start..end);
+            } else {
+                next.fresh += line;
+            }
+        }
+        next.finish(self)
     }
 
     /// Adds the pieces for a part of this text to those of another one.
@@ -112,5 +137,23 @@ impl NextText {
         let text = SharedText { pieces: pieces.into(), held: previous.held + fresh.held };
         let is_wasteful = text.pieces.len() > MAX_PIECES || text.held > 2 * text.len();
         if is_wasteful { text.joined().into() } else { text }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_only_takes_memory_for_its_new_lines() {
+        let first = SharedText::default().share_lines_with("one\nzwölf\n</a>\nthree\n</a>\n");
+        for (text, new) in [
+            ("one\nzwölf\n</a>\nthree\n</a>\n", ""),
+            ("1\nzwölf\nthree\n</a>\none\n</a>\nend", "1\nend"),
+        ] {
+            let second = first.share_lines_with(text);
+            assert_eq!((&*second.joined(), second.held), (text, first.held + new.len()));
+        }
+        assert!(first.share_lines_with("").is_empty());
     }
 }

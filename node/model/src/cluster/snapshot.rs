@@ -5,15 +5,18 @@
 //!
 //! The layout is the latest one that all members can read ([`Versions::layout`]). Layouts since
 //! [`OLDEST`] can be read. Layout 6 is a snapshot of any other layout, [compressed](compress).
+//!
+//! The saved inputs share most of their text in memory, and take many times as much space in a snapshot. So a controller
+//! streams those bytes through the compression, in both directions.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::io::Read;
+use std::io::{self, BufReader, BufWriter, Read, Write};
 use std::sync::Arc;
 
 use bincode::{Decode, Encode};
 use flate2::Compression;
-use flate2::bufread::{ZlibDecoder, ZlibEncoder};
+use flate2::bufread::ZlibDecoder;
+use flate2::write::ZlibEncoder;
 use lockstep_base::codec;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
@@ -25,7 +28,7 @@ use super::life::Life;
 use super::plans::agreement::Agreement;
 use super::plans::carried::Carried;
 use super::plans::dependence::Input;
-use super::plans::history::{Endings, History};
+use super::plans::history::{Endings, History, Record};
 use super::plans::policy::{Digest, Policy};
 use super::plans::transition::{Progress, Transition};
 use super::{Cluster, Derived, Leadership, NodeRecord};
@@ -93,31 +96,128 @@ pub enum SnapshotError {
     OfAnother(String),
 }
 
-/// Compresses a snapshot, most of which is XML.
-#[must_use]
-pub fn compress(snapshot: &[u8]) -> Vec<u8> {
-    let mut bytes = COMPRESSED.to_le_bytes().to_vec();
-    match ZlibEncoder::new(snapshot, Compression::fast()).read_to_end(&mut bytes) {
-        Ok(_) => bytes,
-        Err(_) => snapshot.to_vec(),
+/// A copy of the state, which another thread can encode.
+#[doc(hidden)]
+pub struct Frozen {
+    layout: u16,
+    parts: Newest,
+}
+
+impl Frozen {
+    /// The snapshot.
+    pub fn encode(&self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        self.write(&mut bytes).unwrap_or_else(in_memory);
+        bytes
+    }
+
+    /// The same, [compressed](compress).
+    pub fn compress(&self) -> Vec<u8> {
+        compressed(|to| self.write(to))
+    }
+
+    /// The digest of the snapshot.
+    pub fn digest(&self) -> Digest {
+        let mut hashing = Hashing::default();
+        self.write(&mut hashing).unwrap_or_else(in_memory);
+        *hashing.0.finalize().as_bytes()
+    }
+
+    fn write(&self, to: impl Write) -> io::Result<()> {
+        let Self { layout, parts: (snapshot, earlier, additions, lives, carried) } = self;
+        let mut to = BufWriter::new(to);
+        to.write_all(&layout.to_le_bytes())?;
+        codec::write(snapshot, &mut to)?;
+        if *layout >= 5 {
+            codec::write(earlier, &mut to)?;
+        }
+        if *layout >= 7 {
+            codec::write(additions, &mut to)?;
+        } else {
+            debug_assert_eq!(*additions, Additions::default(), "lost in layout {layout}");
+        }
+        if *layout >= 8 {
+            codec::write(&(lives, carried), &mut to)?;
+        }
+        to.flush()
     }
 }
 
-/// A snapshot without its compression, if it has any.
-fn decompress(bytes: &[u8]) -> Result<Cow<'_, [u8]>, SnapshotError> {
-    let Some(compressed) = bytes.strip_prefix(&COMPRESSED.to_le_bytes()) else {
-        return Ok(Cow::Borrowed(bytes));
+#[derive(Default)]
+struct Hashing(blake3::Hasher);
+
+impl Write for Hashing {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.update(bytes);
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+fn in_memory<T>(error: io::Error) -> T {
+    unreachable!("writing to memory does not fail: {error}")
+}
+
+/// Compresses a snapshot, most of which is XML.
+#[must_use]
+pub fn compress(snapshot: &[u8]) -> Vec<u8> {
+    compressed(|to| to.write_all(snapshot))
+}
+
+fn compressed(write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> Vec<u8> {
+    let mut encoder = ZlibEncoder::new(COMPRESSED.to_le_bytes().to_vec(), Compression::fast());
+    write(&mut encoder).and_then(|()| encoder.finish()).unwrap_or_else(in_memory)
+}
+
+/// Decodes a snapshot of any layout. The parts that an older layout lacks are empty.
+fn decode(bytes: &[u8]) -> Result<Newest, SnapshotError> {
+    let mut plain: Box<dyn Read> = match bytes.strip_prefix(&COMPRESSED.to_le_bytes()) {
+        Some(compressed) => Box::new(BufReader::new(ZlibDecoder::new(compressed))),
+        None => Box::new(bytes),
     };
-    let mut whole = Vec::new();
-    // The decoder would refuse anything longer.
-    let read = ZlibDecoder::new(compressed).take(codec::MAX_BYTES as u64).read_to_end(&mut whole);
-    read.map_err(|error| SnapshotError::Malformed(error.to_string()))?;
-    Ok(Cow::Owned(whole))
+    let mut layout = [0; 2];
+    plain.read_exact(&mut layout).map_err(malformed)?;
+    let layout = u16::from_le_bytes(layout);
+    if layout < OLDEST || layout == COMPRESSED {
+        return Err(malformed(format!("no release has written layout {layout}")));
+    }
+    if layout > NEWEST {
+        return Err(SnapshotError::Newer(layout));
+    }
+    let mut lacking = Vec::new();
+    if layout < 5 {
+        lacking.extend(codec::encode(&Earlier::default()));
+    }
+    if layout < 7 {
+        lacking.extend(codec::encode(&Additions::default()));
+    }
+    if layout < 8 {
+        lacking.extend(codec::encode(&BTreeMap::<String, Life>::new()));
+        lacking.extend(codec::encode(&Carrying::default()));
+    }
+    codec::read(plain.chain(lacking.as_slice())).map_err(malformed)
+}
+
+fn malformed(why: impl ToString) -> SnapshotError {
+    SnapshotError::Malformed(why.to_string())
+}
+
+fn parse(xml: &str) -> Result<Document, SnapshotError> {
+    Document::parse(xml.as_bytes(), &Limits::default()).map_err(malformed)
 }
 
 impl Cluster {
     /// Encodes the whole state. Equal states give equal bytes on every controller.
     pub fn snapshot(&self) -> Vec<u8> {
+        self.freeze().encode()
+    }
+
+    /// Copies the state for a snapshot.
+    #[doc(hidden)]
+    pub fn freeze(&self) -> Frozen {
         // Names every field, so that a new one cannot be forgotten here.
         let Self {
             name,
@@ -172,23 +272,10 @@ impl Cluster {
             versions: versions.clone(),
             joined_after: joined_after.clone(),
         };
-        let layout = versions.layout();
-        let mut bytes = layout.to_le_bytes().to_vec();
-        bytes.extend(codec::encode(&snapshot));
-        if layout >= 5 {
-            bytes.extend(codec::encode(earlier));
-        }
-        if layout >= 7 {
-            bytes.extend(codec::encode(additions));
-        } else {
-            debug_assert_eq!(*additions, Additions::default(), "lost in layout {layout}");
-        }
-        if layout >= 8 {
-            bytes.extend(codec::encode(lives));
-            let carried = [transition, previous].map(|it| it.as_ref().map(Transition::carried));
-            bytes.extend(codec::encode(&carried.map(Option::unwrap_or_default)));
-        }
-        bytes
+        let carried = [transition, previous]
+            .map(|plan| plan.as_ref().map(Transition::carried).unwrap_or_default().to_vec());
+        let parts = (snapshot, earlier.clone(), additions.clone(), lives.clone(), carried);
+        Frozen { layout: versions.layout(), parts }
     }
 
     /// Restores a snapshot of this cluster.
@@ -197,38 +284,10 @@ impl Cluster {
         bytes: &[u8],
         policy: Arc<dyn Policy>,
     ) -> Result<Self, SnapshotError> {
-        let malformed = |why: String| SnapshotError::Malformed(why);
-        let bytes = decompress(bytes)?;
-        let (layout, rest) =
-            bytes.split_first_chunk::<2>().ok_or_else(|| malformed("too short".into()))?;
-        let layout = u16::from_le_bytes(*layout);
-        if layout < OLDEST || layout == COMPRESSED {
-            let why = format!("no release has written layout {layout}");
-            return Err(malformed(why));
-        }
-        if layout > NEWEST {
-            return Err(SnapshotError::Newer(layout));
-        }
-        let mut whole = rest.to_vec();
-        if layout < 5 {
-            whole.extend(codec::encode(&Earlier::default()));
-        }
-        if layout < 7 {
-            whole.extend(codec::encode(&Additions::default()));
-        }
-        if layout < 8 {
-            whole.extend(codec::encode(&BTreeMap::<String, Life>::new()));
-            whole.extend(codec::encode(&Carrying::default()));
-        }
-        let (snapshot, earlier, additions, lives, [carried, carried_before]): Newest =
-            codec::decode(&whole).map_err(|error| malformed(error.to_string()))?;
+        let (snapshot, earlier, additions, lives, [carried, carried_before]) = decode(bytes)?;
         if snapshot.name != name {
             return Err(SnapshotError::OfAnother(snapshot.name));
         }
-        let parse = |xml: &str| {
-            Document::parse(xml.as_bytes(), &Limits::default())
-                .map_err(|error| malformed(error.to_string()))
-        };
         let mut cluster = Self {
             voters: snapshot.voters as usize,
             cib: parse(&snapshot.cib)?,
@@ -268,12 +327,10 @@ impl Cluster {
         carried: Vec<Carried>,
     ) -> Result<Option<Transition>, SnapshotError> {
         let Some(saved) = saved else { return Ok(None) };
-        let malformed = |why: String| SnapshotError::Malformed(why);
-        let Some(plan) = self.history.find(saved.number) else {
+        let Some(plan) = self.history.record(saved.number).map(Record::joined) else {
             return Err(malformed(format!("the input of plan {} is missing", saved.number)));
         };
-        let cib = Document::parse(plan.cib.as_bytes(), &Limits::default())
-            .map_err(|error| malformed(error.to_string()))?;
+        let cib = parse(&plan.cib)?;
         let now = Timestamp { seconds: plan.now, offset: plan.utc_offset };
         let level = self.earlier.level_of(saved.number, self.versions.level());
         let planned = self.policy.plan(&cib, saved.number, now, level).map_err(malformed)?;

@@ -534,8 +534,8 @@ impl Core {
             return;
         }
         let (cluster, began) = (self.controller.cluster(), thread_time());
-        let (data, level) = (cluster.snapshot(), cluster.versions().level());
+        let (state, level) = (cluster.freeze(), cluster.versions().level());
         self.snapshots.begin(index, thread_time().saturating_sub(began));
-        self.runtime.spawn(snapshots::offer(self.group.clone(), index, level, data));
+        self.runtime.spawn(snapshots::offer(self.group.clone(), index, level, state));
     }
 }

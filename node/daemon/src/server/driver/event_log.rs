@@ -1,4 +1,4 @@
-//! The latest events, kept for clients.
+//! The latest events, kept for clients. Those that explain an outage are kept for longer.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -6,8 +6,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use lockstep_model::cluster::event::{Event, What};
 use lockstep_model::cluster::plans::transition::Transition;
 
-/// Number of events to keep.
+use crate::api::types::FailureText;
+
+/// Number of the latest events to keep.
 const EVENTS_KEPT: usize = 10_000;
+/// Number of earlier events to keep that explain an outage.
+const OUTAGE_EVENTS_KEPT: usize = 1_000;
 
 /// The latest events, in the order of the log. Clones share them.
 #[derive(Clone, Debug, Default)]
@@ -21,7 +25,11 @@ impl EventLog {
     pub(super) fn add(&self, event: Event) {
         let mut events = self.events();
         events.push_back(event);
-        if events.len() > EVENTS_KEPT {
+        // The event at this place has just ceased to be among the latest.
+        let Some(aged) = events.len().checked_sub(EVENTS_KEPT + 1) else { return };
+        if !explains_outage(&events[aged]) {
+            events.remove(aged);
+        } else if aged == OUTAGE_EVENTS_KEPT {
             events.pop_front();
         }
     }
@@ -53,5 +61,43 @@ impl EventLog {
             _ => None,
         });
         ended.collect()
+    }
+}
+
+fn explains_outage(event: &Event) -> bool {
+    match &event.what {
+        What::NodeLost { .. }
+        | What::NodeUp { .. }
+        | What::SwitchedOff { .. }
+        | What::ConfirmedFenced { .. }
+        | What::FencingRequested { .. }
+        | What::Held { .. }
+        | What::Leads { .. } => true,
+        What::Done { key, .. } if key.starts_with("stonith-") => true,
+        _ => FailureText::of(event).is_some(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use lockstep_model::orders::Outcome;
+
+    use super::*;
+
+    #[test]
+    fn routine_does_not_push_a_failure_out_and_failures_are_bounded_too() {
+        let log = EventLog::default();
+        let mut indexes = 1..;
+        let mut add = |what: &What, count| {
+            for index in indexes.by_ref().take(count) {
+                log.add(Event { index, at: 0, what: what.clone() });
+            }
+            log.read(|events| (events[0].index, events.len()))
+        };
+        let (node, key) = ("n1".into(), "db_monitor_10000".into());
+        let failure = What::Observed { node, key, outcome: Outcome::error("gone") };
+        add(&failure, 1);
+        assert_eq!(add(&What::Completed { transition: 1 }, 2 * EVENTS_KEPT), (1, EVENTS_KEPT + 1));
+        assert_eq!(add(&failure, 2 * EVENTS_KEPT).1, EVENTS_KEPT + OUTAGE_EVENTS_KEPT);
     }
 }

@@ -9,10 +9,10 @@ use lockstep_base::moment::Moment;
 use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
+use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::VERSION;
 use lockstep_model::cluster::event::short;
 use lockstep_model::cluster::plans::transition::{Progress, Transition};
-use lockstep_model::cluster::{Cluster, digest_of};
 use lockstep_model::controller::health::Survey;
 use lockstep_model::controller::votes::{BeforeFencing, Promotion};
 use lockstep_model::controller::{Exclusion, Outlook, halves};
@@ -145,8 +145,7 @@ impl<'c> View<'c> {
     /// The digest of the whole state.
     pub fn digest(&self) -> StateDigest {
         let index = self.cluster().index();
-        let digest =
-            self.core.cached.digest.get(index, || hex(&digest_of(&self.cluster().snapshot())));
+        let digest = self.core.cached.digest.get(index, || hex(&self.cluster().freeze().digest()));
         StateDigest { index, digest }
     }
 

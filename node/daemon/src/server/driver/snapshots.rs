@@ -4,12 +4,16 @@ use std::time::Duration;
 
 use lockstep_consensus::runtime::Handle;
 use lockstep_model::cluster::levels::feature::Feature;
-use lockstep_model::cluster::snapshot;
+use lockstep_model::cluster::snapshot::Frozen;
 
 /// Number of entries after which a snapshot of a small cluster is made.
 const ENTRIES: u64 = 5_000;
+/// Size of the log, in bytes, with the same effect. The log is also kept in memory.
+const SMALL_LOG_BYTES: u64 = 8 << 20;
 /// Size of the log, in bytes, after which a snapshot is made in any case.
 const LOG_BYTES: u64 = 64 << 20;
+/// Least number of entries between two snapshots.
+const FEWEST_ENTRIES: u64 = 100;
 /// Applying the entries between two snapshots takes at least this many times as long as making one. So snapshots take
 /// the same share of time in a cluster of any size, and a restart has little to apply again.
 const WORK_PER_SNAPSHOT: u32 = 10;
@@ -38,20 +42,18 @@ impl Schedule {
 
     pub(super) fn is_due(&self, index: u64, log_bytes: u64) -> bool {
         let entries = index.saturating_sub(self.index);
-        let is_worth_it = entries >= ENTRIES && self.work >= self.cost * WORK_PER_SNAPSHOT;
-        is_worth_it || log_bytes >= LOG_BYTES && entries >= 100
+        let is_long = entries >= ENTRIES || log_bytes >= SMALL_LOG_BYTES;
+        let is_worth_it = is_long && self.work >= self.cost * WORK_PER_SNAPSHOT;
+        entries >= FEWEST_ENTRIES && (is_worth_it || log_bytes >= LOG_BYTES)
     }
 }
 
-/// Compresses a snapshot if all members of a group of this level can read that, and lets it replace the log.
-pub(super) async fn offer(group: Handle, index: u64, level: u16, mut data: Vec<u8>) {
-    if Feature::CompressesSnapshots.is_in(level) {
-        // This only fails when the process ends.
-        let Ok(small) = tokio::task::spawn_blocking(move || snapshot::compress(&data)).await else {
-            return;
-        };
-        data = small;
-    }
+/// Encodes a snapshot, compressed if all members of a group of this level can read that, and lets it replace the log.
+pub(super) async fn offer(group: Handle, index: u64, level: u16, state: Frozen) {
+    let is_compressed = Feature::CompressesSnapshots.is_in(level);
+    let encode = move || if is_compressed { state.compress() } else { state.encode() };
+    // This only fails when the process ends.
+    let Ok(data) = tokio::task::spawn_blocking(encode).await else { return };
     let size = data.len();
     match group.offer_snapshot(index, data).await {
         Ok(()) => tracing::info!(index, size, "snapshot made"),
@@ -67,6 +69,7 @@ mod tests {
     fn an_expensive_snapshot_is_made_less_often_but_the_log_stays_bounded() {
         let mut schedule = Schedule::default();
         assert!(!schedule.is_due(ENTRIES - 1, 0) && schedule.is_due(ENTRIES, 0));
+        assert!(schedule.is_due(FEWEST_ENTRIES, SMALL_LOG_BYTES));
         schedule.begin(ENTRIES, Duration::from_secs(1));
         schedule.add(Duration::from_secs(9));
         assert!(!schedule.is_due(10 * ENTRIES, LOG_BYTES - 1));

@@ -73,8 +73,8 @@ pub(super) async fn one(State(core): State<CoreHandle>, Number(transition): Numb
 pub(super) async fn graph(State(core): State<CoreHandle>, Number(transition): Number) -> Response {
     let found = core.ask(move |view| {
         let cluster = view.cluster();
-        let plan = cluster.history().find(transition)?;
-        Some((plan.clone(), progress(cluster, transition).to_vec()))
+        let plan = cluster.history().record(transition)?;
+        Some((plan.joined(), progress(cluster, transition).to_vec()))
     });
     let (plan, progress) = match found.await {
         Some(Some(found)) => found,
@@ -109,8 +109,8 @@ pub(super) async fn changes(
 ) -> Response {
     let found = core.ask(move |view| {
         let history = view.cluster().history();
-        let previous = transition.checked_sub(1).and_then(|number| history.find(number));
-        Some((previous.cloned(), history.find(transition)?.clone()))
+        let previous = history.records().rfind(|plan| plan.head.transition < transition);
+        Some((previous.map(Record::joined), history.record(transition)?.joined()))
     });
     let (before, after) = match found.await {
         Some(Some((Some(before), after))) => (before, after),
@@ -130,8 +130,8 @@ pub(super) async fn changes(
     responses((status = 200, body = String, content_type = "application/xml")))]
 pub(super) async fn cib(State(core): State<CoreHandle>, Number(transition): Number) -> Response {
     let found = core.ask(move |view| {
-        let plan = view.cluster().history().find(transition);
-        plan.map(|plan| plan.cib.to_string())
+        let plan = view.cluster().history().record(transition);
+        plan.map(|plan| plan.input.joined().to_string())
     });
     match found.await {
         Some(Some(cib)) => xml(cib),

@@ -103,7 +103,7 @@ pub(super) async fn explain(
         let cluster = view.cluster();
         match number {
             None => Some(Input::Present(cluster.cib().clone(), view.time())),
-            Some(number) => cluster.history().find(number).cloned().map(Input::Past),
+            Some(number) => cluster.history().record(number).map(|plan| Input::Past(plan.joined())),
         }
     });
     let input = match asked.await {

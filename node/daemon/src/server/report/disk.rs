@@ -63,9 +63,9 @@ impl Left {
                 serde_json::to_string(&plans).map_err(|error| error.to_string())
             }
             (_, Some(transition)) => {
-                let plan = self.0.history().find(transition);
+                let plan = self.0.history().record(transition);
                 let plan = plan.ok_or_else(|| format!("plan {transition} is no longer saved"))?;
-                Ok(plan.cib.to_string())
+                Ok(plan.input.joined().to_string())
             }
             _ => Err(String::new()),
         }

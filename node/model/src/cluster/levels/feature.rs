@@ -104,6 +104,9 @@ pub enum Feature {
     /// Another plan follows at once if a completed one has left work.
     #[doc(hidden)]
     FollowsUp,
+    /// Saved plans without actions are dropped before older ones with actions.
+    #[doc(hidden)]
+    DropsRoutinePlans,
     /// A node that keeps dropping out is emptied.
     #[doc(hidden)]
     AvoidsUnsteadyNodes,
@@ -162,6 +165,7 @@ impl Feature {
             | Self::Overtakes
             | Self::DoubtsMonitors
             | Self::FollowsUp
+            | Self::DropsRoutinePlans
             | Self::AvoidsUnsteadyNodes
             | Self::PresetsThreshold => 6,
         }

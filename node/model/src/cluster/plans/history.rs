@@ -2,7 +2,7 @@
 //!
 //! With them, any controller can explain what happened by running the engine again. Their number
 //! and size are limited, but the two latest are always kept, because the state itself is rebuilt
-//! from them.
+//! from them. From level 6 on, plans that explain nothing are dropped first, so routine does not push an outage out.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, OnceLock};
@@ -20,6 +20,8 @@ use super::transition::{Progress, Transition};
 const MAX_PLANS: usize = 1000;
 /// Maximum total size of their CIBs, in bytes.
 const MAX_BYTES: usize = 32 << 20;
+/// Number of the latest plans that are not dropped before older ones.
+const RECENT_PLANS: usize = 50;
 
 /// The input of a plan, with its result.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -62,7 +64,9 @@ impl Record {
         Self { head, input, whole: OnceLock::new() }
     }
 
-    fn joined(&self) -> SavedPlan {
+    /// The plan with its input. Unlike [`History::find`], this leaves no copy of the input behind.
+    #[doc(hidden)]
+    pub fn joined(&self) -> SavedPlan {
         SavedPlan { cib: self.input.joined(), ..self.head.clone() }
     }
 
@@ -101,26 +105,48 @@ impl<Context> Decode<Context> for Record {
 bincode::impl_borrow_decode!(Record);
 
 /// Saved plans, oldest first.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode)]
 pub struct History {
     plans: VecDeque<Record>,
     bytes: u64,
 }
 
+/// Each input shares its unchanged lines with the one before it, as it did before it was encoded.
+impl<Context> Decode<Context> for History {
+    fn decode<D: Decoder<Context = Context>>(decoder: &mut D) -> Result<Self, DecodeError> {
+        let (mut plans, mut input) = (VecDeque::new(), SharedText::default());
+        for _ in 0..u64::decode(decoder)? {
+            let mut plan = SavedPlan::decode(decoder)?;
+            input = input.share_lines_with(&std::mem::take(&mut plan.cib));
+            plans.push_back(Record::new(plan, input.clone()));
+        }
+        Ok(Self { plans, bytes: u64::decode(decoder)? })
+    }
+}
+
+bincode::impl_borrow_decode!(History);
+
 impl History {
     /// Adds the latest plan, and drops the oldest ones if there are too many.
     pub fn add(&mut self, plan: SavedPlan) {
-        self.add_record(plan.into());
+        self.add_record(plan.into(), |_| false);
     }
 
-    pub(in crate::cluster) fn add_record(&mut self, plan: Record) {
+    /// The same, but plans whose numbers are routine are dropped first.
+    pub(in crate::cluster) fn add_record(
+        &mut self,
+        plan: Record,
+        is_routine: impl Fn(u64) -> bool,
+    ) {
         self.bytes += plan.input.len() as u64;
         self.plans.push_back(plan);
         while self.plans.len() > 2
             && (self.plans.len() > MAX_PLANS || self.bytes > MAX_BYTES as u64)
         {
-            if let Some(oldest) = self.plans.pop_front() {
-                self.bytes -= oldest.input.len() as u64;
+            let mut older = self.plans.range(..self.plans.len().saturating_sub(RECENT_PLANS));
+            let routine = older.position(|plan| is_routine(plan.head.transition));
+            if let Some(dropped) = self.plans.remove(routine.unwrap_or(0)) {
+                self.bytes -= dropped.input.len() as u64;
             }
         }
     }
@@ -136,7 +162,8 @@ impl History {
     }
 
     pub fn record(&self, transition: u64) -> Option<&Record> {
-        self.plans.iter().rev().find(|plan| plan.head.transition == transition)
+        let at = self.plans.binary_search_by_key(&transition, |plan| plan.head.transition);
+        self.plans.get(at.ok()?)
     }
 
     /// All saved plans, oldest first.
@@ -187,6 +214,18 @@ impl Endings {
     /// Deletes records that are older than the oldest saved input.
     pub fn forget_before(&mut self, oldest: u64) {
         self.all = self.all.split_off(&oldest);
+    }
+
+    /// Deletes the records of plans that are no longer saved.
+    pub(in crate::cluster) fn keep_saved(&mut self, history: &History) {
+        self.all.retain(|number, _| history.record(*number).is_some());
+    }
+
+    /// Whether neither a plan nor its neighbours have actions. The plans around an outage show the states before and
+    /// after it.
+    pub(in crate::cluster) fn is_routine(&self, transition: u64) -> bool {
+        let mut around = self.all.range(transition.saturating_sub(1)..=transition + 1);
+        around.all(|(_, ending)| ending.progress.is_empty())
     }
 
     /// How a transition ended, unless it is the latest one or no longer saved.

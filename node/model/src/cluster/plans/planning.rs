@@ -1,6 +1,7 @@
 //! Makes, abandons and completes plans.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use lockstep_engine::action::Task;
@@ -22,8 +23,8 @@ use crate::cluster::probes::duplicates;
 use crate::cluster::{Cluster, Refusal};
 use crate::orders::OrderKey;
 
-/// A CIB with more unused memory than this is compacted when the next plan is made. In bytes.
-const PACK_FROM: usize = 4 << 20;
+/// A CIB is compacted when it has more unused bytes than its text is long, but within these bounds.
+const STALE_BYTES: RangeInclusive<usize> = 256 << 10..=4 << 20;
 
 impl Cluster {
     /// Handles an event that the present plan did not expect.
@@ -108,9 +109,6 @@ impl Cluster {
             self.assume_unprobed_run(now);
         }
         self.empty_unsteady_nodes(now);
-        if self.cib.stale_bytes() > PACK_FROM {
-            self.cib.compact();
-        }
         let input = self.derived.inputs.share(&self.cib);
         let level = self.versions.level();
         let planned = self.policy.plan(&self.cib, number, now, level);
@@ -129,8 +127,10 @@ impl Cluster {
         if let Some(transition) = &self.transition {
             self.endings.note(transition, self.clock);
         }
-        self.history.add_record(Record::new(saved, input));
-        self.endings.forget_before(self.history.oldest());
+        let drops_routine = Feature::DropsRoutinePlans.is_in(level);
+        let is_routine = |plan| drops_routine && self.endings.is_routine(plan);
+        self.history.add_record(Record::new(saved, input), is_routine);
+        self.endings.keep_saved(&self.history);
         self.previous = self.transition.take();
         match planned {
             Ok(planned) => {
@@ -151,6 +151,15 @@ impl Cluster {
             Err(error) => news.push(What::NotPlanned { transition: number, error }),
         }
         Ok(())
+    }
+
+    /// Frees the memory of removed elements, which each copy of the CIB would have, too. No byte of the state changes:
+    /// a controller that restores a snapshot also has other numbers for the elements.
+    pub(in crate::cluster) fn compact_cib_if_due(&mut self) {
+        let length = self.history.records().next_back().map_or(0, |plan| plan.input.len());
+        if self.cib.stale_bytes() > length.clamp(*STALE_BYTES.start(), *STALE_BYTES.end()) {
+            self.cib.compact();
+        }
     }
 
     /// Completes actions that only concern this state, and detects the end of the plan.

@@ -91,6 +91,9 @@ fn a_compressed_snapshot_restores_the_same_state_unless_it_is_damaged() {
     assert!(small.len() < plain.len() / 2, "{} of {} bytes", small.len(), plain.len());
     let restore = |bytes: &[u8]| Cluster::restore("test", bytes, policy.clone());
     assert!(restore(&small).unwrap().snapshot() == plain);
+    let frozen = rig.cluster().freeze();
+    assert!(restore(&frozen.compress()).unwrap().snapshot() == plain);
+    assert_eq!(frozen.digest(), crate::cluster::digest_of(&plain));
     let mut flipped = small.clone();
     flipped[small.len() / 2] ^= 1;
     for damaged in [&small[..small.len() / 2], &flipped, &compress(&small)] {

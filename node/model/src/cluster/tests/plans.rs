@@ -3,10 +3,10 @@
 use crate::cluster::testing::node_up;
 use std::sync::Arc;
 
-use crate::cluster::Refusal;
 use crate::cluster::command::{Command, Lifetime, VERSION};
 use crate::cluster::event::What;
 use crate::cluster::testing::{Rig, Scripted, Step, graph, lasting, probe, pseudo, step};
+use crate::cluster::{Cluster, Refusal};
 
 #[test]
 fn an_action_is_ready_when_its_inputs_are_done_and_pseudo_actions_need_nobody() {
@@ -169,4 +169,35 @@ fn saved_plans_are_bounded_and_the_newest_stay() {
     assert!(rig.cluster().history().find(1100).is_some());
     assert!(rig.cluster().history().find(1).is_none());
     assert_eq!(rig.cluster().history().iter().count(), 1000);
+}
+
+#[test]
+fn from_level_6_on_an_outage_outlasts_any_number_of_plans_without_actions() {
+    let mut graphs = vec![graph(&[]); 9];
+    graphs.push(graph(&[step("db_start_0", "n1", &[])]));
+    for (level, oldest) in [(5, [101, 102, 103, 104]), (6, [9, 10, 11, 104])] {
+        let policy = Scripted::new(graphs.clone());
+        let mut rig = Rig::ready_at(level, &policy);
+        for _ in 0..1100 {
+            rig.plan();
+        }
+        let restored = Cluster::restore("test", &rig.cluster().snapshot(), policy).unwrap();
+        assert_eq!(restored.history(), rig.cluster().history());
+        let saved = Vec::from_iter(restored.history().records().map(|plan| plan.head.transition));
+        assert_eq!((&saved[..4], saved.len()), (&oldest[..], 1000));
+        let ended = (1..=1100).filter(|plan| restored.endings().find(*plan).is_some());
+        assert_eq!(Vec::from_iter(ended), saved[..999]);
+    }
+}
+
+#[test]
+fn changes_without_a_plan_leave_few_removed_elements_in_memory() {
+    let mut rig = Rig::ready(&Scripted::new(Vec::new()));
+    for number in 0..6000 {
+        for value in [Some("1".to_owned()), None] {
+            let (node, name) = ("n1".to_owned(), format!("once{number}"));
+            rig.apply(Command::HoldAttribute { node, name, value, delay_ms: None }).unwrap();
+        }
+    }
+    assert!(rig.cluster().cib().stale_bytes() <= 256 << 10);
 }
