@@ -43,3 +43,6 @@ pub mod sockets;
 pub mod tls;
 pub mod transport;
 pub mod types;
+
+#[doc(hidden)]
+pub use rejected_connections::Counter;

@@ -26,7 +26,7 @@ impl RejectedConnections {
 
 /// Counts events, and says when one is to be told in the log: at a bearable rate.
 #[derive(Debug, Default)]
-pub(crate) struct Counter {
+pub struct Counter {
     count: AtomicU64,
     /// When its last line was written, and the count then.
     logged: Mutex<Option<(Instant, u64)>>,
@@ -37,7 +37,7 @@ const BURST: Duration = Duration::from_secs(10);
 
 impl Counter {
     /// Counts one more. How many there were since the last line, if it is time for another one.
-    pub(crate) fn count(&self) -> Option<u64> {
+    pub fn count(&self) -> Option<u64> {
         let count = self.count.fetch_add(1, Ordering::Relaxed) + 1;
         let mut logged = self.logged.lock().unwrap_or_else(PoisonError::into_inner);
         let now = Instant::now();

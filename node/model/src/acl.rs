@@ -14,7 +14,7 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::{patch, places};
 
 use crate::cluster::status;
-use crate::edit;
+use crate::{checks, edit};
 
 pub use lockstep_base::account::{Person, is_privileged};
 pub use lockstep_engine::xpath::{XPathError as PathError, select};
@@ -102,13 +102,12 @@ impl Rights {
         })
     }
 
-    /// Whether the user may read the whole document.
+    /// Whether the user may read the whole document, and so its earlier versions. A `deny` that selects nothing now may
+    /// select something in those.
     #[must_use]
     pub fn see_all(&self, cib: &Document) -> bool {
-        self.selected(cib).is_some_and(|own| {
-            own.contains_key(&cib.root())
-                && own.values().all(|kinds| !kinds.contains(&AccessKind::Deny))
-        })
+        self.permissions.iter().all(|permission| permission.kind != AccessKind::Deny)
+            && self.selected(cib).is_some_and(|own| own.contains_key(&cib.root()))
     }
 
     /// Whether the user has any permission to write.
@@ -126,7 +125,7 @@ impl Rights {
     }
 
     /// The part of a document that the user may read, or `None` if that is nothing. A hidden element with a visible
-    /// descendant keeps only its id.
+    /// descendant keeps only its id. The results of checks quote parameters, so the user needs the whole resource for them.
     #[must_use]
     pub fn view(&self, cib: &Document) -> Option<Document> {
         let access = self.by_index(cib)?;
@@ -151,6 +150,12 @@ impl Rights {
                     view.remove_attr(e, name);
                 }
             }
+        }
+        let is_readable = |top: &ElementId| cib.subtree(*top).all(|e| access[e.index()].read);
+        if !is_readable(&cib.root()) {
+            let primitives = cib.subtree(cib.root()).filter(|e| cib.name(*e) == "primitive");
+            let readable = primitives.filter(is_readable).filter_map(|e| cib.id(e)).collect();
+            checks::restrict(&mut view, &readable);
         }
         Some(view)
     }

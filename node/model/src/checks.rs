@@ -4,7 +4,7 @@
 //! membership, and the engine never sees them.
 
 use std::cell::LazyCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::parse::Document;
 use serde::{Deserialize, Serialize};
@@ -252,6 +252,31 @@ pub fn reports(cib: &Document) -> BTreeMap<&str, Report> {
         }
     }
     weighed
+}
+
+/// Removes from a user's view of the CIB what checks say about other resources than these.
+pub(crate) fn restrict(view: &mut Document, readable: &BTreeSet<&str>) {
+    for pair in hidden_attributes::pairs_named(view, ASKING) {
+        if !view.attr(pair, "value").is_some_and(|device| readable.contains(device)) {
+            view.remove(pair);
+        }
+    }
+    for pair in hidden_attributes::pairs_named(view, REPORT) {
+        let restricted = view.attr(pair, "value").and_then(|text| {
+            let mut report: Report = serde_json::from_str(text).ok()?;
+            report.findings.retain(|finding| match &finding.subject {
+                Subject::Service { resource: id } | Subject::Device { device: id, .. } => {
+                    readable.contains(base_name(id))
+                }
+                Subject::Machine => true,
+            });
+            serde_json::to_string(&report).ok()
+        });
+        match restricted {
+            Some(text) => view.set_attr(pair, "value", &text),
+            None => view.remove(pair),
+        }
+    }
 }
 
 /// The findings of all nodes, each with its node.

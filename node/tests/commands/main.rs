@@ -23,6 +23,7 @@ mod on_file;
 mod pairs;
 mod real_agents;
 mod resources;
+mod rights;
 mod simulate;
 mod slow_actions;
 mod users;

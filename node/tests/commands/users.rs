@@ -91,6 +91,16 @@ fn acls_say_what_other_users_see_and_change() {
     assert!(shown.contains("power-params") && !shown.contains("power-folder"), "{shown}");
     let (code, shown) = restricted("lockstep status").unwrap();
     assert!(code == Some(0) && shown.contains("web"), "{shown}");
+    // These leave out what is closed to the user.
+    for (line, part) in [
+        ("lockstep node show n1", "online"),
+        ("lockstep resource show web", "web"),
+        ("lockstep resource disable web --dry-run", "the ACLs hide"),
+        ("lockstep resource restart web --dry-run", "the ACLs hide"),
+    ] {
+        let (code, said) = restricted(line).unwrap();
+        assert!(code == Some(0) && said.contains(part), "{line}: {said}");
+    }
     let (code, said) = restricted("lockstep resource disable web").unwrap();
     assert_eq!(code, Some(0), "{said}");
     for line in [

@@ -111,9 +111,16 @@ impl Knowledge {
         }
     }
 
-    /// Keeps only what a user may know who sees this part of the CIB.
-    pub(crate) fn restrict(&mut self, view: Document) {
+    /// The assessment for a user who only sees this part of the CIB. Afterwards, only that user's knowledge is left.
+    pub(crate) fn assess_within(&mut self, view: Document, placement: Placement) -> Assessment {
+        self.forget_details();
+        let whole = self.overview();
         self.cib = view;
+        self.conclude(whole.restrict(&self.overview(), &self.cib), placement)
+    }
+
+    /// Forgets the details outside of the CIB that may name any resource.
+    fn forget_details(&mut self) {
         self.past.forget_reasons();
         self.drilled = None;
         self.health.executors.values_mut().for_each(|words| "see its log".clone_into(words));
@@ -124,9 +131,12 @@ impl Knowledge {
     }
 
     /// Finds all problems, and what they mean for nodes and services.
-    pub fn assess(&self, mut placement: Placement) -> Assessment {
-        let Overview { problems, mut down, mut without_primary, starting, unprobed } =
-            self.overview();
+    pub fn assess(&self, placement: Placement) -> Assessment {
+        self.conclude(self.overview(), placement)
+    }
+
+    fn conclude(&self, overview: Overview, mut placement: Placement) -> Assessment {
+        let Overview { problems, mut down, mut without_primary, starting, unprobed } = overview;
         down.retain(|name, _| !unprobed.contains(name) && !self.past.being_started.contains(name));
         without_primary.retain(|name, _| !unprobed.contains(name));
         let mut all = self.own.clone();

@@ -15,6 +15,7 @@ mod loops;
 mod nodes;
 mod past;
 mod primaries;
+mod restricted;
 mod settings;
 mod stalled;
 #[cfg(test)]

@@ -45,6 +45,6 @@ pub use handle::{CoreHandle, SubmitError};
 pub use membership::Membership;
 pub use report::View;
 pub(crate) use silence::Silence;
-pub(crate) use status::{Remedies, assessed};
+pub(crate) use status::{Audience, assessed};
 pub(crate) use take_over::NotByHand;
 pub(crate) use versions::version_of;

@@ -41,6 +41,8 @@ mod page;
 mod plan;
 mod query;
 mod quorum;
+mod reader;
+mod refusals;
 mod restart;
 mod restricted;
 mod server;

@@ -211,10 +211,7 @@ impl Live {
 
     /// `None` if this user may only see the status.
     pub(crate) fn cib_if_permitted(&self) -> Result<Option<Document>, Failure> {
-        match self.cib() {
-            Err(Failure { exit: Exit::NoPermission, .. }) => Ok(None),
-            cib => cib.map(Some),
-        }
+        if_permitted(self.cib())
     }
 
     /// The CIB with an entry for each operation under way, as in Pacemaker's CIB. Controllers of
@@ -349,4 +346,12 @@ pub(crate) fn until(lifetime: Option<&str>) -> Result<Option<Date>, Failure> {
     let mut date = Date::new(Live::now());
     date.add_span(&span);
     Ok(Some(date))
+}
+
+/// `None` if the user may not ask for that. Commands then leave it out.
+pub(crate) fn if_permitted<T>(answer: Result<T, Failure>) -> Result<Option<T>, Failure> {
+    match answer {
+        Err(Failure { exit: Exit::NoPermission, .. }) => Ok(None),
+        answer => answer.map(Some),
+    }
 }

@@ -186,12 +186,28 @@ pub(crate) fn predict(
     cibs: [&Document; 2],
     fenced: Option<&str>,
 ) -> Result<Preview, Failure> {
-    let conditions = if live.is_file() {
-        DrillConditions::default()
-    } else {
-        live.ask(Client::drill_conditions)?
-    };
-    Ok(preview(cibs, fenced, Live::now(), &conditions)?)
+    with_conditions(live, |conditions| Ok(preview(cibs, fenced, Live::now(), conditions)?))
+}
+
+/// Makes a preview with what the controller has measured, if this user may know that.
+pub(crate) fn with_conditions(
+    live: &Live,
+    preview: impl FnOnce(&DrillConditions) -> Result<Preview, Failure>,
+) -> Result<Preview, Failure> {
+    if live.is_file() {
+        return preview(&DrillConditions::default());
+    }
+    match live.ask(Client::drill_conditions) {
+        // Only a dry run can say that it knows a part of the cluster. A question would mislead.
+        Err(Failure { exit: Exit::NoPermission, .. }) if live.is_dry_run() => {
+            let mut preview = preview(&DrillConditions::default())?;
+            preview
+                .assumptions
+                .push("the parts of the cluster that the ACLs hide do not matter".into());
+            Ok(preview)
+        }
+        conditions => preview(&conditions?),
+    }
 }
 
 impl Change<'_> {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use lockstep_model::cluster::command::Command;
 use lockstep_model::cluster::nodes::rollout::Rollout;
 
-use super::{CoreHandle, Remedies, assessed};
+use super::{Audience, CoreHandle, assessed};
 use crate::analysis::rollout::{Next, Situation, in_order};
 
 /// Pause between two looks at a rollout.
@@ -36,7 +36,7 @@ impl CoreHandle {
             return Some((rollout, None));
         }
         let (status, known) = self.knowledge().await?;
-        let status = assessed(status, known, Remedies::Untried).await?;
+        let status = assessed(status, known, Audience::Program).await?;
         let (cib, now) = self.ask(|view| (view.cluster().cib().clone(), view.now().at)).await?;
         let members = self.group().members;
         let answering = self.silence.answering(&members);

@@ -1,5 +1,6 @@
 //! Completes a status outside of the core's thread, so that no order waits for the engine.
 
+use lockstep_engine::parse::Document;
 use tokio::task::spawn_blocking;
 
 use super::CoreHandle;
@@ -13,11 +14,13 @@ pub(crate) struct Draft {
     pub(super) observation: Observation,
 }
 
-/// Whether an assessment is for a reader who may follow its remedies.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Remedies {
-    Proved,
-    Untried,
+/// The reader of an assessment.
+pub(crate) enum Audience {
+    /// An operator, who may follow its remedies. So they are proved.
+    Operator,
+    Program,
+    /// A user whom ACLs restrict to this part of the CIB.
+    Restricted(Document),
 }
 
 impl Draft {
@@ -65,15 +68,21 @@ impl CoreHandle {
 pub(crate) async fn assessed(
     mut status: Status,
     mut known: Knowledge,
-    remedies: Remedies,
+    audience: Audience,
 ) -> Option<Status> {
     let assess = move || {
         (known.no_quorum, known.behind) = (status.no_quorum.clone(), status.behind.clone());
         known.own = of_controller(&status);
-        let mut assessment = known.assess(Placement::take_from(&mut status));
-        if remedies == Remedies::Proved {
-            known.prove_remedies(&mut assessment);
-        }
+        let placement = Placement::take_from(&mut status);
+        let assessment = match audience {
+            Audience::Operator => {
+                let mut assessment = known.assess(placement);
+                known.prove_remedies(&mut assessment);
+                assessment
+            }
+            Audience::Program => known.assess(placement),
+            Audience::Restricted(view) => known.assess_within(view, placement),
+        };
         assessment.write_into(&mut status);
         add_reasons(&mut status, &known);
         status

@@ -24,9 +24,10 @@ use tokio::net::TcpListener;
 
 use super::author::{Author, behind_sudo};
 use super::owner::owner;
+use super::reader::Reader;
 use super::server::{MAX_CIB, problem, stopping};
 use super::turns::{self, Sender};
-use super::{behalf, description, login, page, restricted};
+use super::{behalf, description, login, page, refusals, restricted};
 use crate::server::driver::CoreHandle;
 
 /// The client of a connection.
@@ -141,6 +142,9 @@ async fn answer(
         None => (false, false),
     };
     if !is_restricting && reads && description::is_open(request.uri().path()) {
+        if !uid.is_some_and(is_trusted) {
+            request.extensions_mut().insert(Reader::of_uid(uid));
+        }
         return next.run(request).await;
     }
     // A browser reports the page for which it sends a request. Any page can send requests to this
@@ -185,7 +189,7 @@ async fn refuse(request: Request, uid: Option<u32>, is_near: bool) -> Response {
         Some(uid) => format!("user {uid}"),
         None => "an unidentified user".to_owned(),
     };
-    tracing::warn!(method = %request.method(), path = request.uri().path(), "refused {who}");
+    refusals::log(&format!("{who} may not request {} {}", request.method(), request.uri().path()));
     // A client that is still sending would not read the answer.
     let mut rest = Limited::new(request.into_body(), MAX_CIB);
     while let Some(Ok(_)) = rest.frame().await {}

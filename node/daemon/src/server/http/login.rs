@@ -286,7 +286,7 @@ async fn begin(
             (cookie(&secret.0, SESSION_LIFE), Json(SessionText { user })).into_response()
         }
         Err(refusal) => {
-            tracing::warn!(%from, ?refusal, "a login was refused");
+            super::refusals::log(&format!("a login from {from}: {refusal:?}"));
             let (code, text) = match refusal {
                 Refusal::Unknown => (
                     StatusCode::UNAUTHORIZED,

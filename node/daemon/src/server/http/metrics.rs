@@ -21,7 +21,7 @@ use super::turns::{self, Sender};
 use crate::api::connections::{self, Admitted, MAX_CONNECTIONS};
 use crate::api::types::{MembersAnswer, Status};
 use crate::server::driver::metrics::Metrics;
-use crate::server::driver::{Asker, CoreHandle, Membership, Remedies, assessed};
+use crate::server::driver::{Asker, Audience, CoreHandle, Membership, assessed};
 use page::Page;
 
 /// The sources of the metrics.
@@ -76,7 +76,7 @@ async fn answer(State((core, membership)): State<(CoreHandle, Membership)>) -> R
     else {
         return stopping();
     };
-    let Some(status) = assessed(Status { behind, ..status }, known, Remedies::Untried).await else {
+    let Some(status) = assessed(Status { behind, ..status }, known, Audience::Program).await else {
         return stopping();
     };
     let members = describe(&membership, None);

@@ -18,9 +18,11 @@ use tokio::task::spawn_blocking;
 
 use super::guard::Restriction;
 use super::quorum::present_cib;
+use super::reader::Reader;
+use super::refusals;
 use super::server::{Judged, problem, stopping, xml};
 use crate::api::types::Status;
-use crate::server::driver::{Asker, CoreHandle, Remedies, assessed};
+use crate::server::driver::{Asker, Audience, CoreHandle, assessed};
 
 /// The changes that consist of nothing but a command, which [`super::guard`] checks.
 const GUARDED: [&str; 4] = ["/v1/config", "/v1/attribute", "/v1/cleanup", "/v1/ticket"];
@@ -56,7 +58,10 @@ pub(super) async fn answer(
             status(core, rights, cib, amiss).await.unwrap_or_else(stopping)
         }
         (true, _) => match spawn_blocking(move || rights.see_all(&cib)).await {
-            Ok(true) => next.run(request).await,
+            Ok(true) => {
+                request.extensions_mut().insert(Reader::of(person.clone()));
+                next.run(request).await
+            }
             Ok(false) => refused(&denied),
             Err(_) => stopping(),
         },
@@ -87,9 +92,8 @@ async fn status(
         None => Err(rights.denied("see the state of the cluster")),
     });
     Some(match (seen.await.ok()?, known) {
-        (Ok((status, view)), Some(mut known)) => {
-            known.restrict(view);
-            Json(assessed(status, known, Remedies::Untried).await?).into_response()
+        (Ok((status, view)), Some(known)) => {
+            Json(assessed(status, known, Audience::Restricted(view)).await?).into_response()
         }
         (Ok((status, _)), None) => Json(status).into_response(),
         (Err(denied), _) => refused(&denied),
@@ -124,7 +128,7 @@ fn shown(mut status: Status, view: &Document, all: bool) -> Status {
 }
 
 pub(super) fn refused(denied: &Denied) -> Response {
-    tracing::warn!("refused: {denied}");
+    refusals::log(&denied.to_string());
     let hint = "`enable-acl` is on: root can change the permissions in `acls` of the configuration";
     problem(StatusCode::FORBIDDEN, denied.to_string(), Some(hint))
 }

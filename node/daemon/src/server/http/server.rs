@@ -22,6 +22,7 @@ use utoipa_axum::routes;
 
 use super::caller::Caller;
 use super::query::Parameters;
+use super::reader::Reader;
 use super::turns::Turn;
 use super::{
     Login, author, caller, change, configuration, description, drill, history, login, members,
@@ -33,7 +34,7 @@ use crate::api::types::{
     natural,
 };
 use crate::host::fabric::Answer;
-use crate::server::driver::{Asker, Behind, CoreHandle, Membership, Remedies, assessed};
+use crate::server::driver::{Asker, Audience, Behind, CoreHandle, Membership, assessed};
 
 /// Maximum length of a CIB in a request, in bytes: it must fit into one log entry.
 pub const MAX_CIB: usize = 15 << 20;
@@ -282,7 +283,7 @@ async fn status(
     let status = async {
         if judged.amiss {
             let (status, known) = core.knowledge().await?;
-            return assessed(Status { behind, ..status }, known, Remedies::Proved).await;
+            return assessed(Status { behind, ..status }, known, Audience::Operator).await;
         }
         let status = if judged.brief {
             core.ask(|view| view.brief_status()).await
@@ -365,6 +366,7 @@ async fn events(
     State(core): State<CoreHandle>,
     Parameters(since): Parameters<Since>,
     turn: Option<Extension<Turn>>,
+    reader: Option<Extension<Reader>>,
 ) -> Response {
     static WAITING: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(max_connections() / 2));
     turn.inspect(|turn| turn.give_back());
@@ -376,6 +378,16 @@ async fn events(
     // Without new events, the answer is empty.
     let _ = tokio::time::timeout(wait, there).await;
     let (events, upto) = core.events_after(since.after);
+    if let Some(Extension(mut reader)) = reader
+        && !events.is_empty()
+        && !reader.may_read_events(&core).await
+    {
+        return problem(
+            StatusCode::FORBIDDEN,
+            "the ACLs no longer let this user read events",
+            None,
+        );
+    }
     Json(page(&events, upto)).into_response()
 }
 

@@ -2,7 +2,7 @@
 
 use std::convert::Infallible;
 
-use axum::extract::State;
+use axum::extract::{Extension, State};
 use axum::http::HeaderMap;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
@@ -11,6 +11,7 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::query::Parameters;
+use super::reader::Reader;
 use super::server::page;
 use crate::api::types::EventText;
 use crate::server::driver::CoreHandle;
@@ -33,23 +34,34 @@ pub(super) struct From {
 pub(super) async fn events(
     State(core): State<CoreHandle>,
     Parameters(from): Parameters<From>,
+    reader: Option<Extension<Reader>>,
     headers: HeaderMap,
 ) -> Response {
     let last = headers.get("last-event-id");
     let last = last.and_then(|id| id.to_str().ok()?.parse().ok());
     let after = last.or(from.after).unwrap_or_else(|| *core.news().borrow());
+    let events = happening(core, reader.map(|Extension(reader)| reader), after);
     // Proxies and browsers close connections without any data.
-    Sse::new(happening(core, after)).keep_alive(KeepAlive::default()).into_response()
+    Sse::new(events).keep_alive(KeepAlive::default()).into_response()
 }
 
-/// Ends with the controller.
-fn happening(core: CoreHandle, after: u64) -> impl Stream<Item = Result<Event, Infallible>> {
-    let news = core.news();
-    let pages = stream::unfold((core, news, after), async |(core, mut news, after)| {
+/// Ends with the controller, or with the reader's permission.
+fn happening(
+    core: CoreHandle,
+    reader: Option<Reader>,
+    after: u64,
+) -> impl Stream<Item = Result<Event, Infallible>> {
+    let start = (core.news(), core, reader, after);
+    let pages = stream::unfold(start, async |(mut news, core, mut reader, after)| {
         news.wait_for(|index| *index > after).await.ok()?;
         let (events, upto) = core.events_after(after);
+        if let Some(reader) = &mut reader
+            && !reader.may_read_events(&core).await
+        {
+            return None;
+        }
         let page = page(&events, upto);
-        Some((page.events, (core, news, page.next)))
+        Some((page.events, (news, core, reader, page.next)))
     });
     pages.flat_map(|events| stream::iter(told(&events)).map(Ok))
 }

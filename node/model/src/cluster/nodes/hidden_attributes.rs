@@ -34,6 +34,12 @@ pub fn of_all_nodes<'c>(cib: &'c Document, name: &str) -> impl Iterator<Item = (
     })
 }
 
+/// The elements with those values.
+pub(crate) fn pairs_named(cib: &Document, name: &str) -> Vec<ElementId> {
+    let lists = node_states(cib).filter_map(|state| cib.child(state, HIDDEN));
+    lists.filter_map(|list| nvpairs::find(cib, list, name)).collect()
+}
+
 /// Attributes with a delayed value, and the delay in milliseconds.
 pub fn delayed(cib: &Document) -> impl Iterator<Item = (&str, u64)> {
     let lists = node_states(cib).filter_map(|state| cib.child(state, HIDDEN));

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::failure::Outcome;
-use crate::cli::shared::live::{Live, node_name};
+use crate::cli::shared::live::{Live, if_permitted, node_name};
 use crate::cli::shared::lookup::no_such;
 use crate::cli::shared::output::{self, section, table};
 use crate::cli::shared::status_text::look::Look;
@@ -81,7 +81,8 @@ pub(super) fn describe(given: &str, target: &Target) -> Outcome {
             "lockstep node list",
         ));
     };
-    let member = live.members()?.members.into_iter().find(|member| member.node == *name);
+    let mut members = if_permitted(live.members())?.into_iter().flat_map(|answer| answer.members);
+    let member = members.find(|member| member.node == *name);
     let drill = present
         .reserve
         .iter()

@@ -10,7 +10,6 @@ use std::time::Duration;
 use lockstep_base::clock::Clock;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::analysis::drill::preview_restart;
-use lockstep_daemon::api::client::Client;
 use lockstep_engine::config::Role;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_model::edit::{self, meta, place};
@@ -68,15 +67,10 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         let before = live.cib()?;
         let mut stopped = before.clone();
         stop(&mut stopped, resource, node.as_deref())?;
-        return review::show(
-            &live,
-            &[],
-            &preview_restart(
-                [&before, &stopped],
-                Live::now(),
-                &live.ask(Client::drill_conditions)?,
-            )?,
-        );
+        let preview = review::with_conditions(&live, |conditions| {
+            Ok(preview_restart([&before, &stopped], Live::now(), conditions)?)
+        });
+        return review::show(&live, &[], &preview?);
     }
     restart(&live, resource, node.as_deref(), patience, *quiet)
 }
