@@ -2,12 +2,13 @@
 
 use std::ffi::{OsStr, OsString};
 
-/// Variables for this process alone: systemd's protocols, and a library that is loaded into it.
-const OWN: [&str; 7] = [
+/// Variables for this process alone: systemd's protocols, a library that is loaded into it, and its allocator's setting.
+const OWN: [&str; 8] = [
     "INVOCATION_ID",
     "JOURNAL_STREAM",
     "LD_PRELOAD",
     "MAINPID",
+    "MALLOC_MMAP_THRESHOLD_",
     "NOTIFY_SOCKET",
     "SYSTEMD_EXEC_PID",
     "SHLVL",

@@ -9,7 +9,7 @@ use lockstep_model::cluster::snapshot::Frozen;
 /// Number of entries after which a snapshot of a small cluster is made.
 const ENTRIES: u64 = 5_000;
 /// Size of the log, in bytes, with the same effect. The log is also kept in memory.
-const SMALL_LOG_BYTES: u64 = 8 << 20;
+const SMALL_LOG_BYTES: u64 = 6 << 20;
 /// Size of the log, in bytes, after which a snapshot is made in any case.
 const LOG_BYTES: u64 = 64 << 20;
 /// Least number of entries between two snapshots.
