@@ -14,8 +14,16 @@ const EVENTS_KEPT: usize = 10_000;
 const OUTAGE_EVENTS_KEPT: usize = 1_000;
 
 /// The latest events, in the order of the log. Clones share them.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(super) struct EventLog(Arc<Mutex<VecDeque<Event>>>);
+
+impl Default for EventLog {
+    fn default() -> Self {
+        // A ring uses all of its capacity in the end, and would grow to the next power of two.
+        let events = VecDeque::with_capacity(EVENTS_KEPT + OUTAGE_EVENTS_KEPT + 1);
+        Self(Arc::new(Mutex::new(events)))
+    }
+}
 
 impl EventLog {
     fn events(&self) -> MutexGuard<'_, VecDeque<Event>> {
