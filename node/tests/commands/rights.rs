@@ -19,7 +19,7 @@ validate-all) [ "${here##*/}" = n1 ] || fail ;;
 esac
 "#;
 
-/// `web` needs `vault`. The user `nobody` has these permissions.
+/// `web` needs `vault`. The user `daemon` has these permissions.
 fn cluster_with(permissions: &[(&str, &str)]) -> (TestCluster, tempfile::TempDir) {
     let agents = agents_with("Chatty", AGENT);
     let permissions = permissions.iter().enumerate().map(|(number, (kind, xpath))| {
@@ -33,7 +33,7 @@ fn cluster_with(permissions: &[(&str, &str)]) -> (TestCluster, tempfile::TempDir
         <instance_attributes id="v">{}{}</instance_attributes></primitive></resources>
         <constraints><rsc_location id="home" rsc="vault" node="n1" score="100"/>
         <rsc_order id="order" first="vault" then="web"/></constraints>
-        <acls><acl_target id="nobody"><role id="r"/></acl_target><acl_role id="r">{}</acl_role></acls>
+        <acls><acl_target id="daemon"><role id="r"/></acl_target><acl_role id="r">{}</acl_role></acls>
         </configuration><status/></cib>"#,
         pair("o", "enable-acl", "true"),
         power(""),
@@ -45,10 +45,10 @@ fn cluster_with(permissions: &[(&str, &str)]) -> (TestCluster, tempfile::TempDir
     (TestCluster::with_cib(&cib, &["n1"], &["n2"], Some(agents.path())), agents)
 }
 
-/// Sends a request of `nobody`, and returns the connection.
+/// Sends a request of `daemon`, and returns the connection.
 fn request(cluster: &TestCluster, path: &str) -> BufReader<TcpStream> {
     let mut connection = TcpStream::connect(cluster.local.controllers[0].api).unwrap();
-    write!(connection, "GET {path}as=nobody HTTP/1.1\r\nConnection: close\r\n\r\n").unwrap();
+    write!(connection, "GET {path}as=daemon HTTP/1.1\r\nConnection: close\r\n\r\n").unwrap();
     BufReader::new(connection)
 }
 
@@ -101,7 +101,7 @@ fn a_stream_of_events_ends_with_the_role_of_its_reader() {
     let mut stream = request(&cluster, "/v1/events/stream?after=0&");
     cluster.ok("lockstep resource disable web && attrd_updater -N n1 -n permitted -U 1");
     assert!(stream.by_ref().lines().any(|line| line.unwrap().contains("permitted")));
-    cluster.ok("cibadmin --delete --xml-text '<acl_target id=\"nobody\"/>'");
+    cluster.ok("cibadmin --delete --xml-text '<acl_target id=\"daemon\"/>'");
     cluster.ok("attrd_updater -N n1 -n forbidden -U 1");
     assert!(!stream.lines().any(|line| line.unwrap().contains("forbidden")));
 }
