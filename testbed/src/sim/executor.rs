@@ -65,14 +65,14 @@ impl World {
         let process = self.process(machine, Part::Executor);
         let name = self.machines[machine].name.clone();
         let unix_us = self.date(machine) as u64 * 1_000_000 + self.now % 1_000_000;
-        let fresh = Header { cluster: CLUSTER.into(), node: name.clone(), journal: unix_us };
+        let mut fresh = Header { cluster: CLUSTER.into(), node: name.clone(), journal: unix_us };
         let state = &self.machines[machine];
         let (mut folder, host) =
             (state.journal_disk.clone(), Host { machine: state.hardware, boot: state.boots });
-        let has_nothing_running =
-            state.tenancy.as_ref().is_some_and(|it| it.has_nothing_running(host));
+        let dispensable = state.tenancy.as_ref().and_then(|it| it.dispensable_journal(host));
+        fresh.journal = dispensable.unwrap_or(unix_us);
         // No crash may look like damage.
-        let may_put_aside = state.has_damaged_journal && has_nothing_running;
+        let may_put_aside = state.has_damaged_journal && dispensable.is_some();
         let cleared =
             if may_put_aside { Journal::put_aside_if_damaged(&mut folder) } else { Ok(()) };
         let (mut journal, records) = match cleared.and_then(|()| Journal::open(folder, fresh)) {

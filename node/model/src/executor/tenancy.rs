@@ -50,10 +50,11 @@ impl Tenancy {
         self.end.as_ref().filter(is_final).filter(|_| Some(self) != at_start)
     }
 
-    /// Whether nothing runs that the journal knows: the machine has booted since, or has left without services.
-    pub fn has_nothing_running(&self, host: Host) -> bool {
+    /// The id of the journal, if an empty one may take its place: the machine has booted since, or has left without
+    /// services. With another id, it would count as a second machine, and would have to wait for its own fencing.
+    pub fn dispensable_journal(&self, host: Host) -> Option<u64> {
         let has_left = matches!(&self.end, Some(End::SignedOff(said)) if said.running.is_empty());
-        has_left || self.tenure.boot != host.boot
+        (has_left || self.tenure.boot != host.boot).then_some(self.journal)
     }
 
     fn next_number(&self) -> u64 {

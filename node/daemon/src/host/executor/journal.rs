@@ -177,8 +177,7 @@ impl<F: Folder> Journal<F> {
         Ok((journal, contents.records))
     }
 
-    /// Puts the journal aside if it is damaged. Only for a machine on which nothing runs that the journal knows. The
-    /// cluster takes a new journal for another machine's, and probes it.
+    /// Puts the journal aside if it is damaged. Only for a machine on which nothing runs that the journal knows.
     #[doc(hidden)]
     pub fn put_aside_if_damaged(folder: &mut F) -> Result<(), JournalError> {
         let path = folder.path_of(NAME);

@@ -259,7 +259,7 @@ async fn departed(node: String, relay: Relay, mut leave: watch::Receiver<Option<
 
 /// Takes up what an earlier executor left, and ends what it left running.
 fn recover(settings: &ExecutorSettings, clock: &Clock) -> Result<(Executor, Store), JournalError> {
-    let fresh = Header {
+    let mut fresh = Header {
         cluster: settings.cluster.clone(),
         node: settings.site.node.clone(),
         journal: clock.unix_us(),
@@ -267,7 +267,8 @@ fn recover(settings: &ExecutorSettings, clock: &Clock) -> Result<(Executor, Stor
     let mut folder = PrivateFolder::new(&settings.folder);
     let mut tenancy = TenancyFile::open(&settings.folder)?;
     let host = boot::host(&settings.folder, settings.files.is_worker());
-    if tenancy.stored.as_ref().is_some_and(|stored| stored.has_nothing_running(host)) {
+    if let Some(id) = tenancy.stored.as_ref().and_then(|stored| stored.dispensable_journal(host)) {
+        fresh.journal = id;
         Journal::put_aside_if_damaged(&mut folder)?;
     }
     let (mut journal, records) = Journal::open(folder, fresh)?;
