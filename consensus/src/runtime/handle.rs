@@ -331,6 +331,12 @@ impl Handle {
         self.damage.borrow().clone()
     }
 
+    /// Waits while this member's log is [lost](Damage::Lost), or until the member stops.
+    pub async fn wait_for_log(&self) {
+        let mut damage = self.damage.clone();
+        let _ = damage.wait_for(|damage| !matches!(damage, Some(Damage::Lost(_)))).await;
+    }
+
     /// Waits until the status satisfies `wanted`, or this member stops (`None`).
     pub async fn wait_for(&self, wanted: impl FnMut(&GroupStatus) -> bool) -> Option<GroupStatus> {
         let mut status = self.status.clone();

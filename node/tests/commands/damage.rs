@@ -106,10 +106,17 @@ fn without_a_sound_majority_the_status_names_the_command_that_helps() {
     machines.start("n3");
     for controller in [1, 0] {
         let line =
-            "lockstep status | tr -s '\\n ' ' ' | grep 'log.* is damaged.*take-over --force'";
+            "lockstep status 2>&1 | tr -s '\\n ' ' ' | grep 'log.* is damaged.*take-over --force'";
         machines.until(&machines.at(controller, line));
     }
+    for line in ["lockstep config show", "cibadmin --query", "lockstep resource list"] {
+        let output = machines.run(&machines.at(1, line));
+        assert!(!output.status.success() && output.stdout.is_empty(), "{line}: {output:?}");
+    }
+
+    machines.kill("n2");
+    machines.kill("n3");
     machines.until("lockstep cluster take-over --force");
-    machines.until(&machines.at(2, "lockstep config show | grep before-the-damage"));
-    machines.until("lockstep cluster members | grep -cE 'voter|leader' | grep -x 3");
+    machines.ok("lockstep node attribute set n1 after-the-damage 1");
+    machines.prints("lockstep config show", "before-the-damage");
 }

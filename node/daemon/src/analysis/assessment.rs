@@ -32,6 +32,7 @@ pub use controllers::of_controller;
 pub use facts::QuorumDevice;
 pub use facts::{LinkNumbers, Remark, Weight};
 pub use facts::{OwnFacts, Voters};
+pub(crate) use health::lost_log;
 pub(crate) use placement::Whereabouts;
 pub use placement::{Observation, Placement};
 
@@ -137,11 +138,6 @@ impl Knowledge {
     }
 
     fn conclude(&self, overview: Overview, mut placement: Placement) -> Assessment {
-        if let Some(problem) = health::without_log(self) {
-            let problems = vec![problem];
-            let headline = headline::of(&problems, &[], &placement);
-            return Assessment { headline, problems, placement, reserve: None };
-        }
         let Overview { problems, mut down, mut without_primary, starting, unprobed } = overview;
         down.retain(|name, _| !unprobed.contains(name) && !self.past.being_started.contains(name));
         without_primary.retain(|name, _| !unprobed.contains(name));

@@ -173,11 +173,12 @@ impl Secrets {
     pub fn take_out(&self, text: &str) -> String {
         let mut text = text.to_owned();
         // The longest first, because it may contain another one.
-        let mut values: Vec<&String> = self.values.iter().collect();
+        let mut values: Vec<String> =
+            self.values.iter().flat_map(|value| spellings(value)).collect();
         values.sort_by_key(|value| std::cmp::Reverse(value.len()));
         for value in values {
             if text.contains(value.as_str()) {
-                text = without(&text, value);
+                text = without(&text, &value);
             }
         }
         if text.contains("PRIVATE KEY-") || text.contains("lockstep1/") {
@@ -209,6 +210,21 @@ impl Secrets {
         let rests = beginnings.filter_map(|beginning| text.strip_suffix(beginning));
         rests.min_by_key(|rest| rest.len()).unwrap_or(text)
     }
+}
+
+/// A value, and the ways in which a shell quotes it: with `set -x`, with `printf %q`, and within double quotes.
+fn spellings(value: &str) -> Vec<String> {
+    let escaped = |special: &str| {
+        let parts =
+            value.chars().flat_map(|c| special.contains(c).then_some('\\').into_iter().chain([c]));
+        parts.collect::<String>()
+    };
+    let by_printf = escaped(" !\"$&'()*,;<>?[\\]^`{|}");
+    let mut all =
+        vec![value.to_owned(), value.replace('\'', "'\\''"), by_printf, escaped("\"$\\`")];
+    all.sort();
+    all.dedup();
+    all
 }
 
 fn replaced(pattern: &Regex, text: &str, by: &str) -> String {
@@ -252,6 +268,16 @@ mod tests {
 <nvpair id="a-4" name="login_token" value="lrm://"/><nvpair id="a-5" name="options" value="-P Tr0ub4&amp;dor -v"/>
 <nvpair id="a-6" name="monkey" value="business"/></instance_attributes></primitive></resources></configuration>
 <status><node_state id="1"><lrm_rsc_op id="x" exit-reason="no login with Tr0ub4&amp;dor"/></node_state></status></cib>"#;
+
+    #[test]
+    fn a_secret_is_found_when_a_shell_has_quoted_it() {
+        let secrets =
+            Secrets { values: ["Zebra'Qu $artz77".to_owned()].into(), ..Secrets::default() };
+        for quoted in [r"'Zebra'\''Qu $artz77'", r"Zebra\'Qu\ \$artz77", r#""Zebra'Qu \$artz77""#] {
+            let cleaned = secrets.take_out(&format!("+ login {quoted}"));
+            assert!(!cleaned.contains("Zebra") && !cleaned.contains("artz"), "{cleaned}");
+        }
+    }
 
     #[test]
     fn passwords_are_found_in_urls_and_under_short_names() {

@@ -7,6 +7,7 @@ pub mod copies;
 pub mod identity;
 mod leave;
 mod listener;
+mod lost_log;
 mod network;
 mod page;
 mod planning;
@@ -24,6 +25,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use lockstep_base::exit::Exit;
 use lockstep_base::lock::{FolderLock, LockError};
+use lockstep_consensus::log::Damage;
 use lockstep_consensus::runtime::{self, RuntimeConfig};
 use lockstep_consensus::tls::port::{Connections, Entrance, Port};
 use lockstep_consensus::tls::{Credentials, PEERS};
@@ -204,7 +206,7 @@ pub async fn run(
     let is_machine = !executor.inherit_stdin;
     let settings = Follower::new(&config, &path, me.address, is_machine);
     let links = Links::new(me.address, &network::links(&path), AddressBook::open(&config.data_dir));
-    let (port, peers, sockets) = open_ports(&config, &me, &links, credentials.clone()).await?;
+    let (port, peers, mut sockets) = open_ports(&config, &me, &links, credentials.clone()).await?;
     let expected = config.controllers.iter().map(|peer| (peer.id, peer.address.to_string()));
     let peering = Peering::shared(peers, port.rejected.clone())
         .with_routes(links.others.routes.clone())
@@ -214,6 +216,12 @@ pub async fn run(
     let (group, group_events) = runtime::start_through(group_config, peering).await?;
     if config.witness {
         group.set_witness(true).await;
+    }
+    tokio::select! {
+        waited = lost_log::wait(&config.node, &group, &mut sockets) => waited?,
+        Ok(_) = stop.wait_for(|signals| *signals > 0), if matches!(group.damage(), Some(Damage::Lost(_))) => {
+            return Err(DaemonError::NotStopped("stopped without a log: services on this node were left as they are".into()));
+        }
     }
 
     let clock = lockstep_base::clock::Clock::start();

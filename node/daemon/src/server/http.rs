@@ -52,6 +52,7 @@ mod stream;
 mod threads;
 mod trial;
 mod turns;
+mod unavailable;
 mod unknown;
 mod versions;
 
@@ -65,3 +66,4 @@ pub(crate) use server::serve_with_later_page;
 pub use server::{MAX_CIB, told};
 pub use server::{serve, serve_with_page};
 pub use trial::happening;
+pub(crate) use unavailable::refuse_all;

@@ -68,6 +68,8 @@ impl Cluster {
             if what.node.as_ref().is_some_and(|wanted| *wanted != node)
                 || wanted.as_ref().is_some_and(|wanted| !wanted.contains(base))
                 || self.is_out_of_reach(&node)
+                // Only the failure of its connection has a remote node fenced.
+                || self.is_remote(&resource) && self.is_lost_with_services(&resource)
             {
                 continue;
             }
@@ -106,9 +108,15 @@ impl Cluster {
     fn is_out_of_reach(&self, node: &str) -> bool {
         self.lives.get(node).is_some_and(|life| match life.phase {
             Phase::Parked(_) => true,
-            Phase::Lost => !self.is_remote(node) && self.is_guarded(node),
+            Phase::Lost if self.is_remote(node) => self.is_lost_with_services(node),
+            Phase::Lost => self.is_guarded(node),
             Phase::Up | Phase::Down | Phase::Fenced => false,
         })
+    }
+
+    fn is_lost_with_services(&self, node: &str) -> bool {
+        let is_lost = self.lives.get(node).is_some_and(|life| life.phase == Phase::Lost);
+        is_lost && self.is_guarded(node) && !self.is_idle(node)
     }
 
     /// Treats a resource as failed, as if a monitor had failed.

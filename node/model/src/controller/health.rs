@@ -103,6 +103,8 @@ pub struct Health {
     /// Whether it has stopped services for lack of a quorum within the last minutes.
     has_stopped: bool,
     clock: Option<Reading>,
+    /// The highest version of commands that it understands. It announces less while the level is held.
+    version: u16,
 }
 
 /// The measurements of this controller, and the latest report of each other one.
@@ -265,6 +267,7 @@ impl Controller {
             absent: missing_for(&mut seen.absent, absent, now),
             unsteady: seen.unsteady(now),
             has_stopped: seen.stopped_ms.is_some_and(|at_ms| is_within(MEMORY_MS, at_ms, now)),
+            version: self.version,
             clock: Some(self.clock.into()),
             ..seen.own.clone()
         };

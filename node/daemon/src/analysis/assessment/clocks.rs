@@ -7,19 +7,31 @@ use super::Knowledge;
 use crate::analysis::problems::{Problem, duration};
 
 pub(super) fn problems(known: &Knowledge) -> Vec<Problem> {
-    let wrong = known.health.wrong_clocks.iter().map(|(node, ahead_s)| wrong_clock(node, *ahead_s));
+    let wrong =
+        known.health.wrong_clocks.iter().map(|(node, ahead_s)| wrong_clock(known, node, *ahead_s));
     wrong.chain(known.health.time_ahead_s.map(time_ahead)).chain(other_zones(known)).collect()
 }
 
-fn wrong_clock(node: &str, ahead_s: i64) -> Problem {
+fn wrong_clock(known: &Knowledge, node: &str, ahead_s: i64) -> Problem {
+    const ADVICE: &str = "compare `date -u` on all machines, and synchronise their clocks";
+    let difference = duration(ahead_s.saturating_abs());
+    // Two clocks do not show which one is wrong.
+    if let [other] = Vec::from_iter(known.health.heard.iter().filter(|other| *other != node))[..] {
+        let problem = Problem::new(
+            Severity::Warning,
+            format!("The clocks of {other} and {node} differ by {difference}"),
+        );
+        return problem
+            .because(&format!("the cluster follows that of {other}"))
+            .at(other)
+            .at(node)
+            .advised(ADVICE);
+    }
     let direction = if ahead_s > 0 { "ahead of" } else { "behind" };
     Problem::new(Severity::Warning, format!("The clock of {node} is wrong"))
-        .because(&format!(
-            "it is {} {direction} the cluster's time",
-            duration(ahead_s.saturating_abs())
-        ))
+        .because(&format!("it is {difference} {direction} the cluster's time"))
         .at(node)
-        .advised("compare `date -u` on all machines, and synchronise their clocks")
+        .advised(ADVICE)
 }
 
 fn time_ahead(ahead_s: i64) -> Problem {

@@ -46,14 +46,6 @@ pub(super) fn add(known: &Knowledge, all: &mut Vec<Problem>) {
     }
 }
 
-/// The only problem of a controller that has lost its log: it knows nothing about its cluster.
-pub(super) fn without_log(known: &Knowledge) -> Option<Problem> {
-    known.health.disks.iter().find_map(|(node, disk)| match disk {
-        Disk::Damaged(finding) if known.voters.count == 0 => Some(lost_log(node, finding)),
-        _ => None,
-    })
-}
-
 fn of_disk(node: &str, disk: &Disk) -> Option<Problem> {
     let seconds = STALL_MS / 1_000;
     let problem = match disk {
@@ -74,13 +66,14 @@ fn of_disk(node: &str, disk: &Disk) -> Option<Problem> {
     Some(problem.at(node))
 }
 
-fn lost_log(node: &str, finding: &str) -> Problem {
+pub(crate) fn lost_log(node: &str, finding: &str) -> Problem {
     Problem::new(Severity::Error, format!("The log of {node} is damaged"))
-        .because(&format!("{finding}; its controller has no vote until a majority of the others has sent it their log"))
+        .because(&format!("{finding}; its controller takes no part until a majority of the others has sent it their log"))
         .at(node)
         .advised(format!(
-            "start the other controllers, and {node} returns by itself. If too few of them have a sound log, run \
-             `lockstep cluster take-over --force` on one that has. If none has, see \"No sound log is left\" in restore.md"
+            "{node} returns by itself once the other controllers have a quorum without it. If too few of them have a \
+             sound log, switch the machines with damaged logs off, and run `lockstep cluster take-over --force` on \
+             another one. For that, and for a single controller, see \"Damaged files\" in restore.md"
         ))
 }
 

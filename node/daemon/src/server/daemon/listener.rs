@@ -10,7 +10,6 @@ mod requests;
 use std::sync::Arc;
 
 use lockstep_base::clock::Clock;
-use lockstep_consensus::log::Damage;
 use lockstep_consensus::runtime::Handle;
 use lockstep_consensus::tls::port::{Accepted, Connections};
 use lockstep_consensus::tls::{PublicKey, is_called, member_name, peer_key};
@@ -146,12 +145,7 @@ async fn attend(
     if let Greeter::Controller { id } = greeter
         && !about.group.status().members.contains(id)
     {
-        let why = match about.group.damage() {
-            Some(Damage::Lost(_)) => {
-                "its log is damaged, and `lockstep status` there says more".to_owned()
-            }
-            _ => format!("controller {id} is not a member (any more, or yet)"),
-        };
+        let why = format!("controller {id} is not a member (any more, or yet)");
         fabric::welcome(&mut stream, &Welcome::No(why.clone())).await?;
         return Err(GreetingError::Refused(why));
     }

@@ -67,7 +67,7 @@ pub(super) struct Cached {
 
 /// Read access to the core.
 pub struct View<'c> {
-    core: &'c Core,
+    pub(super) core: &'c Core,
 }
 
 impl<'c> View<'c> {
@@ -227,8 +227,9 @@ impl<'c> View<'c> {
 
     fn versions_of_voters(&self) -> BTreeMap<String, u16> {
         let (members, me) = (self.core.group.status().members, self.core.about.me.id);
+        let versions = self.versions();
         let named = members.voters.iter().filter_map(|id| {
-            let version = version_of(*id, me, &members, Some(self.cluster().versions()))?;
+            let version = version_of(*id, me, &members, Some(&versions))?;
             let name = members.names.get(id).cloned();
             Some((name.unwrap_or_else(|| format!("controller {id}")), version))
         });

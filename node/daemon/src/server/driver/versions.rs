@@ -4,18 +4,30 @@ use std::time::Duration;
 
 use lockstep_consensus::types::{Members, NodeId};
 use lockstep_model::cluster::command::VERSION;
-use lockstep_model::cluster::levels::versions::Versions;
+use lockstep_model::cluster::levels::versions::{Versions, is_held};
 
-use super::CoreHandle;
+use super::{CoreHandle, View};
 
 /// Time limit for the core's answer. Operators also list the members to find out why a controller is stuck.
 const ANSWER_TIME: Duration = Duration::from_secs(2);
 
 impl CoreHandle {
-    /// The level and the announced versions; `None` if the core does not answer in time.
+    /// The level and the versions; `None` if the core does not answer in time.
     pub(crate) async fn versions(&self) -> Option<Versions> {
-        let asked = self.ask(|view| view.cluster().versions().clone());
+        let asked = self.ask(|view| view.versions());
         tokio::time::timeout(ANSWER_TIME, asked).await.ok()?
+    }
+}
+
+impl View<'_> {
+    /// The announced versions. While the level is held, they include what controllers report and do not announce.
+    pub(super) fn versions(&self) -> Versions {
+        let announced = self.cluster().versions().clone();
+        if !is_held(self.cluster().cib()) {
+            return announced;
+        }
+        let (reported, names) = (self.health().versions, &self.core.group.status().members.names);
+        announced.with(names.iter().filter_map(|(id, node)| Some((*id, *reported.get(node)?))))
     }
 }
 

@@ -59,7 +59,7 @@ impl Default for Versions {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "not before every controller is upgraded: this needs version {needed} of the commands, and \
-     up to version {level} only is known to {behind}"
+     up to version {level} only is known to {behind}. If the level is held, finish the upgrade first"
 )]
 pub struct TooEarly {
     /// The version that the command needs.
@@ -97,6 +97,14 @@ impl Versions {
     pub fn of(&self, controller: ControllerId) -> u16 {
         let said = self.said.get(&controller).copied();
         said.unwrap_or_default().max(self.level)
+    }
+
+    /// A copy for people to read, with further versions of controllers, and the same level.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with(mut self, versions: impl IntoIterator<Item = (ControllerId, u16)>) -> Self {
+        self.said.extend(versions);
+        self
     }
 
     /// Whether a voter that understands this version has not announced it yet.

@@ -25,6 +25,8 @@ pub fn path(a: &str, b: &str) -> Path {
 pub struct Survey {
     /// The controllers that run, whether this one hears them itself or through another one.
     pub heard: BTreeSet<String>,
+    /// The versions of their programs.
+    pub versions: BTreeMap<String, u16>,
     /// The one of them that leads.
     pub leader: Option<String>,
     /// The disks that do not simply work. A controller ends when its disk fails, so its last report counts.
@@ -61,6 +63,7 @@ impl Survey {
     fn add(&mut self, report: &Health, all: &BTreeMap<&str, &Health>) {
         let node = &report.node;
         self.heard.insert(node.clone());
+        self.versions.insert(node.clone(), report.version);
         if report.leads {
             self.leader = Some(node.clone());
         }

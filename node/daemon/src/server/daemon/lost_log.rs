@@ -1,0 +1,70 @@
+//! Waits until a controller that has lost its log has got it back.
+//!
+//! Nothing else of the controller runs meanwhile. With an empty state, it would answer requests and overwrite its copies
+//! of the configuration as if the cluster were empty. So to its node, it is a controller that is down.
+
+use std::time::Duration;
+
+use futures_util::future::{join, pending};
+use lockstep_consensus::log::Damage;
+use lockstep_consensus::runtime::Handle;
+use lockstep_consensus::tls::port::{Accepted, Connections};
+use tokio::net::TcpListener;
+use tokio::time::{sleep, timeout};
+
+use super::{DaemonError, Sockets};
+use crate::analysis::assessment::lost_log;
+use crate::host::fabric::{self, Greeter, Welcome};
+use crate::server::http;
+
+/// Time for which clients wait, before they are told about the damage. A majority sends the log sooner.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// Time limit for one node's greeting.
+const GREETING_TIME: Duration = Duration::from_secs(1);
+
+/// Returns at once unless the log is lost.
+pub(super) async fn wait(
+    node: &str,
+    group: &Handle,
+    sockets: &mut Sockets,
+) -> Result<(), DaemonError> {
+    let Some(Damage::Lost(finding)) = group.damage() else { return Ok(()) };
+    let problem = lost_log(node, &finding);
+    let refuse = async {
+        sleep(PATIENCE).await;
+        tracing::error!(advice = problem.advice, "{}", problem.text);
+        let clients = refuse_clients(&sockets.api, problem.text.clone(), problem.advice.clone());
+        join(clients, refuse_nodes(&mut sockets.nodes)).await;
+        pending().await
+    };
+    tokio::select! {
+        () = group.wait_for_log() => Ok(()),
+        Some(_) = group.wait_for(|status| status.removed) => Err(DaemonError::Removed { while_running: false }),
+        never = refuse => never,
+    }
+}
+
+async fn refuse_clients(api: &TcpListener, text: String, hint: Option<String>) {
+    if let Err(error) = http::refuse_all(api, text, hint).await {
+        tracing::warn!(%error, "cannot tell clients about the damaged log");
+    }
+}
+
+/// Tells the other controllers why this one is missing. Executors try again by themselves.
+async fn refuse_nodes([newer, older]: &mut [Connections; 2]) {
+    loop {
+        let accepted = tokio::select! {
+            accepted = newer.recv() => accepted,
+            accepted = older.recv() => accepted,
+        };
+        let Some(Accepted { mut stream, .. }) = accepted else { return };
+        let answer = async {
+            if let Greeter::Controller { .. } = fabric::hear(&mut stream).await.ok()?.greeter {
+                let why = "its log is damaged, and `lockstep status` there says more".to_owned();
+                fabric::welcome(&mut stream, &Welcome::No(why)).await.ok()?;
+            }
+            Some(())
+        };
+        let _ = timeout(GREETING_TIME, answer).await;
+    }
+}
