@@ -3,8 +3,8 @@
 use arbitrary::Arbitrary;
 use lockstep_node::agent::{Outcome, ResultCode, Status};
 use lockstep_node::cluster::command::{
-    Cleanup, CleanupOperation, Command, Epoch, Lifetime, NodeNews, Party, PowerAction,
-    RolloutJob, RolloutStep, RotationStep, Running, TicketChange, VERSION,
+    Cleanup, CleanupOperation, Command, Epoch, Lifetime, NodeNews, Party, PowerAction, RolloutJob,
+    RolloutStep, RotationStep, Running, TicketChange, VERSION,
 };
 use lockstep_node::cluster::life::Spared;
 use lockstep_node::cluster::{Cluster, as_patch};
