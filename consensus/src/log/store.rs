@@ -133,8 +133,14 @@ impl<F: Folder> LogStore<F> {
         let Some(wal) = &mut self.wal else { return Ok(()) };
         self.folder.drop_cache();
         self.identity.check(&self.folder)?;
-        let scanned = read(&self.folder, self.identity.salt())?.map(|(scanned, _)| scanned);
-        wal.compare(&mut self.folder, scanned)
+        // The checksums show that records are unchanged, so only one file is in memory at a time.
+        let scanned = Scanned::read(&self.folder, self.identity.salt(), |_| Ok(0))?;
+        wal.compare(&mut self.folder, scanned)?;
+        self.content
+            .log
+            .snapshot
+            .iter()
+            .try_for_each(|it| snapshot::read(&self.folder, it).map(drop))
     }
 }
 

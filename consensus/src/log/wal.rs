@@ -31,7 +31,8 @@ pub struct LogSizes {
 
 impl Default for LogSizes {
     fn default() -> Self {
-        LogSizes { segment_bytes: 16 << 20, grow_bytes: 1 << 20 }
+        // A segment is read into memory as a whole.
+        LogSizes { segment_bytes: 4 << 20, grow_bytes: 1 << 20 }
     }
 }
 
@@ -134,6 +135,10 @@ impl Scanned {
         }))
     }
 
+    fn oldest(&self) -> u64 {
+        self.sealed.front().map_or(self.newest, |oldest| oldest.number)
+    }
+
     /// The half-written record at the end, if a crash left one.
     pub(super) fn torn<F: Folder>(&self, folder: &F) -> Option<TornTail> {
         let file = folder.path_of(&segment_name(self.newest));
@@ -201,7 +206,7 @@ impl<F: Folder> Wal<F> {
         Ok(wal)
     }
 
-    /// Checks that the log, as it was just read, ends where this process has left it. Brings `extent` up to date.
+    /// Checks that the log, as it was just read, begins and ends where this process has left it. Brings `extent` up to date.
     pub(super) fn compare(
         &mut self,
         folder: &mut F,
@@ -213,6 +218,9 @@ impl<F: Folder> Wal<F> {
             let (name, offset) = (segment_name(self.active.number), self.active.offset as usize);
             return Err(damage(folder, &name, offset, "the log does not end as it was written"));
         };
+        if let Some(oldest) = self.sealed.front().filter(|oldest| read.oldest() > oldest.number) {
+            return Err(damage(folder, &segment_name(oldest.number), 0, "the segment is missing"));
+        }
         self.noted = read.extent;
         // A file that has lost some of its zeros grows again.
         self.active.allocated = self.active.allocated.min(read.scan.bytes.len() as u64);
