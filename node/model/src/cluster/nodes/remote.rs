@@ -42,9 +42,18 @@ impl Cluster {
 
     /// The connection to a remote node or guest, if it is started.
     pub fn connection(&self, node: &str) -> Option<Connection> {
+        self.connections(node).next()
+    }
+
+    /// Whether another member than `host` has the connection to a node. The stop after its migration does not end it.
+    fn has_moved(&self, node: &str, host: &str) -> bool {
+        self.has_lives() && self.connections(node).any(|connection| connection.host != host)
+    }
+
+    fn connections(&self, node: &str) -> impl Iterator<Item = Connection> {
         let cib = &self.cib;
-        let mut members = status::states(cib).filter(|(_, state)| status::is_member(cib, *state));
-        members.find_map(|(host, _)| {
+        let members = status::states(cib).filter(|(_, state)| status::is_member(cib, *state));
+        members.filter_map(move |(host, _)| {
             let history = status::resource_history(cib, host, node)?;
             (status::role_in(cib, history, self.versions.level()) != Role::Stopped).then(|| {
                 Connection { host: host.to_owned(), monitor: recurring_monitor(cib, history) }
@@ -138,7 +147,7 @@ impl Cluster {
         let succeeded = self.meaning(outcome.code).0 == expected_code(&action);
         let looks_again = match action.to_task() {
             Task::Start if succeeded => self.begin_connection(&node),
-            Task::Stop if succeeded => {
+            Task::Stop if succeeded && !self.has_moved(&node, &host.name) => {
                 status::connection_ends(&mut self.cib, &node);
                 self.derived.remote_nodes = self.remote_nodes_in_force();
                 false
