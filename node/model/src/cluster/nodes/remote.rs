@@ -21,6 +21,7 @@ use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::action::{expected_code, is_on, meta};
 use crate::cluster::plans::policy::Reached;
+use crate::cluster::probes::migrations;
 use crate::cluster::probes::unasked::may_run;
 use crate::cluster::{Cluster, Refusal, status};
 use crate::orders::{AgentName, OrderKey, Outcome, Remains, Report, ResultCode, Status};
@@ -106,10 +107,31 @@ impl Cluster {
         for node in nodes.cloned().collect::<Vec<_>>() {
             if status::with_deleted_connection(&self.cib).any(|deleted| deleted == node) {
                 self.show_deleted_connection(&node);
-            } else {
+            } else if !self.is_removed(&node) {
                 // The engine would never connect to the node again.
                 attributes::set_transient(&mut self.cib, &node, SHUTDOWN, None);
             }
+        }
+    }
+
+    /// Shows a service as running on the remote node to which its migration has failed. The engine only does that for
+    /// targets that are members.
+    pub(in crate::cluster) fn show_failed_arrivals(&mut self) {
+        if self.derived.remote_nodes.is_empty() || self.additions.arrivals.is_empty() {
+            return;
+        }
+        let origins = migrations::origins(&self.cib);
+        let failed = self.arrivals().filter(|(target, resource, _)| {
+            let source = origins.get(&((*resource).to_owned(), (*target).to_owned()));
+            self.is_remote(target)
+                && self.may_run_services(target)
+                && source
+                    .is_some_and(|source| status::last_change_failed(&self.cib, source, resource))
+        });
+        let failed =
+            failed.map(|(target, resource, sent)| (target.to_owned(), resource.to_owned(), sent));
+        for (target, resource, sent) in failed.collect::<Vec<_>>() {
+            self.show_as_running(&target, &resource, &sent);
         }
     }
 
