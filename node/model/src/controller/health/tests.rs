@@ -91,7 +91,14 @@ fn all_controllers_name_a_broken_path_and_none_takes_a_dead_machine_for_one() {
     all.cuts = vec![[0, 2]];
     all.run(8);
     let heard = (0..3).map(name).collect();
-    let expected = Survey { heard, broken: [(name(0), name(2))].into(), ..Survey::default() };
+    let expected = Survey {
+        versions: ["n1", "n2", "n3"]
+            .map(|node| (node.to_owned(), crate::cluster::command::VERSION))
+            .into(),
+        heard,
+        broken: [(name(0), name(2))].into(),
+        ..Survey::default()
+    };
     assert_eq!(all.surveys(), vec![expected; 3]);
     all.cuts.push([1, 2]);
     all.run(8);

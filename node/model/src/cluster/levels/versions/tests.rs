@@ -22,7 +22,7 @@ fn something_new_is_said_only_when_the_last_controller_is_upgraded() {
     assert_eq!(
         refused.to_string(),
         "not before every controller is upgraded: this needs version 2 of the commands, and \
-         up to version 1 only is known to controller 2"
+         up to version 1 only is known to controller 2. If the level is held, finish the upgrade first"
     );
     assert_eq!(versions.says(2, 2), Some(2));
     assert_eq!(versions.permit(&new_command()), Ok(()));
