@@ -131,14 +131,16 @@ fn part_of_report(frame: &[u8]) {
     );
 }
 
-/// The numbers of data folders are only believed with their checksum, and a refused file is kept.
+/// The numbers of data folders are only believed with their checksum, and refused files are kept.
 fn folders(body: &[u8]) {
     for error in [0, 1] {
         let text =
             [body, format!("sum {:08x}\n", crc32fast::hash(body) ^ error).as_bytes()].concat();
-        let path = written("folders", &text);
+        let copies = ["folders", "folders.spare"].map(|name| written(name, &text));
         assert!(Folders::open(&FOLDER, 7).is_err() || error == 0);
-        assert_eq!(std::fs::read(path).expect("it is still there"), text);
+        for path in copies {
+            assert_eq!(std::fs::read(path).expect("it is still there"), text);
+        }
     }
 }
 
