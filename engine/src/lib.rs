@@ -55,7 +55,7 @@ pub use execution::{audit, record, simulate, walk};
 pub use output::{encode, explain, verify};
 pub use plan::world::World;
 pub use plan::{Cluster, Decided, Input, Plan, Planner, plan};
-pub use plan::{assign, config, constraint, graph, settle};
+pub use plan::{assign, config, constraint, graph, rearrange, settle};
 
 /// Actions: their types, and the pass that creates them.
 pub mod action {

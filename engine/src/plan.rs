@@ -13,7 +13,7 @@
 //!
 //! The other modules contain what several passes use: [`world`] (their common input), [`score`],
 //! [`task`] and [`draft`] (the actions under construction). [`Planner`] plans repeatedly for the
-//! same cluster. `lib.rs` defines the public names.
+//! same cluster, and [`rearrange`] finds migrations that improve it. `lib.rs` defines the public names.
 
 pub(crate) mod act;
 pub mod assign;
@@ -22,6 +22,7 @@ pub mod constraint;
 pub(crate) mod draft;
 pub mod graph;
 mod planner;
+pub mod rearrange;
 pub(crate) mod relate;
 pub(crate) mod score;
 pub mod settle;

@@ -65,6 +65,7 @@ enum PlacementStrategy {
     Utilization,
     Minimal,
     Balanced,
+    Fit,
 }
 
 #[derive(Clone, Debug, Arbitrary)]

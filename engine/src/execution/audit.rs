@@ -11,7 +11,9 @@
 //!   is fenced.
 //! - A resource that requires fencing is not recovered before its node is fenced.
 //! - A node that needs fencing is fenced.
+//! - With the strategy `fit`, a resource arrives on a node only when there is room for it.
 
+mod capacity;
 mod ordering;
 mod reach;
 mod required;
@@ -187,6 +189,7 @@ impl<'a> Auditor<'a> {
     fn check(mut self, cib: &Document, findings: &mut Vec<Finding>) {
         self.check_orders(cib, findings);
         required::check(&self, findings);
+        capacity::check(&mut self, findings);
         for (resource, actions) in std::mem::take(&mut self.actions) {
             let nodes: BTreeSet<&String> = actions.starts.iter().map(|(_, node)| node).collect();
             if nodes.len() > 1 {

@@ -17,6 +17,7 @@ mod loops;
 mod names;
 mod nodes;
 mod obstacles;
+mod packing;
 mod placement;
 mod promotion;
 mod remedies;
@@ -37,6 +38,7 @@ use crate::output::listing::summary;
 use crate::plan::config::{Replica, Role, Variant};
 use crate::plan::draft::Draft;
 use crate::plan::graph::Order;
+use crate::plan::rearrange::Rearrangement;
 use crate::plan::state::State;
 use crate::plan::world::World;
 use crate::plan::{Cluster, Decided};
@@ -55,6 +57,8 @@ pub struct Explainer<'a> {
     order: Order,
     /// Filled when the first node is explained.
     by_node: std::sync::OnceLock<nodes::ByNode>,
+    /// Filled when room is first looked for.
+    room: std::sync::OnceLock<Rearrangement>,
 }
 
 impl<'a> Explainer<'a> {
@@ -78,6 +82,7 @@ impl<'a> Explainer<'a> {
             ends: Ends::default(),
             order,
             by_node: std::sync::OnceLock::new(),
+            room: std::sync::OnceLock::new(),
         }
     }
 

@@ -6,6 +6,8 @@
 //! are available. A resource waits for its primaries and considers the preferences of its
 //! dependents ([`colocation`]). Then it gets the best node ([`node_order`], [`utilization`]).
 //!
+//! The strategy [`fit`] chooses the nodes of primitives and groups by a search instead.
+//!
 //! [`resource`] dispatches to a file for each variant: [`primitive`], [`group`], [`clone`] and
 //! [`bundle`]. The last two use [`instances`], and [`promotable`] for promotable clones.
 //!
@@ -20,6 +22,7 @@ mod assigner;
 mod bundle;
 mod clone;
 mod colocation;
+mod fit;
 mod full_nodes;
 mod group;
 mod hash_order;
@@ -37,6 +40,7 @@ mod report;
 mod resource;
 mod resource_order;
 mod shutdown_lock;
+mod stays;
 mod stickiness;
 #[cfg(test)]
 mod tests;
@@ -45,15 +49,20 @@ mod trial;
 mod types;
 mod utilization;
 
+pub(crate) use fit::Reason as PackingReason;
 pub use node_order::Loads;
 pub(crate) use omitted::OmittedResources;
 pub use report::Report;
+pub use stays::STAYS;
+pub(crate) use stays::staying_on;
 pub use types::*;
 pub use utilization::Shortage;
 
+use crate::base::id::{NodeId, ResourceId};
 use crate::plan::score::Ledger;
 use crate::plan::world::World;
 use assigner::{Assigner, Attempt};
+use fit::Fit;
 
 /// Assigns every resource to a node, or to none.
 #[must_use]
@@ -73,22 +82,51 @@ pub(crate) fn assign_excerpt(world: World<'_>, omitted: OmittedResources<'_>) ->
     run(Assigner::new(world, Ledger::default(), Some(omitted)))
 }
 
-fn run(mut assigner: Assigner<'_>) -> Placement {
-    let world = assigner.world;
+/// Assigns with the strategy `fit`, whatever the configured one is.
+pub(crate) fn assign_to_fit(world: World<'_>) -> Placement {
+    run(fitting(world))
+}
+
+/// Live migrations that even out the load: the primitives that move together, and their target.
+pub(crate) fn spreading_migrations(world: World<'_>) -> Vec<(Vec<ResourceId>, NodeId)> {
+    let mut assigner = fitting(world);
+    begin(&mut assigner);
+    assigner.spreading_migrations()
+}
+
+fn fitting(world: World<'_>) -> Assigner<'_> {
+    let fit = Some(Fit::new(world.state.resources.len()));
+    Assigner { fit, ..Assigner::new(world, Ledger::default(), None) }
+}
+
+/// Prepares the scores, and assigns the connections to remote nodes.
+fn begin(assigner: &mut Assigner<'_>) {
+    let state = assigner.world.state;
     assigner.prepare();
     assigner.remember_insertions();
     assigner.sort_resources();
     assigner.show_capacities("Original");
-    let is_connection = |resource| world.state.resources[resource].remote_connection;
+    if assigner.fit.is_some() {
+        assigner.reserve_current_nodes();
+    }
     // Without remote nodes, connections are treated like other resources.
-    let has_remote_nodes = world.state.has_remote_nodes();
+    let has_remote_nodes = state.has_remote_nodes();
     for resource in assigner.top.clone() {
-        if has_remote_nodes && is_connection(resource) {
+        if has_remote_nodes && state.resources[resource].remote_connection {
             let target =
-                world.state.resource_states[resource].partial_migration.map(|(_, target)| target);
+                state.resource_states[resource].partial_migration.map(|(_, target)| target);
             assigner.assign(resource, target, Attempt::Final);
         }
     }
+}
+
+fn run(mut assigner: Assigner<'_>) -> Placement {
+    let world = assigner.world;
+    begin(&mut assigner);
+    if assigner.fit.is_some() {
+        assigner.pack();
+    }
+    let is_connection = |resource| world.state.resources[resource].remote_connection;
     for resource in assigner.top.clone() {
         let omitted = assigner.account_for_omitted_before(resource);
         if !is_connection(resource) {

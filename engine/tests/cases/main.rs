@@ -7,6 +7,7 @@
 mod cib;
 mod constraints;
 mod explain;
+mod fit;
 mod fixture;
 mod golden;
 mod history;
@@ -29,6 +30,7 @@ use std::process::ExitCode;
 use golden::Outcome;
 use libtest_mimic::{Arguments, Failed, Trial};
 use lockstep_engine::parse::{Document, Limits};
+use lockstep_engine::rearrange::Goal;
 use lockstep_engine::time::Timestamp;
 
 /// Number of clusters of each family, and number of random events in each.
@@ -38,6 +40,8 @@ const EVENTS: usize = 12;
 const CROWDS: u64 = 8;
 /// Number of such clusters that lose nodes.
 const LOSSES: u64 = 12;
+/// Number of random clusters of guests for each check.
+const CLOUDS: u64 = 300;
 /// Number of random events after each case.
 const EVENTS_OF_CASE: usize = 4;
 
@@ -75,6 +79,11 @@ fn main() -> ExitCode {
     }
     trials.push(Trial::test("planning again: crowd", check_crowds));
     trials.push(Trial::test("planning again: lost nodes", check_losses));
+    trials.push(Trial::test("fit: lost hosts", || check_clouds(fit::check_loss)));
+    for goal in [Goal::Room, Goal::Reserve, Goal::Balance] {
+        let check = move || check_clouds(|seed| fit::check_rearrangement(seed, goal));
+        trials.push(Trial::test(format!("fit: rearranging for {goal:?}"), check));
+    }
     for (name, path) in cases(&root) {
         let settings = settings.clone();
         trials.push(Trial::test(name.clone(), move || {
@@ -186,6 +195,18 @@ fn check_losses() -> Result<(), Failed> {
         );
         cib.set_attr(option, "value", "false");
         replanning::live(cib, fixture::NOW, (Life::Losses, EVENTS), seed)?;
+    }
+    Ok(())
+}
+
+/// Runs a check that says whether its cluster needed a migration. Some have to.
+fn check_clouds(check: impl Fn(u64) -> Result<bool, String>) -> Result<(), Failed> {
+    let mut migrated = 0;
+    for seed in 0..CLOUDS {
+        migrated += u64::from(check(seed).map_err(|why| format!("seed {seed}: {why}"))?);
+    }
+    if migrated < CLOUDS / 50 {
+        return Err(format!("only {migrated} clusters needed a migration").into());
     }
     Ok(())
 }

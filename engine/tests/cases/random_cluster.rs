@@ -10,7 +10,7 @@ const PARTS: usize = 14;
 
 /// The CIB of a cluster where nothing has run yet.
 pub(crate) fn make(random: &mut Random) -> String {
-    let strategy = random.of(&["default", "utilization", "minimal", "balanced"]);
+    let strategy = random.of(&["default", "utilization", "minimal", "balanced", "fit"]);
     let capacity = random.of(&["60", "200"]);
     let stickiness = random.of(&["1", "100", "100", "0"]);
     let (mut nodes, mut resources, mut constraints) = (String::new(), String::new(), String::new());

@@ -71,6 +71,9 @@ pub fn examine(text: &str, date: &str, peer: Option<&Peer>) -> io::Result<Verdic
     if let Err(verdict) = trial.audited_plan() {
         return Ok(verdict);
     }
+    if let Err(verdict) = trial.audit_with_fit() {
+        return Ok(verdict);
+    }
     if let Err(reason) = trial.carry_out() {
         return Ok(Verdict::Refused(reason));
     }
@@ -107,6 +110,26 @@ impl Trial {
         schema::upgrade(&mut cib).map_err(|e| e.to_string())?;
         let parsed = Date::parse(date, Timestamp::utc(0)).map_err(|e| e.to_string())?;
         Ok(Trial { cib, date: date.to_owned(), now: parsed.timestamp() })
+    }
+
+    /// Audits the plan that a cluster with a placement strategy would have with `fit`, which the peer does not know.
+    fn audit_with_fit(&self) -> Result<(), Verdict> {
+        let mut cib = self.cib.clone();
+        let is_strategy = |pair: &_| self.cib.attr(*pair, "name") == Some("placement-strategy");
+        let mut pairs = self.cib.subtree(self.cib.root()).filter(is_strategy).peekable();
+        if pairs.peek().is_none() {
+            return Ok(());
+        }
+        pairs.for_each(|pair| cib.set_attr(pair, "value", "fit"));
+        match (Trial { cib, date: self.date.clone(), now: self.now }).audited_plan() {
+            Err(Verdict::Unsafe(findings)) => Err(Verdict::Unsafe(
+                findings.iter().map(|one| format!("with fit, {one}")).collect(),
+            )),
+            Err(Verdict::Loops) => {
+                Err(Verdict::Unsafe(vec!["with fit, the plan has a loop".into()]))
+            }
+            other => other.map(drop),
+        }
     }
 
     fn audited_plan(&self) -> Result<Graph, Verdict> {

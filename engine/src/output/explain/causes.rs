@@ -9,6 +9,7 @@ use crate::base::time::{Date, Timestamp};
 use crate::base::value::{self, Score};
 use crate::cib::parse::{ElementId, names};
 use crate::cib::schema;
+use crate::plan::assign::Shortage;
 use crate::plan::config::{HealthStrategy, MultipleActive, NoQuorumPolicy, OnFail, Role, Variant};
 use crate::plan::constraint::{Colocation, Location};
 use crate::plan::score::{Cause, Limit};
@@ -57,8 +58,11 @@ impl Explainer<'_> {
                 None => Why::Need(Demand::LockVoid),
             },
             Cause::NodeKind => Why::Ban(self.wrong_kind_of_node(resource)),
-            Cause::Utilization(index) => self.shortage(node, index),
+            Cause::Utilization(index) => {
+                self.shortage(node, self.decided.placement.shortages[index as usize])
+            }
             Cause::TargetRole => return self.wanted_stopped(resource),
+            Cause::InstanceLimit(Limit::NodeUnavailable) => return self.unusable(node),
             Cause::InstanceLimit(limit) => return self.limit(resource, node, limit),
             Cause::Promotion => Why::Score(Influence::Promotion { score }),
             Cause::Bundle => {
@@ -120,8 +124,7 @@ impl Explainer<'_> {
     }
 
     /// Why a node has no room for a resource.
-    fn shortage(&self, node: NodeId, index: u32) -> Why {
-        let shortage = self.decided.placement.shortages[index as usize];
+    pub(super) fn shortage(&self, node: NodeId, shortage: Shortage) -> Why {
         let attribute = self.decided.placement.scarce(shortage).to_owned();
         let capacities = self.state().nodes[node].utilization.iter();
         let names: Vec<&str> = capacities.map(|(name, _)| name.as_str()).collect();
@@ -176,6 +179,9 @@ impl Explainer<'_> {
         let id =
             colocation.explicit.then(|| colocation.id.clone()).filter(|id| !id.starts_with('#'));
         if inside(colocation.primary) && !inside(colocation.dependent) {
+            if let Some(why) = self.kept_apart(colocation) {
+                return why;
+            }
             let because = match effect {
                 Some(score) if score.is_minus_infinite() => {
                     self.own_bans(colocation.dependent, node)

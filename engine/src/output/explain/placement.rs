@@ -78,6 +78,9 @@ impl Explainer<'_> {
         if !unusable.is_empty() {
             return (Verdict::Unavailable, unusable);
         }
+        if let Some(why) = self.refusal_by_packing(id, node, score) {
+            return (Verdict::Forbidden, vec![why]);
+        }
         if score.is_negative() {
             return (Verdict::Unwanted, self.preferences(id, node, trail));
         }
@@ -170,7 +173,7 @@ impl Explainer<'_> {
         if strategy == PlacementStrategy::Minimal {
             return if by_name { Tie::Name } else { Tie::Spread };
         }
-        if strategy == PlacementStrategy::Balanced {
+        if strategy == PlacementStrategy::Balanced || self.decided.placement.is_packed(id) {
             return Tie::Capacity;
         }
         let [here, there] = [chosen, other].map(|node| self.index.load(node, id));
@@ -332,6 +335,8 @@ impl Explainer<'_> {
                 node: self.node_name(*node),
             }));
         }
+        found.extend(self.packing_fact(id));
+        found.extend(self.stay(id));
         found.extend(self.no_quorum());
         found
     }

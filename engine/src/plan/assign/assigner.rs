@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use super::colocation::{AttributeClasses, ColocationLists, SumCache, max_merge_steps};
+use super::fit::Fit;
 use super::full_nodes::FullNodeCache;
 use super::instance_index::InstanceIndex;
 use super::nodes::Nodes;
@@ -41,6 +42,7 @@ pub(super) struct Assigner<'a> {
     pub(super) lists: ColocationLists,
     pub(super) classes: AttributeClasses,
     pub(super) capacity: Capacity,
+    pub(super) fit: Option<Fit>,
     /// Resources whose scores are being merged, to detect cycles.
     pub(super) merging: IdSet<ResourceId>,
     pub(super) sum_cache: SumCache,
@@ -134,6 +136,7 @@ impl<'a> Assigner<'a> {
             omitted,
             classes: AttributeClasses::default(),
             capacity: Capacity::new(world),
+            fit: world.config.options.fits.then(|| Fit::new(world.state.resources.len())),
             lists: ColocationLists::new(world.state.resources.len()),
             colocations: Vec::new(),
             merging: IdSet::new(),
@@ -421,6 +424,7 @@ impl<'a> Assigner<'a> {
             node: self.nodes.conditions(),
             loads: self.nodes,
             capacity: self.capacity,
+            fit: self.fit,
             colocations: self.colocations,
             lists: self.lists,
             recheck_by: self.recheck_by,

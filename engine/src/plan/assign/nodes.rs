@@ -2,6 +2,7 @@
 
 use super::assigner::Assigned;
 use super::hash_order::string_hash;
+use super::stays::staying_on;
 use super::types::PlacedNode;
 use crate::base::id::{NodeId, ResourceId, Table};
 use crate::base::value::Score;
@@ -27,7 +28,7 @@ pub(super) struct Nodes {
 #[derive(Clone, Debug)]
 pub(super) struct NodeScratch {
     condition: PlacedNode,
-    /// Whether it is in standby or maintenance mode.
+    /// Whether it is in standby or maintenance mode. See [`super::stays`] for an exception.
     barred: bool,
     base: NodeEntry,
     pub(super) kind: NodeKind,
@@ -62,7 +63,9 @@ impl NodeScratch {
                 shutdown: observed.shutdown,
                 unclean: observed.unclean,
             },
-            barred: observed.standby || observed.standby_on_fail || observed.maintenance,
+            barred: observed.standby && staying_on(world.state, node).next().is_none()
+                || observed.standby_on_fail
+                || observed.maintenance,
             base: NodeEntry { score: configured.base_score, count: 0, probe: configured.probe },
             kind: configured.kind,
             connection,

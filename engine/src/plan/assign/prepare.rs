@@ -19,6 +19,7 @@ impl Assigner<'_> {
         self.apply_stickiness();
         self.apply_failure_thresholds();
         self.apply_exclusive_discovery();
+        self.apply_stays();
         for &resource in &self.world.state.top {
             self.restrict_node_kinds(resource);
         }

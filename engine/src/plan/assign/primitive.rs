@@ -49,8 +49,11 @@ impl Assigner<'_> {
     /// Applies all colocations. Mandatory ones come first, so that as many as possible are
     /// satisfied.
     fn apply_colocations(&mut self, resource: ResourceId) {
-        let this_with = self.colocations_of(resource, Side::ThisWith);
-        let with_this = self.colocations_of(resource, Side::WithThis);
+        let [this_with, with_this] = [Side::ThisWith, Side::WithThis].map(|side| {
+            let mut indexes = self.colocations_of(resource, side);
+            indexes.retain(|&index| self.is_left_to_apply(resource, side, index));
+            indexes
+        });
         for mandatory in [true, false] {
             for &index in &this_with {
                 if self.is_mandatory(index) == mandatory {
@@ -65,7 +68,7 @@ impl Assigner<'_> {
         }
     }
 
-    fn is_mandatory(&self, index: u32) -> bool {
+    pub(super) fn is_mandatory(&self, index: u32) -> bool {
         let score = self.lists.link(index).score;
         score.is_infinite() || score.is_minus_infinite()
     }
@@ -92,6 +95,7 @@ impl Assigner<'_> {
 
     fn choose_node(&mut self, resource: ResourceId, prefer: Option<NodeId>, attempt: Attempt) {
         let current = self.current_node(resource);
+        let reserved = self.release(resource);
         let scratch = &mut self.resources[resource];
         if !scratch.managed {
             scratch.next_role = scratch.role;
@@ -99,8 +103,11 @@ impl Assigner<'_> {
             self.assign_to(resource, current, true, attempt);
         } else if self.world.config.options.stop_all_resources {
             self.assign_to(resource, None, true, attempt);
+        } else if let Some(packed) = self.packed_node(resource, reserved) {
+            self.assign_to(resource, Some(packed), false, attempt);
         } else {
-            self.assign_best_node(resource, prefer, current, attempt);
+            let most_room = self.ban_insufficient_capacity(resource, reserved);
+            self.assign_best_node(resource, prefer.or(most_room), current, attempt);
         }
     }
 
@@ -111,7 +118,6 @@ impl Assigner<'_> {
         current: Option<NodeId>,
         attempt: Attempt,
     ) {
-        let most_room = self.ban_insufficient_capacity(resource);
         let scratch = &self.resources[resource];
         if !scratch.unassigned {
             return;
@@ -119,7 +125,7 @@ impl Assigner<'_> {
         let chosen = self.node_order(current).best(scratch.candidates()).map(|best| {
             let score = |node| scratch.table.score(node);
             // The preferred node is chosen if its score is as good as the best one.
-            if let Some(node) = prefer.or(most_room)
+            if let Some(node) = prefer
                 && let Some(score) = score(node)
                 && score >= best.score
                 && self.nodes.usable(node, score)
@@ -128,7 +134,7 @@ impl Assigner<'_> {
             }
             // The same applies to the current node. (Globally unique instances were already tried
             // there.)
-            if best.score > Score::ZERO
+            if (best.score > Score::ZERO || self.fit.is_some())
                 && self.nodes.available(best.node)
                 && !self.is_unique_instance(resource)
                 && let Some(node) = current

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::colocation::ColocationLists;
+use super::fit::Fit;
 use super::nodes::Nodes;
 use super::report::Report;
 use super::resource_order::Ranked;
@@ -41,6 +42,8 @@ pub struct Placement {
     pub(super) loads: Nodes,
     /// Remaining capacities of nodes, to compare them later.
     pub(super) capacity: Capacity,
+    /// The decisions of the strategy `fit`, if that was used.
+    pub(super) fit: Option<Fit>,
     /// Earliest time after `now` at which a shutdown lock expires.
     pub recheck_by: Option<i64>,
     /// Nodes without enough capacity, indexed by `score::Cause::Utilization`.

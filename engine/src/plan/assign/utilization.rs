@@ -83,7 +83,7 @@ impl Capacity {
     }
 
     /// The remaining capacities of a node.
-    fn left(&self, node: NodeId) -> &[i32] {
+    pub(super) fn left(&self, node: NodeId) -> &[i32] {
         let from = node.index() * self.names.len();
         &self.left[from..from + self.names.len()]
     }
@@ -160,6 +160,27 @@ impl Capacity {
         Some(Shortage { attribute, needed: amount, left: left[attribute as usize] })
     }
 
+    /// The same for the sum of what these resources need.
+    pub(super) fn lack(
+        &self,
+        node: NodeId,
+        resources: impl IntoIterator<Item = ResourceId>,
+    ) -> Option<Shortage> {
+        let mut needed = Amounts::default();
+        resources.into_iter().for_each(|resource| needed.add(&self.needed[resource]));
+        needed.0.retain(|&(_, amount)| amount > 0);
+        self.shortage(node, &needed)
+    }
+
+    /// The utilization of a resource for each attribute. A negative one counts as 0.
+    pub(super) fn needs_of(&self, resource: ResourceId) -> Vec<i64> {
+        let mut needs = vec![0; self.names.len()];
+        for &(attribute, amount) in &self.needed[resource].0 {
+            needs[attribute as usize] = amount.max(0).into();
+        }
+        needs
+    }
+
     /// The remaining capacity of the first attribute; 0 if there is none.
     pub(super) fn first_left(&self, node: NodeId) -> i32 {
         self.left(node).first().copied().unwrap_or(0)
@@ -185,8 +206,13 @@ impl Capacity {
 
 impl Assigner<'_> {
     /// Bans a resource from nodes without enough capacity. Returns the node with the most capacity
-    /// if the resource fits somewhere, but not with everything that must run with it.
-    pub(super) fn ban_insufficient_capacity(&mut self, resource: ResourceId) -> Option<NodeId> {
+    /// if the resource fits somewhere, but not with everything that must run with it. The resource
+    /// keeps a `reserved` node in any case.
+    pub(super) fn ban_insufficient_capacity(
+        &mut self,
+        resource: ResourceId,
+        reserved: Option<NodeId>,
+    ) -> Option<NodeId> {
         if self.strategy() == PlacementStrategy::Default {
             return None;
         }
@@ -199,15 +225,18 @@ impl Assigner<'_> {
         if self.capacity.have_all_room(&needed) && self.any_usable(table) {
             return None;
         }
-        if self.fits_somewhere(resource, &needed) {
-            self.ban_small(resource, &needed);
+        let usable =
+            |&node: &NodeId| table.score(node).is_some_and(|it| self.nodes.usable(node, it));
+        let reserved = reserved.filter(usable);
+        if reserved.is_some() || self.fits_somewhere(resource, &needed) {
+            self.ban_small(resource, &needed, reserved);
             return None;
         }
         let alone = self.capacity.needed[resource].clone();
         // If the resource does not fit alone either, it is banned everywhere.
         let fits_alone = alone != needed && self.fits_somewhere(resource, &alone);
         let most_room = if fits_alone { self.most_room(resource) } else { None };
-        self.ban_small(resource, &alone);
+        self.ban_small(resource, &alone, None);
         most_room
     }
 
@@ -227,14 +256,15 @@ impl Assigner<'_> {
         usable.map(|candidate| candidate.node).min_by(|a, b| self.capacity.compare(*a, *b))
     }
 
-    /// Bans a primitive from all nodes without enough capacity.
-    fn ban_small(&mut self, resource: ResourceId, needed: &Amounts) {
+    /// Bans a primitive from all nodes without enough capacity, except for one.
+    fn ban_small(&mut self, resource: ResourceId, needed: &Amounts, spared: Option<NodeId>) {
         let table = &self.resources[resource].table;
         let all = self.world.state.nodes.len();
-        if !self.ledger.records() && self.ranking.is_some() && table.highest_shared(all).is_some() {
+        let can_share = self.ranking.is_some() && table.highest_shared(all).is_some();
+        if can_share && spared.is_none() && !self.ledger.records() {
             return self.ban_from_full(resource, needed);
         }
-        let usable = table.iter();
+        let usable = table.iter().filter(|(node, _)| Some(*node) != spared);
         let usable = usable.filter(|(node, entry)| self.nodes.usable(*node, entry.score));
         let usable: Vec<NodeId> = usable.map(|(node, _)| node).collect();
         for node in usable {
@@ -356,6 +386,11 @@ pub struct Shortage {
 }
 
 impl Placement {
+    /// Whether the resources that are assigned to a node need more than it has.
+    pub(crate) fn is_overcommitted(&self, node: NodeId) -> bool {
+        self.capacity.left(node).iter().any(|&left| left < 0)
+    }
+
     /// The name of the utilization attribute.
     #[must_use]
     pub fn scarce(&self, shortage: Shortage) -> &str {

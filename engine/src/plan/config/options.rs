@@ -189,6 +189,7 @@ pub(super) fn read(document: &Document, ids: &IdIndex, evaluation: &mut Evaluati
         placement_strategy: PLACEMENT_STRATEGIES
             .find(options.text("placement-strategy"))
             .unwrap_or(PlacementStrategy::Default),
+        fits: options.text("placement-strategy").eq_ignore_ascii_case("fit"),
         cluster_name: options.set.get("cluster-name").cloned(),
     }
 }

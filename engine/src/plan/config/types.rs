@@ -89,7 +89,10 @@ pub struct Options {
     pub health_base: i32,
     /// Scores for the values `red`, `yellow` and `green`.
     pub health: HealthScores,
+    /// With `placement-strategy=fit`, this is `Utilization`.
     pub placement_strategy: PlacementStrategy,
+    /// Whether `placement-strategy` is `fit`: a search decides where resources go.
+    pub fits: bool,
     pub cluster_name: Option<Arc<str>>,
 }
 

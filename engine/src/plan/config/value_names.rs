@@ -43,6 +43,7 @@ pub(super) const PLACEMENT_STRATEGIES: ValueNames<PlacementStrategy> = ValueName
     ("utilization", PlacementStrategy::Utilization),
     ("minimal", PlacementStrategy::Minimal),
     ("balanced", PlacementStrategy::Balanced),
+    ("fit", PlacementStrategy::Utilization),
 ]);
 
 pub(super) const REQUIREMENTS: ValueNames<Requires> = ValueNames(&[

@@ -134,7 +134,9 @@ pub(super) fn is_calm(world: World<'_>, placement: &Placement, draft: &Draft, lo
         && placement.recheck_by.is_none()
         && !draft.names_reload();
     let options = &config.options;
-    let loads = options.placement_strategy == PlacementStrategy::Default || rooms_at_once(world);
+    // The search of the strategy `fit` may move any resource.
+    let loads = options.placement_strategy == PlacementStrategy::Default
+        || !options.fits && rooms_at_once(world);
     nodes && nothing_extraordinary && loads && options.quorate && !options.unfencing
 }
 

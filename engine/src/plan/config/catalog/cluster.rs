@@ -257,7 +257,7 @@ pub const OPTIONS: &[OptionSpec] = &[
         "placement-strategy",
         OneOf(|| PLACEMENT_STRATEGIES.names()),
         "default",
-        "How utilization affects the choice of nodes",
+        "How utilization affects the choice of nodes (fit: only in Lockstep)",
     ),
     option(
         "drill-policy",

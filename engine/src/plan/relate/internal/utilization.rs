@@ -15,7 +15,9 @@ impl Implied<'_, '_> {
         }
         let set = self.where_it_may_go(resource);
         self.if_on_node(End::Room(set), End::task(resource, Task::Start));
-        self.if_on_node(End::Room(set), End::task(resource, Task::MigrateTo));
+        if !self.placement.migrates_unhindered(resource) {
+            self.if_on_node(End::Room(set), End::task(resource, Task::MigrateTo));
+        }
     }
 
     /// The set of nodes where a resource may run. Each has a `load_stopped` action.
