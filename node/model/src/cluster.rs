@@ -53,6 +53,7 @@ use plans::agreement::Agreement;
 use plans::history::{Endings, History};
 use plans::policy::{Digest, Policy, Reached};
 use plans::transition::Transition;
+use probes::whereabouts::Inquiries;
 use status::TransitionKey;
 
 /// The state of a node's executor.
@@ -168,6 +169,7 @@ pub struct Cluster {
     /// From level 6 on: the life of each node that has a record.
     lives: BTreeMap<String, Life>,
     rotation: Rotation,
+    inquiries: Inquiries,
     derived: Derived,
     policy: Arc<dyn Policy>,
 }
@@ -222,6 +224,7 @@ impl Cluster {
             joined_after: BTreeMap::new(),
             lives: BTreeMap::new(),
             rotation: Rotation::default(),
+            inquiries: Inquiries::new(),
             additions: Additions::default(),
             derived: Derived::new(name),
             policy,

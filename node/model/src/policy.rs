@@ -8,6 +8,8 @@ mod admission;
 mod capacity;
 mod outlook;
 mod requested;
+#[doc(hidden)]
+pub mod strategy;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
@@ -45,6 +47,7 @@ impl Policy for Engine {
         now: Timestamp,
         level: u16,
     ) -> Result<Planned, String> {
+        let cib = &*strategy::as_understood(cib, level);
         planned(transition, cib, level, || Ok(plan(&Input { cib, now })?.graph))
     }
 
@@ -107,6 +110,28 @@ impl Policy for Engine {
         guarded(ample).flatten().unwrap_or_default()
     }
 
+    fn migratable(&self, cib: &Document) -> BTreeSet<String> {
+        // Most clusters have none, and their recoveries should not wait for this answer.
+        let configuration = cib.child(cib.root(), "configuration").into_iter();
+        let mut elements = configuration.flat_map(|all| cib.descendants(all));
+        let is_mentioned = elements.any(|one| cib.attr(one, "name") == Some("allow-migrate"));
+        let resolved = is_mentioned.then(|| guarded(|| resolve(cib, Timestamp::utc(0)).ok())?);
+        let Some((_, roster)) = resolved.flatten() else {
+            return BTreeSet::new();
+        };
+        let migratable = roster.resources.iter().filter(|resource| {
+            let is_single = resource.parent.is_none_or(|parent| {
+                let parent = &roster.resources[parent];
+                matches!(parent.variant, Variant::Group(_)) && parent.parent.is_none()
+            });
+            resource.meta.allow_migrate
+                && resource.agent().is_some()
+                && !resource.remote_connection
+                && is_single
+        });
+        migratable.map(|resource| resource.id.clone()).collect()
+    }
+
     fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
         guarded(|| outlook::comes_to_rest(cib, now)).unwrap_or(false)
     }
@@ -154,6 +179,7 @@ impl Policy for Replanner {
         now: Timestamp,
         level: u16,
     ) -> Result<Planned, String> {
+        let cib = &*strategy::as_understood(cib, level);
         planned(transition, cib, level, || {
             let input = Input { cib, now };
             let again = guarded(|| {
@@ -188,6 +214,10 @@ impl Policy for Replanner {
         arrivals: &BTreeSet<(&str, &str)>,
     ) -> BTreeSet<String> {
         Engine.ample_nodes(cib, now, arrivals)
+    }
+
+    fn migratable(&self, cib: &Document) -> BTreeSet<String> {
+        Engine.migratable(cib)
     }
 
     fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {

@@ -117,6 +117,10 @@ impl Policy for Sharing {
         self.own.ample_nodes(cib, now, arrivals)
     }
 
+    fn migratable(&self, cib: &Document) -> BTreeSet<String> {
+        self.own.migratable(cib)
+    }
+
     fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
         self.own.comes_to_rest(cib, now)
     }

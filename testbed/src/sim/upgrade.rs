@@ -258,6 +258,10 @@ impl Policy for Revised {
         self.policy.ample_nodes(cib, now, arrivals)
     }
 
+    fn migratable(&self, cib: &Document) -> BTreeSet<String> {
+        self.policy.migratable(cib)
+    }
+
     fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
         self.policy.comes_to_rest(cib, now)
     }

@@ -9,3 +9,5 @@ pub(crate) mod sent_as;
 pub(super) mod skipped;
 mod survivors;
 pub(super) mod unasked;
+#[doc(hidden)]
+pub mod whereabouts;

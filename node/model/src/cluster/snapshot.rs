@@ -32,6 +32,7 @@ use super::plans::dependence::Input;
 use super::plans::history::{Endings, History, Record};
 use super::plans::policy::{Digest, Policy};
 use super::plans::transition::{Progress, Transition};
+use super::probes::whereabouts::Inquiries;
 use super::{Cluster, Derived, Leadership, NodeRecord};
 
 #[cfg(test)]
@@ -66,9 +67,9 @@ struct Snapshot {
     joined_after: BTreeMap<String, u64>,
 }
 
-/// Layout 8. Layouts that are still written for older members are shorter: layout 7 lacks the last three parts, layout 5
+/// Layout 8. Layouts that are still written for older members are shorter: layout 7 lacks the last four parts, layout 5
 /// also the third, and layout 4 also the second.
-type Newest = (Snapshot, Earlier, Additions, BTreeMap<String, Life>, Carrying, Rotation);
+type Newest = (Snapshot, Earlier, Additions, BTreeMap<String, Life>, Carrying, Rotation, Inquiries);
 
 /// The actions that the latest plan and the one before it have taken along.
 type Carrying = [Vec<Carried>; 2];
@@ -125,7 +126,10 @@ impl Frozen {
     }
 
     fn write(&self, to: impl Write) -> io::Result<()> {
-        let Self { layout, parts: (snapshot, earlier, additions, lives, carried, rotation) } = self;
+        let Self {
+            layout,
+            parts: (snapshot, earlier, additions, lives, carried, rotation, inquiries),
+        } = self;
         let mut to = BufWriter::new(to);
         to.write_all(&layout.to_le_bytes())?;
         codec::write(snapshot, &mut to)?;
@@ -138,7 +142,7 @@ impl Frozen {
             debug_assert_eq!(*additions, Additions::default(), "lost in layout {layout}");
         }
         if *layout >= 8 {
-            codec::write(&(lives, carried, rotation), &mut to)?;
+            codec::write(&(lives, carried, rotation, inquiries), &mut to)?;
         }
         to.flush()
     }
@@ -199,6 +203,7 @@ fn decode(bytes: &[u8]) -> Result<Newest, SnapshotError> {
         lacking.extend(codec::encode(&BTreeMap::<String, Life>::new()));
         lacking.extend(codec::encode(&Carrying::default()));
         lacking.extend(codec::encode(&Rotation::default()));
+        lacking.extend(codec::encode(&Inquiries::new()));
     }
     codec::read(plain.chain(lacking.as_slice())).map_err(malformed)
 }
@@ -245,6 +250,7 @@ impl Cluster {
             additions,
             lives,
             rotation,
+            inquiries,
             derived: _,
             policy: _,
         } = self;
@@ -284,6 +290,7 @@ impl Cluster {
             lives.clone(),
             carried,
             rotation.clone(),
+            inquiries.clone(),
         );
         Frozen { layout: versions.layout(), parts }
     }
@@ -294,7 +301,7 @@ impl Cluster {
         bytes: &[u8],
         policy: Arc<dyn Policy>,
     ) -> Result<Self, SnapshotError> {
-        let (snapshot, earlier, additions, lives, [carried, carried_before], rotation) =
+        let (snapshot, earlier, additions, lives, [carried, carried_before], rotation, inquiries) =
             decode(bytes)?;
         if snapshot.name != name {
             return Err(SnapshotError::OfAnother(snapshot.name));
@@ -320,6 +327,7 @@ impl Cluster {
             joined_after: snapshot.joined_after,
             lives,
             rotation,
+            inquiries,
             earlier,
             additions,
             derived: Derived::new(name),

@@ -24,7 +24,7 @@ pub(super) use configured::{ensure_remote_node, listed};
 pub use configured::{spelled, spelled_among};
 pub(super) use history::{
     Entry, agent_of, entries, histories, is_role_known, is_trace, last_change_failed, leave_trace,
-    role_in, suspect,
+    remove_entries, role_in, suspect,
 };
 pub use history::{forget_resource, has_result, resource_history};
 #[doc(hidden)]

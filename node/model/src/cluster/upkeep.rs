@@ -77,6 +77,7 @@ impl Cluster {
             let mut counted = failures::clear(&mut self.cib, &node, &resource, operation);
             counted |= failures::clear(&mut self.cib, &node, base, operation);
             counted |= super::probes::duplicates::clear(&mut self.cib, &node, &resource);
+            counted |= super::probes::whereabouts::marks::clear(&mut self.cib, &node, &resource);
             let failed = has_failed(&self.cib, &node, &resource, what.operation.as_ref());
             let history = status::resource_history(&self.cib, &node, &resource).is_some();
             // A resource that was removed from the configuration is not probed. The engine stops

@@ -47,6 +47,10 @@ impl Policy for Aside {
         without_real_time(|| self.0.ample_nodes(cib, now, arrivals))
     }
 
+    fn migratable(&self, cib: &Document) -> BTreeSet<String> {
+        without_real_time(|| self.0.migratable(cib))
+    }
+
     fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
         without_real_time(|| self.0.comes_to_rest(cib, now))
     }

@@ -108,7 +108,7 @@ impl Cluster {
         let goes = !operation.eq_ignore_ascii_case("on");
         if goes && self.before_forgetting(node, news) {
             // The present plan took for granted what now has to be probed.
-            self.interrupt(&format!("{node} was fenced while it sent something away"), news);
+            self.interrupt(&format!("the services of the fenced {node} may have migrated"), news);
         }
         if goes && self.transition.as_ref().is_some_and(|plan| plan.carries_on(node)) {
             self.interrupt(&format!("{node} was fenced during an action of an earlier plan"), news);

@@ -119,6 +119,12 @@ pub enum Feature {
     /// A plan sets the cluster's time back if that is ahead.
     #[doc(hidden)]
     CorrectsTime,
+    /// A resource that can migrate is probed on all nodes before it is recovered.
+    #[doc(hidden)]
+    LooksBeforeRecovery,
+    /// The option `placement-strategy` can be `fit`.
+    #[doc(hidden)]
+    PlacesToFit,
 }
 
 impl Feature {
@@ -175,6 +181,8 @@ impl Feature {
             | Self::DropsRoutinePlans
             | Self::AvoidsUnsteadyNodes
             | Self::CorrectsTime
+            | Self::LooksBeforeRecovery
+            | Self::PlacesToFit
             | Self::PresetsThreshold => 6,
         }
     }

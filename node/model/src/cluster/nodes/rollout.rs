@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster::command::{Lifetime, RolloutJob, RolloutStep};
 use crate::cluster::event::What;
+use crate::cluster::probes::whereabouts::marks;
 use crate::cluster::{Cluster, Refusal, attributes};
 use crate::edit::is_true;
 
@@ -122,6 +123,7 @@ impl Cluster {
         earlier.turn.take_if(|turn| !nodes.contains(&turn.node));
         if let Some(turn) = earlier.turn.as_mut().filter(|turn| turn.stage != Stage::Rejoining) {
             self.set_standby(&turn.node, Some("on"), news);
+            marks::end_stays_on(&mut self.cib, &turn.node);
             turn.stage = Stage::Emptying;
         }
         let has_turn = |node: &String| earlier.turn.as_ref().is_some_and(|turn| turn.node == *node);

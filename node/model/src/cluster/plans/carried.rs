@@ -30,6 +30,23 @@ pub(in crate::cluster) struct Carried {
 }
 
 impl Carried {
+    /// An action that the cluster itself puts before the plan with this number.
+    pub(super) fn ahead_of(transition: u64, action: GraphAction) -> Self {
+        Self {
+            action: StoredAction(action),
+            priority: 0,
+            inputs: Vec::new(),
+            // The engine's graph has no synapse for it.
+            origin: Origin { transition, synapse: u32::MAX },
+            running: None,
+            is_abandoned: false,
+        }
+    }
+
+    pub(in crate::cluster) fn action(&self) -> &GraphAction {
+        &self.action.0
+    }
+
     /// Whether these actions only wait for each other.
     pub(in crate::cluster) fn are_complete(all: &[Self]) -> bool {
         all.iter().flat_map(|one| &one.inputs).all(|input| (*input as usize) < all.len())

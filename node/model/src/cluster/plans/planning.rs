@@ -93,7 +93,7 @@ impl Cluster {
         &mut self,
         number: u64,
         utc_offset: i32,
-        carried: Vec<Carried>,
+        mut carried: Vec<Carried>,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
         if number != self.planned + 1 {
@@ -111,6 +111,9 @@ impl Cluster {
             self.assume_unprobed_run(now);
         }
         self.empty_unsteady_nodes(now);
+        let ahead = |action| Carried::ahead_of(number, action);
+        carried.extend(self.inquire(now, &carried).into_iter().map(ahead));
+        self.retire_marks(now);
         let input = self.derived.inputs.share(&self.cib);
         let level = self.versions.level();
         let planned = self.policy.plan(&self.cib, number, now, level);
@@ -138,10 +141,13 @@ impl Cluster {
             Ok(planned) => {
                 let digest = planned.digest;
                 if Feature::MarksDuplicates.is_in(level) {
-                    duplicates::mark(&mut self.cib, &planned.graph);
+                    duplicates::mark(&mut self.cib, &planned.graph, &self.inquiries);
                 }
                 let kinds = planned.graph.synapses.iter().map(|synapse| synapse.action.kind);
                 let actions = kinds.filter(|kind| *kind != GraphActionKind::Pseudo).count();
+                let planned_actions = planned.graph.synapses.iter().map(|synapse| &synapse.action);
+                let stops = self.stops_after_migrations(planned_actions, &carried);
+                carried.extend(stops.into_iter().map(ahead));
                 let input = Some(Input { cib: &self.cib, now, policy: &*self.policy });
                 let transition = Transition::of_plan(number, index, now, planned, input, carried)
                     .at_level(level);

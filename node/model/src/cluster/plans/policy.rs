@@ -93,6 +93,12 @@ pub trait Policy: Send + Sync {
         BTreeSet::new()
     }
 
+    /// The primitives that can migrate, except for instances of clones and connections.
+    #[doc(hidden)]
+    fn migratable(&self, _cib: &Document) -> BTreeSet<String> {
+        BTreeSet::new()
+    }
+
     /// Whether a few more plans would leave nothing to move.
     #[doc(hidden)]
     fn comes_to_rest(&self, _cib: &Document, _now: Timestamp) -> bool {

@@ -157,6 +157,7 @@ impl Cluster {
         let wanted = expected_code(action);
         let success = self.meaning(outcome.code).0 == wanted;
         let resource = action.primitive.as_ref().map(|primitive| primitive.id.as_str());
+        self.note_answer(node, action, order, outcome);
         match (action.kind, action.to_task(), resource) {
             (GraphActionKind::Cluster, Task::Fence, _) => {
                 return self.fencing_ended(node, action, order, outcome, news);
@@ -166,7 +167,8 @@ impl Cluster {
                 if (success || Feature::ForgetsEarlierLives.is_in(self.versions.level()))
                     && self.is_earlier_life(node, order) => {}
             (GraphActionKind::Resource, _, Some(_))
-                if self.is_void(node, action, order, outcome) => {}
+                if self.is_void(node, action, order, outcome)
+                    || self.only_answers(node, action) => {}
             (
                 GraphActionKind::Resource,
                 Task::Start | Task::Stop | Task::Promote | Task::Demote,
@@ -258,6 +260,7 @@ impl Cluster {
                     let attributes = self.transition.as_ref().map(|t| &t.graph.attributes);
                     failures::count(&mut self.cib, failure, attributes);
                 }
+                self.follow_whereabouts(node, action, outcome, success);
             }
             _ => {}
         }
@@ -386,6 +389,7 @@ impl Cluster {
             let (interval_ms, at) = (*interval_ms, outcome.began_at);
             let failure = Failure { node, resource, task, interval_ms, at };
             failures::count(&mut self.cib, failure, None);
+            self.doubt_if_gone(node, resource, outcome);
         }
         news.push(What::Observed { node: node.to_owned(), key, outcome: outcome.clone() });
         self.interrupt(&reason, news);

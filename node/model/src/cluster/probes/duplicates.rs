@@ -9,6 +9,7 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::Graph;
 use lockstep_engine::parse::Document;
 
+use super::whereabouts::Inquiries;
 use crate::cluster::plans::action::meta;
 use crate::cluster::status;
 
@@ -24,13 +25,15 @@ pub struct Duplicate<'c> {
     pub others: &'c str,
 }
 
-/// Marks the services that a plan stops on several nodes because of a probe. A failed migration does not count.
-pub(in crate::cluster) fn mark(cib: &mut Document, graph: &Graph) {
+/// Marks the services that a plan stops on several nodes because of a probe. A failed migration does not count, nor
+/// does a service that is still being looked for.
+pub(in crate::cluster) fn mark(cib: &mut Document, graph: &Graph, inquiries: &Inquiries) {
     let mut stops: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for action in graph.synapses.iter().map(|synapse| &synapse.action) {
         if let (Some(primitive), Some(node)) = (&action.primitive, &action.node)
             && action.to_task() == Task::Stop
             && primitive.class != "stonith"
+            && !inquiries.contains_key(&primitive.id)
             && meta(action, "clone_max").is_none()
         {
             stops.entry(&primitive.id).or_default().push(&node.name);

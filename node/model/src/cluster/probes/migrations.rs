@@ -80,13 +80,14 @@ impl Cluster {
         news: &mut Vec<What>,
     ) -> bool {
         self.note_open_migrations(node);
+        let has_guests = self.doubt_guests_of(node);
         let mut forgotten = Vec::new();
         for resource in resources_with_history(&self.cib, node) {
             forgotten.append(&mut forget_targets(&mut self.cib, node, &resource));
             forgotten.extend(self.doubt_target(node, &resource));
             forgotten.append(&mut self.doubt_stops_elsewhere(node, &resource));
         }
-        let any = !forgotten.is_empty();
+        let any = has_guests || !forgotten.is_empty();
         news.extend(forgotten);
         any
     }
@@ -217,18 +218,36 @@ pub(in crate::cluster) fn forget_if_complete(
     let Some((entry, target, sent_in)) = sent_from(cib, history) else {
         return;
     };
-    let arrived = || {
-        let there = status::resource_history(cib, &target, resource)?;
-        entries(cib, there).find(|entry| {
-            entry.came_from() == Some(node)
-                && entry.code() == Some(0)
-                && entry.transition() >= sent_in
-        })
-    };
     // Within one plan, the source is stopped after the target has taken over.
-    if sent_in == Some(stopped_in) || arrived().is_some() {
+    if sent_in == Some(stopped_in) || has_taken_over(cib, &target, resource, node, sent_in) {
         cib.remove(entry);
     }
+}
+
+/// Whether the latest change of a resource on a node is a migration that its target has completed.
+pub(super) fn has_arrived(cib: &Document, node: &str, resource: &str) -> bool {
+    let history = status::resource_history(cib, node, resource).into_iter();
+    let all = history.flat_map(|history| entries(cib, history));
+    let latest = all.filter(|entry| entry.task() != "monitor").max_by_key(|entry| entry.call());
+    latest.filter(|entry| entry.code() == Some(0)).is_some_and(|sent| {
+        sent.sent_to().is_some_and(|to| has_taken_over(cib, to, resource, node, sent.transition()))
+    })
+}
+
+/// Whether `target` has completed the migration that `source` began in this transition.
+fn has_taken_over(
+    cib: &Document,
+    target: &str,
+    resource: &str,
+    source: &str,
+    sent_in: Option<u64>,
+) -> bool {
+    let there = status::resource_history(cib, target, resource).into_iter();
+    there.flat_map(|there| entries(cib, there)).any(|entry| {
+        entry.came_from() == Some(source)
+            && entry.code() == Some(0)
+            && entry.transition() >= sent_in
+    })
 }
 
 /// A resource is migrated from a node again. An earlier arrival from the same node at the same

@@ -65,10 +65,10 @@ fn snapshots_in_all_layouts_of_releases_are_read() {
     let mut rig = Rig::ready(&policy);
     rig.plan();
     let good = rig.cluster().snapshot();
-    let (_, earlier, additions, lives, carried, rotation): Newest =
+    let (_, earlier, additions, lives, carried, rotation, inquiries): Newest =
         codec::decode(&good[2..]).unwrap();
     let (earlier, additions) = (codec::encode(&earlier).len(), codec::encode(&additions).len());
-    let lives = codec::encode(&(lives, carried, rotation)).len();
+    let lives = codec::encode(&(lives, carried, rotation, inquiries)).len();
     let cuts =
         [(OLDEST, earlier + additions + lives), (5, additions + lives), (7, lives), (NEWEST, 0)];
     for (layout, later) in cuts {

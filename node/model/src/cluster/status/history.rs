@@ -171,6 +171,20 @@ pub(in crate::cluster) fn leave_trace(cib: &mut Document, history: ElementId) {
     }
 }
 
+/// Deletes some entries of a resource's history on a node.
+pub(in crate::cluster) fn remove_entries(
+    cib: &mut Document,
+    node: &str,
+    resource: &str,
+    is_meant: impl Fn(&Entry<'_>) -> bool,
+) {
+    let history = resource_history(cib, node, resource).into_iter();
+    let meant = history.flat_map(|history| entries(cib, history)).filter(is_meant);
+    for entry in Vec::from_iter(meant.map(|entry| entry.element)) {
+        cib.remove(entry);
+    }
+}
+
 /// Replaces what is known about a resource on a node by the mark that it may be running there.
 pub(in crate::cluster) fn suspect(
     cib: &mut Document,

@@ -1,0 +1,319 @@
+//! Finds out where a resource that can migrate really runs, before the engine recovers it.
+//!
+//! After a failed migration, such a resource usually still runs. If it has gone from its node, an operator may have
+//! migrated it. The engine would restart it in the first case, and start it a second time in the other.
+//!
+//! So an *inquiry* probes it on all nodes. The probes join the next plan like actions of an earlier one, which withholds
+//! the engine's recovery. The history keeps the failure meanwhile, so every other rule assumes the worst. If exactly one
+//! node has the resource, the history is corrected. Otherwise the recovery goes ahead. Decision 21 has the reasons.
+
+mod conclusion;
+pub mod marks;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bincode::{Decode, Encode};
+use lockstep_engine::action::Task;
+use lockstep_engine::config::Role;
+use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::time::Timestamp;
+
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::plans::action::{is_on, is_probe, meta, resource};
+use crate::cluster::plans::carried::Carried;
+use crate::cluster::plans::kind::{Effect, Kind};
+use crate::cluster::{Cluster, attributes, status};
+use crate::orders::{OrderKey, Outcome, ResultCode, Status};
+
+/// The number of times that the nodes are asked if both ends of a migration have the resource. A hypervisor needs a
+/// moment to discard the unfinished copy.
+const ROUNDS: u8 = 4;
+
+/// The open inquiries, by resource.
+pub(in crate::cluster) type Inquiries = BTreeMap<String, Inquiry>;
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(in crate::cluster) struct Inquiry {
+    doubt: Doubt,
+    /// Only the probes of later plans count.
+    after: u64,
+    round: u8,
+    answers: BTreeMap<String, Answer>,
+}
+
+/// Why the place of a resource is in doubt.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+enum Doubt {
+    /// A monitor has failed.
+    Gone {
+        node: String,
+    },
+    FailedMigration {
+        source: String,
+        target: String,
+    },
+    /// It runs nowhere according to the histories, which need no correction.
+    Down,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+enum Answer {
+    Running,
+    Absent,
+    Unclear,
+}
+
+impl Doubt {
+    /// The node that had the resource.
+    fn origin(&self) -> Option<&str> {
+        match self {
+            Self::Gone { node } | Self::FailedMigration { source: node, .. } => Some(node),
+            Self::Down => None,
+        }
+    }
+
+    /// Whether the history already says that the resource may run on a node.
+    fn concerns(&self, node: &str) -> bool {
+        self.origin() == Some(node)
+            || matches!(self, Self::FailedMigration { target, .. } if target == node)
+    }
+}
+
+impl Answer {
+    fn of(outcome: &Outcome) -> Self {
+        match (outcome.status, outcome.code.effective()) {
+            (Status::Done, ResultCode::OK) => Self::Running,
+            (Status::Done, ResultCode::NOT_RUNNING | ResultCode::NOT_INSTALLED)
+            | (Status::NotInstalled, _) => Self::Absent,
+            _ => Self::Unclear,
+        }
+    }
+}
+
+impl Cluster {
+    fn inquires(&self) -> bool {
+        Feature::LooksBeforeRecovery.is_in(self.versions.level())
+    }
+
+    fn open_inquiry(&mut self, resource: &str, doubt: Doubt) {
+        let inquiry = Inquiry { doubt, after: self.planned, round: 1, answers: BTreeMap::new() };
+        self.inquiries.insert(resource.to_owned(), inquiry);
+    }
+
+    /// Takes in a failure of a recurring monitor. An agent may also report an error for a resource that is just leaving.
+    /// If it hangs, a probe would only delay the recovery.
+    pub(in crate::cluster) fn doubt_if_gone(&mut self, node: &str, name: &str, outcome: &Outcome) {
+        if self.inquires()
+            && outcome.status == Status::Done
+            && !self.inquiries.contains_key(name)
+            && self.policy.migratable(&self.cib).contains(name)
+        {
+            self.open_inquiry(name, Doubt::Gone { node: node.to_owned() });
+        }
+    }
+
+    /// Takes in the recorded result of an action.
+    pub(in crate::cluster) fn follow_whereabouts(
+        &mut self,
+        node: &str,
+        action: &GraphAction,
+        outcome: &Outcome,
+        success: bool,
+    ) {
+        let Some(name) = action.primitive.as_ref().map(|it| it.id.as_str()) else {
+            return;
+        };
+        match Kind::of(action) {
+            Kind::Monitor if !success => self.doubt_if_gone(node, name, outcome),
+            Kind::Stop if self.inquiries.contains_key(name) => self.open_inquiry(name, Doubt::Down),
+            Kind::MigrateTo | Kind::MigrateFrom if !success => {
+                self.inquiries.remove(name);
+                self.doubt_migration(name, action, outcome);
+            }
+            kind if kind.row().effect != Effect::None => _ = self.inquiries.remove(name),
+            _ => {}
+        }
+    }
+
+    fn doubt_migration(&mut self, name: &str, action: &GraphAction, outcome: &Outcome) {
+        let ends = meta(action, "migrate_source").zip(meta(action, "migrate_target"));
+        let Some((source, target)) = ends.filter(|_| self.inquires()) else {
+            return;
+        };
+        // An agent that is still running may yet complete the migration.
+        let is_over = !outcome.is_unkillable();
+        let wants_recovery =
+            meta(action, "on_fail").is_none_or(|it| it.eq_ignore_ascii_case("restart"));
+        // A resource that was to stay has failed for the second time. Something stronger wants it away.
+        let can_stay = attributes::shutdown_asked(&self.cib, source).is_none()
+            && !marks::has_stay(&self.cib, source, name);
+        if is_over && wants_recovery && can_stay && self.policy.migratable(&self.cib).contains(name)
+        {
+            self.mark_stay(name, source, target, outcome);
+            let (source, target) = (source.to_owned(), target.to_owned());
+            self.open_inquiry(name, Doubt::FailedMigration { source, target });
+        }
+    }
+
+    /// Before the history of a node is deleted: doubts that its resources have ended with it. Returns whether there
+    /// are any.
+    pub(in crate::cluster) fn doubt_guests_of(&mut self, node: &str) -> bool {
+        if !self.inquires() {
+            return false;
+        }
+        self.inquiries.values_mut().for_each(|inquiry| _ = inquiry.answers.remove(node));
+        let (cib, level) = (&self.cib, self.versions.level());
+        let migratable = self.policy.migratable(cib);
+        let state = status::find_state(cib, node).into_iter();
+        let guests =
+            state.flat_map(|state| status::histories(cib, state)).filter(|(name, history)| {
+                let inquiry = self.inquiries.get(*name);
+                inquiry.is_some_and(|inquiry| inquiry.doubt.origin() == Some(node))
+                    || migratable.contains(*name)
+                        && status::role_in(cib, *history, level) != Role::Stopped
+            });
+        let guests = Vec::from_iter(guests.map(|(name, _)| name.to_owned()));
+        for name in &guests {
+            // The source of a migration may still have the resource.
+            let origin = self.inquiries.get(name).and_then(|inquiry| inquiry.doubt.origin());
+            if origin.is_none_or(|origin| origin == node) {
+                self.open_inquiry(name, Doubt::Down);
+            }
+        }
+        !guests.is_empty()
+    }
+
+    /// Takes in the result of an action, if it answers an inquiry.
+    pub(in crate::cluster) fn note_answer(
+        &mut self,
+        node: &str,
+        action: &GraphAction,
+        order: OrderKey,
+        outcome: &Outcome,
+    ) {
+        let is_valid = !outcome.is_interrupted() && !self.is_earlier_life(node, order);
+        let inquiry = action.primitive.as_ref().and_then(|it| self.inquiries.get_mut(&it.id));
+        if let Some(inquiry) = inquiry.filter(|it| order.transition > it.after)
+            && is_probe(action)
+            && is_valid
+        {
+            inquiry.answers.insert(node.to_owned(), Answer::of(outcome));
+        }
+    }
+
+    /// Whether a probe has answered an inquiry with nothing that its node's history has to learn now. A result in the
+    /// history would hide a failure from the engine.
+    pub(in crate::cluster) fn only_answers(&self, node: &str, action: &GraphAction) -> bool {
+        let Some(name) = resource(action).filter(|_| is_probe(action)) else {
+            return false;
+        };
+        let history = status::resource_history(&self.cib, node, name);
+        self.inquiries.get(name).zip(history).is_some_and(|(inquiry, history)| {
+            let is_stopped =
+                status::role_in(&self.cib, history, self.versions.level()) == Role::Stopped;
+            let known = if is_stopped { Answer::Absent } else { Answer::Running };
+            inquiry.doubt.concerns(node) || inquiry.answers.get(node) == Some(&known)
+        })
+    }
+
+    /// Before a plan: ends the inquiries that have all answers, and returns the probes that the others need.
+    pub(in crate::cluster) fn inquire(
+        &mut self,
+        now: Timestamp,
+        carried: &[Carried],
+    ) -> Vec<GraphAction> {
+        let cib = &self.cib;
+        self.inquiries.retain(|name, inquiry| {
+            let origin = inquiry.doubt.origin();
+            origin.is_none_or(|origin| status::resource_history(cib, origin, name).is_some())
+        });
+        let mut missing = Vec::new();
+        for (name, probes) in self.possible_probes(now) {
+            let Some(inquiry) = self.inquiries.get_mut(&name) else { continue };
+            let under_way = carried.iter().map(Carried::action);
+            let under_way = Vec::from_iter(under_way.filter(|it| resource(it) == Some(&name)));
+            if inquiry.is_worth_another_round(&probes) && under_way.is_empty() {
+                (inquiry.round, inquiry.after) = (inquiry.round + 1, self.planned - 1);
+                inquiry.answers.clear();
+            }
+            let open = probes.iter().filter(|(node, _)| !inquiry.answers.contains_key(*node));
+            let is_complete = open.clone().next().is_none();
+            // Another action of the resource has to end first.
+            let can_ask = under_way.iter().all(|action| is_probe(action));
+            let unasked = open.filter(|(node, _)| !under_way.iter().any(|it| is_on(it, node)));
+            missing.extend(unasked.filter(|_| can_ask).map(|(_, probe)| probe.clone()));
+            if is_complete
+                && under_way.is_empty()
+                && let Some(inquiry) = self.inquiries.remove(&name)
+            {
+                self.conclude(&name, &inquiry, &probes);
+            }
+        }
+        missing
+    }
+
+    /// For each inquiry, the probe on each node that can be asked. The engine knows their parameters, and where the
+    /// configuration forbids them.
+    fn possible_probes(&self, now: Timestamp) -> BTreeMap<String, Probes> {
+        let mut found: BTreeMap<String, Probes> =
+            self.inquiries.keys().map(|name| (name.clone(), Probes::new())).collect();
+        if found.is_empty() {
+            return found;
+        }
+        let mut cib = self.cib.clone();
+        let states = status::states(&self.cib);
+        for (name, history) in states.flat_map(|(_, state)| status::histories(&self.cib, state)) {
+            if found.contains_key(name) {
+                cib.remove(history);
+            }
+        }
+        let trial = self.policy.plan(&cib, self.planned, now, self.versions.level());
+        let synapses = trial.into_iter().flat_map(|trial| trial.graph.synapses);
+        for probe in synapses.map(|synapse| synapse.action).filter(is_probe) {
+            let node = probe.node.as_ref().map(|node| node.name.clone());
+            let node = node.filter(|node| self.nodes.get(node).is_some_and(|record| record.online));
+            if let Some((probes, node)) =
+                resource(&probe).and_then(|it| found.get_mut(it)).zip(node)
+            {
+                probes.insert(node, probe);
+            }
+        }
+        found
+    }
+
+    /// The stops of a plan that only clean up after a completed migration. They have to come first: the engine would
+    /// restart a resource that has to migrate again before its last source is stopped.
+    pub(in crate::cluster) fn stops_after_migrations<'a>(
+        &self,
+        actions: impl Iterator<Item = &'a GraphAction>,
+        carried: &[Carried],
+    ) -> Vec<GraphAction> {
+        let busy = BTreeSet::from_iter(carried.iter().filter_map(|it| resource(it.action())));
+        let is_stop = |action: &&GraphAction| {
+            action.kind == GraphActionKind::Resource && action.to_task() == Task::Stop
+        };
+        let stops = actions.filter(is_stop).filter(|stop| {
+            let place = resource(stop).zip(stop.node.as_ref()).filter(|_| self.inquires());
+            place.is_some_and(|(name, node)| {
+                !busy.contains(name) && super::migrations::has_arrived(&self.cib, &node.name, name)
+            })
+        });
+        stops.cloned().collect()
+    }
+}
+
+/// Probes of one resource, by node.
+type Probes = BTreeMap<String, GraphAction>;
+
+impl Inquiry {
+    fn is_worth_another_round(&self, probes: &Probes) -> bool {
+        let Doubt::FailedMigration { source, target } = &self.doubt else {
+            return false;
+        };
+        self.round < ROUNDS
+            && probes.keys().all(|node| self.answers.contains_key(node))
+            && [source, target].iter().all(|end| self.answers.get(*end) == Some(&Answer::Running))
+    }
+}

@@ -1,0 +1,162 @@
+//! What remains of an inquiry: a resource that stays after a failed migration, or that was found on another node.
+//!
+//! Each mark is a transient attribute of the resource's node, and ends with a cleanup. The engine reads the first kind.
+
+use lockstep_engine::action::Task;
+use lockstep_engine::assign::STAYS;
+use lockstep_engine::config::Role;
+use lockstep_engine::parse::Document;
+use lockstep_engine::time::Timestamp;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::plans::action::{meta, resource};
+use crate::cluster::{Cluster, attributes, event, status};
+use crate::edit::is_true;
+use crate::orders::Outcome;
+
+/// With the name of a resource, the attribute of the node where it was found.
+const FOUND: &str = "#found-";
+
+/// A mark, with the node and the resource that it is about.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Mark<T> {
+    pub node: String,
+    pub resource: String,
+    pub details: T,
+}
+
+/// A migration that has failed, and is not tried again.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Stay {
+    pub target: String,
+    /// The agent's reason.
+    pub reason: String,
+    /// In seconds since the epoch.
+    pub at: i64,
+    /// The configuration and the standby under which the migration was last known to be wanted.
+    wanted_in: (String, bool),
+}
+
+/// A migration that the cluster has not completed itself.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Found {
+    pub source: String,
+    /// In seconds since the epoch.
+    pub at: i64,
+}
+
+pub fn stays(cib: &Document) -> Vec<Mark<Stay>> {
+    all(cib, STAYS)
+}
+
+pub fn found(cib: &Document) -> Vec<Mark<Found>> {
+    all(cib, FOUND)
+}
+
+fn all<T: DeserializeOwned>(cib: &Document, prefix: &str) -> Vec<Mark<T>> {
+    let lists = status::states(cib)
+        .filter_map(|(node, state)| Some((node, cib.child(state, "transient_attributes")?)));
+    let marks = lists.flat_map(|(node, list)| {
+        cib.descendants(list).filter_map(move |pair| {
+            let resource = cib.attr(pair, "name")?.strip_prefix(prefix)?.to_owned();
+            let details = serde_json::from_str(cib.attr(pair, "value")?).ok()?;
+            Some(Mark { node: node.to_owned(), resource, details })
+        })
+    });
+    marks.collect()
+}
+
+fn set(cib: &mut Document, prefix: &str, node: &str, resource: &str, details: &impl Serialize) {
+    let value = serde_json::to_string(details).ok();
+    attributes::set_transient(cib, node, &format!("{prefix}{resource}"), value.as_deref());
+}
+
+fn remove(cib: &mut Document, prefix: &str, node: &str, resource: &str) -> bool {
+    attributes::set_transient(cib, node, &format!("{prefix}{resource}"), None)
+}
+
+pub(super) fn has_stay(cib: &Document, node: &str, resource: &str) -> bool {
+    attributes::transient(cib, node, &format!("{STAYS}{resource}")).is_some()
+}
+
+/// Removes the marks of a resource on a node. Returns whether there were any.
+pub(in crate::cluster) fn clear(cib: &mut Document, node: &str, resource: &str) -> bool {
+    remove(cib, STAYS, node, resource) | remove(cib, FOUND, node, resource)
+}
+
+/// Lets the failed migrations from a node be tried again.
+pub(in crate::cluster) fn end_stays_on(cib: &mut Document, node: &str) {
+    for mark in stays(cib).into_iter().filter(|mark| mark.node == node) {
+        remove(cib, STAYS, node, &mark.resource);
+    }
+}
+
+impl Cluster {
+    pub(super) fn mark_stay(&mut self, name: &str, source: &str, target: &str, outcome: &Outcome) {
+        let (target, reason) = (target.to_owned(), event::describe(outcome));
+        let stay = Stay { target, reason, at: self.clock, wanted_in: self.circumstances(source) };
+        set(&mut self.cib, STAYS, source, name, &stay);
+    }
+
+    pub(super) fn mark_found(&mut self, name: &str, source: &str, node: &str) {
+        set(&mut self.cib, FOUND, node, name, &Found { source: source.to_owned(), at: self.clock });
+    }
+
+    fn circumstances(&self, node: &str) -> (String, bool) {
+        let standby = attributes::transient(&self.cib, node, "standby")
+            .or_else(|| attributes::permanent(&self.cib, node, "standby"));
+        (self.epoch().to_string(), standby.is_some_and(is_true))
+    }
+
+    /// Before a plan: removes the marks that no longer apply.
+    pub(in crate::cluster) fn retire_marks(&mut self, now: Timestamp) {
+        if !self.inquires() {
+            return;
+        }
+        for Mark { node, resource, .. } in found(&self.cib) {
+            if !self.has_running(&node, &resource) {
+                remove(&mut self.cib, FOUND, &node, &resource);
+            }
+        }
+        for Mark { node, resource, details } in stays(&self.cib) {
+            if self.inquiries.contains_key(&resource) {
+                continue;
+            }
+            let wanted_in @ (_, is_standby) = &self.circumstances(&node);
+            let applies = if !self.has_running(&node, &resource) {
+                // The other resources of the node would migrate next.
+                *is_standby
+            } else {
+                *wanted_in == details.wanted_in
+                    || self.would_migrate(&node, &resource, &details.target, now)
+            };
+            if !applies {
+                remove(&mut self.cib, STAYS, &node, &resource);
+            } else if *wanted_in != details.wanted_in {
+                let stay = Stay { wanted_in: wanted_in.clone(), ..details };
+                set(&mut self.cib, STAYS, &node, &resource, &stay);
+            }
+        }
+    }
+
+    /// Whether a resource runs on a node, or is yet to be probed there.
+    fn has_running(&self, node: &str, resource: &str) -> bool {
+        status::resource_history(&self.cib, node, resource).is_none_or(|history| {
+            status::role_in(&self.cib, history, self.versions.level()) != Role::Stopped
+                && !status::last_change_failed(&self.cib, node, resource)
+        })
+    }
+
+    /// Whether the engine would try the same migration again without the mark.
+    fn would_migrate(&self, node: &str, name: &str, target: &str, now: Timestamp) -> bool {
+        let mut cib = self.cib.clone();
+        remove(&mut cib, STAYS, node, name);
+        let trial = self.policy.plan(&cib, self.planned, now, self.versions.level());
+        trial.iter().flat_map(|trial| &trial.graph.synapses).any(|synapse| {
+            synapse.action.to_task() == Task::MigrateTo
+                && resource(&synapse.action) == Some(name)
+                && meta(&synapse.action, "migrate_target") == Some(target)
+        })
+    }
+}
