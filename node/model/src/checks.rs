@@ -96,6 +96,10 @@ pub struct Check {
     #[doc(hidden)]
     #[serde(default)]
     pub needs: Option<String>,
+    /// The nodes to which the path of a migration is to be tried.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub peers: Vec<String>,
 }
 
 /// What was checked.
@@ -160,6 +164,12 @@ pub enum Verdict {
     Outlives {
         scope: String,
     },
+    /// The service would start, but could not migrate from here to these nodes.
+    #[doc(hidden)]
+    CannotMigrate {
+        to: Vec<String>,
+        why: String,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -179,6 +189,12 @@ pub struct Report {
     pub left_out: usize,
     /// Everything but the services that work.
     pub findings: Vec<Finding>,
+}
+
+/// Whether an agent runs a guest of libvirt.
+#[doc(hidden)]
+pub fn is_libvirt(agent: &AgentName) -> bool {
+    agent.class == "ocf" && agent.kind == "VirtualDomain"
 }
 
 impl Check {

@@ -20,6 +20,8 @@ pub mod option;
 pub mod place;
 pub mod sum;
 pub mod update;
+#[doc(hidden)]
+pub mod utilization;
 
 use std::collections::BTreeSet;
 

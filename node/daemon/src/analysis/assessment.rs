@@ -138,7 +138,7 @@ impl Knowledge {
     }
 
     fn conclude(&self, overview: Overview, mut placement: Placement) -> Assessment {
-        let Overview { problems, mut down, mut without_primary, starting, unprobed } = overview;
+        let Overview { problems, mut down, mut without_primary, starting, unprobed, .. } = overview;
         down.retain(|name, _| !unprobed.contains(name) && !self.past.being_started.contains(name));
         without_primary.retain(|name, _| !unprobed.contains(name));
         let mut all = self.own.clone();

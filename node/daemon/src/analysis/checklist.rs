@@ -2,6 +2,8 @@
 //!
 //! Services are checked with the parameters of their probes, so that agents find the variables that they expect.
 
+mod migrations;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -73,6 +75,7 @@ fn devices(cib: &Document, state: &State) -> impl Iterator<Item = (String, Check
             parameters: call.parameters,
             storage: None,
             needs: None,
+            peers: Vec::new(),
         };
         (node, check)
     })
@@ -102,7 +105,11 @@ fn services(cib: &Document, cluster: &Cluster, now: Timestamp) -> Option<Vec<(St
             && !state.node_states[node].maintenance;
         (is_wanted && locations.allow(state, id, node)).then(|| (name.clone(), check))
     });
-    Some(checks.collect())
+    let mut checks = Vec::from_iter(checks);
+    migrations::add_peers(&mut checks, |name| {
+        resources.get(base_name(name)).is_some_and(|&id| state.resources[id].meta.allow_migrate)
+    });
+    Some(checks)
 }
 
 /// A CIB in which every service has to be probed. Connections stay, because their nodes would be offline otherwise.
@@ -144,6 +151,7 @@ fn of_probe(probe: &GraphAction) -> Option<Check> {
         parameters: probe.attributes.clone(),
         storage: None,
         needs: None,
+        peers: Vec::new(),
     })
 }
 

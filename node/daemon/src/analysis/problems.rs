@@ -4,6 +4,8 @@
 //! it will bring about by itself does not count as a problem. Each problem is one cause, and lists what is down
 //! because of it.
 
+#[doc(hidden)]
+pub mod capacity;
 mod causes;
 mod checks;
 pub mod disks;
@@ -12,6 +14,7 @@ mod drbd;
 mod failures;
 mod gateways;
 mod loops;
+mod migrations;
 mod nodes;
 mod past;
 mod primaries;
@@ -186,6 +189,8 @@ pub(crate) struct Overview {
     pub(crate) problems: Vec<Problem>,
     /// Primitives that should run, do not, and will not by themselves, each with the reason.
     pub(crate) down: BTreeMap<String, String>,
+    /// Those of them for which a node only lacks capacity.
+    pub(crate) lacking_room: BTreeSet<String>,
     /// Primitives of promotable clones that lack a working primary, each with the reason.
     pub(crate) without_primary: BTreeMap<String, String>,
     /// Primitives that do not run yet, and are about to start.
@@ -243,6 +248,7 @@ impl Seen<'_> {
         nodes::add(self, past, &mut overview);
         causes::add(self, &mut overview);
         drbd::add(self, &mut overview);
+        migrations::add(self, &mut overview);
         let vacancies = primaries::vacancies(self);
         failures::add(self, past, &vacancies, &mut overview);
         primaries::add(vacancies, past, &mut overview);

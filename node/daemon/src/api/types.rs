@@ -186,6 +186,20 @@ pub struct NodeStatus {
     /// controller that answers has no quorum.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub states: Vec<String>,
+    /// Its utilization attributes.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub capacities: Vec<CapacityStatus>,
+}
+
+/// A capacity of a node.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct CapacityStatus {
+    pub name: String,
+    pub total: i64,
+    /// The sum of what the active resources on the node need.
+    pub used: i64,
 }
 
 /// A resource that is a primitive.

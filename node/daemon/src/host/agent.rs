@@ -9,6 +9,7 @@ mod check;
 mod environment;
 pub mod fence;
 pub mod gate;
+pub(crate) mod libvirt;
 mod log;
 mod lsb;
 pub mod metadata;

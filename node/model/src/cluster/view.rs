@@ -79,6 +79,18 @@ pub struct Node {
     pub online: bool,
     /// Additional states: `unclean`, `pending`, `standby`, `maintenance`.
     pub states: Vec<&'static str>,
+    #[doc(hidden)]
+    pub capacities: Vec<Capacity>,
+}
+
+/// A utilization attribute of a node.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Capacity {
+    pub name: String,
+    pub total: i64,
+    /// The sum of what the active resources need.
+    pub used: i64,
 }
 
 /// All configured primitives, in document order. Failures do not expire.
@@ -111,11 +123,18 @@ fn nodes(state: &State) -> Vec<Node> {
             (seen.maintenance, "maintenance"),
         ];
         let states = states.into_iter().filter(|(holds, _)| *holds);
+        let capacity = |(name, total): &(String, i64)| {
+            let needs = seen.running.iter().flat_map(|&id| &state.resources[id].utilization);
+            let needs = needs.filter(|(needed, _)| needed == name);
+            let used = needs.fold(0, |sum: i64, (_, amount)| sum.saturating_add(*amount));
+            Capacity { name: name.clone(), total: *total, used }
+        };
         Node {
             name: node.name.clone(),
             kind: node.kind,
             online: seen.online,
             states: states.map(|(_, state)| state).collect(),
+            capacities: node.utilization.iter().map(capacity).collect(),
         }
     });
     described.collect()

@@ -87,7 +87,9 @@ impl Pairs<'_> {
             .children_named(self.of, self.sets)
             .find(|set| cib.child(*set, "rule").is_none() && cib.attr(*set, "id-ref").is_none());
         let set = plain.unwrap_or_else(|| {
-            let id = format!("{}-{}", cib.id(self.of).unwrap_or_default(), self.sets);
+            // The id of a node is a number, with which no other id may begin.
+            let prefix = if cib.name(self.of) == "node" { "nodes-" } else { "" };
+            let id = format!("{prefix}{}-{}", cib.id(self.of).unwrap_or_default(), self.sets);
             let id = new_id(cib, &id);
             let set = new_set(cib, self.of, self.sets);
             cib.set_attr(set, "id", &id);

@@ -10,9 +10,11 @@
 //! | `members.rs` | lists and changes the controllers: members, transfer, take-over, leave |
 //! | `remove.rs` | removes a machine |
 //! | `restart.rs` | restarts all machines, one after the other |
+//! | `balance.rs` | migrates resources to make room, and to even out the load |
 //! | `addresses.rs` | gives controllers new addresses |
 
 mod addresses;
+mod balance;
 mod create;
 pub(crate) mod links;
 pub(crate) mod machine;
@@ -51,6 +53,7 @@ enum Command {
     Transfer(members::Transfer),
     Remove(remove::Args),
     Restart(restart::Args),
+    Balance(balance::Args),
     TakeOver(members::TakeOver),
     Leave(members::Leave),
     Qdevice(qdevice::Qdevice),
@@ -71,6 +74,7 @@ pub(crate) fn run(arguments: Args) -> Outcome {
         Command::Transfer(arguments) => members::transfer(&arguments),
         Command::Remove(arguments) => remove::run(&arguments),
         Command::Restart(arguments) => restart::run(arguments),
+        Command::Balance(arguments) => balance::run(&arguments),
         Command::TakeOver(arguments) => members::take_over(&arguments),
         Command::Leave(arguments) => members::leave(&arguments),
         Command::Qdevice(arguments) => qdevice::qdevice(&arguments),

@@ -80,7 +80,7 @@ pub(crate) fn run(arguments: &Args) -> Outcome {
     match (what, json) {
         (_, true) => output::json(&drills)?,
         (Some(_), false) => output::print(&text::one(&drills[0]))?,
-        (None, false) => output::print(&text::all(&drills))?,
+        (None, false) => output::print(&text::all(&drills, &baseline.repair(&drills)))?,
     }
     let mut required =
         drills.iter().filter(|drill| what.is_some() || drill.kind == DrillKind::Machine);

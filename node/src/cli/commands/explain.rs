@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use lockstep_base::clock::thread_time;
 use lockstep_base::exit::Exit;
+use lockstep_daemon::analysis::problems::capacity;
 use lockstep_daemon::analysis::problems::{Problem, Seen};
 use lockstep_daemon::analysis::remedies::prove;
 use lockstep_daemon::api::types::TroubleText;
@@ -147,7 +148,7 @@ fn explain(
     let cluster = Cluster::read(cib, now).map_err(config)?;
     let decided = cluster.decide_with_ledger(cib, now);
     let explainer = Explainer::new(&cluster, cib, &decided, now);
-    let mut answer = answer(question, &explainer, (cib, now))?;
+    let mut answer = answer(question, &explainer, (&cluster, cib, now))?;
     if let Some(under_way) = under_way {
         let (initial, rest) = under_way.split_at(1);
         let line = format!("{}{rest}.\n", initial.to_uppercase());
@@ -220,7 +221,7 @@ impl Answer {
 fn answer(
     question: &Question,
     explainer: &Explainer<'_>,
-    (cib, now): (&Document, Timestamp),
+    (cluster, cib, now): (&Cluster, &Document, Timestamp),
 ) -> Result<Answer, Failure> {
     let node = question.node.as_deref();
     let node = node.map(|name| explainer.find_node(name)).transpose()?;
@@ -234,10 +235,12 @@ fn answer(
     }
     match (&question.resource, node) {
         (Some(name), only) => {
-            let mut explained = explainer.resource(explainer.find_resource(name)?, only);
+            let id = explainer.find_resource(name)?;
+            let mut explained = explainer.resource(id, only);
             let until = thread_time() + TIME_FOR_PROOFS;
             let proof = prove(cib, now, name, &|| thread_time() < until);
-            explained.remedies = proof.remedies(explained.remedies);
+            let for_room = capacity::remedies(cluster, explainer, id);
+            explained.remedies = [for_room, proof.remedies(explained.remedies)].concat();
             Ok(Answer { text: explained.text(), json: wire::proved(&explained, &proof) })
         }
         (None, Some(node)) => {

@@ -1,6 +1,7 @@
 //! `lockstep node`: shows and manages nodes; without a subcommand, runs this machine's controller.
 
 mod attribute;
+mod capacity;
 pub(crate) mod confirm_down;
 pub(crate) mod fence;
 mod ready;
@@ -145,6 +146,11 @@ enum Command {
         #[command(flatten)]
         then: StateChangeArgs,
     },
+    /// Set how much a node can carry
+    ///
+    /// Capacities count with a `placement-strategy`. `resource create --needs` says how much a resource takes.
+    #[command(after_help = "Example: lockstep node capacity n1,n2 cpu=32 hv_memory=131072")]
+    Capacity(capacity::Args),
     /// Show or change node attributes
     Attribute(attribute::Args),
 }
@@ -198,6 +204,7 @@ pub(crate) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
         Command::Fence { node, force, then } => fence::run(&node, force, &then),
         Command::Shutdown { node, force, then } => shutdown::run(&node, force, &then),
         Command::ConfirmDown { node, force, then } => confirm_down::run(&node, force, &then),
+        Command::Capacity(arguments) => capacity::run(&arguments),
         Command::Attribute(arguments) => attribute::run(arguments),
     }
 }

@@ -13,7 +13,7 @@ use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::view;
 use lockstep_model::controller::Controller;
 
-use crate::api::types::{NodeStatus, ResourceStatus, Status, UNKNOWN};
+use crate::api::types::{CapacityStatus, NodeStatus, ResourceStatus, Status, UNKNOWN};
 
 type Found = (Vec<ResourceStatus>, Vec<view::Node>);
 
@@ -114,7 +114,16 @@ impl Observation {
             };
             let held = self.held.contains(&node.name).then_some("held");
             let states = node.states.into_iter().chain(held).map(str::to_owned).collect();
-            NodeStatus { name: node.name, online, connected, states }
+            let capacities = node.capacities.into_iter();
+            let capacities = capacities
+                .map(|view::Capacity { name, total, used }| CapacityStatus { name, total, used });
+            NodeStatus {
+                name: node.name,
+                online,
+                connected,
+                states,
+                capacities: capacities.collect(),
+            }
         };
         let (members, others): (Vec<_>, Vec<_>) =
             seen.into_iter().partition(|node| node.kind == NodeKind::Cluster);
@@ -130,6 +139,7 @@ impl Observation {
                     online,
                     connected,
                     states: Vec::new(),
+                    capacities: Vec::new(),
                 });
             }
         }
@@ -189,6 +199,7 @@ impl Placement {
         for node in self.nodes.iter_mut().chain(&mut self.remote_nodes) {
             if Some(&node.name) != known {
                 node.states = vec![UNKNOWN.to_owned()];
+                node.capacities.clear();
             }
         }
         for resource in &mut self.resources {

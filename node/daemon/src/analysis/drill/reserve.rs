@@ -3,15 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use lockstep_engine::Severity;
+use lockstep_engine::config::PlacementStrategy;
 use lockstep_engine::explain::quoted;
 use lockstep_engine::parse::{Document, ElementId};
+use lockstep_engine::rearrange::{Goal, Migration, rearrange};
 use lockstep_engine::time::Timestamp;
+use lockstep_engine::{Severity, constraint};
+use lockstep_model::cluster::plans::policy::guarded;
 use lockstep_model::cluster::status;
 use lockstep_model::edit;
 
 use super::{Baseline, DrillError, listed};
 use crate::analysis::problems::Problem;
+use crate::analysis::problems::capacity::{BALANCE, migrations_text};
 use crate::api::types::{Drill, DrillConditions, DrillKind, LostService, MachineReserve, Reserve};
 
 /// Processor time for the drills before a change, if they can only lead to a warning.
@@ -90,19 +94,25 @@ impl Drilled {
         let baseline = Baseline::new(cib, now, conditions)?;
         let scenarios = baseline.reserve_scenarios();
         let drills: Result<Vec<_>, _> = scenarios.iter().map(|one| baseline.play(one)).collect();
-        Ok(Self::of(&drills?, &baseline.unfenceable(), now.seconds, |_| None))
+        let drills = drills?;
+        let repair = baseline.repair(&drills);
+        Ok(Self::of(&drills, &baseline.unfenceable(), &repair, now.seconds, |_| None))
     }
 
     /// Sums up drills that were played at this time.
     pub(crate) fn of(
         drills: &[Drill],
         unfenceable: &BTreeMap<String, String>,
+        repair: &[Migration],
         at: i64,
         onset: impl Fn(&Drill) -> Option<Onset>,
     ) -> Option<Self> {
         let reserve = summary(drills, unfenceable, at)?;
         let of_fencing = unfenceable.iter().map(|(node, why)| cannot_be_fenced(node, why));
-        Some(Self { reserve, problems: of_fencing.chain(problems(drills, onset)).collect() })
+        Some(Self {
+            reserve,
+            problems: of_fencing.chain(problems(drills, repair, onset)).collect(),
+        })
     }
 }
 
@@ -150,7 +160,11 @@ pub(crate) struct Onset {
 }
 
 /// One warning for all machines whose loss is not survived, and a notice for each such incident.
-pub(crate) fn problems(drills: &[Drill], onset: impl Fn(&Drill) -> Option<Onset>) -> Vec<Problem> {
+fn problems(
+    drills: &[Drill],
+    repair: &[Migration],
+    onset: impl Fn(&Drill) -> Option<Onset>,
+) -> Vec<Problem> {
     let described = |problem: Problem, drill: &Drill| {
         let problem = problem
             .because(&drill.warning(drill.unexpected_losses()).unwrap_or_default())
@@ -170,12 +184,46 @@ pub(crate) fn problems(drills: &[Drill], onset: impl Fn(&Drill) -> Option<Onset>
     let of_machines = alarming(DrillKind::Machine).next().map(|first| {
         let problem =
             Problem::new(Severity::Warning, format!("The cluster {}", not_survived(&machines)));
-        described(machines.iter().fold(problem, |problem, node| problem.at(node)), first)
+        let problem =
+            described(machines.iter().fold(problem, |problem, node| problem.at(node)), first);
+        match repair {
+            [] => problem,
+            _ => problem.advised(format!("{}:", repair_text(repair))).helped_by(BALANCE),
+        }
     });
     let of_incidents = alarming(DrillKind::Incident).map(|drill| {
         described(Problem::new(Severity::Notice, "A saved incident is not survived"), drill)
     });
     of_machines.into_iter().chain(of_incidents).collect()
+}
+
+/// `after migrating a from n1 to n2, there is room for the loss of any one machine`.
+#[doc(hidden)]
+pub fn repair_text(migrations: &[Migration]) -> String {
+    format!(
+        "after migrating {}, there is room for the loss of any one machine",
+        migrations_text(migrations)
+    )
+}
+
+impl Baseline {
+    /// The live migrations after which every service has room, whichever machine is lost. There are none if these
+    /// drills show no such lack, or if the search finds no way.
+    #[doc(hidden)]
+    pub fn repair(&self, drills: &[Drill]) -> Vec<Migration> {
+        let (cib, cluster) = (self.sandbox.cluster().cib(), &self.observed);
+        if cluster.config.options.placement_strategy == PlacementStrategy::Default
+            || !drills.iter().any(|drill| drill.kind == DrillKind::Machine && drill.is_alarming())
+        {
+            return Vec::new();
+        }
+        let found = guarded(|| {
+            let constraints = constraint::unpack(cib, &cluster.config, &cluster.state, self.now);
+            rearrange(cluster.world(cib, &constraints, self.now), &[Goal::Room, Goal::Reserve])
+        });
+        let found = found.filter(|found| found.has_reserve == Some(true));
+        found.map(|found| found.migrations).unwrap_or_default()
+    }
 }
 
 /// The warning about a node that could not be fenced.

@@ -8,7 +8,7 @@ use lockstep_engine::explain::{OrderLoop, Remedy, ResourceFact, Why};
 
 use super::down::{self, Cause, CauseKind, Down, How, Reason};
 use super::drbd::Guard;
-use super::{Overview, Problem, Seen, listed};
+use super::{Overview, Problem, Seen, capacity, listed};
 
 /// Number of reasons that are given why nodes cannot have a resource; `explain` gives all.
 const REASONS_SHOWN: usize = 2;
@@ -38,6 +38,14 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
         let mut problem = guard.map_or_else(|| described(seen, one), Guard::outage);
         // After a failure, the advice to fix its cause matters more than the command.
         problem.has_untried_remedy = one.how == How::Stopped && !is_failure(&one.cause);
+        if problem.has_untried_remedy
+            && let Some(helped) = capacity::helped(seen, &one.name, &problem)
+        {
+            problem = Problem { has_untried_remedy: false, ..helped };
+        }
+        if capacity::is_lacking(seen, &one.name) {
+            overview.lacking_room.extend(one.primitives.iter().cloned());
+        }
         let stopped = affected.iter().filter(|down| down.how == How::Stopped);
         problem.affects = stopped.map(|down| down.name.clone()).collect();
         for down in &affected {

@@ -77,6 +77,11 @@ fn defect(
                 .advised(format!("`systemctl status {scope}` lists them. To end them, on {on}:"))
                 .helped_by(format!("systemctl stop {}", quoted(scope)))
         }
+        (Subject::Service { resource }, Verdict::CannotMigrate { to, why }) => {
+            let to = listed(to);
+            let problem = warning(format!("Guests cannot migrate from {on} to {to}"));
+            fixed(problem.because(why).of(base_name(resource)), &format!("let {on} reach {to}"))
+        }
         (Subject::Service { resource }, Verdict::LacksNotifications) => {
             let id = base_name(resource);
             let clone = edit::constrain::outermost(seen.cib, id);

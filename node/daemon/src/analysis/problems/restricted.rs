@@ -34,6 +34,7 @@ impl Overview {
             without_primary: reasons(self.without_primary, &evident.without_primary),
             starting: self.starting.into_iter().filter(is_visible).collect(),
             unprobed: self.unprobed,
+            lacking_room: self.lacking_room.into_iter().filter(is_visible).collect(),
         }
     }
 }

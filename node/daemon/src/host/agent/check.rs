@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use lockstep_base::process::Process;
-use lockstep_model::checks::{Check, Subject, Verdict};
+use lockstep_model::checks::{Check, Subject, Verdict, is_libvirt};
 use lockstep_model::controller::{PowerQuery, PowerStatus};
 use lockstep_model::orders::{Operation, Outcome, ResultCode, Status};
 use rustix::process::{Pid, setpriority_pgrp};
 use tokio::time::Instant;
 
-use super::{Agents, Run, secrets};
+use super::{Agents, Run, libvirt, secrets};
 
 /// The time for all further devices to say "on", after an exact level has said "off".
 const OBJECTION_TIME: Duration = Duration::from_secs(3);
@@ -67,6 +67,13 @@ impl Agents {
             "service" => self.class_of_service(&kind).await,
             class => class,
         };
+        // The hypervisor may be one of the resources that are not active here.
+        if is_libvirt(&operation.agent) && check.needs.is_none() {
+            return match self.validate(operation.clone(), check, in_background(started)).await {
+                verdict @ (Verdict::Fails { .. } | Verdict::NoAgent { .. }) => verdict,
+                verdict => libvirt::check(check, &operation).await.unwrap_or(verdict),
+            };
+        }
         match class {
             "ocf" => match self.validate(operation.clone(), check, in_background(started)).await {
                 Verdict::Works | Verdict::Unchecked { .. } | Verdict::Invalid { .. }

@@ -226,8 +226,10 @@ pub(super) async fn ask<T: DeserializeOwned>(relay: &Relay, request: PeerRequest
 
 /// An agent's reason may have characters that an attribute cannot.
 fn printable(mut verdict: Verdict) -> Verdict {
-    if let Verdict::Fails { why, .. } | Verdict::Invalid { why, .. } | Verdict::NoAgent { why } =
-        &mut verdict
+    if let Verdict::Fails { why, .. }
+    | Verdict::Invalid { why, .. }
+    | Verdict::NoAgent { why }
+    | Verdict::CannotMigrate { why, .. } = &mut verdict
     {
         *why = for_log(why).into_owned();
     }

@@ -14,6 +14,7 @@ use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 
 use lockstep_base::process::Process;
+use lockstep_model::checks::is_libvirt;
 use lockstep_model::cluster::base_name;
 use lockstep_model::executor::{Executor, Input, RunId};
 use lockstep_model::orders::OrderKey;
@@ -176,6 +177,12 @@ impl Watcher {
         if operation.task == "stop" {
             self.of_processes.remove(resource);
             self.of_units.remove(resource);
+        } else if is_libvirt(agent) {
+            // Its process need not begin during any run of the agent.
+            if operation.interval_ms > 0 {
+                let watch = processes::watch_guest(operation.clone(), self.on_end(resource));
+                self.of_processes.insert(resource.clone(), JoinSet::from_iter([watch]));
+            }
         } else if operation.changes_state() {
             self.runs.insert(run, (operation.clone(), None));
         } else if operation.interval_ms > 0 && !self.of_units.contains_key(resource) {

@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use lockstep_base::clock::{Clock, thread_time};
+use lockstep_engine::rearrange::Migration;
 use lockstep_model::checks::REPORT;
 use lockstep_model::cluster::command::Epoch;
 use lockstep_model::cluster::nodes::hidden_attributes;
@@ -97,6 +98,8 @@ struct Results {
     shown: Vec<Drill>,
     /// The nodes that could not be fenced in that state, each with the reason.
     unfenceable: BTreeMap<String, String>,
+    /// The migrations that would have given that state its reserve.
+    repair: Vec<Migration>,
     /// The other drills by their names, each with its round.
     others: BTreeMap<String, (u64, Drill)>,
     /// When alarming drills became so, if this process saw that.
@@ -179,10 +182,12 @@ impl CoreHandle {
         for scenario in first {
             shown.push(pace.play(&baseline, scenario).await?);
         }
+        let (searched, played) = (Arc::clone(&baseline), shown.clone());
+        let repair = pace.run(move || Ok(searched.repair(&played))).await?;
         {
             let mut results = self.drills.lock();
             results.begin_round(version.clone(), now.seconds, shown, onset.as_ref());
-            results.unfenceable = unfenceable;
+            (results.unfenceable, results.repair) = (unfenceable, repair);
         }
         if version.leads {
             others.clear();
@@ -258,7 +263,8 @@ impl CoreHandle {
         let results = self.drills.lock();
         let (_, at) = results.played.as_ref()?;
         let onset = |drill: &Drill| results.onsets.get(&drill.what).cloned();
-        let mut drilled = Drilled::of(&results.shown, &results.unfenceable, *at, onset)?;
+        let mut drilled =
+            Drilled::of(&results.shown, &results.unfenceable, &results.repair, *at, onset)?;
         drilled.reserve.outdated = !results.is_for(&version);
         Some(drilled)
     }

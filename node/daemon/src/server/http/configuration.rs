@@ -91,6 +91,7 @@ async fn replaced(
     if level < VERSION && status::option(&cib, HOLD).is_none() {
         refuse_to_drop_hold(core).await?;
     }
+    refuse_unknown_strategy(&cib, level)?;
     // The cluster keeps its own status, so that of the given CIB need not be replicated.
     let root = cib.root();
     places::remove_children(&mut cib, root, "status");
@@ -137,6 +138,19 @@ async fn refuse_new_harm(core: &CoreHandle, harmful: &[Missing]) -> Result<(), A
     };
     let hint = "Nothing was changed. `--force` (`force=true`) applies it anyway.";
     Err(ApiError::from(problem(StatusCode::UNPROCESSABLE_ENTITY, harm.to_string(), Some(hint))))
+}
+
+/// A controller of an earlier version would ignore all capacities.
+fn refuse_unknown_strategy(cib: &Document, level: u16) -> Result<(), ApiError> {
+    if Feature::PlacesToFit.is_in(level) || !policy::strategy::is_fit(cib) {
+        return Ok(());
+    }
+    let text = format!(
+        "placement-strategy=fit needs level {}, and the cluster has {level}",
+        Feature::PlacesToFit.since()
+    );
+    let hint = "Nothing was changed. Upgrade all controllers, and end any hold on the level: see `lockstep cluster members`.";
+    Err(ApiError::from(problem(StatusCode::UNPROCESSABLE_ENTITY, text, Some(hint))))
 }
 
 /// The level never falls, so an older file or a revert must not end the hold on it by the way.

@@ -24,6 +24,7 @@ use super::server::{problem, stopping};
 use crate::analysis::drill;
 use crate::analysis::drill::impact::Impact;
 use crate::analysis::drill::reserve::{DrillPolicy, PATIENCE};
+use crate::analysis::problems::capacity;
 use crate::analysis::problems::{Problem, problems};
 use crate::analysis::remedies::prove;
 use crate::api::types::{ConfigText, DrillConditions, Explained, PlannedGraph, Preview, Supposed};
@@ -207,7 +208,8 @@ fn explained(cib: &Document, now: Timestamp, about: &About) -> Result<String, St
             let mut explained = explainer.resource(id, only);
             let until = thread_time() + PATIENCE;
             let proof = prove(cib, now, name, &|| thread_time() < until);
-            explained.remedies = proof.remedies(explained.remedies);
+            let for_room = capacity::remedies(&cluster, &explainer, id);
+            explained.remedies = [for_room, proof.remedies(explained.remedies)].concat();
             Ok(explained.text())
         }
         (None, Some(node)) => Ok(explainer.node(node).text()),

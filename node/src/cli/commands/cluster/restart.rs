@@ -118,5 +118,6 @@ fn follow(live: &Live, mut left: Vec<String>) -> Outcome {
             told.push(doing);
         }
     }
-    print("all machines are restarted")
+    print("all machines are restarted")?;
+    super::balance::offer(live)
 }

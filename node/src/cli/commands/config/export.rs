@@ -7,6 +7,7 @@ use lockstep_daemon::api::client::Client;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::schema::{self, Version, Violation};
 use lockstep_model::edit::older::{self, to_older};
+use lockstep_model::policy::strategy;
 
 use super::read;
 use crate::cli::shared::arguments::Target;
@@ -67,6 +68,12 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         let message = format!("{name}: {error}{}", violation.unwrap_or_default());
         Failure::new(Exit::Config, message)
     })?;
+    if strategy::is_fit(&cib) {
+        output::remark(
+            "warning: Pacemaker does not know placement-strategy=fit, and would ignore all capacities. \
+             For Pacemaker, write `balanced`.",
+        );
+    }
     let left_out = to_older(&mut cib, arguments.schema);
     if !left_out.is_empty() {
         let schema = arguments.schema.name();

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_daemon::analysis::drill::{duration_text, listed, reserve};
 use lockstep_daemon::api::types::{Drill, DrillKind, Outage};
+use lockstep_engine::rearrange::Migration;
 
 use crate::cli::shared::output;
 
@@ -14,13 +15,17 @@ const LINES_SHOWN: usize = 4;
 /// Shorter parts of an outage are not worth mentioning, in milliseconds.
 const SHORTEST_MS: u64 = 50;
 
-/// An overview of all drills.
-pub(super) fn all(drills: &[Drill]) -> String {
+/// An overview of all drills, with the migrations that would repair the reserve.
+pub(super) fn all(drills: &[Drill], repair: &[Migration]) -> String {
     let mut text = match reserve::summary(drills, &BTreeMap::new(), 0) {
         Some(reserve) => format!("The cluster {}.\n", reserve.text),
         None => "The cluster has no second machine that could take over.\n".to_owned(),
     };
     text += &part("Would not come back", drills.iter(), losses);
+    if !repair.is_empty() {
+        let remedy = format!("{}:\nlockstep cluster balance", reserve::repair_text(repair));
+        text += &output::section("Remedy", &remedy);
+    }
     let mut by_length: Vec<&Drill> = drills.iter().collect();
     by_length.sort_by_key(|drill| {
         let longest = drill.interrupted.last().map(|outage| outage.back_after_ms);

@@ -40,7 +40,8 @@ pub(super) fn resource(explanation: &ResourceExplanation) -> Value {
 /// The same for remedies that were tried. One that has to be typed on another machine names it.
 pub(super) fn proved(explanation: &ResourceExplanation, proof: &Proof) -> Value {
     let mut value = resource(explanation);
-    for (at, one) in proof.measures().iter().enumerate() {
+    // The remedies for a lack of capacity come first.
+    for (at, one) in (explanation.remedies.len() - proof.measures().len()..).zip(proof.measures()) {
         let remedy = &mut value["remedies"][at];
         remedy["proved"] = json!(true);
         if let Measure::Start { node } = &one.measure {

@@ -3,6 +3,7 @@
 use lockstep_base::clock;
 use lockstep_daemon::analysis::redact::without_secret;
 use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::CapacityStatus;
 use lockstep_model::cluster::{attributes, status};
 use serde::Serialize;
 
@@ -13,7 +14,7 @@ use crate::cli::shared::lookup::no_such;
 use crate::cli::shared::output::{self, section, table};
 use crate::cli::shared::status_text::look::Look;
 use crate::cli::shared::status_text::problems::problems_text;
-use crate::cli::shared::status_text::states::{fencings, node_state};
+use crate::cli::shared::status_text::states::{fencings, node_load, node_state};
 
 /// A node, as printed by `node list --json`.
 #[derive(Debug, Serialize)]
@@ -25,9 +26,13 @@ struct NodeRow {
     standby: bool,
     maintenance: bool,
     resources: usize,
-    /// The state as text.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    capacities: Vec<CapacityStatus>,
+    /// The state and the capacities as text.
     #[serde(skip)]
     state: String,
+    #[serde(skip)]
+    load: Option<String>,
 }
 
 pub(super) fn list(target: &Target, json: bool) -> Outcome {
@@ -50,7 +55,9 @@ pub(super) fn list(target: &Target, json: bool) -> Outcome {
             standby: is("standby"),
             maintenance: is("maintenance"),
             resources: here.filter(|r| r.role_on(&node.name).is_some()).count(),
+            capacities: node.capacities.clone(),
             state: node_state(node),
+            load: node_load(node),
         }
     });
     let rows: Vec<_> = rows.collect();
@@ -66,7 +73,7 @@ fn line(row: &NodeRow) -> Vec<String> {
         1 => "1 resource".to_owned(),
         count => format!("{count} resources"),
     };
-    vec![row.name.clone(), row.state.clone(), count]
+    [row.name.clone(), row.state.clone(), count].into_iter().chain(row.load.clone()).collect()
 }
 
 pub(super) fn describe(given: &str, target: &Target) -> Outcome {
@@ -90,6 +97,7 @@ pub(super) fn describe(given: &str, target: &Target) -> Outcome {
         .find(|drill| drill.node == *name);
     let facts = [
         ("state", Some(node_state(node))),
+        ("capacity in use", node_load(node)),
         (
             "online since",
             cib.as_ref().and_then(|cib| status::member_since(cib, name)).map(clock::date_and_time),

@@ -7,9 +7,10 @@ use lockstep_daemon::host::agent::Metadata;
 use lockstep_engine::parse::Document;
 use lockstep_engine::spelling::nearest;
 use lockstep_model::cluster::status;
-use lockstep_model::edit::constrain;
 use lockstep_model::edit::create::{CannotCreate, New, Place, create};
 use lockstep_model::edit::operation::{self, OperationSetting};
+use lockstep_model::edit::utilization::{self, Amount};
+use lockstep_model::edit::{self, constrain};
 use lockstep_model::orders::WATCHDOG_AGENT;
 use lockstep_model::orders::{AgentName, Device};
 use lockstep_model::support::{self, Kind};
@@ -51,6 +52,9 @@ pub(crate) struct CreateArgs {
     /// Setting of an operation, for example start.timeout=90s, instead of what the agent recommends
     #[arg(long = "op", value_name = "OPERATION.NAME=VALUE")]
     operations: Vec<OperationSetting>,
+    /// Capacity that it takes on its node, for example cpu=2
+    #[arg(long, value_name = "NAME=NUMBER")]
+    needs: Vec<Amount>,
     /// Do not query the agent, for example because it is not installed here. Parameters are not
     /// checked, and timeouts are the cluster's defaults
     #[arg(long)]
@@ -107,6 +111,7 @@ pub(super) fn run(arguments: &CreateArgs) -> Outcome {
     let changed = revise(&live, arguments.force.into(), |cib| {
         outermost = create(cib, &new)?;
         set_operations(cib, id, &arguments.operations)?;
+        set_needs(cib, id, &arguments.needs)?;
         lacks_fencing = policy::lacks_fencing(cib, Live::now());
         Ok(())
     })?;
@@ -122,6 +127,23 @@ pub(super) fn run(arguments: &CreateArgs) -> Outcome {
         done += &format!(", but {}", policy::LACKS_FENCING);
     }
     finish(&live, then, &done, &changed, Some(Goal::Runs(id)))
+}
+
+/// Changes what a primitive needs, or the only one in a clone.
+pub(super) fn set_needs(cib: &mut Document, id: &str, needs: &[Amount]) -> Outcome {
+    let primitives = Vec::from_iter(edit::primitives(cib, find(cib, id)?));
+    let primitive = match primitives[..] {
+        _ if needs.is_empty() => return Ok(()),
+        [only] => find(cib, only)?,
+        _ => {
+            return Err(Failure::new(
+                Exit::Usage,
+                format!("{id} has no needs of its own: name a member"),
+            ));
+        }
+    };
+    utilization::set(cib, primitive, needs);
+    Ok(())
 }
 
 /// Changes the operations of a new resource.

@@ -3,8 +3,9 @@
 use lockstep_base::exit::Exit;
 use lockstep_model::edit::operation::OperationSetting;
 use lockstep_model::edit::update::{CannotUpdate, Update, agent_of, update};
+use lockstep_model::edit::utilization::Amount;
 
-use super::create::check_options;
+use super::create::{check_options, set_needs};
 use crate::cli::shared::agents;
 use crate::cli::shared::arguments::pairs;
 use crate::cli::shared::consent::Force;
@@ -27,6 +28,9 @@ pub(super) struct Args {
     /// Setting of an operation, for example start.timeout=90s
     #[arg(long = "op", value_name = "OPERATION.NAME=VALUE")]
     operations: Vec<OperationSetting>,
+    /// Capacity that it takes on its node, for example cpu=2; without a number, it takes none
+    #[arg(long, value_name = "NAME=NUMBER")]
+    needs: Vec<Amount>,
     /// Do not query the agent, for example because it is not installed here
     #[arg(long)]
     unchecked: bool,
@@ -52,7 +56,11 @@ pub(super) fn run(arguments: &Args) -> Outcome {
     let Args { resource: id, force, then, .. } = arguments;
     let parameters = pairs(&arguments.parameters)?;
     let options = pairs(&arguments.options)?;
-    if parameters.is_empty() && options.is_empty() && arguments.operations.is_empty() {
+    if parameters.is_empty()
+        && options.is_empty()
+        && arguments.operations.is_empty()
+        && arguments.needs.is_empty()
+    {
         let message = format!(
             "say what to change, for example: lockstep resource update {id} NAME=VALUE\n\
              `lockstep resource show {id}` shows its definition"
@@ -74,6 +82,9 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         operations: &arguments.operations,
         metadata: metadata.as_ref(),
     };
-    let changed = revise(&live, (*force).into(), |cib| Ok(update(cib, &change)?))?;
+    let changed = revise(&live, (*force).into(), |cib| {
+        update(cib, &change)?;
+        set_needs(cib, id, &arguments.needs)
+    })?;
     finish(&live, then, &format!("{id} is changed"), &changed, goal)
 }

@@ -6,7 +6,7 @@ use crate::cli::shared::output::section;
 use crate::cli::shared::status_text::look::Look;
 use crate::cli::shared::status_text::plan::{self, progress};
 use crate::cli::shared::status_text::problems::{problems, problems_text};
-use crate::cli::shared::status_text::states::{fencings, node_state};
+use crate::cli::shared::status_text::states::{fencings, node_load, node_state};
 use crate::cli::shared::status_text::tree::tree;
 
 /// On a terminal, what is healthy is folded in longer lists than these.
@@ -143,7 +143,9 @@ fn nodes(status: &Status, focus: &Focus, look: Look) -> String {
     let wanted = all.filter(|(node, _)| focus.name.as_ref().is_none_or(|name| *name == node.name));
     let (shown, folded) =
         focus.fold(wanted.collect(), MAX_NODES, |(node, _)| is_healthy(node), look);
-    let rows = shown.iter().map(|(node, kind)| vec![node.name.clone(), node_state(node) + kind]);
+    let rows = shown.iter().map(|(node, kind)| {
+        [node.name.clone(), node_state(node) + kind].into_iter().chain(node_load(node)).collect()
+    });
     look.states(&Vec::from_iter(rows)) + &folded
 }
 

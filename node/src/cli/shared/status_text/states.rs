@@ -43,6 +43,12 @@ fn fencing_text(record: &FencingText) -> String {
     }
 }
 
+/// `5 of 8 cpu, 96 of 160 memory`; `None` for a node without capacities.
+pub(crate) fn node_load(node: &NodeStatus) -> Option<String> {
+    let each = node.capacities.iter().map(|it| format!("{} of {} {}", it.used, it.total, it.name));
+    (!node.capacities.is_empty()).then(|| Vec::from_iter(each).join(", "))
+}
+
 /// A node's state in a few words.
 pub(crate) fn node_state(node: &NodeStatus) -> String {
     if node.states.iter().any(|state| state == UNKNOWN) {

@@ -34,11 +34,23 @@ impl Play<'_> {
             service: service.name.clone(),
             why: self
                 .reason_outside_of_engine(service)
-                .unwrap_or_else(|| reason(service, &problems)),
+                .unwrap_or_else(|| self.reason_of_engine(service, &problems)),
             expendable: service.expendable,
             unmanaged: service.unmanaged,
         })
         .collect()
+    }
+
+    /// A service that had a place does not look as if its machine was lost.
+    fn reason_of_engine(&self, service: &Service, problems: &Overview) -> String {
+        let why = reason(service, problems);
+        let stop = format!("{}_stop_0", service.name);
+        match self.steps.iter().find(|step| step.key == stop && !step.failed) {
+            Some(step) if problems.lacking_room.contains(&service.name) => {
+                format!("it is stopped on {} to make room for other services; {why}", step.node)
+            }
+            _ => why,
+        }
     }
 
     fn reason_outside_of_engine(&self, service: &Service) -> Option<String> {

@@ -17,7 +17,7 @@ use tokio::io::Interest;
 use tokio::task::spawn_blocking;
 
 use super::{pid_files, pollable};
-use crate::host::agent::Ending;
+use crate::host::agent::{Ending, Operation, libvirt};
 
 /// Upper bound on the processes that are watched for one run of an agent.
 const MAX_WATCHED: usize = 16;
@@ -49,6 +49,19 @@ pub(super) async fn watch_left_by(agent: Process, paths: Vec<PathBuf>, on_end: i
             Some(Err(error)) => return tracing::warn!(%error, "cannot watch a service's process"),
             None => return,
         }
+    }
+}
+
+/// Calls `on_end` when the process of a guest ends.
+pub(super) async fn watch_guest(monitor: Operation, on_end: impl Fn(Ending)) {
+    let find = move || Some(Process::of(pid_files::named_by(&libvirt::pid_file(&monitor)?)?));
+    // The monitor that is beginning finds a guest that has ended before.
+    let Ok(Some(guest)) = spawn_blocking(move || find().filter(|it| it.is_running())).await else {
+        return;
+    };
+    match end_of(guest).await {
+        Ok(()) => on_end(Ending::Abrupt),
+        Err(error) => tracing::warn!(%error, "cannot watch a guest's process"),
     }
 }
 

@@ -16,6 +16,7 @@ fn yes(is: bool) -> f64 {
 pub(super) fn write(page: &mut Page, seen: &Seen) {
     write_problems(page, seen);
     write_reserve(page, seen);
+    write_capacities(page, seen);
     write_controller(page, seen);
     write_members(page, seen);
     write_totals(page, seen);
@@ -62,6 +63,21 @@ fn write_reserve(page: &mut Page, Seen { status, .. }: &Seen) {
     let help =
         "Predicted time from the loss of this machine until the last interrupted service is back";
     page.gauges("lockstep_drill_recovery_seconds", help, recovery);
+}
+
+#[expect(clippy::cast_precision_loss, reason = "metrics are floating point")]
+fn write_capacities(page: &mut Page, Seen { status, .. }: &Seen) {
+    let (mut total, mut used) = (Family::default(), Family::default());
+    for node in status.all_nodes() {
+        for capacity in &node.capacities {
+            let labels = [("node", node.name.as_str()), ("capacity", &capacity.name)];
+            total.add(labels, capacity.total as f64);
+            used.add(labels, capacity.used as f64);
+        }
+    }
+    page.gauges("lockstep_node_capacity", "A utilization attribute of a node", total);
+    let help = "The part of a node's capacity that its active resources need";
+    page.gauges("lockstep_node_capacity_used", help, used);
 }
 
 fn write_controller(page: &mut Page, Seen { status, certified_until, longest_delay, .. }: &Seen) {

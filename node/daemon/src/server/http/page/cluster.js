@@ -31,7 +31,7 @@ export function conditionOf({ online, states = [] }) {
 /** All machines, each with the services that are active on it. */
 export function machinesOf(status, services) {
   const machines = new Map([...status.nodes, ...(status.remote_nodes ?? [])].map((node) =>
-    [node.name, { name: node.name, condition: conditionOf(node), services: [] }]));
+    [node.name, { name: node.name, condition: conditionOf(node), capacities: node.capacities, services: [] }]));
   for (const { id, agent, parents, unmanaged, active } of services) {
     for (const { node, role, failed } of active) {
       if (role === "stopped" && !failed) continue;

@@ -57,7 +57,9 @@ function showAbsent(absent) {
 const mark = ({ id, failed }) => made("button",
   { type: "button", className: `label device${failed ? " failed" : ""}`, data: { resource: id } }, `fence device ${id}`);
 
-function card({ name, condition, services: all, isFolded, canFold }) {
+const usage = ({ name, total, used }) => `${used} of ${total} ${name}`;
+
+function card({ name, condition, capacities = [], services: all, isFolded, canFold }) {
   const services = all.filter((one) => !isDevice(one));
   const head = made("h3", {},
     made("button", { type: "button", className: "name", data: { node: name } }, name),
@@ -67,7 +69,8 @@ function card({ name, condition, services: all, isFolded, canFold }) {
       counted(services.length, "service")) : null);
   const inside = isFolded ? dots(services) : made("ul", { className: "services" }, ...units(services));
   const empty = services.length ? null : made("p", { className: "quiet" }, condition === "unknown" ? "what it runs is not known here" : "runs nothing");
-  return made("li", { className: `machine ${condition}${canFold && !isFolded ? " unfolded" : ""}` }, head, empty ?? inside);
+  const load = capacities.length ? made("p", { className: "quiet" }, capacities.map(usage).join(", ")) : null;
+  return made("li", { className: `machine ${condition}${canFold && !isFolded ? " unfolded" : ""}` }, head, load, empty ?? inside);
 }
 
 /** One small square for each service. */

@@ -1,0 +1,143 @@
+//! What Lockstep knows about the agent `VirtualDomain`, beyond its actions.
+//!
+//! Its monitor and its validation pass without a hypervisor, and nothing tries the path of a migration before that is
+//! needed. A guest that arrives by migration is not started by any agent on its new host.
+
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use lockstep_model::checks::{Check, Verdict};
+use lockstep_model::orders::{Operation, ResultCode};
+
+use super::process::{self, Ended, Invocation};
+
+/// The folder in which libvirt keeps a pid file for each guest of QEMU.
+const PID_FILES: &str = "/run/libvirt/qemu";
+/// Upper bound on the bytes of a guest's definition that are searched for its name.
+const MAX_DEFINITION: u64 = 1 << 20;
+/// Time in which a hypervisor has to answer.
+const ANSWER_TIME: Duration = Duration::from_secs(15);
+const DEFAULT_HYPERVISOR: &str = "qemu:///system";
+
+/// The file with the process id of a guest. This reads the guest's definition.
+pub(crate) fn pid_file(operation: &Operation) -> Option<PathBuf> {
+    let path = Path::new(operation.parameter("config")?);
+    let mut definition = String::new();
+    let file = std::fs::File::open(path.is_file().then_some(path)?).ok()?;
+    file.take(MAX_DEFINITION).read_to_string(&mut definition).ok()?;
+    let (name, _) = definition.split_once("<name>")?.1.split_once("</name>")?;
+    (!name.contains('/')).then(|| Path::new(PID_FILES).join(format!("{name}.pid")))
+}
+
+/// The defect of the hypervisor on this host, or of the paths to those of the check's other hosts.
+pub(super) async fn check(check: &Check, operation: &Operation) -> Option<Verdict> {
+    let own = hypervisor(operation);
+    if let Err(why) = connect(own).await {
+        let why = format!("the hypervisor {own} does not answer: {why}");
+        return Some(Verdict::Fails { code: ResultCode::UNKNOWN_ERROR.0, why });
+    }
+    let addresses = Vec::from_iter(check.peers.iter().map(|peer| address_of(peer, operation)));
+    let answers = join_all(addresses.iter().map(|address| connect(address))).await;
+    let peers = check.peers.iter().zip(&addresses).zip(answers);
+    let (to, reasons): (Vec<String>, Vec<String>) = peers
+        .filter_map(|((peer, address), answer)| {
+            Some((peer.clone(), format!("{address} does not answer: {}", answer.err()?)))
+        })
+        .unzip();
+    Some(Verdict::CannotMigrate { to, why: reasons.into_iter().next()? })
+}
+
+fn parameter<'a>(operation: &'a Operation, name: &str) -> Option<&'a str> {
+    operation.parameter(name).filter(|value| !value.is_empty())
+}
+
+fn hypervisor(operation: &Operation) -> &str {
+    parameter(operation, "hypervisor").unwrap_or(DEFAULT_HYPERVISOR)
+}
+
+/// The address under which the agent calls the hypervisor of another host.
+fn address_of(host: &str, operation: &Operation) -> String {
+    if let Some(pattern) = parameter(operation, "remoteuri") {
+        return pattern.replace("%n", host);
+    }
+    let around = |before: &str, name, after: &str| {
+        parameter(operation, name)
+            .map(|value| format!("{before}{value}{after}"))
+            .unwrap_or_default()
+    };
+    let own = hypervisor(operation);
+    let (driver, rest) = own.split_once("://").unwrap_or((own, ""));
+    // The port and the path stay.
+    let rest = rest.find([':', '/']).map_or("", |at| &rest[at..]);
+    let (name, domain) = host.split_at(host.find('.').unwrap_or(host.len()));
+    format!(
+        "{driver}{}://{}{name}{}{domain}{rest}",
+        around("+", "migration_transport", ""),
+        around("", "migration_user", "@"),
+        around("", "migration_network_suffix", ""),
+    )
+}
+
+/// Opens a connection to a hypervisor, and closes it again.
+async fn connect(address: &str) -> Result<(), String> {
+    let invocation = Invocation {
+        program: "virsh".into(),
+        arguments: ["--quiet", &format!("--connect={address}"), "uri"].map(Into::into).into(),
+        timeout: Some(ANSWER_TIME),
+        ..Invocation::default()
+    };
+    let finished = process::run(invocation, |_| ()).await;
+    match &finished.ended {
+        Ended::Exited(status) if status.success() => Ok(()),
+        Ended::Exited(_) => {
+            let said = String::from_utf8_lossy(&finished.stderr);
+            // The first line only says that the connection has failed.
+            let lines = said.lines().skip(1).map(|line| line.trim_start_matches("error: ").trim());
+            Err(Vec::from_iter(lines).join(" "))
+        }
+        Ended::TimedOut => Err(format!("it is silent for {} s", ANSWER_TIME.as_secs())),
+        Ended::NotStarted(error) => Err(format!("virsh cannot be run: {error}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn operation(parameters: &[(&str, &str)]) -> Operation {
+        let mut operation =
+            Operation::alone("ocf:heartbeat:VirtualDomain".parse().unwrap(), "monitor");
+        operation
+            .parameters
+            .extend(parameters.iter().map(|&(name, value)| (name.into(), value.into())));
+        operation
+    }
+
+    #[test]
+    fn another_host_has_the_address_that_the_agent_would_use() {
+        let (ssh, suffix) = (("migration_transport", "ssh"), ("migration_network_suffix", "-fast"));
+        for (parameters, address) in [
+            (&[][..], "qemu://n2.example/system"),
+            (&[ssh, ("migration_user", "virt")], "qemu+ssh://virt@n2.example/system"),
+            (&[ssh, suffix], "qemu+ssh://n2-fast.example/system"),
+            (&[("hypervisor", "xen://localhost:99/")], "xen://n2.example:99/"),
+            (&[ssh, ("remoteuri", "qemu+tls://%n:1/system")], "qemu+tls://n2.example:1/system"),
+        ] {
+            assert_eq!(address_of("n2.example", &operation(parameters)), address);
+        }
+    }
+
+    #[test]
+    fn the_pid_file_has_the_name_in_the_definition() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("other.xml");
+        let guest = operation(&[("config", path.to_str().unwrap())]);
+        assert_eq!(pid_file(&guest), None);
+        for (name, file) in [("db", Some("/run/libvirt/qemu/db.pid")), ("../db", None)] {
+            std::fs::write(&path, format!("<domain>\n  <name>{name}</name>\n</domain>")).unwrap();
+            assert_eq!(pid_file(&guest), file.map(PathBuf::from));
+        }
+    }
+}
