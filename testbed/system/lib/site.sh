@@ -8,6 +8,9 @@ furnish_site() {
     furnish_system "$2"
     furnish_power "$2"
     echo "$1" >"$2/var/www/html/index.html"
+    # Shared storage.
+    mkdir -p "$work/vm" "$2/srv/vm"
+    mount --bind "$work/vm" "$2/srv/vm"
 }
 
 # furnish_system ROOT
@@ -19,9 +22,9 @@ furnish_system() {
     echo hacluster:secret | chpasswd --root "$1"
     # Nothing of the cluster starts with a new machine, and no address changes by itself.
     mkdir -p "$1/etc/systemd/system-preset"
-    printf 'disable %s\n' 'lockstep*' 'corosync*' 'booth*' 'postgresql*' 'mariadb*' 'redis*' \
+    printf 'disable %s\n' 'lockstep*' 'corosync*' 'booth*' 'postgresql*' 'mariadb*' 'redis*' 'libvirt*' \
         {apache2,etcd,keepalived,nginx,pacemaker,patroni}.service >"$1/etc/systemd/system-preset/0.preset"
-    rm -f "$1"/etc/systemd/system/*.wants/{apache2,booth,corosync,etcd,keepalived,mariadb,nginx,pacemaker,patroni,postgresql,redis}*
+    rm -f "$1"/etc/systemd/system/*.wants/{apache2,booth,corosync,etcd,keepalived,libvirt,mariadb,nginx,pacemaker,patroni,postgresql,redis}*
     ln -sf /dev/null "$1/etc/systemd/system/systemd-networkd.service"
     mkdir -p "$1/root/.ssh"
     cp "$work"/id_ed25519{,.pub} "$1/root/.ssh/"
