@@ -4,6 +4,7 @@ mod commands;
 #[cfg(fuzzing)]
 pub mod fuzzing;
 pub mod local_cluster;
+mod manifest;
 mod mistyped;
 mod remoted;
 mod shared;

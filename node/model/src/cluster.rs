@@ -33,7 +33,7 @@ use std::sync::Arc;
 use bincode::{Decode, Encode};
 use lockstep_engine::parse::{Document, Rewriter};
 
-pub use configuration::as_patch;
+pub use configuration::{as_patch, is_in_force};
 pub use plans::pending::PendingAction;
 pub use status::{attributes, failures, recurring};
 pub use upkeep::base_name;

@@ -9,7 +9,8 @@ pub mod create;
 pub mod defaults;
 pub mod difference;
 pub mod group;
-pub(crate) mod id;
+#[doc(hidden)]
+pub mod id;
 pub mod keep;
 pub mod meta;
 pub mod nvpairs;
@@ -18,6 +19,8 @@ pub mod older;
 pub mod operation;
 pub mod option;
 pub mod place;
+#[doc(hidden)]
+pub mod runtime;
 pub mod sum;
 pub mod update;
 
@@ -137,6 +140,16 @@ pub fn is_promotable(cib: &Document, resource: ElementId) -> bool {
                 let replicas = |name| cib.attr(e, name).is_some_and(|text| text != "0");
                 replicas("promoted-max") || replicas("masters")
             }))
+}
+
+/// Whether two elements have the same content. The order of attributes does not matter.
+#[doc(hidden)]
+pub fn is_same(one: (&Document, ElementId), other: (&Document, ElementId)) -> bool {
+    let [one, other] = [one, other].map(|(cib, top)| {
+        cib.subtree_nodes(top)
+            .map(move |e| (cib.name(e), BTreeSet::from_iter(cib.attrs(e)), cib.nodes(e).count()))
+    });
+    one.eq(other)
 }
 
 /// Whether a boolean value of the CIB is true.

@@ -6,6 +6,7 @@
 
 mod admission;
 mod capacity;
+mod durations;
 mod outlook;
 mod requested;
 
@@ -25,6 +26,8 @@ use crate::cluster::status;
 
 pub use admission::outside_own_schema;
 pub use admission::{Admitted, LACKS_FENCING, NotAdmitted, Note, admit, lacks_fencing};
+#[doc(hidden)]
+pub use durations::misread_durations;
 
 /// The value of `crm-debug-origin` for results that Lockstep writes.
 const ORIGIN: &str = "lockstep";

@@ -49,6 +49,11 @@ pub fn xml_in(file: &Path) -> std::io::Result<Vec<u8>> {
     cib_file::bytes(&Source::file(file))
 }
 
+/// Panics if a manifest breaks the claim about all of them.
+pub fn manifest(bytes: &[u8]) {
+    super::manifest::claim::holds_for(bytes);
+}
+
 /// What a report has of a CIB, and of a log.
 pub fn reported(cib: &str, log: &str) -> [String; 2] {
     let mut secrets = Secrets::default();

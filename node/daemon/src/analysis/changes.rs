@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lockstep_base::text::some_of;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::value::duration_ms;
 use lockstep_model::edit::difference::{self, Difference};
@@ -14,7 +15,7 @@ use super::redact::without_secret;
 const MAX_SHOWN: usize = 100;
 
 /// The elements that are described together with everything in them.
-const WHOLES: [&str; 17] = [
+const WHOLES: [&str; 18] = [
     "primitive",
     "group",
     "clone",
@@ -28,6 +29,7 @@ const WHOLES: [&str; 17] = [
     "rsc_ticket",
     "fencing-level",
     "alert",
+    "recipient",
     "tag",
     "acl_role",
     "acl_target",
@@ -52,8 +54,10 @@ struct Item<'d> {
     e: ElementId,
 }
 
-/// Items by kind and name, which stay the same when a resource moves into a group.
-type Items<'d> = BTreeMap<(&'d str, String), Item<'d>>;
+/// The kind and the name of an item, and its number among those for which both are the same. These stay the same when
+/// a resource moves into a group, or a tool gives an operation another id.
+type Key<'d> = (&'d str, String, usize);
+type Items<'d> = BTreeMap<Key<'d>, Item<'d>>;
 
 /// Describes the differences between two CIBs.
 pub fn between(before: &Document, after: &Document) -> Wording {
@@ -68,7 +72,13 @@ pub(crate) fn describe(differences: &[Difference]) -> Wording {
         let all = objects.flat_map(|(section, cib)| {
             cib.subtree(cib.root()).map(move |e| Item { section, cib, e })
         });
-        all.filter(|item| item.is_worth_a_sentence()).map(|item| (item.key(), item)).collect()
+        let mut counts = BTreeMap::new();
+        let keyed = all.filter(|item| item.is_worth_a_sentence()).map(|item| {
+            let (kind, name, _) = item.key();
+            let count = counts.entry((kind, name.clone())).and_modify(|count| *count += 1);
+            ((kind, name, *count.or_insert(0)), item)
+        });
+        keyed.collect()
     });
     let mut wording = Wording::default();
     for key in old.keys().chain(new.keys().filter(|key| !old.contains_key(*key))) {
@@ -125,11 +135,25 @@ impl<'d> Item<'d> {
         matches!(self.kind(), "nvpair" | "op") || WHOLES.contains(&self.kind())
     }
 
-    fn key(self) -> (&'d str, String) {
-        match self.above().next().filter(|_| self.kind() == "nvpair") {
-            Some(set) => (self.kind(), format!("{} {}", set.name(), self.name())),
-            None => (self.kind(), self.attr("id").unwrap_or_default().to_owned()),
-        }
+    fn key(self) -> Key<'d> {
+        let name = match (self.kind(), self.above().next()) {
+            ("nvpair", Some(set)) => {
+                let owner = set.above().next().map(|owner| owner.key().1).unwrap_or_default();
+                // Only the id tells sets with rules or scores apart.
+                let is_special = set.attr("score").is_some() || set.cib.child(set.e, "rule").is_some();
+                let id = set.attr("id").filter(|_| is_special).unwrap_or_default();
+                format!("{owner} {} {} {id} {}", self.section, set.kind(), self.name())
+            }
+            ("op", _) => format!("{} {}", self.owner_name(), self.operation()),
+            _ => self.attr("uname").or_else(|| self.attr("id")).unwrap_or_default().to_owned(),
+        };
+        (self.kind(), name, 0)
+    }
+
+    /// An operation as the commands name it: `monitor:Promoted`.
+    fn operation(self) -> String {
+        let name = self.name();
+        self.attr("role").map_or_else(|| name.to_owned(), |role| format!("{name}:{role}"))
     }
 
     fn above(self) -> impl Iterator<Item = Self> {
@@ -204,14 +228,18 @@ impl<'d> Item<'d> {
         }
         let names: BTreeSet<&str> =
             was.cib.attrs(was.e).chain(self.cib.attrs(self.e)).map(|(name, _)| name).collect();
-        let changed =
-            names.into_iter().filter(|name| was.attr(name) != self.attr(name)).map(|name| {
-                let values = transition(name, was.attr(name), self.attr(name));
-                match self.kind() {
-                    "op" => format!("{}: {name} of {own} {values}", self.owner_name()),
-                    _ => format!("{own}: {name} {values}"),
-                }
-            });
+        let changed = names.into_iter().filter(|name| was.attr(name) != self.attr(name));
+        let changed = changed.filter_map(|name| {
+            let values = transition(name, was.attr(name), self.attr(name));
+            let owner = self.owner_name();
+            Some(match (self.kind(), name) {
+                ("op", "id") => return None,
+                ("op", "interval") => format!("{owner}: {} every {values}", self.operation()),
+                ("op", _) => format!("{owner}: {name} of {} {values}", self.operation()),
+                ("recipient", "value") => format!("{owner}: recipient {values}"),
+                _ => format!("{own}: {name} {values}"),
+            })
+        });
         let mut sentences: Vec<String> = changed.collect();
         match (was.owner_name(), self.owner_name()) {
             (from, to) if from == to => {}
@@ -222,8 +250,20 @@ impl<'d> Item<'d> {
         if members != former && BTreeSet::from_iter(&members) == BTreeSet::from_iter(&former) {
             sentences.push(format!("{own}: the order is now {}", members.join(", ")));
         }
-        if !self.details().eq(was.details()) {
-            sentences.push(format!("{own}: changed its rules or lists"));
+        sentences.extend(self.parts_since(was));
+        sentences
+    }
+
+    fn parts_since(self, was: Self) -> Vec<String> {
+        let (own, old, new) = (self.name(), was.parts(), self.parts());
+        let only_in = |parts: &[String], others: &[String], verb| {
+            let others = BTreeSet::from_iter(others);
+            let only = parts.iter().filter(|part| !others.contains(part));
+            Vec::from_iter(only.map(|part| format!("{own}: {verb} {part}")))
+        };
+        let sentences = [only_in(&old, &new, "removed"), only_in(&new, &old, "added")].concat();
+        if sentences.is_empty() && old != new {
+            return vec![format!("{own}: the order is now {}", new.join(", "))];
         }
         sentences
     }
@@ -236,17 +276,29 @@ impl<'d> Item<'d> {
             .collect()
     }
 
-    /// The attributes of its parts that get no sentence of their own.
-    fn details(self) -> impl Iterator<Item = (&'d str, &'d str)> {
+    /// Its parts that get no sentence of their own, in words.
+    fn parts(self) -> Vec<String> {
         let parts = self.cib.descendants(self.e).map(move |e| Self { e, ..self });
         let own = parts.filter(move |part| {
-            !part.is_worth_a_sentence() && part.owner().is_some_and(|owner| owner.e == self.e)
+            !part.is_worth_a_sentence()
+                && part.owner().is_some_and(|owner| owner.e == self.e)
+                && part.above().all(|above| above.kind() != "rule")
         });
-        own.flat_map(|part| {
-            part.cib
-                .attrs(part.e)
-                .filter(move |(name, _)| *name != "id" || part.kind().ends_with("_ref"))
-        })
+        own.filter_map(Self::as_part).collect()
+    }
+
+    /// `None` for an element that only holds others.
+    fn as_part(self) -> Option<String> {
+        let attributes = self.cib.attrs(self.e).filter(|(name, _)| *name != "id");
+        let attributes = attributes.map(|(name, value)| format!(" {name}={}", without_secret(name, value)));
+        let attributes = String::from_iter(BTreeSet::from_iter(attributes));
+        match self.kind() {
+            "rule" => Some(format!("rule {}", constrain::parts::rule(self.cib, self.e))),
+            "resource_ref" | "obj_ref" => Some(self.name().to_owned()),
+            "role" => Some(format!("role {}", self.name())),
+            kind if attributes.is_empty() && !kind.starts_with("select_") => None,
+            kind => Some(format!("{kind}{attributes}")),
+        }
     }
 
     /// The meaning of a constraint that `move` or `ban` has made.
@@ -272,12 +324,36 @@ impl<'d> Item<'d> {
             kind if !members.is_empty() => {
                 format!("{verb_for_resource} {kind} {name} of {}", members.join(", "))
             }
-            "op" => format!("{}: {verb} operation {name}", self.owner_name()),
+            "op" => format!("{}: {verb} operation {}", self.owner_name(), self.operation()),
+            "recipient" => {
+                let address = without_secret("", self.value());
+                format!("{}: {verb} recipient {address}", self.owner_name())
+            }
+            "fencing-level" => {
+                let [index, devices] = ["index", "devices"].map(|name| self.attr(name).unwrap_or("?"));
+                let targets = ["target", "target-pattern", "target-value"];
+                let target = targets.into_iter().find_map(|name| self.attr(name)).unwrap_or("?");
+                format!("{verb} fencing level {index} of {target}: {devices}")
+            }
+            "acl_target" => format!("{verb} user {name}{}", self.contents()),
+            "acl_group" => format!("{verb} user group {name}{}", self.contents()),
+            "acl_role" => format!("{verb} role {name}{}", self.contents()),
+            "tag" => format!("{verb} tag {name}{}", self.contents()),
+            "alert" => format!("{verb} alert {name}{}", self.contents()),
             kind if kind.starts_with("rsc_") => {
                 format!("{verb} constraint {}", constrain::describe(self.cib, self.e))
             }
             kind => format!("{verb} {kind} {name}"),
         }
+    }
+
+    /// ` with role a and role b`
+    fn contents(self) -> String {
+        let recipients = self.cib.children_named(self.e, "recipient");
+        let recipients = recipients.filter_map(|e| self.cib.attr(e, "value"));
+        let mut all = self.parts();
+        all.extend(recipients.map(|address| format!("recipient {}", without_secret("", address))));
+        if all.is_empty() { String::new() } else { format!(" with {}", some_of(&all)) }
     }
 }
 
@@ -338,12 +414,12 @@ mod tests {
             r#"<nvpair id="o-1" name="maintenance-mode" value="true"/>"#,
         );
         let expected = [
-            "put n1 into standby",
             "db: password changed",
+            "put n1 into standby",
             "deleted mail",
             "created clone logs of log",
-            "stopped db",
             "option maintenance-mode set to true",
+            "stopped db",
         ];
         assert_eq!(between(&before, &after).sentences, expected);
         assert_eq!(between(&after, &after), Wording::default());
@@ -364,6 +440,42 @@ mod tests {
             (ab.into(), group(ab), "put a into g; put b into g; created group g of a, b"),
             (group(ab), group(ba), "g: the order is now b, a"),
             (ab.into(), ba.into(), "rearranged the section resources"),
+        ] {
+            assert_eq!(between(&cib(&before, ""), &cib(&after, "")).sentences.join("; "), expected);
+        }
+    }
+
+    #[test]
+    fn a_sentence_says_what_was_added_or_changed() {
+        let monitor = |every| {
+            format!("<primitive id='web'><op id='m-{every}' name='monitor' interval='{every}'/></primitive>")
+        };
+        let alert = |inside| format!("<alert id='mail'>{inside}</alert>");
+        let ping = |operation| {
+            format!(
+                "<rsc_location id='l' rsc='web'><rule id='r' score='-INFINITY'>\
+                 <expression id='e' attribute='pingd' operation='{operation}'/></rule></rsc_location>"
+            )
+        };
+        let user = |role| format!("<acl_target id='ann'><role id='{role}'/></acl_target>");
+        let sets = "<rsc_order id='o'><resource_set id='s'><resource_ref id='a'/><resource_ref id='b'/>\
+                    </resource_set></rsc_order>";
+        for (before, after, expected) in [
+            (monitor("10s"), monitor("20s"), "web: monitor every 10 s → 20 s"),
+            (
+                alert(""),
+                alert("<recipient id='r' value='ops@example.org'/>"),
+                "mail: added recipient ops@example.org",
+            ),
+            (String::new(), ping("defined"), "added constraint web: -INFINITY if pingd defined"),
+            (
+                ping("defined"),
+                ping("not_defined"),
+                "l: removed rule -INFINITY if pingd defined; l: added rule -INFINITY if pingd not_defined",
+            ),
+            (String::new(), sets.into(), "added constraint (a, b) in this order: Mandatory"),
+            (String::new(), user("read"), "added user ann with role read"),
+            (user("read"), user("write"), "ann: removed role read; ann: added role write"),
         ] {
             assert_eq!(between(&cib(&before, ""), &cib(&after, "")).sentences.join("; "), expected);
         }

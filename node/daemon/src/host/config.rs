@@ -172,6 +172,10 @@ fn remedy(error: &toml::de::Error) -> String {
         message.split('"').nth(1).and_then(|text| text.parse().ok().or_else(|| duration_ms(text)));
     match (misplaced, duration_ms) {
         (Some(key), _) => format!("`{key}` has to be above the first section."),
+        // The error quotes the line, and does not name the key.
+        (_, Some(_)) if message.ends_with("expected u64") && !error.to_string().contains("_ms") => {
+            "Write a number, without quotes.".to_owned()
+        }
         (_, Some(ms)) if message.ends_with("expected u64") => {
             format!("Write milliseconds, without quotes: {ms}")
         }
@@ -274,7 +278,28 @@ impl Config {
                  election_ms {election_ms} at least three times heartbeat_ms"
             ));
         }
-        (silence_ms < 50).then(|| "`timers.silence_ms` must be at least 50".into())
+        if silence_ms < 50 {
+            return Some("`timers.silence_ms` must be at least 50".into());
+        }
+        self.timer_in_seconds()
+    }
+
+    /// A timeout that is so short that it must have been meant in seconds.
+    fn timer_in_seconds(&self) -> Option<String> {
+        const SHORTEST_MS: u64 = 100;
+        let Timers { node_lost_ms, quorum_lost_ms, join_wait_ms, patience_ms, stop_ms, .. } =
+            self.timers;
+        let timeouts = [
+            ("node_lost_ms", node_lost_ms),
+            ("quorum_lost_ms", quorum_lost_ms),
+            ("join_wait_ms", join_wait_ms),
+            ("patience_ms", patience_ms),
+            ("stop_ms", stop_ms),
+        ];
+        let (name, ms) = timeouts.into_iter().find(|(_, ms)| (1..SHORTEST_MS).contains(ms))?;
+        Some(format!(
+            "`timers.{name}` is in milliseconds, and must be at least {SHORTEST_MS}: for {ms} s, write {ms}000"
+        ))
     }
 
     /// This node's controller, if it has one.

@@ -22,7 +22,7 @@ pub use crate::analysis::assessment::{Remark, Weight};
 /// Upper bound on the remarks about one file.
 const MAX_REMARKS: usize = 20;
 
-/// A setting that has no effect.
+/// A setting that has no effect, or not the intended one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Ignored {
     line: usize,
@@ -40,6 +40,9 @@ enum Cause {
     Unknown {
         similar: Option<String>,
     },
+    Misread {
+        reason: &'static str,
+    },
 }
 
 impl Ignored {
@@ -47,7 +50,7 @@ impl Ignored {
     pub(crate) fn reason(&self) -> Option<&'static str> {
         match self.cause {
             Cause::Unsupported { reason, .. } => Some(reason),
-            Cause::Unknown { .. } => None,
+            Cause::Unknown { .. } | Cause::Misread { .. } => None,
         }
     }
 
@@ -67,6 +70,11 @@ impl Ignored {
                     |similar| format!("it is unknown, but {similar} exists"),
                 ),
                 format!("correct or remove {place}"),
+            ),
+            Cause::Misread { reason } => Remark::warning(
+                format!("The setting {key} is not read as it was meant"),
+                *reason,
+                format!("correct {place}"),
             ),
         }
     }
@@ -88,6 +96,15 @@ pub(crate) fn ignored(table: &[Group], entries: &[Entry<'_>], votes: Votes) -> V
             None => Cause::Unknown { similar: similar(table, key) },
         };
         Some(Ignored { line: *line, key: syntax::abridged(key), cause })
+    };
+    entries.iter().filter_map(judge).take(MAX_REMARKS).collect()
+}
+
+/// The first entries of a `corosync.conf` whose values include quotes or a comment.
+pub(crate) fn misread(entries: &[Entry<'_>]) -> Vec<Ignored> {
+    let judge = |entry: &Entry<'_>| {
+        let cause = Cause::Misread { reason: entry.surplus()? };
+        Some(Ignored { line: entry.line, key: syntax::abridged(&entry.key), cause })
     };
     entries.iter().filter_map(judge).take(MAX_REMARKS).collect()
 }

@@ -14,6 +14,10 @@ use crate::edit::{self, meta};
 /// Attributes of the root that the cluster maintains, whatever a new configuration says.
 const KEPT: [&str; 5] = ["admin_epoch", "epoch", "num_updates", "have-quorum", "dc-uuid"];
 
+/// Attributes of the root that only say which program wrote a CIB, and when.
+const STAMPS: [&str; 5] =
+    ["crm_feature_set", "cib-last-written", "update-origin", "update-client", "update-user"];
+
 impl Cluster {
     pub(super) fn replace_config(
         &mut self,
@@ -161,6 +165,17 @@ pub fn as_patch(mut present: Document, wanted: &Document) -> Option<Command> {
     patch::apply(&mut present, &diff).ok()?;
     let is_exact = present.to_xml() == target.to_xml();
     is_exact.then(|| Command::PatchConfig { expected, patch: diff.to_xml().into_bytes() })
+}
+
+/// Whether replacing the configuration of `present` by that of `wanted` would only count a version.
+#[doc(hidden)]
+pub fn is_in_force(present: &Document, wanted: &Document) -> bool {
+    let configuration = |cib| Some((cib, Document::child(cib, cib.root(), "configuration")?));
+    let settings = wanted.attrs(wanted.root());
+    let mut settings = settings.filter(|(name, _)| !KEPT.contains(name) && !STAMPS.contains(name));
+    settings.all(|(name, value)| present.attr(present.root(), name) == Some(value))
+        && status::epoch(wanted).admin <= status::epoch(present).admin
+        && configuration(present).zip(configuration(wanted)).is_some_and(|(a, b)| edit::is_same(a, b))
 }
 
 fn stays_in_configuration(diff: &Document) -> bool {

@@ -13,6 +13,8 @@ use super::id::as_id;
 use super::place::Placed;
 use super::section_or_new;
 
+#[doc(hidden)]
+pub mod parts;
 #[cfg(test)]
 mod tests;
 
@@ -68,7 +70,8 @@ pub fn order(cib: &mut Document, first: &str, then: &str, promoted: bool, kind: 
 }
 
 /// What a constraint says about its resources and nodes, apart from its strength.
-fn subject(cib: &Document, constraint: ElementId) -> BTreeSet<(&str, &str)> {
+#[doc(hidden)]
+pub fn subject(cib: &Document, constraint: ElementId) -> BTreeSet<(&str, &str)> {
     let attributes = cib.attrs(constraint);
     attributes.filter(|(name, _)| !["id", "score", "kind"].contains(name)).collect()
 }
@@ -130,32 +133,37 @@ pub fn describe(cib: &Document, constraint: ElementId) -> String {
         let sign = if is_ban { "-" } else { "" };
         return format!("{resource} on {node}: {sign}INFINITY until {end}");
     }
-    let score = is("score").unwrap_or("by its rules");
-    match (cib.name(constraint), is("rsc"), is("with-rsc"), is("node")) {
-        ("rsc_location", Some(resource), _, Some(node)) => {
+    let rules = cib.children_named(constraint, "rule").map(|rule| parts::rule(cib, rule));
+    let score = Vec::from_iter(is("score").map(str::to_owned).into_iter().chain(rules)).join("; ");
+    let score = if score.is_empty() { "0" } else { &score };
+    let sets = parts::sets(cib, constraint);
+    let resource = is("rsc").or_else(|| is("rsc-pattern")).unwrap_or(&sets);
+    let strength = is("kind").or_else(|| is("score")).unwrap_or("Mandatory");
+    match (cib.name(constraint), is("with-rsc"), is("node")) {
+        ("rsc_location", _, Some(node)) => {
             format!("{resource} on {node}: {score}")
         }
-        ("rsc_location", Some(resource), _, None) => format!("{resource}: {score}"),
-        ("rsc_colocation", Some(resource), Some(with), _) => {
+        ("rsc_location", _, None) => format!("{resource}: {score}"),
+        ("rsc_colocation", Some(with), _) => {
             let promoted = match is("with-rsc-role") {
                 Some("Promoted" | "Master") => "promoted ",
                 _ => "",
             };
             format!("{resource} with {promoted}{with}: {score}")
         }
-        ("rsc_ticket", Some(resource), ..) => {
+        ("rsc_colocation", None, _) => format!("{sets} together: {score}"),
+        ("rsc_ticket", ..) => {
             format!("{resource} needs ticket {}", is("ticket").unwrap_or("?"))
         }
         ("rsc_order", ..) if is("first").is_some() => format!(
-            "{}{} before {}: {}",
+            "{}{} before {}: {strength}",
             match is("first-action") {
                 Some("promote") => "promoted ",
                 _ => "",
             },
             is("first").unwrap_or("?"),
             is("then").unwrap_or("?"),
-            is("kind").or_else(|| is("score")).unwrap_or("Mandatory")
         ),
-        (name, ..) => format!("{name} of several resources"),
+        _ => format!("{sets} in this order: {strength}"),
     }
 }

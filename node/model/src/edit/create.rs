@@ -9,7 +9,7 @@ use lockstep_engine::spelling::nearest;
 use lockstep_engine::value::interval;
 
 use super::id::{as_id, new_id};
-use super::{add_pair, meta, resource, section_or_new};
+use super::{add_pair, is_same, meta, resource, section_or_new};
 use crate::metadata::{Action, Metadata};
 use crate::orders::AgentName;
 
@@ -150,6 +150,28 @@ pub fn create(cib: &mut Document, new: &New<'_>) -> Result<String, CannotCreate>
     Ok(outermost)
 }
 
+/// Whether a resource exists just as `make` would create it, and in the same group or clone.
+#[doc(hidden)]
+pub fn exists_as<T, E>(
+    cib: &Document,
+    id: &str,
+    make: impl FnOnce(&mut Document) -> Result<T, E>,
+) -> bool {
+    let Some(present) = resource(cib, id) else { return false };
+    let mut trial = cib.clone();
+    super::delete(&mut trial, present);
+    let Some(made) = make(&mut trial).ok().and_then(|_| resource(&trial, id)) else { return false };
+    match (super::parent(cib, present), super::parent(&trial, made)) {
+        (Some(one), Some(other)) if trial.name(other) == "clone" => {
+            is_same((cib, one), (&trial, other))
+        }
+        (one, other) => {
+            one.map(|e| cib.id(e)) == other.map(|e| trial.id(e))
+                && is_same((cib, present), (&trial, made))
+        }
+    }
+}
+
 fn check_id(cib: &Document, id: &str) -> Result<(), CannotCreate> {
     let mut letters = id.chars();
     let begins = letters.next().is_some_and(|first| first.is_alphabetic() || first == '_');
@@ -242,7 +264,9 @@ pub(super) fn group_or_new(
     }
 }
 
-fn add_operations(cib: &mut Document, primitive: ElementId, new: &New<'_>) {
+/// Gives a primitive the operations that its agent recommends.
+#[doc(hidden)]
+pub fn add_operations(cib: &mut Document, primitive: ElementId, new: &New<'_>) {
     let operations = cib.append(primitive, "operations");
     let mut add = |name: &str, interval: &str, action: Option<&Action>, role: Option<&str>| {
         let op = cib.append(operations, "op");
@@ -308,7 +332,8 @@ fn role_of(action: &Action) -> Option<&str> {
 }
 
 /// The current name of a role.
-pub(super) fn role_name(role: &str) -> &str {
+#[doc(hidden)]
+pub fn role_name(role: &str) -> &str {
     match role.to_ascii_lowercase().as_str() {
         "master" | "promoted" => "Promoted",
         "slave" | "unpromoted" => "Unpromoted",

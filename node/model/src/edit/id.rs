@@ -6,7 +6,7 @@ use lockstep_engine::parse::{Document, is_attribute_name};
 mod tests;
 
 /// A text with a dot for each character that an id may not contain. The text must begin like an id.
-pub(crate) fn as_id(text: &str) -> String {
+pub fn as_id(text: &str) -> String {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || is_attribute_name(&format!("_{c}"));
     text.chars().map(|c| if is_allowed(c) { c } else { '.' }).collect()
 }

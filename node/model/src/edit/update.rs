@@ -177,7 +177,8 @@ pub fn added_parameters(old: &Document, new: &Document) -> Vec<AddedParameters> 
 }
 
 /// The names of the parameters that a primitive has, also from its template and shared sets.
-fn given(cib: &Document, primitive: ElementId) -> BTreeSet<String> {
+#[doc(hidden)]
+pub fn given(cib: &Document, primitive: ElementId) -> BTreeSet<String> {
     let holders = [Some(primitive), template(cib, primitive)].into_iter().flatten();
     let sets = holders.flat_map(|holder| cib.children_named(holder, "instance_attributes"));
     let shared = |set: ElementId| {

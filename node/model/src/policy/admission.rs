@@ -10,7 +10,7 @@ use lockstep_engine::schema::{self, Version, Violation};
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Diagnostic, Severity, Subject, places, verify};
 
-use super::FAILED;
+use super::{FAILED, misread_durations};
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::status;
@@ -138,9 +138,14 @@ pub fn admit(bytes: &[u8], now: Timestamp) -> Result<Admitted, NotAdmitted> {
         place: missing.place,
         text: missing.text.clone(),
     });
+    let misread = misread_durations(&cib).into_iter().map(|(e, text)| Note {
+        severity: Severity::Warning,
+        place: cib.nearest_position(e),
+        text,
+    });
     let in_health = guarded(|| findings_in_health(&configured, now)).unwrap_or_default();
     let mut notes: Vec<Note> = Vec::new();
-    for note in upgraded.chain(found).chain(undone).chain(in_health) {
+    for note in upgraded.chain(found).chain(undone).chain(misread).chain(in_health) {
         if !notes.contains(&note) {
             notes.push(note);
         }

@@ -1,8 +1,11 @@
 //! `lockstep config`: shows and changes the cluster's configuration.
 
+mod apply;
 mod diff;
 mod edit;
 mod export;
+mod replace;
+mod report;
 mod versions;
 
 use std::path::{Path, PathBuf};
@@ -11,27 +14,29 @@ use clap::Subcommand;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::NoteText;
-use lockstep_engine::Severity;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_model::controller::halves;
-use lockstep_model::edit::keep::{dropped, keep};
 use lockstep_model::edit::section;
 use lockstep_model::policy::{self};
 
+use crate::cli::manifest;
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::consent::Consent;
 use crate::cli::shared::failure::{Failure, Outcome};
-use crate::cli::shared::live::{Live, without_status};
+use crate::cli::shared::gate::{Catalog, Proposal};
+use crate::cli::shared::live::{Live, parse_cib};
 use crate::cli::shared::notes::not_admitted;
-use crate::cli::shared::review::{self, Changing};
+use crate::cli::shared::review::Changing;
 use crate::cli::shared::wait::Waiting;
-use crate::cli::shared::{cib_file, notes, output, revise};
+use crate::cli::shared::{cib_file, notes, output};
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \
     lockstep config show > cib.xml                    save a copy\n  \
     lockstep config show constraints                  show one section only\n  \
     lockstep config edit                              change it in $EDITOR\n  \
+    lockstep config export --format toml              write it in a short form, for git\n  \
+    lockstep config apply cluster.toml                apply such a file\n  \
     lockstep config history                           who changed what, and when\n  \
     lockstep config revert                            undo the last change\n  \
     lockstep config verify cib.xml                    check it without applying it\n  \
@@ -46,9 +51,12 @@ pub(crate) struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Print the CIB, one section of its configuration (`resources`, …), or its `status`
-    #[command(after_help = "Example: lockstep config show resources")]
+    /// Print the CIB, one section of its configuration (`resources`, …), its `status`, or an earlier version
+    ///
+    /// An earlier version has what agents have written since then.
+    #[command(after_help = "Examples:\n  lockstep config show resources\n  lockstep config show 0.24")]
     Show {
+        /// A section, or a version from `config history`
         section: Option<String>,
         #[command(flatten)]
         target: Target,
@@ -63,20 +71,11 @@ enum Command {
         then: ReplaceArgs,
     },
     /// Replace the configuration, if the engine accepts the new one
+    ///
+    /// What agents have written stays, and so do the standby and maintenance of nodes.
     #[command(after_help = "Example: lockstep config replace cib.xml --expected 0.12")]
-    Replace {
-        /// File with a CIB, or - for standard input
-        file: PathBuf,
-        /// Only if this version is still in force (ADMIN.EPOCH, as shown by `status`)
-        #[arg(long, value_name = "EPOCH")]
-        expected: Option<String>,
-        /// Also delete what the file does not mention: attributes of nodes that it does not list,
-        /// and options that only agents read
-        #[arg(long)]
-        exactly: bool,
-        #[command(flatten)]
-        then: ReplaceArgs,
-    },
+    Replace(replace::Args),
+    Apply(apply::Args),
     /// Apply a difference made by `config diff` or crm_diff
     ///
     /// It must match the present configuration. Nothing changes unless all of it can be applied and
@@ -112,6 +111,9 @@ enum Command {
         then: ReplaceArgs,
     },
     Export(export::Args),
+    /// Print the JSON Schema of manifests, for editors
+    #[command(after_help = "Example: lockstep config schema > cluster.schema.json")]
+    Schema,
     /// Check a configuration for errors and warnings, without applying it
     #[command(after_help = "Example: lockstep config verify cib.xml")]
     Verify {
@@ -157,14 +159,14 @@ pub(crate) fn run(arguments: Args) -> Outcome {
     match arguments.command {
         Command::Show { section, target } => show(section.as_deref(), &target),
         Command::Edit { then } => edit::run(&then),
-        Command::Replace { file, expected, exactly, then } => {
-            replace(&file, expected.as_deref(), exactly, &then)
-        }
+        Command::Replace(arguments) => replace::run(&arguments),
+        Command::Apply(arguments) => apply::run(&arguments),
         Command::Patch { file, any_version, then } => diff::patch(&file, any_version, &then),
         Command::Diff(arguments) => diff::diff(&arguments),
         Command::History(arguments) => versions::history(&arguments),
         Command::Revert { version, then } => versions::revert(version.as_deref(), &then),
         Command::Export(arguments) => export::run(&arguments),
+        Command::Schema => output::json(&manifest::schema()),
         Command::Verify { file, json, target } => verify(file.as_deref(), json, &target),
     }
 }
@@ -174,6 +176,9 @@ fn show(wanted: Option<&str>, target: &Target) -> Outcome {
     let Some(wanted) = wanted else {
         return output::print(&live.send(Client::cib)?);
     };
+    if is_epoch(wanted) {
+        return output::print(&earlier(&live, wanted)?.to_xml());
+    }
     let cib = live.cib()?;
     let found = match wanted {
         "configuration" | "status" => cib.child(cib.root(), wanted),
@@ -189,63 +194,20 @@ fn show(wanted: Option<&str>, target: &Target) -> Outcome {
     output::print(&text)
 }
 
+/// The configuration without the changes that operators have made since a version.
+fn earlier(live: &Live, version: &str) -> Result<Document, Failure> {
+    let mut cib = parse_cib(&live.ask(|client| client.reverted_config(Some(version)))?.cib)?;
+    for (counter, number) in ["admin_epoch", "epoch"].into_iter().zip(version.split('.')) {
+        cib.set_attr(cib.root(), counter, number);
+    }
+    Ok(cib)
+}
+
 fn sections(cib: &Document) -> Vec<&str> {
     let configuration = cib.child(cib.root(), "configuration");
     let sections = configuration.into_iter().flat_map(|e| cib.children(e));
     let all = ["configuration", "status"].into_iter();
     all.chain(sections.map(|e| cib.name(e))).collect()
-}
-
-fn replace(file: &Path, expected: Option<&str>, exactly: bool, then: &ReplaceArgs) -> Outcome {
-    let live = then.cluster()?;
-    let mut cib = read(file)?;
-    if let Some(epoch) = expected.filter(|epoch| !is_epoch(epoch)) {
-        let message = format!("--expected {epoch}: not ADMIN.EPOCH, as in 0.12");
-        return Err(Failure::new(Exit::Usage, message));
-    }
-    let before = live.cib()?;
-    if !exactly {
-        cib = with_unsaid(file, cib, &before)?;
-    }
-    let name = file.display().to_string();
-    // Mistakes in the text are reported by the controller that takes it.
-    let new = Document::parse(&cib, &Limits::default()).ok();
-    let lost = new.as_ref().map_or_else(Vec::new, |new| dropped(&before, new));
-    let mut caused = revise::caused_notes(&without_status(&before), &String::from_utf8_lossy(&cib));
-    if let Some(new) = &new {
-        caused.extend(revise::unread_parameters(&before, new, Severity::Warning));
-    }
-    revise::check(&caused, then.consent())
-        .map_err(|failure| Failure::new(failure.exit, format!("{name}: {}", failure.message)))?;
-    review::configuration(&live, &before, &cib, then.consent())?;
-    let answer = live.connection()?.replace(expected, cib).map_err(|error| {
-        let Failure { exit, message } = error.into();
-        Failure::new(exit, format!("{}: {message}", file.display()))
-    })?;
-    notes::remark_in(&name, &caused.into_iter().map(Into::into).collect::<Vec<_>>());
-    for what in lost {
-        output::remark(&format!("dropped, because {name} does not contain it: {what}"));
-    }
-    then.finish(&live, &answer.epoch, answer.index)
-}
-
-/// A configuration with the parts of the present one that it does not mention.
-fn with_unsaid(file: &Path, cib: Vec<u8>, before: &Document) -> Result<Vec<u8>, Failure> {
-    // Mistakes in the text are reported by the controller that takes it.
-    let Ok(mut new) = Document::parse(&cib, &Limits::default()) else {
-        return Ok(cib);
-    };
-    let kept = keep(before, &mut new);
-    if kept.is_empty() {
-        return Ok(cib);
-    }
-    // Places in the file are true before anything is added.
-    let name = file.display().to_string();
-    policy::admit(&cib, Live::now()).map_err(|error| not_admitted(&name, &error))?;
-    for what in kept {
-        output::remark(&format!("kept, because {name} does not mention it: {what}"));
-    }
-    Ok(new.to_xml().into_bytes())
 }
 
 fn verify(file: Option<&Path>, json: bool, target: &Target) -> Outcome {
@@ -258,7 +220,12 @@ fn verify(file: Option<&Path>, json: bool, target: &Target) -> Outcome {
     };
     let admitted = policy::admit(&cib, Live::now()).map_err(|error| not_admitted(&name, &error))?;
     let notes = admitted.notes.into_iter().chain(policy::outside_own_schema(&cib));
-    let notes: Vec<NoteText> = notes.map(Into::into).collect();
+    let given = Document::parse(&cib, &Limits::default());
+    let of_agents = given.iter().flat_map(|cib| {
+        let proposal = Proposal { name: &name, cib, origin: &|e| cib.position(e) };
+        proposal.agent_notes(None, &mut Catalog::lenient())
+    });
+    let notes: Vec<NoteText> = notes.chain(of_agents).map(Into::into).collect();
     if json {
         output::json(&notes)?;
     } else {
@@ -291,9 +258,19 @@ fn is_epoch(text: &str) -> bool {
     text.split_once('.').is_some_and(|(admin, epoch)| number(admin) && number(epoch))
 }
 
+/// Reads XML.
 fn read(path: &Path) -> Result<Vec<u8>, Failure> {
-    cib_file::bytes(&cib_file::Source::file(path)).map_err(|error| {
-        let exit = if error.raw_os_error().is_some() { Exit::NoInput } else { Exit::BadData };
-        Failure::new(exit, format!("{}: {error}", path.display()))
-    })
+    let bytes = cib_file::bytes(&cib_file::Source::file(path)).map_err(|error| unreadable(path, &error))?;
+    let is_manifest = path.extension().is_some_and(|kind| kind == "toml" || kind == "json");
+    if is_manifest && Document::parse(&bytes, &Limits::default()).is_err() {
+        let path = path.display();
+        let message = format!("{path}: this is not XML; for a manifest, use `lockstep config apply {path} --check`");
+        return Err(Failure::new(Exit::BadData, message));
+    }
+    Ok(bytes)
+}
+
+fn unreadable(path: &Path, error: &std::io::Error) -> Failure {
+    let exit = if error.raw_os_error().is_some() { Exit::NoInput } else { Exit::BadData };
+    Failure::new(exit, format!("{}: {error}", path.display()))
 }

@@ -154,7 +154,7 @@ fn unset(name: &str, force: Force, then: &ChangeArgs) -> Outcome {
 }
 
 /// Checks that something reads an option with this value.
-fn check(name: &str, value: &str) -> Outcome {
+pub(super) fn check(name: &str, value: &str) -> Outcome {
     if let Err(unknown) = known(name) {
         return Err(Failure::new(
             Exit::NoSuch,

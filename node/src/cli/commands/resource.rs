@@ -14,7 +14,7 @@ pub(crate) mod show;
 mod update;
 mod upkeep;
 
-pub(crate) use create::{FenceArgs, fence as make_fence_device};
+pub(crate) use create::{FenceArgs, check_options, fence as make_fence_device};
 
 use std::collections::BTreeSet;
 

@@ -155,7 +155,7 @@ pub(crate) fn by_name(text: &str) -> Result<AgentName, String> {
 }
 
 /// The error about an unknown agent, with installed ones that have a similar name.
-fn unknown(text: &str, installed: &[AgentName]) -> String {
+pub(crate) fn unknown(text: &str, installed: &[AgentName]) -> String {
     let kind = text.rsplit(':').next().unwrap_or_default();
     let same = |kind: &str| {
         let same = installed.iter().filter(|agent| agent.kind == kind);

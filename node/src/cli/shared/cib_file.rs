@@ -86,12 +86,16 @@ pub(crate) fn only_cib(document: Document, path: &Path) -> Result<Document, Fail
 
 /// The XML of a source, in UTF-8.
 pub(crate) fn bytes(source: &Source) -> io::Result<Vec<u8>> {
-    let bytes = match source {
-        Source::File(path) => file_bytes(&fs::File::open(path)?)?,
-        Source::StandardInput => standard_input()?,
-        Source::Text(text) => text.as_bytes().to_vec(),
-    };
-    plain(bytes, MAX_STREAM)
+    plain(raw_bytes(source)?, MAX_STREAM)
+}
+
+/// The bytes of a source, as they are.
+pub(crate) fn raw_bytes(source: &Source) -> io::Result<Vec<u8>> {
+    match source {
+        Source::File(path) => file_bytes(&fs::File::open(path)?),
+        Source::StandardInput => standard_input(),
+        Source::Text(text) => Ok(text.as_bytes().to_vec()),
+    }
 }
 
 fn file_bytes(file: &fs::File) -> io::Result<Vec<u8>> {

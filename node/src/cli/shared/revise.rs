@@ -2,23 +2,19 @@
 //!
 //! Only what is new counts: a problem that was there before is not repeated with every change.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use lockstep_base::exit::Exit;
 use lockstep_daemon::api::types::{AttributeRequest, LifetimeText, NoteText};
-use lockstep_daemon::host::agent::Metadata;
 use lockstep_engine::Severity;
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::sandbox;
-use lockstep_model::edit::create::ParameterCheck;
-use lockstep_model::edit::update::{AddedParameters, added_parameters};
 use lockstep_model::policy::{self, Engine, Note};
 
 use super::consent::Consent;
 use super::failure::Failure;
 use super::live::{Changed, Live, setting, without_status};
-use super::{agents, notes, review};
+use super::{notes, review};
 
 /// Changes the configuration like [`Live::change`], after a review. The notes are only those that the change causes.
 pub(crate) fn revise<T>(
@@ -94,28 +90,6 @@ pub(crate) fn caused_notes(before: &str, after: &str) -> Vec<Note> {
         Some(before) => after.notes_beyond(&before),
         None => after.notes,
     }
-}
-
-/// New parameters that the agents do not read, as far as these are installed here.
-pub(crate) fn unread_parameters(
-    before: &Document,
-    after: &Document,
-    severity: Severity,
-) -> Vec<Note> {
-    let mut known: BTreeMap<String, Option<Metadata>> = BTreeMap::new();
-    let mut notes = Vec::new();
-    for AddedParameters { id, agent, names } in added_parameters(before, after) {
-        let metadata = known.entry(agent.to_string());
-        let metadata = metadata.or_insert_with(|| agents::described(&agent).ok());
-        let Some(metadata) = metadata.as_ref() else {
-            continue;
-        };
-        let check = ParameterCheck { agent: &agent, metadata };
-        if let Err(unknown) = check.known(names.iter().map(String::as_str)) {
-            notes.push(Note { severity, place: None, text: format!("{id}: {unknown}") });
-        }
-    }
-    notes
 }
 
 /// Refuses a change that causes an error.

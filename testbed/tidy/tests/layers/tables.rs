@@ -144,6 +144,7 @@ const DAEMON: Layers = &[
 
 const NODE: Layers = &[
     ("cli/local_cluster", "a whole cluster on one host"),
+    ("cli/manifest", "the configuration in a short form"),
     ("cli/shared/failure", "the error of a command"),
     ("cli/shared/consent", "what an operator has agreed to"),
     ("cli/shared/date", "dates in arguments"),
@@ -165,12 +166,14 @@ const NODE: Layers = &[
     ("cli/shared/wait", "waiting for the cluster"),
     ("cli/shared/review", "previews of a change"),
     ("cli/shared/revise", "checked changes"),
+    ("cli/shared/gate", "checks of a configuration from a file"),
     ("cli/shared/then", "what follows a change"),
     ("cli/commands/simulate", "plans for a CIB"),
     ("cli/commands/explain", "reasons for a plan"),
     ("cli/commands/drill", "predictions of failures"),
     ("cli/commands/cluster", "machines and controllers"),
     ("cli/commands/resource", "resources"),
+    ("cli/commands/option", "options of the cluster"),
     ("cli/commands", "the other commands"),
     ("cli/remoted", "the first process of a bundle's container"),
     ("cli/tools", "Pacemaker's tools"),

@@ -113,7 +113,8 @@ impl Parsed {
         let votes = Votes { nodes: nodes.len(), has_device: device.is_some() };
         let of_nodes = sections.into_iter().flat_map(|(_, entries)| entries);
         let all: Vec<_> = entries.iter().cloned().chain(of_nodes).collect();
-        let ignored = settings::ignored(COROSYNC, &all, votes);
+        let mut ignored = settings::ignored(COROSYNC, &all, votes);
+        ignored.extend(settings::misread(&all));
         let cluster = values.text("totem.cluster_name").unwrap_or_else(|| "cluster".into());
         let unused = ignored.iter().filter_map(Ignored::reason).collect();
         Ok(Self {
@@ -147,9 +148,10 @@ impl Values<'_> {
         expected: &str,
         convert: impl Fn(&str) -> Option<T>,
     ) -> Result<Option<T>, ConfError> {
-        let Some(Entry { line, value, .. }) = self.entry(key) else { return Ok(None) };
+        let Some(entry @ Entry { line, value, .. }) = self.entry(key) else { return Ok(None) };
         let name = key.rsplit('.').next().unwrap_or(key);
-        let wrong = || ConfError::new(*line, format!("`{name}` must be {expected}"));
+        let why = entry.surplus().map_or_else(String::new, |why| format!(": {why}"));
+        let wrong = || ConfError::new(*line, format!("`{name}` must be {expected}{why}"));
         convert(value).map(Some).ok_or_else(wrong)
     }
 

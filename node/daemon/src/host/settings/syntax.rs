@@ -20,6 +20,19 @@ pub struct Entry<'t> {
     pub value: &'t str,
 }
 
+impl Entry<'_> {
+    /// Why a value in `corosync.conf` has more in it than its author meant. Corosync takes the whole rest of the line.
+    pub(crate) fn surplus(&self) -> Option<&'static str> {
+        if self.value.starts_with(['"', '\'']) {
+            Some("the quotes count as a part of the value")
+        } else if self.value.split_whitespace().any(|word| word.starts_with('#')) {
+            Some("the comment counts as a part of the value, unless it has its own line")
+        } else {
+            None
+        }
+    }
+}
+
 /// The contents of a `corosync.conf`.
 #[derive(Debug, Default)]
 pub struct Sections<'t> {
@@ -73,6 +86,9 @@ pub fn sections(text: &str) -> Result<Sections<'_>, ConfError> {
     }
     if text.contains('\0') {
         return Err(ConfError::new(1, "the file has zero bytes, as in UTF-16: save it as UTF-8"));
+    }
+    if text.trim().contains('\r') && !text.trim().contains('\n') {
+        return Err(ConfError::new(1, "the lines end with CR alone: save the file with LF"));
     }
     let mut found = Sections { end: text.lines().count().max(1), ..Sections::default() };
     let mut open: Vec<&str> = Vec::new();

@@ -13,7 +13,7 @@ use lockstep_engine::places;
 use lockstep_model::cluster::command::{Command, Epoch, VERSION};
 use lockstep_model::cluster::levels::feature::Feature;
 use lockstep_model::cluster::levels::versions::{HOLD, is_held};
-use lockstep_model::cluster::{Refusal, as_patch, status};
+use lockstep_model::cluster::{Refusal, as_patch, is_in_force, status};
 use lockstep_model::policy::{self, Admitted, NotAdmitted};
 use lockstep_model::support::{self, Missing};
 use serde::Deserialize;
@@ -29,7 +29,7 @@ use super::restricted;
 use super::server::{problem, stopping};
 use super::unknown::Unknown;
 use crate::api::types::ConfigAnswer;
-use crate::server::driver::{CoreHandle, SubmitError};
+use crate::server::driver::{Asker, CoreHandle, SubmitError};
 
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
@@ -43,7 +43,8 @@ pub(super) struct Expectation {
 
 /// Replaces the configuration
 ///
-/// The status section of the body is ignored: the cluster keeps its own.
+/// The status section of the body is ignored: the cluster keeps its own. The configuration that is already in force
+/// gets no new version, unless the body has a higher `epoch`.
 #[utoipa::path(post, path = "/v1/config", params(Expectation),
     request_body(content = String, content_type = "application/xml", description = "A CIB"),
     responses((status = 200, body = ConfigAnswer)))]
@@ -53,8 +54,8 @@ pub(super) async fn replace(
     Extension(unknown): Extension<Unknown>,
     body: Bytes,
 ) -> Handled {
-    let answer = replaced(&guarded, expectation, &unknown, body).await?;
-    Ok((Extension(Changed(answer.index)), Json(answer)).into_response())
+    let (answer, changed) = replaced(&guarded, expectation, &unknown, body).await?;
+    Ok((changed.map(Extension), Json(answer)).into_response())
 }
 
 async fn replaced(
@@ -62,7 +63,7 @@ async fn replaced(
     expectation: Expectation,
     unknown: &Unknown,
     mut body: Bytes,
-) -> Result<ConfigAnswer, ApiError> {
+) -> Result<(ConfigAnswer, Option<Changed>), ApiError> {
     let core = &guarded.core;
     let not_done = |error| ApiError::from(not_applied(&error, core.is_disk_full()));
     let mut expected = expectation.expected.as_deref().map(parse_epoch).transpose()?;
@@ -87,6 +88,7 @@ async fn replaced(
     }
     // They are about the whole configuration, and quote its values.
     let notes = std::mem::take(&mut admitted.notes).into_iter().filter(|_| !hides);
+    let notes = notes.map(Into::into).collect();
     let mut cib = admitted.for_level(level);
     if level < VERSION && status::option(&cib, HOLD).is_none() {
         refuse_to_drop_hold(core).await?;
@@ -94,9 +96,39 @@ async fn replaced(
     // The cluster keeps its own status, so that of the given CIB need not be replicated.
     let root = cib.root();
     places::remove_children(&mut cib, root, "status");
+    // The answer would tell a user whether a guess at a hidden value is right.
+    if !hides && let Some((epoch, index)) = in_force(core, expected, &cib).await {
+        return Ok((ConfigAnswer { epoch: epoch.to_string(), index, notes }, None));
+    }
     let index = submit(guarded, expected, cib, level).await.map_err(not_done)?;
     let epoch = core.ask(|view| view.cluster().epoch().to_string()).await.ok_or_else(stopping)?;
-    Ok(ConfigAnswer { epoch, index, notes: notes.map(Into::into).collect() })
+    Ok((ConfigAnswer { epoch, index, notes }, Some(Changed(index))))
+}
+
+/// The present version and log index, if a quorum confirms that the cluster already has a configuration.
+async fn in_force(
+    core: &CoreHandle,
+    expected: Option<Epoch>,
+    cib: &Document,
+) -> Option<(Epoch, u64)> {
+    let compare = async || {
+        let asked = core.ask(|view| {
+            let cluster = view.cluster();
+            cluster.is_configured().then(|| (view.shared_cib(), cluster.index()))
+        });
+        let (present, index) = asked.await??;
+        let (epoch, cib) = (status::epoch(&present), cib.clone());
+        // `cibadmin --bump` asks for a new version in this way.
+        let is_wanted = expected.is_none_or(|one| one == epoch) && status::epoch(&cib) <= epoch;
+        let is_equal = spawn_blocking(move || is_wanted && is_in_force(&present, &cib));
+        is_equal.await.ok()?.then_some((epoch, index))
+    };
+    // A real change does not wait for the leader's word.
+    compare().await?;
+    if core.behind(Asker::Operator).await.is_some() {
+        return None;
+    }
+    compare().await
 }
 
 /// The whole configuration, if a restricted user's view of it is replaced by `body`. Also says whether that view lacks

@@ -9,15 +9,18 @@ use lockstep_base::private;
 use lockstep_daemon::api::client::ClientError;
 use lockstep_daemon::api::types::NoteText;
 use lockstep_engine::parse::{Document, Limits};
-use lockstep_engine::{Severity, places};
+use lockstep_engine::places;
 use lockstep_model::policy;
 
 use super::ReplaceArgs;
 use crate::cli::shared::consent::Consent;
 use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::gate::{Catalog, Proposal};
 use crate::cli::shared::live::{Live, epoch};
 use crate::cli::shared::notes::not_admitted;
 use crate::cli::shared::{notes, output, review, revise};
+
+const NAME: &str = "the edited configuration";
 
 pub(super) fn run(then: &ReplaceArgs) -> Outcome {
     let live = then.cluster()?;
@@ -63,15 +66,16 @@ fn review(
     consent: Consent,
 ) -> Result<Option<Vec<NoteText>>, Failure> {
     policy::admit(text, Live::now())
-        .map_err(|error| not_admitted("the edited configuration", &error))?;
+        .map_err(|error| not_admitted(NAME, &error))?;
     if !has_changed(before, text) {
         return Ok(None);
     }
     let after = String::from_utf8_lossy(text);
     let mut caused = revise::caused_notes(before, &after);
     let parsed = |text: &str| Document::parse(text.as_bytes(), &Limits::default());
-    if let (Ok(before), Ok(after)) = (parsed(before), parsed(&after)) {
-        caused.extend(revise::unread_parameters(&before, &after, Severity::Error));
+    if let (Ok(before), Ok(cib)) = (parsed(before), &parsed(&after)) {
+        let proposal = Proposal { name: NAME, cib, origin: &|e| cib.position(e) };
+        caused.extend(proposal.agent_notes(Some(&before), &mut Catalog::lenient()));
     }
     revise::check(&caused, consent)?;
     review::configuration(live, &live.cib()?, text, consent)?;

@@ -1,31 +1,40 @@
-//! `lockstep config export`: prints the configuration for another cluster, or an older Pacemaker.
+//! `lockstep config export`: prints the configuration as a manifest, or for another cluster or an older Pacemaker.
 
 use std::path::PathBuf;
 
 use lockstep_base::exit::Exit;
+use lockstep_base::text::some_of;
 use lockstep_daemon::api::client::Client;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::schema::{self, Version, Violation};
 use lockstep_model::edit::older::{self, to_older};
+use lockstep_model::edit::runtime::remove_agents_state;
 
 use super::read;
+use crate::cli::manifest;
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::Live;
 use crate::cli::shared::output;
 
-/// Print the configuration for another cluster, optionally in an older schema.
+/// Print the configuration as a manifest, or as XML for another cluster.
 ///
-/// If the older schema cannot express something, this is reported and nothing is printed. --force
+/// What agents have written is left out. A manifest has no passwords; XML has them.
+///
+/// If an older schema cannot express something, this is reported and nothing is printed. --force
 /// omits it. Nodes are included: a cluster ignores those that it does not have.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \
+    lockstep config export --format toml > cluster.toml\n  \
     lockstep config export --schema pacemaker-3.9 > cib.xml\n  \
     lockstep config export --schema pacemaker-3.9 --force saved.xml")]
 pub(super) struct Args {
     /// File with a CIB, or - for standard input; by default the running cluster's CIB
     file: Option<PathBuf>,
-    /// Schema that the other cluster can read: `validate-with` of its configuration
+    /// XML, or a manifest for `config apply`
+    #[arg(long, value_name = "FORMAT", default_value = "xml")]
+    format: Format,
+    /// For XML: schema that the other cluster can read, as in `validate-with` of its configuration
     #[arg(long, value_name = "SCHEMA", value_parser = schema, default_value = "pacemaker-4.0")]
     schema: Version,
     /// Omit what that schema cannot express
@@ -33,6 +42,13 @@ pub(super) struct Args {
     force: bool,
     #[command(flatten)]
     target: Target,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+enum Format {
+    Xml,
+    Toml,
+    Json,
 }
 
 fn schema(text: &str) -> Result<Version, String> {
@@ -49,10 +65,14 @@ fn schema(text: &str) -> Result<Version, String> {
 }
 
 pub(super) fn run(arguments: &Args) -> Outcome {
+    if arguments.format != Format::Xml && arguments.schema != Version::LATEST {
+        return Err(Failure::new(Exit::Usage, "--schema is only for XML: a manifest has none"));
+    }
     let (name, bytes) = match &arguments.file {
         Some(file) => (file.display().to_string(), read(file)?),
         None => {
-            let text = Live::new(&arguments.target)?.send(Client::cib)?;
+            let live = Live::or_file(&arguments.target)?;
+            let text = if live.is_file() { live.cib()?.to_xml() } else { live.send(Client::cib)? };
             // Positions refer to the output of `config show`.
             ("the configuration".to_owned(), text.into_bytes())
         }
@@ -67,10 +87,31 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         let message = format!("{name}: {error}{}", violation.unwrap_or_default());
         Failure::new(Exit::Config, message)
     })?;
+    match arguments.format {
+        Format::Xml => print_xml(cib, &name, arguments),
+        Format::Toml => output::print(&as_manifest(&cib).to_toml()),
+        Format::Json => output::json(&as_manifest(&cib).to_json()),
+    }
+}
+
+fn as_manifest(cib: &Document) -> manifest::Export {
+    let export = manifest::export(cib);
+    if !export.omitted.is_empty() {
+        output::remark(&format!("omitted, because only agents read such options: {}", some_of(&export.omitted)));
+    }
+    if !export.interventions.is_empty() {
+        let all = some_of(&export.interventions);
+        output::remark(&format!("included, but only applied to resources that are created: {all}"));
+    }
+    export
+}
+
+fn print_xml(mut cib: Document, name: &str, arguments: &Args) -> Outcome {
+    remove_agents_state(&mut cib);
     let left_out = to_older(&mut cib, arguments.schema);
     if !left_out.is_empty() {
         let schema = arguments.schema.name();
-        let lines: Vec<_> = left_out.iter().map(|one| line(&name, one)).collect();
+        let lines: Vec<_> = left_out.iter().map(|one| line(name, one)).collect();
         let lines = lines.join("\n");
         if !arguments.force {
             let message = format!(

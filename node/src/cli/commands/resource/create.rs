@@ -8,7 +8,7 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::spelling::nearest;
 use lockstep_model::cluster::status;
 use lockstep_model::edit::constrain;
-use lockstep_model::edit::create::{CannotCreate, New, Place, create};
+use lockstep_model::edit::create::{CannotCreate, New, Place, create, exists_as};
 use lockstep_model::edit::operation::{self, OperationSetting};
 use lockstep_model::orders::WATCHDOG_AGENT;
 use lockstep_model::orders::{AgentName, Device};
@@ -63,7 +63,7 @@ pub(crate) struct CreateArgs {
 
 /// Checks that the cluster reads these options of a resource. Others are accepted: programs keep
 /// their own there. Only a name that is probably misspelt is refused.
-pub(super) fn check_options(options: &BTreeMap<String, String>, force: bool) -> Outcome {
+pub(crate) fn check_options(options: &BTreeMap<String, String>, force: bool) -> Outcome {
     let known = || support::names(Kind::ResourceOption);
     for name in options.keys().filter(|name| !force && known().all(|known| known != *name)) {
         if let Some(known) = nearest(name, known()) {
@@ -102,11 +102,17 @@ pub(super) fn run(arguments: &CreateArgs) -> Outcome {
     let live = then.cluster_or_file()?;
     let metadata = metadata.as_ref();
     let new = New { id, agent, metadata, parameters: &parameters, options: &options, place };
+    let make = |cib: &mut Document| {
+        create(cib, &new)?;
+        set_operations(cib, id, &arguments.operations)
+    };
     let mut outermost = String::new();
     let mut lacks_fencing = false;
     let changed = revise(&live, arguments.force.into(), |cib| {
-        outermost = create(cib, &new)?;
-        set_operations(cib, id, &arguments.operations)?;
+        if !exists_as(cib, id, make) {
+            make(cib)?;
+        }
+        outermost = if group.is_some() { id.clone() } else { constrain::outermost(cib, id) };
         lacks_fencing = policy::lacks_fencing(cib, Live::now());
         Ok(())
     })?;
@@ -218,9 +224,13 @@ pub(crate) fn fence(arguments: &FenceArgs) -> Outcome {
         options: &device_options(metadata.as_ref(), arguments.cuts_power),
         place: Place::Alone,
     };
+    // A device for all nodes is also for those that join later.
+    let make = |cib: &mut Document| make_device(cib, &new, if arguments.nodes.is_some() { &nodes } else { &[] });
     let changed = revise(&live, arguments.force.into(), |cib| {
-        // A device for all nodes is also for those that join later.
-        make_device(cib, &new, if arguments.nodes.is_some() { &nodes } else { &[] })?;
+        if exists_as(cib, id, make) {
+            return Ok(());
+        }
+        make(cib)?;
         if live.is_dry_run() { Ok(()) } else { shared.prepare(&plugs(&parameters, &nodes)) }
     })?;
     if !shared.disks.is_empty() && then.waiting.wait {

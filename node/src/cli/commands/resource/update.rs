@@ -75,5 +75,9 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         metadata: metadata.as_ref(),
     };
     let changed = revise(&live, (*force).into(), |cib| Ok(update(cib, &change)?))?;
-    finish(&live, then, &format!("{id} is changed"), &changed, goal)
+    let done = match changed.index {
+        Some(_) => format!("{id} is changed"),
+        None => format!("nothing to change: {id} has these settings"),
+    };
+    finish(&live, then, &done, &changed, goal)
 }

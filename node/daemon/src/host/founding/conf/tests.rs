@@ -88,6 +88,12 @@ fn a_byte_order_mark_and_windows_line_ends_change_nothing() {
 fn a_value_that_cannot_be_followed_is_refused_with_its_line() {
     for (old, new, problem) in [
         ("version: 2", "token: 0", "line 2: `token` must be milliseconds, and more than 0"),
+        (
+            "version: 2",
+            "token: 30000  # cloud",
+            "line 2: `token` must be milliseconds, and more than 0: the comment counts",
+        ),
+        ("\n", "\r", "line 1: the lines end with CR alone"),
         ("version: 2", "ip_version: 4", "line 2: `ip_version` must be ipv4,"),
         ("totem {", "TOTEM {", "line 1: there is no section `totem`"),
         ("ring0_addr: n1", "ring0_addr: fe80::1%eth0", "line 12: 'fe80::1%eth0' is a link-local"),
@@ -108,4 +114,11 @@ fn links_keep_their_numbers_and_a_link_local_one_is_reported() {
         ("b", &[1, 3][..])
     );
     assert_eq!(parsed.conf.unused, ["link-local addresses cannot be used"]);
+}
+
+#[test]
+fn quotes_around_a_name_are_reported() {
+    let parsed = Parsed::new(&PCS.replace("version: 2", "cluster_name: \"shop\"")).expect("valid");
+    let remark = parsed.ignored[0].remark("corosync.conf".as_ref()).to_string();
+    assert!(remark.contains("cluster_name is not read as it was meant: the quotes"), "{remark}");
 }

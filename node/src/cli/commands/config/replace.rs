@@ -1,0 +1,139 @@
+//! `lockstep config replace`: applies a whole CIB.
+
+use std::path::PathBuf;
+
+use lockstep_base::exit::Exit;
+use lockstep_daemon::analysis::changes;
+use lockstep_daemon::analysis::drill::with_configuration;
+use lockstep_engine::parse::{Document, Limits};
+use lockstep_engine::places;
+use lockstep_model::cluster::command::{Epoch, VERSION};
+use lockstep_model::cluster::{Refusal, is_in_force, status};
+use lockstep_model::edit::keep::{dropped, keep};
+use lockstep_model::edit::runtime::{keep_agents_state, keep_node_modes};
+use lockstep_model::policy::NotAdmitted;
+
+use super::report::{Report, confirm_deletions};
+use super::{ReplaceArgs, read};
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::gate::{Catalog, Proposal};
+use crate::cli::shared::live::{Live, without_status};
+use crate::cli::shared::notes::not_admitted;
+use crate::cli::shared::{notes, output, review};
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Args {
+    /// File with a CIB, or - for standard input
+    file: PathBuf,
+    /// Only if this version is still in force (ADMIN.EPOCH, as shown by `status`)
+    #[arg(long, value_name = "EPOCH")]
+    expected: Option<String>,
+    /// Also end the standby and maintenance of nodes, and delete what the file does not mention:
+    /// attributes of nodes that it does not list, and options that only agents read
+    #[arg(long)]
+    exactly: bool,
+    /// Print as JSON
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    then: ReplaceArgs,
+}
+
+pub(super) fn run(arguments: &Args) -> Outcome {
+    let Args { file, expected, exactly, json, then } = arguments;
+    let live = then.cluster()?.reviewing(then.changing.review(*json));
+    let (name, bytes) = (file.display().to_string(), read(file)?);
+    let expected = expected.as_deref().map(parse_expected).transpose()?;
+    let given = Document::parse(&bytes, &Limits::default()).map_err(|error| {
+        let (place, hint) = (Some(error.position), Some(error.hint().to_owned()));
+        not_admitted(&name, &NotAdmitted { malformed: true, place, text: error.message(), hint })
+    })?;
+    let mut refusal = None;
+    let changed = live.change(|cib| {
+        check_version(&live, cib, expected)?;
+        let Replacement { cib: new, kept } = Replacement::new(cib, given.clone(), *exactly);
+        let proposal = Proposal { name: &name, cib: &new, origin: &|e| new.position(e) };
+        let report = match proposal.admit() {
+            Ok(admitted) => {
+                let mut caused = Proposal::new_notes(&admitted, cib);
+                let after = with_configuration(cib, &admitted.for_level(VERSION));
+                if is_in_force(cib, &after) {
+                    return Ok(Report::default());
+                }
+                caused.extend(proposal.agent_notes(Some(cib), &mut Catalog::lenient()));
+                proposal.check(&caused, then.consent())?;
+                notes::remark_in(&name, &Vec::from_iter(caused.into_iter().map(Into::into)));
+                remark(&name, &kept, &dropped(cib, &new));
+                review::configuration(&live, cib, without_status(&new).as_bytes(), then.consent())?;
+                confirm_deletions(&live, [cib, &after], then.force)?;
+                Report { changes: changes::between(cib, &after).sentences, preview: None }
+            }
+            Err(refused) if live.is_dry_run() => return Err(refused),
+            // The controller decides, because it completes the partial CIB of a user whom ACLs restrict.
+            Err(refused) => {
+                refusal = Some(refused);
+                Report::default()
+            }
+        };
+        *cib = new;
+        Ok(report)
+    });
+    // Only the local refusal has positions in the file.
+    let changed = changed.map_err(|failure| refusal.filter(|own| own.exit == failure.exit).unwrap_or(failure))?;
+    if !json {
+        changed.result.print()?;
+    }
+    changed.result.finish(&live, changed.index, then, *json)
+}
+
+/// The configuration that a file leads to.
+pub(super) struct Replacement {
+    pub(super) cib: Document,
+    /// What it has from the cluster instead of the file, apart from the state of agents.
+    kept: Vec<String>,
+}
+
+impl Replacement {
+    pub(super) fn new(present: &Document, mut cib: Document, exactly: bool) -> Self {
+        let mut kept = Vec::new();
+        keep_agents_state(present, &mut cib);
+        if !exactly {
+            let modes = keep_node_modes(present, &mut cib);
+            kept.extend(modes.into_iter().map(|(node, mode)| format!("{node}: {mode}")));
+            keep_nodes(present, &mut cib);
+            kept.extend(keep(present, &mut cib));
+        }
+        Self { cib, kept }
+    }
+}
+
+/// A file with an empty list of nodes says nothing about them.
+fn keep_nodes(present: &Document, cib: &mut Document) {
+    let empty = places::section(cib, &["configuration", "nodes"]).filter(|e| cib.first_child(*e).is_none());
+    let Some(section) = empty else { return };
+    for node in places::nodes(present) {
+        cib.copy_from(present, node, section);
+    }
+}
+
+fn remark(name: &str, kept: &[String], dropped: &[String]) {
+    for what in kept {
+        output::remark(&format!("kept, because {name} does not mention it: {what}"));
+    }
+    for what in dropped {
+        output::remark(&format!("dropped, because {name} does not contain it: {what}"));
+    }
+}
+
+fn parse_expected(text: &str) -> Result<Epoch, Failure> {
+    let wrong = || Failure::new(Exit::Usage, format!("--expected {text}: not ADMIN.EPOCH, as in 0.12"));
+    Epoch::parse(text).ok_or_else(wrong)
+}
+
+fn check_version(live: &Live, cib: &Document, expected: Option<Epoch>) -> Outcome {
+    let present = status::epoch(cib);
+    let Some(expected) = expected.filter(|expected| *expected != present) else { return Ok(()) };
+    // Without a quorum, the present version is not known.
+    live.catch_up()?;
+    Err(Failure::new(Exit::Exists, Refusal::OtherEpoch { expected, present }))
+}

@@ -1,0 +1,103 @@
+//! Manifests: a cluster's configuration in a short form, as TOML or JSON. No I/O.
+//!
+//! [`Manifest::read`] translates a file into the elements of a CIB. [`merge()`] writes these into the cluster's CIB in
+//! place, so that ids and unnamed settings stay. [`export()`] goes the other way.
+
+#[cfg(any(test, fuzzing))]
+pub(super) mod claim;
+mod export;
+mod keys;
+mod merge;
+mod print;
+mod read;
+mod schema;
+mod sweep;
+#[cfg(test)]
+mod tests;
+mod treatment;
+mod tree;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_base::text::is_in_xml;
+use lockstep_engine::parse::{Document, ElementId, Position};
+use lockstep_engine::spelling::nearest;
+
+pub(super) use export::{Export, export};
+pub(super) use merge::{Merged, Unnamed, merge};
+pub(super) use schema::schema;
+
+/// A file, as the elements that it asks for.
+#[derive(Debug)]
+pub(super) struct Manifest {
+    /// A `<configuration>`. Sets, pairs and operations of the short form have no ids.
+    elements: Document,
+    places: BTreeMap<ElementId, Position>,
+    /// The elements that have no value yet, because it is outside of the file.
+    secrets: BTreeMap<ElementId, Source>,
+    /// The primitives about whose operations the file says nothing.
+    without_operations: BTreeSet<ElementId>,
+}
+
+/// Where a value is that does not stand in the file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Source {
+    Variable(String),
+    File(String),
+}
+
+/// Why a file cannot be applied.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("line {}, column {}: {text}", place.line, place.column)]
+pub(super) struct Mistake {
+    place: Position,
+    text: String,
+}
+
+impl Mistake {
+    fn new(place: Position, text: impl Into<String>) -> Self {
+        Self { place, text: text.into() }
+    }
+}
+
+impl Manifest {
+    /// Fills in the values from outside of the file. If `fetch` has none, the cluster keeps its present value.
+    pub(super) fn fetch_secrets(
+        &mut self,
+        fetch: impl Fn(&Source) -> Result<Option<String>, String>,
+    ) -> Result<(), Mistake> {
+        for (e, source) in self.secrets.clone() {
+            let Some(value) = fetch(&source).map_err(|why| self.mistake(e, why))? else { continue };
+            if !value.chars().all(is_in_xml) {
+                return Err(self.mistake(e, format!("{source} contains a control character")));
+            }
+            self.elements.set_attr(e, "value", &value);
+            self.secrets.remove(&e);
+        }
+        Ok(())
+    }
+
+    /// The position of an element, or of the nearest one around it.
+    fn place(&self, e: ElementId) -> Position {
+        let mut around = std::iter::successors(Some(e), |e| self.elements.parent(*e));
+        around.find_map(|e| self.places.get(&e).copied()).unwrap_or(tree::START)
+    }
+
+    fn mistake(&self, e: ElementId, text: String) -> Mistake {
+        Mistake::new(self.place(e), text)
+    }
+}
+
+impl std::fmt::Display for Source {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Variable(name) => write!(f, "the variable {name}"),
+            Self::File(path) => write!(f, "the file {path}"),
+        }
+    }
+}
+
+/// `: did you mean 'x'?`, or nothing.
+fn did_you_mean<'k>(typed: &str, known: impl IntoIterator<Item = &'k str>) -> Option<String> {
+    nearest(typed, known).map(|word| format!(": did you mean '{word}'?"))
+}
