@@ -17,6 +17,7 @@ mod guards;
 mod harness;
 mod linking;
 mod lives;
+mod manifests;
 mod members;
 mod names;
 mod nodes;

@@ -57,6 +57,8 @@ const CHANGES: &[&str] = &[
     "EDITOR='sed -i s/Stopped/Started/' lockstep config edit",
     "lockstep check",
     "lockstep cluster restart",
+    "lockstep config apply /dev/null",
+    "lockstep config apply /dev/null --check",
     "lockstep config patch patch.xml --any-version",
     "lockstep config replace cib.xml",
     "lockstep config revert",
@@ -125,7 +127,7 @@ const REFUSED: &[&str] = &[
 /// subcommands.
 const OTHER_COMMANDS: &str = "agent, cluster address, cluster create, cluster init, cluster join, cluster leave, \
     cluster links, cluster members, cluster renew, cluster replace, cluster token, config diff, config export, \
-    config history, fence list, node show, \
+    config history, config schema, fence list, node show, \
     config show, config verify, constraint list, demo, drill, executor, explain, history, incident input, \
     incident list, incident play, incident save, login, manual, migrate, node attribute get, node attribute list, \
     node list, option list, report, resource explain, resource list, resource log, resource show, shadow, simulate, \

@@ -53,7 +53,8 @@ pub fn missing(page: &str) -> Option<String> {
         if let Some(file) = files.find(|file| !Path::new(file).exists()) {
             return Some(format!("there is no {file}"));
         }
-        let mut tools = ["nginx", "curl", "podman", "busybox", "psql", "mysql"].into_iter();
+        let mut tools =
+            ["nginx", "curl", "podman", "busybox", "psql", "mysql", "ansible-playbook"].into_iter();
         let tool = tools.find(|tool| page.contains(tool) && system::find(tool).is_none());
         let needs_ssh = page.contains("cluster create") && system::find("sshd").is_none();
         let tool = tool.or(needs_ssh.then_some("sshd"))?;

@@ -140,7 +140,8 @@ impl<'d> Item<'d> {
             ("nvpair", Some(set)) => {
                 let owner = set.above().next().map(|owner| owner.key().1).unwrap_or_default();
                 // Only the id tells sets with rules or scores apart.
-                let is_special = set.attr("score").is_some() || set.cib.child(set.e, "rule").is_some();
+                let is_special =
+                    set.attr("score").is_some() || set.cib.child(set.e, "rule").is_some();
                 let id = set.attr("id").filter(|_| is_special).unwrap_or_default();
                 format!("{owner} {} {} {id} {}", self.section, set.kind(), self.name())
             }
@@ -290,7 +291,8 @@ impl<'d> Item<'d> {
     /// `None` for an element that only holds others.
     fn as_part(self) -> Option<String> {
         let attributes = self.cib.attrs(self.e).filter(|(name, _)| *name != "id");
-        let attributes = attributes.map(|(name, value)| format!(" {name}={}", without_secret(name, value)));
+        let attributes =
+            attributes.map(|(name, value)| format!(" {name}={}", without_secret(name, value)));
         let attributes = String::from_iter(BTreeSet::from_iter(attributes));
         match self.kind() {
             "rule" => Some(format!("rule {}", constrain::parts::rule(self.cib, self.e))),
@@ -330,7 +332,8 @@ impl<'d> Item<'d> {
                 format!("{}: {verb} recipient {address}", self.owner_name())
             }
             "fencing-level" => {
-                let [index, devices] = ["index", "devices"].map(|name| self.attr(name).unwrap_or("?"));
+                let [index, devices] =
+                    ["index", "devices"].map(|name| self.attr(name).unwrap_or("?"));
                 let targets = ["target", "target-pattern", "target-value"];
                 let target = targets.into_iter().find_map(|name| self.attr(name)).unwrap_or("?");
                 format!("{verb} fencing level {index} of {target}: {devices}")
@@ -448,7 +451,9 @@ mod tests {
     #[test]
     fn a_sentence_says_what_was_added_or_changed() {
         let monitor = |every| {
-            format!("<primitive id='web'><op id='m-{every}' name='monitor' interval='{every}'/></primitive>")
+            format!(
+                "<primitive id='web'><op id='m-{every}' name='monitor' interval='{every}'/></primitive>"
+            )
         };
         let alert = |inside| format!("<alert id='mail'>{inside}</alert>");
         let ping = |operation| {

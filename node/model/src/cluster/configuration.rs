@@ -175,7 +175,9 @@ pub fn is_in_force(present: &Document, wanted: &Document) -> bool {
     let mut settings = settings.filter(|(name, _)| !KEPT.contains(name) && !STAMPS.contains(name));
     settings.all(|(name, value)| present.attr(present.root(), name) == Some(value))
         && status::epoch(wanted).admin <= status::epoch(present).admin
-        && configuration(present).zip(configuration(wanted)).is_some_and(|(a, b)| edit::is_same(a, b))
+        && configuration(present)
+            .zip(configuration(wanted))
+            .is_some_and(|(a, b)| edit::is_same(a, b))
 }
 
 fn stays_in_configuration(diff: &Document) -> bool {

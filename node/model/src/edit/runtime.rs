@@ -169,7 +169,8 @@ mod tests {
 
     #[test]
     fn a_file_ends_no_standby() {
-        let standby = |value| cib(&format!("<nvpair id='s' name='standby' value='{value}'/>"), "", "");
+        let standby =
+            |value| cib(&format!("<nvpair id='s' name='standby' value='{value}'/>"), "", "");
         let present = standby("on");
         for mut file in [standby("off"), cib("", "", "")] {
             assert_eq!(keep_node_modes(&present, &mut file), [("n1", "standby")]);

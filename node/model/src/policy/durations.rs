@@ -75,7 +75,10 @@ fn misreading(name: &str, value: &str, is_attribute: bool) -> Option<i64> {
 
 /// Whether nothing of a valid duration is ignored.
 fn is_exact(value: &str) -> bool {
-    let rest = value.trim().trim_start_matches(['+', '-']).trim_start_matches(|c: char| c.is_ascii_digit());
+    let rest = value
+        .trim()
+        .trim_start_matches(['+', '-'])
+        .trim_start_matches(|c: char| c.is_ascii_digit());
     let unit = rest.strip_prefix('.').map_or(rest, |decimals| decimals.trim_start_matches('0'));
     value.starts_with('P') || UNITS.iter().any(|known| known.eq_ignore_ascii_case(unit.trim()))
 }
@@ -99,7 +102,9 @@ mod tests {
     use super::*;
 
     fn found(inside: &str) -> String {
-        let text = format!("<cib><configuration><primitive id='db'>{inside}</primitive></configuration></cib>");
+        let text = format!(
+            "<cib><configuration><primitive id='db'>{inside}</primitive></configuration></cib>"
+        );
         let cib = Document::parse(text.as_bytes(), &Limits::default()).unwrap();
         misread_durations(&cib).into_iter().map(|(_, text)| text).collect()
     }
@@ -126,7 +131,9 @@ mod tests {
 
     #[test]
     fn options_are_checked_and_parameters_of_agents_are_not() {
-        let pair = |set, name, value| found(&format!("<{set}><nvpair name='{name}' value='{value}'/></{set}>"));
+        let pair = |set, name, value| {
+            found(&format!("<{set}><nvpair name='{name}' value='{value}'/></{set}>"))
+        };
         assert!(pair("meta_attributes", "failure-timeout", "1h30m").contains("as 3600 s"));
         assert!(pair("instance_attributes", "pcmk_delay_max", "1.5s").contains("as 1 s"));
         assert_eq!(pair("meta_attributes", "failure-timeout", "PT90M"), "");

@@ -54,7 +54,9 @@ enum Command {
     /// Print the CIB, one section of its configuration (`resources`, …), its `status`, or an earlier version
     ///
     /// An earlier version has what agents have written since then.
-    #[command(after_help = "Examples:\n  lockstep config show resources\n  lockstep config show 0.24")]
+    #[command(
+        after_help = "Examples:\n  lockstep config show resources\n  lockstep config show 0.24"
+    )]
     Show {
         /// A section, or a version from `config history`
         section: Option<String>,
@@ -177,7 +179,11 @@ fn show(wanted: Option<&str>, target: &Target) -> Outcome {
         return output::print(&live.send(Client::cib)?);
     };
     if is_epoch(wanted) {
-        return output::print(&earlier(&live, wanted)?.to_xml());
+        let mut cib = earlier(&live, wanted)?;
+        for (counter, number) in ["admin_epoch", "epoch"].into_iter().zip(wanted.split('.')) {
+            cib.set_attr(cib.root(), counter, number);
+        }
+        return output::print(&cib.to_xml());
     }
     let cib = live.cib()?;
     let found = match wanted {
@@ -196,11 +202,7 @@ fn show(wanted: Option<&str>, target: &Target) -> Outcome {
 
 /// The configuration without the changes that operators have made since a version.
 fn earlier(live: &Live, version: &str) -> Result<Document, Failure> {
-    let mut cib = parse_cib(&live.ask(|client| client.reverted_config(Some(version)))?.cib)?;
-    for (counter, number) in ["admin_epoch", "epoch"].into_iter().zip(version.split('.')) {
-        cib.set_attr(cib.root(), counter, number);
-    }
-    Ok(cib)
+    parse_cib(&live.ask(|client| client.reverted_config(Some(version)))?.cib)
 }
 
 fn sections(cib: &Document) -> Vec<&str> {
@@ -260,11 +262,14 @@ fn is_epoch(text: &str) -> bool {
 
 /// Reads XML.
 fn read(path: &Path) -> Result<Vec<u8>, Failure> {
-    let bytes = cib_file::bytes(&cib_file::Source::file(path)).map_err(|error| unreadable(path, &error))?;
+    let bytes =
+        cib_file::bytes(&cib_file::Source::file(path)).map_err(|error| unreadable(path, &error))?;
     let is_manifest = path.extension().is_some_and(|kind| kind == "toml" || kind == "json");
     if is_manifest && Document::parse(&bytes, &Limits::default()).is_err() {
         let path = path.display();
-        let message = format!("{path}: this is not XML; for a manifest, use `lockstep config apply {path} --check`");
+        let message = format!(
+            "{path}: this is not XML; for a manifest, use `lockstep config apply {path} --check`"
+        );
         return Err(Failure::new(Exit::BadData, message));
     }
     Ok(bytes)

@@ -49,11 +49,13 @@ pub(crate) fn holds_for(bytes: &[u8]) -> bool {
     let mut was_valid = false;
     for unnamed in [Unnamed::Keep, Unnamed::Prune] {
         let merged = merge(&cluster(), &manifest, unnamed).map(|merged| merged.cib);
-        let Some(cib) = merged.ok().filter(|cib| schema::validate(cib, Version::LATEST).is_ok()) else {
+        let Some(cib) = merged.ok().filter(|cib| schema::validate(cib, Version::LATEST).is_ok())
+        else {
             continue;
         };
         was_valid = true;
-        let exported = Manifest::read(export(&cib).to_toml().as_bytes()).expect("an export can be read");
+        let exported =
+            Manifest::read(export(&cib).to_toml().as_bytes()).expect("an export can be read");
         for (manifest, unnamed) in [(&manifest, unnamed), (&exported, Unnamed::Prune)] {
             let again = merge(&cib, manifest, unnamed).expect("it fits").cib;
             assert!(is_in_force(&cib, &again), "{}\nbecomes\n{}", cib.to_xml(), again.to_xml());

@@ -43,7 +43,8 @@ pub(crate) fn export(cib: &Document) -> Export {
     let mut sections = Vec::new();
     let mut in_xml = BTreeSet::from(keys::XML_SECTIONS);
     for (key, section, set) in keys::OPTION_SECTIONS {
-        let Some(e) = edit::section(cib, section).filter(|e| writer.has_only(*e, &[], &[set])) else {
+        let Some(e) = edit::section(cib, section).filter(|e| writer.has_only(*e, &[], &[set]))
+        else {
             continue;
         };
         if let Some(options) = writer.settings(e, set) {
@@ -55,13 +56,15 @@ pub(crate) fn export(cib: &Document) -> Export {
     sections.push(table("nodes", nodes.filter(has_entries).collect()));
     let resources = edit::section(cib, "resources").into_iter().flat_map(|e| cib.children(e));
     sections.push(table("resources", resources.flat_map(|e| writer.resource(e)).collect()));
-    sections.push(table("constraints", constrain::all(cib).map(|e| writer.constraint(e)).collect()));
+    sections
+        .push(table("constraints", constrain::all(cib).map(|e| writer.constraint(e)).collect()));
     let in_xml = in_xml.into_iter().filter_map(|name| edit::section(cib, name));
     let in_xml = in_xml.filter(|e| cib.first_child(*e).is_some());
     sections.push(table("xml", in_xml.map(|e| text(cib.name(e), &writer.xml(e))).collect()));
     sections.push(table("secrets", writer.secrets));
     sections.retain(has_entries);
-    let interventions = configured(cib).filter(|e| Treatment::of(cib, *e) == Treatment::Intervention);
+    let interventions =
+        configured(cib).filter(|e| Treatment::of(cib, *e) == Treatment::Intervention);
     Export { sections, interventions: interventions.map(|e| label(cib, e)).collect(), omitted }
 }
 
@@ -95,7 +98,9 @@ fn strip(cib: &mut Document, referenced: &BTreeSet<&str>) -> Vec<String> {
                 omitted.extend((!GENERATED.contains(&name)).then(|| name.to_owned()));
                 true
             }
-            Treatment::Intervention => matches!(name, "maintenance-mode" | "have-watchdog") && !is_true(value),
+            Treatment::Intervention => {
+                matches!(name, "maintenance-mode" | "have-watchdog") && !is_true(value)
+            }
             _ => is_list && cib.attr(e, "id-ref").is_none() && cib.first_child(e).is_none(),
         };
         if is_needless {
@@ -120,7 +125,8 @@ fn has_entries(item: &Item) -> bool {
 /// Whether the keys of a table differ, and are names that a file can have.
 fn are_keys<'k>(keys: impl IntoIterator<Item = &'k str>) -> bool {
     let mut seen = BTreeSet::new();
-    keys.into_iter().all(|key| !key.is_empty() && !key.contains(char::is_control) && seen.insert(key))
+    keys.into_iter()
+        .all(|key| !key.is_empty() && !key.contains(char::is_control) && seen.insert(key))
 }
 
 /// Its methods return `None` for an element that has no short form.
@@ -138,7 +144,9 @@ impl<'c> Writer<'c> {
     fn has_only(&self, e: ElementId, attributes: &[&str], children: &[&str]) -> bool {
         let cib = self.cib;
         cib.attrs(e).all(|(name, _)| name == "id" || attributes.contains(&name))
-            && cib.nodes(e).all(|child| !cib.is_comment(child) && children.contains(&cib.name(child)))
+            && cib
+                .nodes(e)
+                .all(|child| !cib.is_comment(child) && children.contains(&cib.name(child)))
     }
 
     /// The same for an element whose id gets lost.
@@ -178,8 +186,10 @@ impl<'c> Writer<'c> {
         if !matches!(cib.name(e), "nvpair" | "recipient") || without_secret(name, value) == value {
             return None;
         }
-        let owner = if name.is_empty() { Some(e) } else { cib.parent(e).and_then(|set| cib.parent(set)) };
-        let owner = owner.and_then(|e| cib.attr(e, "uname").or_else(|| cib.id(e))).unwrap_or("cluster");
+        let owner =
+            if name.is_empty() { Some(e) } else { cib.parent(e).and_then(|set| cib.parent(set)) };
+        let owner =
+            owner.and_then(|e| cib.attr(e, "uname").or_else(|| cib.id(e))).unwrap_or("cluster");
         let letter = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_uppercase() } else { '_' };
         let mut variable = String::from_iter(format!("{owner} {name}").trim().chars().map(letter));
         while *self.variables.entry(variable.clone()).or_insert(e) != e {
@@ -196,7 +206,8 @@ impl<'c> Writer<'c> {
         for (e, hidden) in Vec::from_iter(cib.subtree(top).zip(copy.subtree(copied))) {
             if let Some(variable) = self.variable(e) {
                 copy.set_attr(hidden, "value", "");
-                self.secrets.push(table(cib.id(e).unwrap_or_default(), vec![text("env", &variable)]));
+                self.secrets
+                    .push(table(cib.id(e).unwrap_or_default(), vec![text("env", &variable)]));
             }
         }
         let mut xml = String::new();
@@ -209,9 +220,13 @@ impl<'c> Writer<'c> {
     }
 
     fn node(&mut self, e: ElementId) -> Item {
-        let is_plain = self.has_only(e, &["uname", "type"], &["instance_attributes", "utilization"]);
+        let is_plain =
+            self.has_only(e, &["uname", "type"], &["instance_attributes", "utilization"]);
         let short = is_plain.then(|| self.sets(e, keys::NODE_SETS)).flatten();
-        table(self.cib.attr(e, "uname").unwrap_or_default(), short.unwrap_or_else(|| self.in_xml(e)))
+        table(
+            self.cib.attr(e, "uname").unwrap_or_default(),
+            short.unwrap_or_else(|| self.in_xml(e)),
+        )
     }
 
     /// The entry of a resource, and those of its members.
@@ -220,7 +235,8 @@ impl<'c> Writer<'c> {
         let (e, clone_keys) = self.clone_keys(e).unwrap_or((e, Vec::new()));
         let is_group = cib.name(e) == "group";
         let short = if is_group { self.group(e) } else { self.primitive(e) };
-        let members = Vec::from_iter(cib.children_named(e, "primitive").filter(|_| short.is_some()));
+        let members =
+            Vec::from_iter(cib.children_named(e, "primitive").filter(|_| short.is_some()));
         let mut keys = short.unwrap_or_else(|| self.in_xml(e));
         keys.extend(clone_keys);
         let mut entries = vec![table(cib.id(e).unwrap_or_default(), keys)];
@@ -231,10 +247,12 @@ impl<'c> Writer<'c> {
     /// The resource in a clone, and the keys that make it a clone.
     fn clone_keys(&mut self, e: ElementId) -> Option<(ElementId, Vec<Item>)> {
         let cib = self.cib;
-        let is_plain = cib.name(e) == "clone" && self.has_only(e, &[], &["meta_attributes", "primitive", "group"]);
+        let is_plain = cib.name(e) == "clone"
+            && self.has_only(e, &[], &["meta_attributes", "primitive", "group"]);
         let inner = cib.children(e).find(|e| is_plain && edit::is_resource(cib, *e))?;
         let options = self.settings(e, "meta_attributes")?;
-        let mut keys = vec![if options.is_empty() { text("clone", "true") } else { table("clone", options) }];
+        let mut keys =
+            vec![if options.is_empty() { text("clone", "true") } else { table("clone", options) }];
         if cib.id(e)? != format!("{}-clone", cib.id(inner)?) {
             keys.push(text("clone-name", cib.id(e)?));
         }
@@ -243,7 +261,12 @@ impl<'c> Writer<'c> {
 
     fn group(&mut self, e: ElementId) -> Option<Vec<Item>> {
         let cib = self.cib;
-        self.has_only(e, &["description"], &["instance_attributes", "meta_attributes", "primitive"]).then_some(())?;
+        self.has_only(
+            e,
+            &["description"],
+            &["instance_attributes", "meta_attributes", "primitive"],
+        )
+        .then_some(())?;
         let members = cib.children_named(e, "primitive").map(|e| Some(text("members", cib.id(e)?)));
         let members = members.collect::<Option<Vec<_>>>().filter(|members| !members.is_empty())?;
         self.resource_keys(e, Item::new("members", Value::List(members)))
@@ -252,10 +275,12 @@ impl<'c> Writer<'c> {
     fn primitive(&mut self, e: ElementId) -> Option<Vec<Item>> {
         let cib = self.cib;
         let children = ["instance_attributes", "meta_attributes", "utilization", "operations"];
-        let is_plain = cib.name(e) == "primitive" && self.has_only(e, &["class", "provider", "type", "description"], &children);
+        let is_plain = cib.name(e) == "primitive"
+            && self.has_only(e, &["class", "provider", "type", "description"], &children);
         let agent = update::agent(cib, e).filter(|_| is_plain)?;
         // The shortest name that means this agent: fence agents need no class.
-        let means_it = |name: &String| name.parse::<AgentName>().is_ok_and(|parsed| parsed == agent);
+        let means_it =
+            |name: &String| name.parse::<AgentName>().is_ok_and(|parsed| parsed == agent);
         let name = [agent.kind.clone(), agent.to_string()].into_iter().find(means_it)?;
         let operations = self.operations(e)?;
         let mut keys = self.resource_keys(e, text("agent", &name))?;
@@ -265,7 +290,13 @@ impl<'c> Writer<'c> {
 
     fn resource_keys(&mut self, e: ElementId, first: Item) -> Option<Vec<Item>> {
         let description = self.cib.attr(e, "description").map(|value| text("description", value));
-        Some([first].into_iter().chain(description).chain(self.sets(e, keys::RESOURCE_SETS)?).collect())
+        Some(
+            [first]
+                .into_iter()
+                .chain(description)
+                .chain(self.sets(e, keys::RESOURCE_SETS)?)
+                .collect(),
+        )
     }
 
     fn operations(&self, primitive: ElementId) -> Option<Vec<Item>> {
@@ -278,10 +309,13 @@ impl<'c> Writer<'c> {
             for op in cib.children(list) {
                 self.is_anonymous(op, &attributes, &[]).then_some(())?;
                 let name = cib.attr(op, "name").filter(|name| !name.contains(':'))?;
-                let key = cib.attr(op, "role").map_or_else(|| name.to_owned(), |role| format!("{name}:{role}"));
+                let key = cib
+                    .attr(op, "role")
+                    .map_or_else(|| name.to_owned(), |role| format!("{name}:{role}"));
                 // A monitor shows its interval, even if it is the default.
                 let is_shown = |(setting, value): &(&str, &str)| {
-                    settings.contains(setting) && (name == "monitor" || !is_implied(cib, op, setting, value))
+                    settings.contains(setting)
+                        && (name == "monitor" || !is_implied(cib, op, setting, value))
                 };
                 let shown = cib.attrs(op).filter(is_shown).map(|(name, value)| text(name, value));
                 operations.push(table(&key, shown.collect()));
@@ -298,7 +332,9 @@ impl<'c> Writer<'c> {
     fn plain_constraint(&self, e: ElementId) -> Option<Vec<Item>> {
         let cib = self.cib;
         let kind = CONSTRAINTS.iter().find(|kind| kind.element == cib.name(e))?;
-        let mut rest = BTreeMap::from_iter(cib.attrs(e).filter(|(name, value)| !is_implied(cib, e, name, value)));
+        let mut rest = BTreeMap::from_iter(
+            cib.attrs(e).filter(|(name, value)| !is_implied(cib, e, name, value)),
+        );
         let mut keys = Vec::new();
         for (key, attribute) in kind.required {
             keys.push(text(key, rest.remove(attribute)?));

@@ -70,8 +70,11 @@ pub(super) const XML_SECTIONS: [&str; 7] =
 /// Keys with the sets that they stand for.
 pub(super) const NODE_SETS: &[(&str, &str)] =
     &[("attributes", "instance_attributes"), ("capacity", "utilization")];
-pub(super) const RESOURCE_SETS: &[(&str, &str)] =
-    &[("parameters", "instance_attributes"), ("options", "meta_attributes"), ("needs", "utilization")];
+pub(super) const RESOURCE_SETS: &[(&str, &str)] = &[
+    ("parameters", "instance_attributes"),
+    ("options", "meta_attributes"),
+    ("needs", "utilization"),
+];
 
 /// The settings of an operation. Its name and its role are its key: `monitor:Promoted`.
 pub(super) fn operation_settings() -> impl Iterator<Item = &'static OptionSpec> {
@@ -133,6 +136,11 @@ impl Constraint {
 
     pub(super) fn keys(&self) -> Vec<&'static str> {
         let flags = self.flags.iter().map(|(key, _)| *key);
-        self.required.iter().map(|(key, _)| *key).chain(flags).chain(self.optional.iter().copied()).collect()
+        self.required
+            .iter()
+            .map(|(key, _)| *key)
+            .chain(flags)
+            .chain(self.optional.iter().copied())
+            .collect()
     }
 }

@@ -37,7 +37,11 @@ pub(crate) struct Merged {
     pub(crate) unset: Vec<String>,
 }
 
-pub(crate) fn merge(cib: &Document, manifest: &Manifest, unnamed: Unnamed) -> Result<Merged, Mistake> {
+pub(crate) fn merge(
+    cib: &Document,
+    manifest: &Manifest,
+    unnamed: Unnamed,
+) -> Result<Merged, Mistake> {
     let wanted = &manifest.elements;
     let mut merge = Merge {
         manifest,
@@ -57,7 +61,8 @@ pub(crate) fn merge(cib: &Document, manifest: &Manifest, unnamed: Unnamed) -> Re
         },
     };
     for section in wanted.children(wanted.root()).filter(|e| wanted.first_child(*e).is_some()) {
-        let present = places::section_or_new(&mut merge.merged.cib, &["configuration", wanted.name(section)]);
+        let present =
+            places::section_or_new(&mut merge.merged.cib, &["configuration", wanted.name(section)]);
         merge.children(present, section)?;
     }
     let Merge { mut merged, without_ids, first_new, .. } = merge;
@@ -110,7 +115,8 @@ impl Merge<'_> {
         let source = self.manifest.secrets.get(&w);
         if let Some(source) = source {
             if cib.attr(e, "value").is_none() {
-                let text = format!("{source} is empty or not set, and the cluster has no value to keep");
+                let text =
+                    format!("{source} is empty or not set, and the cluster has no value to keep");
                 return Err(self.manifest.mistake(w, text));
             }
             self.merged.unset.push(source.to_string());
@@ -136,7 +142,11 @@ impl Merge<'_> {
             }
         }
         if kind == "op" && cib.attr(e, "interval").is_none() {
-            cib.set_attr(e, "interval", default_interval(wanted.attr(w, "name").unwrap_or_default()));
+            cib.set_attr(
+                e,
+                "interval",
+                default_interval(wanted.attr(w, "name").unwrap_or_default()),
+            );
         }
         Ok(())
     }
@@ -168,7 +178,9 @@ impl Merge<'_> {
         // In a section, only the order of sets has a meaning.
         let is_section = wanted.parent(w) == Some(wanted.root());
         let cib = &mut self.merged.cib;
-        order.retain(|e| if is_section { is_set(cib, *e) } else { !matches!(cib.name(*e), "nvpair" | "op") });
+        order.retain(|e| {
+            if is_section { is_set(cib, *e) } else { !matches!(cib.name(*e), "nvpair" | "op") }
+        });
         arrange(cib, &order);
         Ok(())
     }
@@ -182,12 +194,14 @@ impl Merge<'_> {
             let name = cib.attr(pair, "name").unwrap_or_default();
             if is_cluster { option::current_name(name) } else { name }.to_owned()
         };
-        let plain = Vec::from_iter(cib.children_named(owner, kind).filter(|e| is_plain_set(cib, *e)));
+        let plain =
+            Vec::from_iter(cib.children_named(owner, kind).filter(|e| is_plain_set(cib, *e)));
         let mut present: BTreeMap<String, Vec<ElementId>> = BTreeMap::new();
         for pair in plain.iter().flat_map(|set| cib.children(*set)) {
             present.entry(name_of(cib, pair)).or_default().push(pair);
         }
-        let mut home = plain.into_iter().find(|e| !is_cluster || cib.id(*e) == Some(BOOTSTRAP_OPTIONS));
+        let mut home =
+            plain.into_iter().find(|e| !is_cluster || cib.id(*e) == Some(BOOTSTRAP_OPTIONS));
         for w in wanted.children(set) {
             let mut pairs = present.remove(&name_of(wanted, w)).unwrap_or_default();
             if self.leaves_alone(owner, pairs.first().copied(), w) {
@@ -224,12 +238,18 @@ impl Merge<'_> {
         let id = wanted.id(w).unwrap_or_default();
         let Some(&e) = self.former_resources.get(id) else { return Ok(None) };
         if cib.name(e) != wanted.name(w) {
-            let text = format!("{id} is a {} in the cluster, and a {} here: use --prune", cib.name(e), wanted.name(w));
+            let text = format!(
+                "{id} is a {} in the cluster, and a {} here: use --prune",
+                cib.name(e),
+                wanted.name(w)
+            );
             let is_replaced = self.unnamed == Unnamed::Prune;
             return if is_replaced { Ok(None) } else { Err(self.manifest.mistake(w, text)) };
         }
         if named.contains_key(&e) || edit::with_parents(cib, parent).any(|around| around == e) {
-            return Err(self.manifest.mistake(w, format!("{id} occurs twice, or inside of itself")));
+            return Err(self
+                .manifest
+                .mistake(w, format!("{id} occurs twice, or inside of itself")));
         }
         if edit::is_resource(cib, parent) {
             if cib.parent(e) != Some(parent) {
@@ -264,7 +284,12 @@ impl Merge<'_> {
     }
 
     /// Whether the cluster's state counts instead of an element of the manifest. `parent` is its set, or the owner.
-    fn leaves_alone(&mut self, parent: ElementId, present: Option<ElementId>, w: ElementId) -> bool {
+    fn leaves_alone(
+        &mut self,
+        parent: ElementId,
+        present: Option<ElementId>,
+        w: ElementId,
+    ) -> bool {
         let (wanted, cib) = (self.wanted, &self.merged.cib);
         let is_about_new_resources = || {
             let mut around = std::iter::successors(Some(parent), |e| cib.parent(*e));
@@ -280,7 +305,8 @@ impl Merge<'_> {
             Treatment::Intervention => present.is_some() || !is_about_new_resources(),
             _ => false,
         };
-        let agrees = |e| ["value", "node"].iter().all(|name| cib.attr(e, name) == wanted.attr(w, name));
+        let agrees =
+            |e| ["value", "node"].iter().all(|name| cib.attr(e, name) == wanted.attr(w, name));
         if is_left && !present.is_some_and(agrees) {
             self.merged.left_alone.push(label(wanted, w));
         }
@@ -290,7 +316,11 @@ impl Merge<'_> {
     fn create(&mut self, parent: ElementId, w: ElementId) -> ElementId {
         let (wanted, cib) = (self.wanted, &mut self.merged.cib);
         let kind = wanted.name(w);
-        let e = if is_set(wanted, w) { edit::new_set(cib, parent, kind) } else { cib.append(parent, kind) };
+        let e = if is_set(wanted, w) {
+            edit::new_set(cib, parent, kind)
+        } else {
+            cib.append(parent, kind)
+        };
         let needs_id = is_set(wanted, w) || matches!(kind, "nvpair" | "op");
         if needs_id && identity(wanted, w).is_none() {
             // The id comes first. Its value is chosen once all other ids are known.

@@ -60,7 +60,9 @@ fn inline(value: &Value) -> String {
             format!("[{}]", Vec::from_iter(all.iter().map(|one| inline(&one.value))).join(", "))
         }
         Value::Table(all) if all.is_empty() => "{}".to_owned(),
-        Value::Table(all) => format!("{{ {} }}", Vec::from_iter(all.iter().map(assignment)).join(", ")),
+        Value::Table(all) => {
+            format!("{{ {} }}", Vec::from_iter(all.iter().map(assignment)).join(", "))
+        }
     }
 }
 

@@ -113,7 +113,8 @@ impl Manifest {
             table => table,
         };
         let Some(options) = options else {
-            let needless = |name: &Item| Mistake::new(name.key_place, "clone-name needs clone = true");
+            let needless =
+                |name: &Item| Mistake::new(name.key_place, "clone-name needs clone = true");
             return name.map_or(Ok(None), |name| Err(needless(name)));
         };
         let id = name.map(Item::text).transpose()?;
@@ -126,7 +127,12 @@ impl Manifest {
         Ok(Some(clone))
     }
 
-    fn resource(&mut self, parent: ElementId, entry: &Item, by_name: &BTreeMap<&str, &Item>) -> Read {
+    fn resource(
+        &mut self,
+        parent: ElementId,
+        entry: &Item,
+        by_name: &BTreeMap<&str, &Item>,
+    ) -> Read {
         if entry.get("xml").is_some() {
             entry.table_of(&["xml", "clone", "clone-name"])?;
             let kinds = ["primitive", "group", "clone", "bundle", "template"];
@@ -136,7 +142,8 @@ impl Manifest {
             (Some(agent), None) => ("primitive", agent.place),
             (None, Some(_)) => ("group", entry.key_place),
             _ => {
-                let text = format!("{} needs either an agent, or members if it is a group", entry.key);
+                let text =
+                    format!("{} needs either an agent, or members if it is a group", entry.key);
                 return Err(Mistake::new(entry.key_place, text));
             }
         };
@@ -156,7 +163,9 @@ impl Manifest {
             let text = format!("a group has no {}: set that for its members", item.key);
             return Err(Mistake::new(item.key_place, text));
         }
-        members(entry)?.iter().try_for_each(|member| self.resource(e, by_name[member.text()?], by_name))
+        members(entry)?
+            .iter()
+            .try_for_each(|member| self.resource(e, by_name[member.text()?], by_name))
     }
 
     fn agent(&mut self, primitive: ElementId, item: &Item) -> Read {
@@ -201,7 +210,8 @@ impl Manifest {
         let e = self.add(section, kind.element, entry.key_place);
         self.elements.set_attr(e, "id", &entry.key);
         for (key, attribute) in kind.required {
-            let missing = || Mistake::new(entry.key_place, format!("{} needs the key '{key}'", entry.key));
+            let missing =
+                || Mistake::new(entry.key_place, format!("{} needs the key '{key}'", entry.key));
             self.elements.set_attr(e, attribute, entry.get(key).ok_or_else(missing)?.text()?);
         }
         if let Some(score) = kind.default_score {
@@ -215,7 +225,8 @@ impl Manifest {
             let is_set = flag.flag()?;
             for (name, value) in attributes.iter().filter(|_| is_set) {
                 if entry.get(name).is_some() {
-                    let text = format!("{key} stands for {name} = \"{value}\": write only one of them");
+                    let text =
+                        format!("{key} stands for {name} = \"{value}\": write only one of them");
                     return Err(Mistake::new(flag.key_place, text));
                 }
                 self.elements.set_attr(e, name, value);
@@ -225,7 +236,13 @@ impl Manifest {
     }
 
     /// Adds the `xml` of an entry. The attribute `naming` has to agree with the entry's key.
-    fn entry_in_xml(&mut self, parent: ElementId, entry: &Item, naming: &str, kinds: &[&str]) -> Read {
+    fn entry_in_xml(
+        &mut self,
+        parent: ElementId,
+        entry: &Item,
+        naming: &str,
+        kinds: &[&str],
+    ) -> Read {
         let Some(item) = entry.get("xml") else { return Ok(()) };
         let e = self.xml(parent, item, kinds)?;
         if self.elements.attr(e, naming) == Some(&entry.key) {
@@ -236,16 +253,22 @@ impl Manifest {
 
     /// Adds an element of one of these kinds.
     fn xml(&mut self, parent: ElementId, item: &Item, kinds: &[&str]) -> Read<ElementId> {
-        let xml = Document::parse(item.text()?.as_bytes(), &Limits::default()).map_err(|error| {
-            Mistake::new(in_file(item, error.position), format!("{} ({})", error.message(), error.hint()))
-        })?;
+        let xml =
+            Document::parse(item.text()?.as_bytes(), &Limits::default()).map_err(|error| {
+                Mistake::new(
+                    in_file(item, error.position),
+                    format!("{} ({})", error.message(), error.hint()),
+                )
+            })?;
         let copy = self.elements.copy_from(&xml, xml.root(), parent);
         for (e, original) in self.elements.subtree(copy).zip(xml.subtree(xml.root())) {
-            self.places.insert(e, xml.position(original).map_or(item.place, |at| in_file(item, at)));
+            self.places
+                .insert(e, xml.position(original).map_or(item.place, |at| in_file(item, at)));
         }
         match self.elements.name(copy) {
             kind if kinds.contains(&kind) => Ok(copy),
-            kind => Err(self.mistake(copy, format!("this must be <{}>, not <{kind}>", kinds.join("> or <")))),
+            kind => Err(self
+                .mistake(copy, format!("this must be <{}>, not <{kind}>", kinds.join("> or <")))),
         }
     }
 
@@ -257,7 +280,8 @@ impl Manifest {
         for entry in entries {
             let e = by_id.get(entry.key.as_str()).ok_or_else(|| {
                 let instead = did_you_mean(&entry.key, by_id.keys().copied()).unwrap_or_default();
-                let text = format!("no <nvpair> or <recipient> has the id '{}'{instead}", entry.key);
+                let text =
+                    format!("no <nvpair> or <recipient> has the id '{}'{instead}", entry.key);
                 Mistake::new(entry.key_place, text)
             })?;
             self.secrets.insert(*e, source(entry)?);
@@ -286,7 +310,9 @@ fn check_member<'i>(
             let instead = did_you_mean(name, by_name.keys().copied()).unwrap_or_default();
             format!("the file has no resource '{name}'{instead}")
         }
-        Some(entry) if ["members", "clone", "clone-name"].iter().any(|key| entry.get(key).is_some()) => {
+        Some(entry)
+            if ["members", "clone", "clone-name"].iter().any(|key| entry.get(key).is_some()) =>
+        {
             format!("{name} is a group or a clone, so it cannot be a member")
         }
         Some(_) if !grouped.insert(name) => format!("{name} is already a member of a group"),
@@ -298,7 +324,8 @@ fn check_member<'i>(
 /// Checks that no cluster option is there under both its current and its legacy name.
 fn check_spellings(options: &[Item]) -> Read {
     let mut seen = BTreeSet::new();
-    let Some(second) = options.iter().find(|item| !seen.insert(option::current_name(&item.key))) else {
+    let Some(second) = options.iter().find(|item| !seen.insert(option::current_name(&item.key)))
+    else {
         return Ok(());
     };
     let text = format!("{} is set twice, under two names", option::current_name(&second.key));
@@ -309,7 +336,9 @@ fn kind_of_constraint(entry: &Item) -> Read<&'static Constraint> {
     if let Some(kind) = CONSTRAINTS.iter().find(|kind| entry.get(kind.kind()).is_some()) {
         return Ok(kind);
     }
-    entry.table_of(&Vec::from_iter(BTreeSet::from_iter(CONSTRAINTS.iter().flat_map(Constraint::keys))))?;
+    entry.table_of(&Vec::from_iter(BTreeSet::from_iter(
+        CONSTRAINTS.iter().flat_map(Constraint::keys),
+    )))?;
     let kinds = CONSTRAINTS.map(|kind| kind.kind()).join(", ");
     Err(Mistake::new(entry.key_place, format!("{} needs one of the keys {kinds}", entry.key)))
 }
@@ -325,7 +354,9 @@ fn source(item: &Item) -> Read<Source> {
 /// The position in the file of a position in a text.
 fn in_file(text: &Item, inside: Position) -> Position {
     match text.verbatim {
-        Some(start) if inside.line == 1 => Position { column: start.column + inside.column - 1, ..start },
+        Some(start) if inside.line == 1 => {
+            Position { column: start.column + inside.column - 1, ..start }
+        }
         Some(start) => Position { line: start.line + inside.line - 1, ..inside },
         None => text.place,
     }

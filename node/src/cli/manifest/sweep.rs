@@ -10,7 +10,11 @@ use super::treatment::{Treatment, is_plain_set, is_set, label};
 use super::{Mistake, tree};
 
 /// Elements with the index `first_new` or a higher one are new.
-pub(super) fn sweep(merged: &mut Merged, unnamed: Unnamed, first_new: usize) -> Result<(), Mistake> {
+pub(super) fn sweep(
+    merged: &mut Merged,
+    unnamed: Unnamed,
+    first_new: usize,
+) -> Result<(), Mistake> {
     let before = merged.cib.clone();
     let new = constrain::all(&before).filter(|e| e.index() >= first_new);
     let new_subjects = new.filter_map(|e| subject(&before, e)).collect();
@@ -22,7 +26,8 @@ pub(super) fn sweep(merged: &mut Merged, unnamed: Unnamed, first_new: usize) -> 
     // A move, for example, cannot outlast its resource.
     let Sweep { merged, deleted, .. } = sweep;
     let is_orphan = |e: &ElementId| {
-        !merged.named.contains_key(e) && merged.cib.attr(*e, "rsc").is_some_and(|id| deleted.contains(id))
+        !merged.named.contains_key(e)
+            && merged.cib.attr(*e, "rsc").is_some_and(|id| deleted.contains(id))
     };
     for orphan in Vec::from_iter(constrain::all(&merged.cib).filter(is_orphan)) {
         merged.cib.remove(orphan);
@@ -60,14 +65,16 @@ struct Sweep<'s> {
 impl Sweep<'_> {
     fn visit(&mut self, e: ElementId, part: Part) -> Result<(), Mistake> {
         let cib = self.cib;
-        let is_list = (is_set(cib, e) || cib.name(e) == "operations") && cib.attr(e, "id-ref").is_none();
+        let is_list =
+            (is_set(cib, e) || cib.name(e) == "operations") && cib.attr(e, "id-ref").is_none();
         if self.is_named(e) || cib.name(e) == "node" {
             cib.children(e).try_for_each(|child| self.visit(child, part_of(cib, child)))?;
         } else if is_list {
             self.visit_list(e)?;
         } else if Treatment::of(cib, e) != Treatment::Managed {
             // The manifest has no say in it.
-        } else if self.unnamed == Unnamed::Prune || part == Part::Integral || self.is_superseded(e) {
+        } else if self.unnamed == Unnamed::Prune || part == Part::Integral || self.is_superseded(e)
+        {
             let resources = cib.subtree(e).filter(|e| edit::is_resource(cib, *e));
             self.deleted.extend(resources.filter_map(|e| cib.id(e)));
             self.merged.cib.remove(e);
@@ -98,18 +105,20 @@ impl Sweep<'_> {
         let Some(set) = cib.parent(e).filter(|set| is_plain_set(cib, *set)) else {
             return subject(cib, e).is_some_and(|subject| self.new_subjects.contains(&subject));
         };
-        let sets = cib.parent(set).into_iter().flat_map(|owner| cib.children_named(owner, cib.name(set)));
+        let sets =
+            cib.parent(set).into_iter().flat_map(|owner| cib.children_named(owner, cib.name(set)));
         let named = sets.filter(|set| self.is_named(*set) && is_plain_set(cib, *set));
-        named.flat_map(|set| cib.children(set)).any(|pair| {
-            self.is_named(pair) && cib.attr(pair, "name") == cib.attr(e, "name")
-        })
+        named
+            .flat_map(|set| cib.children(set))
+            .any(|pair| self.is_named(pair) && cib.attr(pair, "name") == cib.attr(e, "name"))
     }
 
     fn keep(&mut self, e: ElementId) -> Result<(), Mistake> {
         let cib = self.cib;
         let members = Vec::from_iter(cib.children(e).filter(|e| edit::is_resource(cib, *e)));
         if members.is_empty() && matches!(cib.name(e), "group" | "clone") {
-            let text = format!("{} would be left without members: --prune deletes it", label(cib, e));
+            let text =
+                format!("{} would be left without members: --prune deletes it", label(cib, e));
             return Err(Mistake::new(tree::START, text));
         }
         self.merged.kept.push(label(cib, e));

@@ -75,7 +75,10 @@ fn an_export_is_short_and_has_neither_passwords_nor_the_state_of_nodes() {
 fn a_password_in_xml_comes_from_a_variable_too() {
     let cib = merged(&WITH_XML.replace("\"x\"", "\"hunter3\""), Unnamed::Keep).unwrap().cib;
     let file = export(&cib).to_toml();
-    assert!(file.contains("mail-password.env = \"MAIL_PASSWORD\"") && !file.contains("hunter"), "{file}");
+    assert!(
+        file.contains("mail-password.env = \"MAIL_PASSWORD\"") && !file.contains("hunter"),
+        "{file}"
+    );
     assert!(mistake(&file).contains("MAIL_PASSWORD is empty or not set"));
     let mut manifest = Manifest::read(file.as_bytes()).unwrap();
     let is_mail = |source: &Source| *source == Source::Variable("MAIL_PASSWORD".into());
@@ -90,7 +93,11 @@ fn only_pruning_deletes() {
     for (old, new, pruned) in [
         (", nic = \"eth0\"", "", "address: nic removed"),
         (", timeout = \"20s\"", "", "server: timeout of monitor removed"),
-        ("op.monitor = { interval = \"30s\", timeout = \"20s\" }", "op = {}", "server: removed operation monitor"),
+        (
+            "op.monitor = { interval = \"30s\", timeout = \"20s\" }",
+            "op = {}",
+            "server: removed operation monitor",
+        ),
         ("db-first = {", "# {", "removed constraint db-clone before web: Mandatory"),
     ] {
         let file = EXPORT.replace(old, new);
@@ -107,7 +114,9 @@ fn only_pruning_deletes() {
 fn interventions_and_the_state_of_agents_are_left_alone() {
     let without = EXPORT.replace("options.is-managed = false", "").replace("cli-prefer-web", "#");
     assert_eq!(effect(&without, Unnamed::Prune), "");
-    let other = EXPORT.replace("is-managed = false", "is-managed = true").replace("\"n1\"", "\"n2\"")
+    let other = EXPORT
+        .replace("is-managed = false", "is-managed = true")
+        .replace("\"n1\"", "\"n2\"")
         + "[options]\nmaintenance-mode = true\n[nodes.n2]\nattributes = { standby = 'off', master-db = 1 }";
     assert_eq!(effect(&other, Unnamed::Prune), "");
     assert_eq!(merged(&other, Unnamed::Prune).unwrap().left_alone.len(), 5);
@@ -117,11 +126,20 @@ fn interventions_and_the_state_of_agents_are_left_alone() {
 fn resources_move_between_groups_and_clones() {
     let reversed = EXPORT.replace("\"address\", \"server\"", "\"server\", \"address\"");
     assert_eq!(effect(&reversed, Unnamed::Keep), "web: the order is now server, address");
-    assert_eq!(effect(&EXPORT.replace("\"address\", ", ""), Unnamed::Keep), "took address out of web");
+    assert_eq!(
+        effect(&EXPORT.replace("\"address\", ", ""), Unnamed::Keep),
+        "took address out of web"
+    );
     let single = EXPORT.replace("clone.promotable = true", "");
     assert_eq!(effect(&single, Unnamed::Keep), "");
-    assert_eq!(effect(&single, Unnamed::Prune), "deleted clone db-clone of db; took db out of db-clone");
-    assert!(mistake(&EXPORT.replace("resources.web", "resources.site")).contains("group web would be left"));
+    assert_eq!(
+        effect(&single, Unnamed::Prune),
+        "deleted clone db-clone of db; took db out of db-clone"
+    );
+    assert!(
+        mistake(&EXPORT.replace("resources.web", "resources.site"))
+            .contains("group web would be left")
+    );
 }
 
 #[test]
@@ -133,7 +151,8 @@ fn a_constraint_replaces_the_one_that_says_the_same() {
 
 #[test]
 fn values_stay_as_they_were_typed() {
-    let values = "nodes.n1.attributes = { a = 1.10, b = '007', c = 2026-03-01, d = 0x1F, e = 'Zürich <&>' }";
+    let values =
+        "nodes.n1.attributes = { a = 1.10, b = '007', c = 2026-03-01, d = 0x1F, e = 'Zürich <&>' }";
     let exported = export(&merged(values, Unnamed::Keep).unwrap().cib).to_toml();
     let expected = r#"{ a = "1.10", b = "007", c = "2026-03-01", d = "0x1F", e = "Zürich <&>" }"#;
     assert!(exported.contains(expected), "{exported}");
@@ -142,16 +161,37 @@ fn values_stay_as_they_were_typed() {
 #[test]
 fn a_mistake_has_its_line_its_column_and_the_likely_word() {
     for (file, expected) in [
-        ("[resoruces.a]", "line 1, column 2: the file has no key 'resoruces': did you mean 'resources'?"),
-        ("[resources.a]\n  agnet = 'x'", "line 2, column 3: a has no key 'agnet': did you mean 'agent'?"),
-        ("{\"nodes\": {\"ü\": {\"capactiy\": {}}}}", "line 1, column 18: ü has no key 'capactiy': did you mean 'capacity'?"),
+        (
+            "[resoruces.a]",
+            "line 1, column 2: the file has no key 'resoruces': did you mean 'resources'?",
+        ),
+        (
+            "[resources.a]\n  agnet = 'x'",
+            "line 2, column 3: a has no key 'agnet': did you mean 'agent'?",
+        ),
+        (
+            "{\"nodes\": {\"ü\": {\"capactiy\": {}}}}",
+            "line 1, column 18: ü has no key 'capactiy': did you mean 'capacity'?",
+        ),
         ("{\"nodes\": {},\n \"nodes\": {}}", "line 2, column 2: the key 'nodes' occurs twice"),
         ("[nodes.n11]", "line 1, column 8: there is no node 'n11': did you mean 'n1'?"),
-        ("[constraints]\na = { colocaton = 'x' }", "line 2, column 7: a has no key 'colocaton': did you mean 'colocation'?"),
-        ("[options]\nbatch-limit = [1]", "line 2, column 15: batch-limit must be a text or a number"),
+        (
+            "[constraints]\na = { colocaton = 'x' }",
+            "line 2, column 7: a has no key 'colocaton': did you mean 'colocation'?",
+        ),
+        (
+            "[options]\nbatch-limit = [1]",
+            "line 2, column 15: batch-limit must be a text or a number",
+        ),
         ("[options]\nno-quorum-policy = freeze", "line 2, column 20: string values must be quoted"),
-        (&EXPORT.replace("\"server\"]", "\"sever\"]"), "line 2, column 23: the file has no resource 'sever': did you mean 'server'?"),
-        (&EXPORT.replace("timeout", "timeuot"), "line 12, column 34: monitor has no key 'timeuot': did you mean 'timeout'?"),
+        (
+            &EXPORT.replace("\"server\"]", "\"sever\"]"),
+            "line 2, column 23: the file has no resource 'sever': did you mean 'server'?",
+        ),
+        (
+            &EXPORT.replace("timeout", "timeuot"),
+            "line 12, column 34: monitor has no key 'timeuot': did you mean 'timeout'?",
+        ),
         (&WITH_XML.replace("score=\"1\"", "score=1"), "line 10, column 42: "),
         (CLUSTER, "line 1, column 1: this is XML"),
     ] {
@@ -169,14 +209,17 @@ fn a_file_from_windows_means_the_same() {
         assert_eq!(read(bytes).unwrap(), read(file.as_bytes()).unwrap());
     }
     let latin = Vec::from_iter(file.chars().map(|c| c as u8));
-    assert!(read(&latin).unwrap_err().to_string().starts_with("line 3, column 2: this is not UTF-8"));
+    assert!(
+        read(&latin).unwrap_err().to_string().starts_with("line 3, column 2: this is not UTF-8")
+    );
 }
 
 /// Each file is a sample in which some words have taken the places of others.
 #[test]
 fn the_fuzzers_claim_holds_for_seeded_files() {
     let json = serde_json::to_string_pretty(&export(&cluster()).to_json()).unwrap();
-    let samples = [EXPORT, WITH_XML, &json].map(|text| Vec::from_iter(text.split_inclusive([' ', '\n', '"', '.'])));
+    let samples = [EXPORT, WITH_XML, &json]
+        .map(|text| Vec::from_iter(text.split_inclusive([' ', '\n', '"', '.'])));
     let mut state = 1_u64;
     let mut below = |bound: usize| {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);

@@ -38,12 +38,16 @@ impl Treatment {
         // With a rule, maintenance is a schedule.
         let is_switch = cib.child(set, "rule").is_none();
         Some(match (cib.name(cib.parent(set)?), cib.name(set), name) {
-            ("node", "instance_attributes", _) if is_switch && NODE_MODES.contains(&name) => Self::Foreign,
+            ("node", "instance_attributes", _) if is_switch && NODE_MODES.contains(&name) => {
+                Self::Foreign
+            }
             // Any agent may have written it.
             ("node", "instance_attributes", _) => Self::Lasting,
             (_, "meta_attributes", "target-role") => Self::Lasting,
             (_, "meta_attributes", "maintenance" | "is-managed") if is_switch => Self::Intervention,
-            ("crm_config", _, "maintenance-mode" | "have-watchdog") if is_switch => Self::Intervention,
+            ("crm_config", _, "maintenance-mode" | "have-watchdog") if is_switch => {
+                Self::Intervention
+            }
             ("crm_config", _, "cluster-name" | "stop-all-resources" | HOLD) => Self::Lasting,
             ("crm_config", ..) if option_names().all(|known| known != name) => Self::Bookkeeping,
             _ => Self::Managed,
@@ -53,14 +57,19 @@ impl Treatment {
 
 /// Whether an element is a set of names and values.
 pub(super) fn is_set(cib: &Document, e: ElementId) -> bool {
-    matches!(cib.name(e), "cluster_property_set" | "instance_attributes" | "meta_attributes" | "utilization")
+    matches!(
+        cib.name(e),
+        "cluster_property_set" | "instance_attributes" | "meta_attributes" | "utilization"
+    )
 }
 
 /// Whether an element is a set without a rule, a score or a reference. Several of these mean the same as one.
 pub(super) fn is_plain_set(cib: &Document, e: ElementId) -> bool {
     is_set(cib, e)
         && cib.attrs(e).all(|(name, _)| name == "id")
-        && cib.children(e).all(|pair| cib.name(pair) == "nvpair" && cib.attr(pair, "name").is_some())
+        && cib
+            .children(e)
+            .all(|pair| cib.name(pair) == "nvpair" && cib.attr(pair, "name").is_some())
 }
 
 /// An element in a message: `web`, `constraint web-with-db`, `ip of address`.

@@ -151,7 +151,9 @@ impl<'t> File<'t> {
 
     fn item(&self, (key, key_at): (&str, usize), at: usize, value: Value) -> Result<Item, Mistake> {
         if key.is_empty() || key.contains(char::is_control) || !key.chars().all(is_in_xml) {
-            return Err(self.mistake(key_at, "a key must not be empty, or contain control characters"));
+            return Err(
+                self.mistake(key_at, "a key must not be empty, or contain control characters")
+            );
         }
         let mut verbatim = None;
         if let Value::Text(text) = &value {
@@ -160,7 +162,8 @@ impl<'t> File<'t> {
             }
             // After one quote, three, or three and a line break.
             let mut starts = [1, 3, 4].into_iter().map(|quotes| at + quotes);
-            let has_it = |start: &usize| self.text.get(*start..).is_some_and(|rest| rest.starts_with(text));
+            let has_it =
+                |start: &usize| self.text.get(*start..).is_some_and(|rest| rest.starts_with(text));
             verbatim = starts.find(has_it).map(|start| self.position(start));
         }
         let (key_place, place) = (self.position(key_at), self.position(at));
@@ -179,7 +182,9 @@ impl<'t> File<'t> {
     }
 
     fn toml_table(&self, table: &DeTable<'_>) -> Result<Value, Mistake> {
-        let items = table.iter().map(|(key, value)| self.toml_item((key.get_ref(), key.span().start), value));
+        let items = table
+            .iter()
+            .map(|(key, value)| self.toml_item((key.get_ref(), key.span().start), value));
         let mut items = items.collect::<Result<Vec<_>, _>>()?;
         items.sort_by_key(|item| item.key_place);
         Ok(Value::Table(items))
@@ -189,10 +194,12 @@ impl<'t> File<'t> {
         let converted = match value.get_ref() {
             DeValue::String(text) => Value::Text(text.to_string()),
             // Without the underscores of `1_000`.
-            DeValue::Integer(number) if number.radix() == 10 => Value::Text(number.as_str().to_owned()),
-            DeValue::Array(all) => {
-                Value::List(all.iter().map(|one| self.toml_item(key, one)).collect::<Result<_, _>>()?)
+            DeValue::Integer(number) if number.radix() == 10 => {
+                Value::Text(number.as_str().to_owned())
             }
+            DeValue::Array(all) => Value::List(
+                all.iter().map(|one| self.toml_item(key, one)).collect::<Result<_, _>>()?,
+            ),
             DeValue::Table(table) => self.toml_table(table)?,
             _ => self.as_typed(value.span()),
         };

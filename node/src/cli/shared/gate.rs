@@ -66,13 +66,15 @@ impl Proposal<'_> {
 
     /// Notes about agents and parameters that `before` does not have.
     pub(crate) fn agent_notes(&self, before: Option<&Document>, agents: &mut Catalog) -> Vec<Note> {
-        let former = before.into_iter().flat_map(|cib| usages(cib).map(|(id, _, usage)| (id, usage)));
+        let former =
+            before.into_iter().flat_map(|cib| usages(cib).map(|(id, _, usage)| (id, usage)));
         let former = BTreeMap::from_iter(former);
         let mut notes = Vec::new();
         for (id, primitive, usage) in usages(self.cib) {
             let former = former.get(id).filter(|former| former.agent == usage.agent);
             for Finding { severity, parameter, text } in agents.check(&usage, former) {
-                let pair = parameter.and_then(|name| Pairs::parameters(primitive).named(self.cib, &name).pop());
+                let pair = parameter
+                    .and_then(|name| Pairs::parameters(primitive).named(self.cib, &name).pop());
                 let place = (self.origin)(pair.unwrap_or(primitive));
                 notes.push(Note { severity, place, text: format!("{id}: {text}") });
             }
@@ -82,8 +84,9 @@ impl Proposal<'_> {
 
     /// Refuses it if one of these notes is an error.
     pub(crate) fn check(&self, notes: &[Note], consent: Consent) -> Outcome {
-        revise::check(notes, consent)
-            .map_err(|failure| Failure::new(failure.exit, format!("{}: {}", self.name, failure.message)))
+        revise::check(notes, consent).map_err(|failure| {
+            Failure::new(failure.exit, format!("{}: {}", self.name, failure.message))
+        })
     }
 }
 
@@ -97,7 +100,11 @@ struct Usage {
 fn usages(cib: &Document) -> impl Iterator<Item = (&str, ElementId, Usage)> {
     let all = edit::section(cib, "resources").into_iter().flat_map(|e| cib.descendants(e));
     all.filter(|e| cib.name(*e) == "primitive").filter_map(|e| {
-        Some((cib.id(e)?, e, Usage { agent: update::agent(cib, e)?, parameters: update::given(cib, e) }))
+        Some((
+            cib.id(e)?,
+            e,
+            Usage { agent: update::agent(cib, e)?, parameters: update::given(cib, e) },
+        ))
     })
 }
 
@@ -126,7 +133,10 @@ impl Catalog {
     }
 
     pub(crate) fn metadata(&mut self, agent: &AgentName) -> Option<&Metadata> {
-        self.described.entry(agent.to_string()).or_insert_with(|| agents::described(agent).ok()).as_ref()
+        self.described
+            .entry(agent.to_string())
+            .or_insert_with(|| agents::described(agent).ok())
+            .as_ref()
     }
 
     /// `former` is the same resource with the same agent, if the cluster has it.
@@ -146,10 +156,12 @@ impl Catalog {
             parameter,
             text: error.to_string(),
         };
-        let new = parameters.iter().filter(|name| former.is_none_or(|former| !former.parameters.contains(*name)));
-        let mut found = Vec::from_iter(
-            new.filter_map(|name| Some(error(Some(name.clone()), check.known([name.as_str()]).err()?))),
-        );
+        let new = parameters
+            .iter()
+            .filter(|name| former.is_none_or(|former| !former.parameters.contains(*name)));
+        let mut found = Vec::from_iter(new.filter_map(|name| {
+            Some(error(Some(name.clone()), check.known([name.as_str()]).err()?))
+        }));
         let mut missing = check.missing(|name| parameters.contains(name));
         if let Some(former) = former {
             let missed = check.missing(|name| former.parameters.contains(name));
@@ -164,7 +176,8 @@ impl Catalog {
 
 fn not_installed(agent: &AgentName, absent: Severity) -> Finding {
     let installed = agents::of_class(&agent.class).unwrap_or_default();
-    let (name, names) = (agent.to_string(), Vec::from_iter(installed.iter().map(AgentName::to_string)));
+    let (name, names) =
+        (agent.to_string(), Vec::from_iter(installed.iter().map(AgentName::to_string)));
     let (severity, text) = match misspelt(&name, names.iter().map(String::as_str), 1) {
         Some(same) if same == name => (absent, format!("{name} gives no metadata on this machine")),
         Some(meant) => (Severity::Error, format!("unknown agent '{name}': did you mean {meant}?")),

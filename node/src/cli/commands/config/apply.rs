@@ -60,7 +60,8 @@ pub(super) fn run(arguments: &Args) -> Outcome {
     let source = cib_file::Source::file(file);
     let bytes = cib_file::raw_bytes(&source).map_err(|error| unreadable(file, &error))?;
     let name = source.to_string();
-    let mut manifest = Manifest::read(&bytes).map_err(|mistake| refused(&name, Exit::BadData, &mistake))?;
+    let mut manifest =
+        Manifest::read(&bytes).map_err(|mistake| refused(&name, Exit::BadData, &mistake))?;
     let folder = file.parent().unwrap_or(Path::new(""));
     manifest
         .fetch_secrets(|source| fetch(source, folder))
@@ -128,12 +129,16 @@ impl Application<'_> {
             return Ok(None);
         }
         let Merged { mut cib, named, .. } = merged;
-        let origin = |e| std::iter::successors(Some(e), |e| cib.parent(*e)).find_map(|e| named.get(&e).copied());
+        let origin = |e| {
+            std::iter::successors(Some(e), |e| cib.parent(*e)).find_map(|e| named.get(&e).copied())
+        };
         let proposal = Proposal { name: self.name, cib: &cib, origin: &origin };
         let consent = self.arguments.then.consent();
 
         let mut caused = checks::new_mistakes(self.live, &before, &proposal);
-        caused.extend(self.agents.iter_mut().flat_map(|agents| proposal.agent_notes(Some(&before), agents)));
+        caused.extend(
+            self.agents.iter_mut().flat_map(|agents| proposal.agent_notes(Some(&before), agents)),
+        );
         // These errors name the likely word, so they come before those of the schema.
         proposal.check(&caused, consent)?;
         let admitted = proposal.admit()?;
@@ -158,7 +163,11 @@ impl Application<'_> {
             let metadata = self.agents.as_mut().and_then(|agents| agents.metadata(agent));
             let is_promotable = lockstep_model::edit::is_promotable(cib, primitive);
             let place = if is_promotable { Place::Promotable } else { Place::Alone };
-            add_operations(cib, primitive, &New { id, agent, metadata, parameters: none, options: none, place });
+            add_operations(
+                cib,
+                primitive,
+                &New { id, agent, metadata, parameters: none, options: none, place },
+            );
         }
     }
 }
@@ -180,7 +189,8 @@ fn fetch(source: &Source, folder: &Path) -> Result<Option<String>, String> {
             value => Ok(value.ok().filter(|value| !value.is_empty())),
         },
         Source::File(path) => {
-            let text = bounded::text(&folder.join(path)).map_err(|error| format!("cannot read {source}: {error}"))?;
+            let text = bounded::text(&folder.join(path))
+                .map_err(|error| format!("cannot read {source}: {error}"))?;
             match text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']) {
                 "" => Err(format!("{source} is empty")),
                 value => Ok(Some(value.to_owned())),

@@ -56,10 +56,14 @@ struct Side {
 impl Side {
     fn read(argument: &Path, target: &Target) -> Result<Self, Failure> {
         Ok(match as_version(argument) {
-            Some(version) => {
-                Self { name: format!("version {version}"), cib: earlier(&Live::new(target)?, version)? }
-            }
-            None => Self { name: argument.display().to_string(), cib: only_cib(document(argument)?, argument)? },
+            Some(version) => Self {
+                name: format!("version {version}"),
+                cib: earlier(&Live::new(target)?, version)?,
+            },
+            None => Self {
+                name: argument.display().to_string(),
+                cib: only_cib(document(argument)?, argument)?,
+            },
         })
     }
 
@@ -88,10 +92,17 @@ pub(super) fn diff(Args { old, new, status, xml, words, target }: &Args) -> Outc
     let in_words = *words || std::io::stdout().is_terminal() && !xml && !status;
     let is_real = *status || !is_in_force(&old.cib, &new.cib);
     match patch::make(&old.cib, &new.cib).filter(|_| is_real) {
-        None if in_words => return output::print(&format!("{} and {} are equal\n", old.name, new.name)),
+        None if in_words => {
+            return output::print(&format!("{} and {} are equal\n", old.name, new.name));
+        }
         None => return Ok(()),
         Some(_) if in_words => {
-            output::print(&format!("From {} to {}:\n{}\n", old.name, new.name, sentences(&old.cib, &new.cib).join("\n")))?;
+            output::print(&format!(
+                "From {} to {}:\n{}\n",
+                old.name,
+                new.name,
+                sentences(&old.cib, &new.cib).join("\n")
+            ))?;
         }
         Some(diff) => output::print(&diff.to_xml())?,
     }
@@ -133,7 +144,8 @@ pub(super) fn patch(file: &Path, any_version: bool, then: &ReplaceArgs) -> Outco
             Failure::new(Exit::Config, format!("{}{place}: {error}", file.display()))
         })?;
         let proposal = Proposal { name: &file.display().to_string(), cib, origin: &|_| None };
-        proposal.check(&proposal.agent_notes(Some(&before), &mut Catalog::lenient()), then.consent())
+        proposal
+            .check(&proposal.agent_notes(Some(&before), &mut Catalog::lenient()), then.consent())
     })?;
     notes::remark(&changed.notes);
     match changed.index {

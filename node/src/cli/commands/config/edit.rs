@@ -65,8 +65,7 @@ fn review(
     text: &[u8],
     consent: Consent,
 ) -> Result<Option<Vec<NoteText>>, Failure> {
-    policy::admit(text, Live::now())
-        .map_err(|error| not_admitted(NAME, &error))?;
+    policy::admit(text, Live::now()).map_err(|error| not_admitted(NAME, &error))?;
     if !has_changed(before, text) {
         return Ok(None);
     }

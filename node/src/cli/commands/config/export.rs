@@ -4,7 +4,6 @@ use std::path::PathBuf;
 
 use lockstep_base::exit::Exit;
 use lockstep_base::text::some_of;
-use lockstep_daemon::api::client::Client;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::schema::{self, Version, Violation};
 use lockstep_model::edit::older::{self, to_older};
@@ -71,8 +70,8 @@ pub(super) fn run(arguments: &Args) -> Outcome {
     let (name, bytes) = match &arguments.file {
         Some(file) => (file.display().to_string(), read(file)?),
         None => {
-            let live = Live::or_file(&arguments.target)?;
-            let text = if live.is_file() { live.cib()?.to_xml() } else { live.send(Client::cib)? };
+            let open = if arguments.format == Format::Xml { Live::new } else { Live::or_file };
+            let text = open(&arguments.target)?.cib()?.to_xml();
             // Positions refer to the output of `config show`.
             ("the configuration".to_owned(), text.into_bytes())
         }
@@ -97,7 +96,10 @@ pub(super) fn run(arguments: &Args) -> Outcome {
 fn as_manifest(cib: &Document) -> manifest::Export {
     let export = manifest::export(cib);
     if !export.omitted.is_empty() {
-        output::remark(&format!("omitted, because only agents read such options: {}", some_of(&export.omitted)));
+        output::remark(&format!(
+            "omitted, because only agents read such options: {}",
+            some_of(&export.omitted)
+        ));
     }
     if !export.interventions.is_empty() {
         let all = some_of(&export.interventions);

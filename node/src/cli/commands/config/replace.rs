@@ -79,7 +79,8 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         Ok(report)
     });
     // Only the local refusal has positions in the file.
-    let changed = changed.map_err(|failure| refusal.filter(|own| own.exit == failure.exit).unwrap_or(failure))?;
+    let changed = changed
+        .map_err(|failure| refusal.filter(|own| own.exit == failure.exit).unwrap_or(failure))?;
     if !json {
         changed.result.print()?;
     }
@@ -109,7 +110,8 @@ impl Replacement {
 
 /// A file with an empty list of nodes says nothing about them.
 fn keep_nodes(present: &Document, cib: &mut Document) {
-    let empty = places::section(cib, &["configuration", "nodes"]).filter(|e| cib.first_child(*e).is_none());
+    let empty =
+        places::section(cib, &["configuration", "nodes"]).filter(|e| cib.first_child(*e).is_none());
     let Some(section) = empty else { return };
     for node in places::nodes(present) {
         cib.copy_from(present, node, section);
@@ -126,7 +128,8 @@ fn remark(name: &str, kept: &[String], dropped: &[String]) {
 }
 
 fn parse_expected(text: &str) -> Result<Epoch, Failure> {
-    let wrong = || Failure::new(Exit::Usage, format!("--expected {text}: not ADMIN.EPOCH, as in 0.12"));
+    let wrong =
+        || Failure::new(Exit::Usage, format!("--expected {text}: not ADMIN.EPOCH, as in 0.12"));
     Epoch::parse(text).ok_or_else(wrong)
 }
 

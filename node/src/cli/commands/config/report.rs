@@ -43,7 +43,13 @@ impl Report {
     }
 
     /// Says which version is in force, and waits for its effects if asked to. `index` is that of the change, if any.
-    pub(super) fn finish(&self, live: &Live, index: Option<u64>, then: &ReplaceArgs, json: bool) -> Outcome {
+    pub(super) fn finish(
+        &self,
+        live: &Live,
+        index: Option<u64>,
+        then: &ReplaceArgs,
+        json: bool,
+    ) -> Outcome {
         let version = if live.is_file() { epoch(&live.cib()?) } else { live.brief_status()?.epoch };
         match index {
             _ if json => self.print_json(index.is_some(), &version)?,
@@ -63,11 +69,19 @@ impl Report {
 }
 
 /// Asks on a terminal before resources are deleted because a file lacks them.
-pub(super) fn confirm_deletions(live: &Live, [before, after]: [&Document; 2], force: bool) -> Outcome {
+pub(super) fn confirm_deletions(
+    live: &Live,
+    [before, after]: [&Document; 2],
+    force: bool,
+) -> Outcome {
     let [before, after] = [before, after].map(|cib| {
         edit::section(cib, "resources").map_or_else(BTreeSet::new, |all| edit::primitives(cib, all))
     });
     let deleted = Vec::from_iter(before.difference(&after).map(|id| (*id).to_owned()));
     let is_agreed = deleted.is_empty() || force || live.is_file() || !has_terminal();
-    live.confirm(&format!("this stops and deletes {}", some_of(&deleted)), is_agreed, Unattended::Proceeds)
+    live.confirm(
+        &format!("this stops and deletes {}", some_of(&deleted)),
+        is_agreed,
+        Unattended::Proceeds,
+    )
 }

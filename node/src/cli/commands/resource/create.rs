@@ -225,7 +225,9 @@ pub(crate) fn fence(arguments: &FenceArgs) -> Outcome {
         place: Place::Alone,
     };
     // A device for all nodes is also for those that join later.
-    let make = |cib: &mut Document| make_device(cib, &new, if arguments.nodes.is_some() { &nodes } else { &[] });
+    let make = |cib: &mut Document| {
+        make_device(cib, &new, if arguments.nodes.is_some() { &nodes } else { &[] })
+    };
     let changed = revise(&live, arguments.force.into(), |cib| {
         if exists_as(cib, id, make) {
             return Ok(());

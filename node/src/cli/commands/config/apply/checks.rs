@@ -15,7 +15,15 @@ use crate::cli::shared::lookup;
 
 /// The operations that the cluster asks for. Agents may have further ones.
 const OPERATIONS: [&str; 10] = [
-    "start", "stop", "monitor", "promote", "demote", "notify", "reload", "reload-agent", "migrate_to",
+    "start",
+    "stop",
+    "monitor",
+    "promote",
+    "demote",
+    "notify",
+    "reload",
+    "reload-agent",
+    "migrate_to",
     "migrate_from",
 ];
 
@@ -27,9 +35,13 @@ pub(super) fn new_mistakes(live: &Live, before: &Document, proposal: &Proposal<'
 }
 
 fn mistakes(live: &Live, cib: &Document) -> Vec<(ElementId, Severity, String)> {
-    let all = Vec::from_iter(cib.child(cib.root(), "configuration").into_iter().flat_map(|e| cib.descendants(e)));
-    let can_be_named = |e: &&ElementId| edit::is_resource(cib, **e) || matches!(cib.name(**e), "template" | "tag");
-    let mut resources = BTreeSet::from_iter(all.iter().filter(can_be_named).filter_map(|e| cib.id(*e)));
+    let all = Vec::from_iter(
+        cib.child(cib.root(), "configuration").into_iter().flat_map(|e| cib.descendants(e)),
+    );
+    let can_be_named =
+        |e: &&ElementId| edit::is_resource(cib, **e) || matches!(cib.name(**e), "template" | "tag");
+    let mut resources =
+        BTreeSet::from_iter(all.iter().filter(can_be_named).filter_map(|e| cib.id(*e)));
     let guests = all.iter().filter_map(|e| nvpairs::name_and_value(cib, *e));
     resources.extend(guests.filter(|(name, _)| *name == "remote-node").map(|(_, node)| node));
     let wrong = all.iter().filter_map(|&e| {
@@ -66,7 +78,12 @@ fn wrong_operation(name: &str) -> Option<String> {
 }
 
 /// `resources` includes the names of remote nodes, which the list of nodes may lack.
-fn wrong_reference(live: &Live, cib: &Document, e: ElementId, resources: &BTreeSet<&str>) -> Option<String> {
+fn wrong_reference(
+    live: &Live,
+    cib: &Document,
+    e: ElementId,
+    resources: &BTreeSet<&str>,
+) -> Option<String> {
     let unknown = |attribute| cib.attr(e, attribute).filter(|name| !resources.contains(name));
     let failure = match ["rsc", "with-rsc", "first", "then"].into_iter().find_map(unknown) {
         Some(id) => lookup::find(cib, id).err(),
@@ -80,5 +97,7 @@ fn unmonitored(cib: &Document, e: ElementId) -> Option<String> {
     let operations = cib.child(e, "operations").filter(|_| cib.attr(e, "type").is_some())?;
     let names = Vec::from_iter(cib.children(operations).filter_map(|op| cib.attr(op, "name")));
     let id = cib.id(e).filter(|_| !names.is_empty() && !names.contains(&"monitor"))?;
-    Some(format!("{id} has no monitor, so a failure goes unnoticed: add op.monitor.interval = \"10s\""))
+    Some(format!(
+        "{id} has no monitor, so a failure goes unnoticed: add op.monitor.interval = \"10s\""
+    ))
 }

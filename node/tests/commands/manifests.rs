@@ -1,0 +1,212 @@
+//! Keeps a cluster in a file: manifests, and the checks that every file gets.
+
+use crate::harness::{TestCluster, dummy};
+
+impl TestCluster {
+    fn write(&self, name: &str, text: &str) {
+        std::fs::write(self.path(name), text).unwrap();
+    }
+
+    fn version(&self) -> String {
+        self.ok("lockstep status --json | grep '\"epoch\"'")
+    }
+}
+
+const MAIL: &str = r#"
+[resources.mail]
+agent = "ocf:lockstep:Dummy"
+
+[constraints.mail-with-shop]
+colocation = "mail"
+with = "shop"
+"#;
+
+#[test]
+fn a_manifest_is_applied_once_and_its_check_tells_drift_from_errors() {
+    let cluster = TestCluster::shop();
+    let exported = cluster.ok("lockstep config export --format toml");
+    let before = cluster.version();
+    cluster.prints(
+        "lockstep config export --format json | lockstep config apply - --prune",
+        "nothing to change",
+    );
+    cluster.write("shop.toml", &(exported.clone() + MAIL));
+    cluster.ends("lockstep config apply shop.toml --check", 2, "created mail");
+    cluster.ends("lockstep config apply shop.toml --check --json", 2, "\"changed\": true");
+    cluster.prints("lockstep config apply shop.toml --dry-run", "nothing was changed");
+    cluster
+        .ok("lockstep config show > copy.xml && CIB_file=copy.xml lockstep config apply shop.toml");
+    cluster.ok("grep mail-with-shop copy.xml");
+    assert_eq!(cluster.version(), before);
+
+    let versions = || cluster.ok("lockstep config history --json").matches("\"previous\"").count();
+    let count = versions();
+    cluster.prints("lockstep config apply shop.toml --wait", "mail: starts on n1");
+    assert!(cluster.runs("mail", "n1"));
+    cluster.prints("lockstep config show resources", "mail-monitor-interval");
+    cluster.prints("lockstep config apply shop.toml --prune --check", "nothing to change");
+    cluster.prints("lockstep config apply shop.toml --json --wait", "\"changed\": false");
+    assert_eq!(versions(), count + 1);
+
+    cluster.ok("lockstep resource move shop n2 && lockstep node standby n1");
+    cluster.ok("lockstep resource disable web && lockstep node attribute set n2 master-db 1001");
+    cluster.write("shop.toml", &exported);
+    cluster.ends("lockstep config apply shop.toml", 0, "--prune deletes that): mail");
+    let pruned = cluster.ok("lockstep config apply shop.toml --prune --json");
+    let changes = &serde_json::from_str::<serde_json::Value>(&pruned).unwrap()["changes"];
+    assert_eq!(
+        *changes,
+        serde_json::json!(["deleted mail", "removed constraint mail with shop: INFINITY"])
+    );
+}
+
+#[test]
+fn a_mistake_in_a_manifest_is_refused_with_its_place_and_the_likely_word() {
+    let cluster = TestCluster::shop();
+    let before = cluster.version();
+    let mail = |line: &str| format!("[resources.mail]\nagent = 'ocf:lockstep:Dummy'\n{line}");
+    for (file, place, says) in [
+        (mail("").replace("Dummy", "Dumym"), "2, column 9", "did you mean ocf:lockstep:Dummy?"),
+        (mail("").replace("Dummy", "Postfix"), "2, column 9", "add --unchecked"),
+        (mail("parameters.staet = '/x'"), "3, column 12", "did you mean 'state'?"),
+        (mail("options.priorty = 1"), "3, column 9", "did you mean 'priority'?"),
+        (mail("op.stop.timeout = '1m30s'"), "3, column 4", "'1m30s' is read as 60 s"),
+        (mail("op.monitr.interval = '5s'"), "3, column 4", "did you mean 'monitor'?"),
+        (mail("op.monitor.on-fail = 'restrat'"), "3, column 4", "restrat"),
+        ("options.no-quorum-policy = 'freez'".into(), "1, column 9", "did you mean 'freeze'?"),
+        (
+            "constraints.a = { order = 'shpo', then = 'power' }".into(),
+            "1, column 13",
+            "mean 'shop'?",
+        ),
+        ("constraints.a = { location = 'db', node = 'n22' }".into(), "1, column 13", "mean 'n2'?"),
+    ] {
+        cluster.write("bad.toml", &file);
+        cluster.ends("lockstep config apply bad.toml --check", 78, &format!("line {place}: "));
+        cluster.ends("lockstep config apply bad.toml", 78, says);
+    }
+    cluster.ends("lockstep config verify bad.toml", 65, "config apply bad.toml --check");
+    assert_eq!(cluster.version(), before);
+}
+
+#[test]
+fn a_password_comes_from_a_file_or_a_variable_and_is_never_printed() {
+    let cluster = TestCluster::shop();
+    let file = |source| format!("nodes.n1.attributes.password.{source}");
+    let stored = || cluster.ok("lockstep node attribute get n1 password");
+    cluster.write("a.toml", &file("env = 'WORD'"));
+    cluster.ends("lockstep config apply a.toml", 78, "the variable WORD is empty or not set");
+    cluster.omits("WORD=hunter2 lockstep config apply a.toml 2>&1", "hunter2");
+    cluster.ends("lockstep config apply a.toml", 0, "keeps its value: the variable WORD");
+    assert_eq!(stored(), "hunter2\n");
+
+    std::fs::create_dir(cluster.path("git")).unwrap();
+    cluster.write("git/a.toml", &file("file = 'word'"));
+    cluster.ends("lockstep config apply git/a.toml", 66, "cannot read the file word");
+    cluster.write("git/word", "\u{feff}hunter3\r\n");
+    cluster.omits("lockstep config apply git/a.toml --json 2>&1", "hunter3");
+    assert_eq!(stored(), "hunter3\n");
+    cluster.omits("lockstep config export --format toml", "hunter3");
+}
+
+#[test]
+fn the_examples_of_the_reference_can_be_applied() {
+    let page = std::fs::read_to_string(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../docs/reference/manifest.md"
+    ))
+    .unwrap();
+    let examples = page.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next());
+    let cluster = TestCluster::new(&["n1"], &[], "");
+    cluster.write("a.toml", &String::from_iter(examples));
+    let apply =
+        "CIB_file=copy.xml BOARD1_PASSWORD=a CHAT_URL=b lockstep config apply a.toml --unchecked";
+    cluster.prints(&format!("lockstep config show > copy.xml && {apply}"), "added alert chat");
+    cluster.ok(&format!("{apply} --check"));
+}
+
+#[test]
+fn xml_gets_the_checks_of_the_commands() {
+    let cluster = TestCluster::new(&["n1"], &[], &dummy("db", ""));
+    let (before, shown) =
+        (cluster.version(), cluster.ok("lockstep config export").replace('\n', ""));
+    let with = |inside| shown.replace("\"Dummy\"/>", &format!("\"Dummy\">{inside}</primitive>"));
+    let parameter = with(
+        "<instance_attributes id='p'><nvpair id='q' name='staet' value='x'/></instance_attributes>",
+    );
+    for (file, says) in [
+        (shown.replace("Dummy", "Dumym"), "mean ocf:lockstep:Dummy?"),
+        (parameter, "mean 'state'?"),
+    ] {
+        cluster.write("bad.xml", &file);
+        cluster.ends("lockstep config replace bad.xml", 78, "line 1, column");
+        for line in [
+            "lockstep config verify bad.xml",
+            "lockstep config replace bad.xml --dry-run",
+            "lockstep config diff bad.xml | lockstep config patch -",
+            "EDITOR='cp bad.xml' lockstep config edit",
+        ] {
+            cluster.ends(line, 78, says);
+        }
+    }
+    cluster.write(
+        "a.xml",
+        &with("<operations><op id='o' name='stop' interval='0' timeout='1,5min'/></operations>"),
+    );
+    cluster.prints(
+        "lockstep config verify a.xml",
+        "warning: timeout of stop of 'db': '1,5min' is read as 20 s",
+    );
+    assert_eq!(cluster.version(), before);
+    cluster.ends("lockstep resource update db --op stop.timeout=1.5min", 0, "is read as 60 s");
+}
+
+#[test]
+fn a_saved_file_overwrites_no_promotion_score_and_ends_no_standby() {
+    let cluster = TestCluster::shop();
+    cluster.ok("lockstep node attribute set n2 master-db 1001 && lockstep config show > shown.xml");
+    cluster.ok("lockstep config export > exported.xml && ! grep master-db exported.xml");
+    cluster.ok("lockstep node attribute set n2 master-db 990 && lockstep node standby n2");
+    for file in ["shown.xml", "exported.xml"] {
+        cluster.ok("lockstep option set batch-limit=7");
+        let replaced = cluster.ok(&format!("lockstep config replace {file}"));
+        assert!(replaced.starts_with("Change\n  option batch-limit removed\n\n"), "{replaced}");
+    }
+    cluster.prints("lockstep config replace shown.xml --exactly", "ended the standby of n2");
+    assert_eq!(cluster.ok("lockstep node attribute get n2 master-db"), "990\n");
+}
+
+#[test]
+fn an_equal_change_makes_no_version_whichever_tool_sends_it() {
+    let cluster = TestCluster::shop();
+    let lines = [
+        "lockstep resource create mail ocf:lockstep:Dummy --group shop --op stop.timeout=1min",
+        "lockstep resource create logs ocf:lockstep:Dummy --clone --option clone-max=1",
+        "lockstep fence create board fence_lockstep n2 folder=.",
+        "lockstep resource update db --op monitor.interval=2s",
+        "lockstep constraint order logs shop",
+    ];
+    cluster.ok(&lines.join(" && "));
+    cluster.ok("lockstep config export > a.xml && lockstep config show constraints > b.xml");
+    let before = cluster.version();
+    cluster.ok(&lines.join(" && "));
+    cluster.ok("cibadmin --replace --scope constraints --xml-file b.xml");
+    cluster.prints(lines[3], "nothing to change");
+    cluster.prints("lockstep config replace a.xml", "nothing to change");
+    cluster.prints("lockstep config replace a.xml --json", "\"changed\": false");
+    cluster.prints("lockstep config diff a.xml --words", "and a.xml are equal");
+    assert_eq!(cluster.ok("lockstep config diff a.xml"), "");
+    let client = lockstep_node::http::client::Client::new(cluster.local.controllers[0].api);
+    let request = client.put_config(None, false, std::fs::read(cluster.path("a.xml")).unwrap());
+    tokio::runtime::Runtime::new().unwrap().block_on(request).unwrap();
+    assert_eq!(cluster.version(), before);
+
+    cluster.ends(&lines[0].replace("1min", "2min"), 108, "already exists");
+    cluster.ends(&lines[0].replace("shop", "other"), 108, "already exists");
+    cluster.ok("cibadmin --bump");
+    assert_ne!(cluster.version(), before);
+    let version = before.split('"').nth(3).unwrap();
+    cluster.ok("lockstep resource update db --op monitor.interval=3s");
+    cluster.prints(&format!("lockstep config show {version}"), "interval=\"2s\"");
+    cluster.ends("lockstep config diff a.xml --words", 1, "to a.xml:\ndb: monitor every 3 s → 2 s");
+}
