@@ -151,7 +151,7 @@ fn xml_gets_the_checks_of_the_commands() {
     }
     cluster.write(
         "a.xml",
-        &with("<operations><op id='o' name='stop' interval='0' timeout='1,5min'/></operations>"),
+        &with("<operations><op id='s' name='stop' interval='0' timeout='1,5min'/></operations>"),
     );
     cluster.prints(
         "lockstep config verify a.xml",

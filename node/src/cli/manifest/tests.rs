@@ -183,7 +183,8 @@ fn a_mistake_has_its_line_its_column_and_the_likely_word() {
             "[options]\nbatch-limit = [1]",
             "line 2, column 15: batch-limit must be a text or a number",
         ),
-        ("[options]\nno-quorum-policy = freeze", "line 2, column 20: string values must be quoted"),
+        ("[options]\nno-quorum-policy = freeze", "line 2, column 20: a text needs quotes"),
+        ("defaults.failure-timeout = 90s", "line 1, column 28: a text needs quotes"),
         (
             &EXPORT.replace("\"server\"]", "\"sever\"]"),
             "line 2, column 23: the file has no resource 'sever': did you mean 'server'?",

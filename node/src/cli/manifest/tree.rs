@@ -15,7 +15,7 @@ use super::{Mistake, did_you_mean};
 
 pub(super) const START: Position = Position { line: 1, column: 1 };
 
-/// A controller takes no configuration that is longer than this as a manifest.
+/// Upper bound on a file. Its CIB is longer still, and no controller would take that.
 const MAX_MIB: usize = 16;
 
 /// A key with its value. The elements of a list have the list's key.
@@ -176,9 +176,22 @@ impl<'t> File<'t> {
 
     fn toml(&self) -> Result<Value, Mistake> {
         let table = DeTable::parse(self.text).map_err(|error| {
-            self.mistake(error.span().map_or(0, |span| span.start), error.message())
+            let at = error.span().map_or(0, |span| span.start);
+            let text =
+                if self.is_in_bare_value(at) { "a text needs quotes" } else { error.message() };
+            self.mistake(at, text)
         })?;
         self.toml_table(table.get_ref())
+    }
+
+    /// Whether an offset is in a value without quotes. The parser takes `freeze` for a misspelt `false`.
+    fn is_in_bare_value(&self, offset: usize) -> bool {
+        let is_bare = |c: char| c.is_alphanumeric() || "./:_-".contains(c);
+        self.text.split_at_checked(offset).is_some_and(|(before, after)| {
+            let start = before.trim_end_matches(is_bare);
+            let is_word = start.len() < before.len() || after.starts_with(is_bare);
+            is_word && start.trim_end_matches(' ').ends_with('=')
+        })
     }
 
     fn toml_table(&self, table: &DeTable<'_>) -> Result<Value, Mistake> {

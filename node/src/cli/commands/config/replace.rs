@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::analysis::changes;
 use lockstep_daemon::analysis::drill::with_configuration;
+use lockstep_daemon::server::http::MAX_CIB;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
 use lockstep_model::cluster::command::{Epoch, VERSION};
@@ -44,10 +45,7 @@ pub(super) fn run(arguments: &Args) -> Outcome {
     let live = then.cluster()?.reviewing(then.changing.review(*json));
     let (name, bytes) = (file.display().to_string(), read(file)?);
     let expected = expected.as_deref().map(parse_expected).transpose()?;
-    let given = Document::parse(&bytes, &Limits::default()).map_err(|error| {
-        let (place, hint) = (Some(error.position), Some(error.hint().to_owned()));
-        not_admitted(&name, &NotAdmitted { malformed: true, place, text: error.message(), hint })
-    })?;
+    let given = parse(&name, &bytes)?;
     let mut refusal = None;
     let changed = live.change(|cib| {
         check_version(&live, cib, expected)?;
@@ -57,7 +55,8 @@ pub(super) fn run(arguments: &Args) -> Outcome {
             Ok(admitted) => {
                 let mut caused = Proposal::new_notes(&admitted, cib);
                 let after = with_configuration(cib, &admitted.for_level(VERSION));
-                if is_in_force(cib, &after) {
+                // The first configuration ends the presets, even if it is equal to them.
+                if is_in_force(cib, &after) && live.brief_status()?.configured {
                     return Ok(Report::default());
                 }
                 caused.extend(proposal.agent_notes(Some(cib), &mut Catalog::lenient()));
@@ -125,6 +124,18 @@ fn remark(name: &str, kept: &[String], dropped: &[String]) {
     for what in dropped {
         output::remark(&format!("dropped, because {name} does not contain it: {what}"));
     }
+}
+
+fn parse(name: &str, bytes: &[u8]) -> Result<Document, Failure> {
+    Document::parse(bytes, &Limits::default()).map_err(|error| {
+        let mut hint = error.hint().to_owned();
+        if bytes.len() > MAX_CIB {
+            hint +=
+                &format!("\nA controller takes at most {} MiB, without the status.", MAX_CIB >> 20);
+        }
+        let (place, text) = (Some(error.position), error.message());
+        not_admitted(name, &NotAdmitted { malformed: true, place, text, hint: Some(hint) })
+    })
 }
 
 fn parse_expected(text: &str) -> Result<Epoch, Failure> {
