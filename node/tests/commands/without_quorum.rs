@@ -57,8 +57,8 @@ const CHANGES: &[&str] = &[
     "EDITOR='sed -i s/Stopped/Started/' lockstep config edit",
     "lockstep check",
     "lockstep cluster restart",
-    "lockstep config apply /dev/null",
-    "lockstep config apply /dev/null --check",
+    "lockstep config apply same.toml",
+    "lockstep config apply same.toml --check",
     "lockstep config patch patch.xml --any-version",
     "lockstep config replace cib.xml",
     "lockstep config revert",
@@ -195,6 +195,7 @@ fn no_change_succeeds_without_a_quorum() {
         .ok("lockstep constraint location db n1 --score 100 && lockstep ticket grant site --force");
     cluster.ok("lockstep node shutdown w1 --wait && lockstep resource wait");
     cluster.ok("lockstep config show > cib.xml && crm_shadow --batch --create trial");
+    cluster.ok("lockstep config export --format toml > same.toml");
     std::fs::write(cluster.path("patch.xml"), r#"<diff format="2"/>"#).unwrap();
     for node in ["n2", "n3"] {
         cluster.local.power_off(node).unwrap();

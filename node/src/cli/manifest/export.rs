@@ -62,7 +62,7 @@ pub(crate) fn export(cib: &Document) -> Export {
     let in_xml = in_xml.filter(|e| cib.first_child(*e).is_some());
     sections.push(table("xml", in_xml.map(|e| text(cib.name(e), &writer.xml(e))).collect()));
     sections.push(table("secrets", writer.secrets));
-    sections.retain(has_entries);
+    sections.retain(|section| section.key == "resources" || has_entries(section));
     let interventions =
         configured(cib).filter(|e| Treatment::of(cib, *e) == Treatment::Intervention);
     Export { sections, interventions: interventions.map(|e| label(cib, e)).collect(), omitted }

@@ -14,7 +14,7 @@ const WITH_HEADINGS: [&str; 2] = ["nodes", "resources"];
 pub(super) fn toml(sections: &[Item]) -> String {
     let mut tables = Vec::new();
     for section in sections {
-        if WITH_HEADINGS.contains(&section.key.as_str()) {
+        if WITH_HEADINGS.contains(&section.key.as_str()) && !items(section).is_empty() {
             let heading = |entry: &Item| format!("{}.{}", section.key, entry.key.to_toml_key());
             tables.extend(items(section).iter().map(|entry| table(&heading(entry), entry)));
         } else {

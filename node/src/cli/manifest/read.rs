@@ -16,7 +16,11 @@ type Read<T = ()> = Result<T, Mistake>;
 impl Manifest {
     pub(crate) fn read(bytes: &[u8]) -> Read<Self> {
         let file = tree::parse(bytes)?;
-        file.table_of(&keys::names(keys::FILE))?;
+        // A failed export or template leaves an empty file. Pruning to that would delete everything.
+        if file.table_of(&keys::names(keys::FILE))?.is_empty() {
+            let text = "the file is empty; for a cluster without resources, write [resources]";
+            return Err(Mistake::new(tree::START, text));
+        }
         let entries = |key| file.get(key).map_or(Ok(&[][..]), Item::table);
         let mut manifest = Self {
             elements: Document::new("configuration"),

@@ -105,8 +105,8 @@ fn only_pruning_deletes() {
         assert_eq!(merged(&file, Unnamed::Keep).unwrap().kept.len(), 1);
         assert_eq!(effect(&file, Unnamed::Prune), pruned);
     }
-    assert_eq!(effect("", Unnamed::Keep), "");
-    let emptied = merged("", Unnamed::Prune).unwrap().cib.to_xml();
+    assert_eq!(effect("[resources]", Unnamed::Keep), "");
+    let emptied = merged("[resources]", Unnamed::Prune).unwrap().cib.to_xml();
     assert!(emptied.contains("<resources/>") && emptied.contains("<constraints/>"), "{emptied}");
 }
 
@@ -194,6 +194,7 @@ fn a_mistake_has_its_line_its_column_and_the_likely_word() {
             "line 12, column 34: monitor has no key 'timeuot': did you mean 'timeout'?",
         ),
         (&WITH_XML.replace("score=\"1\"", "score=1"), "line 10, column 42: "),
+        ("# a failed export\n", "line 1, column 1: the file is empty"),
         (CLUSTER, "line 1, column 1: this is XML"),
     ] {
         assert!(mistake(file).starts_with(expected), "{}", mistake(file));

@@ -93,12 +93,12 @@ impl Item {
     }
 }
 
-/// Reads a file. Its first character tells JSON from TOML.
+/// Reads a file. JSON begins with a brace, or with a comment.
 pub(super) fn parse(bytes: &[u8]) -> Result<Item, Mistake> {
     let text = decode(bytes)?;
     let file = File::new(&text);
     let value = match text.trim_start().chars().next() {
-        Some('{') => file.json()?,
+        Some('{' | '/') => file.json()?,
         Some('<') => {
             let text = "this is XML: `lockstep config replace` applies it, and \
                         `lockstep config export --format toml FILE` converts it";
