@@ -86,5 +86,9 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         update(cib, &change)?;
         set_needs(cib, id, &arguments.needs)
     })?;
-    finish(&live, then, &format!("{id} is changed"), &changed, goal)
+    let done = match changed.index {
+        Some(_) => format!("{id} is changed"),
+        None => format!("nothing to change: {id} has these settings"),
+    };
+    finish(&live, then, &done, &changed, goal)
 }
