@@ -17,7 +17,7 @@ pub use lockstep_daemon::host::{agent, config, executor, fabric, founding, secur
 #[doc(hidden)]
 pub use lockstep_daemon::server::daemon;
 #[doc(hidden)]
-pub use lockstep_model::{acl, checks, controller, edit, orders, policy, sbd, support};
+pub use lockstep_model::{acl, checks, controller, edit, operation, orders, policy, sbd, support};
 
 /// The replicated state, with its modules outside of their folders.
 #[doc(hidden)]

@@ -9,6 +9,7 @@ pub mod create;
 pub mod defaults;
 pub mod difference;
 pub mod group;
+pub mod hold;
 pub(crate) mod id;
 pub mod keep;
 pub mod meta;

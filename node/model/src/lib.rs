@@ -12,6 +12,7 @@ pub mod controller;
 pub mod edit;
 pub mod executor;
 pub mod metadata;
+pub mod operation;
 pub mod orders;
 pub mod policy;
 pub mod sbd;

@@ -19,7 +19,7 @@ pub use capacity::Capacity;
 pub use device::{Ask, Device, Reach, lists};
 pub(crate) use fencing::EXACT_STATUS;
 pub use fencing::{Attempt, FENCE, Fencing, TARGET, WATCHDOG_AGENT};
-pub use fencing::{CUTS_POWER, fencing_device, fencing_report};
+pub use fencing::{CUTS_POWER, failed_devices, fencing_device, fencing_report};
 pub use message::{ConnectionId, FromExecutor, OrderRefusal, ToExecutor};
 pub use operation::SECRET;
 pub use operation::{AgentName, NoAgentName, Operation};

@@ -12,6 +12,7 @@ pub(crate) mod live;
 pub(crate) mod logging;
 pub(crate) mod lookup;
 pub(crate) mod notes;
+pub(crate) mod operate;
 pub(crate) mod output;
 pub(crate) mod process;
 pub(crate) mod progress;

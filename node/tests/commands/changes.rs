@@ -16,11 +16,11 @@ fn a_dry_run_tells_the_effect_and_changes_nothing() {
     let state = "lockstep resource wait && lockstep config show configuration && lockstep resource list && lockstep ticket list";
     let before = cluster.ok(state);
     for (command, says) in [
-        ("resource disable db", "db and web: stops on n1 (stays down)"),
+        ("resource disable db", "group shop: stops on n1 (stays down)"),
         ("resource disable db --json", r#""stays_down": true"#),
-        ("resource delete shop", "db and web: stops on n1"),
-        ("resource restart db", "db and web: restarts on n1 (away for about"),
-        ("resource move shop n2 --lifetime 1h", "db and web: n1 → n2 (away for about"),
+        ("resource delete shop", "group shop: stops on n1"),
+        ("resource restart db", "group shop: restarts on n1 (away for about"),
+        ("resource move shop n2 --lifetime 1h", "group shop: restarts, n1 → n2 (away for about"),
         ("resource create mail ocf:lockstep:Dummy", "mail: starts on"),
         ("resource update web --op start.timeout=60s", "No service would be"),
         ("resource enable db", "No service would be"),
@@ -141,7 +141,7 @@ fn the_policy_to_refuse_lets_one_machine_go_but_not_the_majority() {
     cluster.ok("lockstep node shutdown n3 --wait");
     for command in ["shutdown", "fence"] {
         let command = format!("lockstep node {command} n2");
-        cluster.ends(&format!("{command} --dry-run"), 107, "db and web: stops on n1 (stays down)");
+        cluster.ends(&format!("{command} --dry-run"), 107, "group shop: stops on n1 (stays down)");
         cluster.ends(&command, 107, "without n2, there is no quorum with 1 of 3 controllers");
     }
 }

@@ -21,6 +21,7 @@ mod members;
 mod names;
 mod nodes;
 mod on_file;
+mod operations;
 mod pairs;
 mod real_agents;
 mod resources;

@@ -194,7 +194,9 @@ fn a_resource_moves_while_it_runs_and_takes_changes_without_a_restart() {
     let done = || std::fs::read_to_string(&log).unwrap();
     assert_eq!(done(), "start on n1 level=low port=1\n");
 
-    cluster.ok("lockstep resource move vm n2 --wait");
+    cluster.prints("lockstep resource move vm n2 --dry-run", "vm: migrates live, n1 → n2");
+    let told = cluster.ok("lockstep resource move vm n2 --wait 2>&1");
+    assert!(told.contains("migrated vm live from n1 to n2") && !told.contains("stopped"), "{told}");
     assert_eq!(cluster.place("vm"), "started on n2");
     let moved = "migrate_to on n1 level=low port=1 to=n2\n\
                  migrate_from on n2 level=low port=1 from=n1\n";

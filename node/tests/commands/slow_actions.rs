@@ -39,7 +39,7 @@ fn only_dependent_services_wait_for_a_slow_stop() {
     cluster.wait_until("web is recovered", || runs(&cluster, "web"));
     cluster.until("lockstep status | head -n 3 | grep 'app waits for the stop of db on n1, at most 3[0-9]* s more'");
     cluster.ok("lockstep resource restart web");
-    cluster.ends("lockstep resource move app n2 --wait --timeout 1", 124, "db_stop_0");
+    cluster.ends("lockstep resource move app n2 --wait --timeout 1", 124, "the stop of db");
     assert!(!runs(&cluster, "app"));
 
     std::fs::write(agents.path().join("resource.d/test/done"), "").unwrap();

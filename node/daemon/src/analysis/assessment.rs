@@ -42,7 +42,7 @@ use lockstep_model::controller::health::Survey;
 use lockstep_model::controller::{Controller, Outlook};
 
 use crate::analysis::problems::{self, Overview, Past, Problem};
-use crate::api::types::{Headline, Reserve, Status, TroubleText};
+use crate::api::types::{Headline, MachineReserve, Reserve, Status, TroubleText};
 
 /// Everything that an assessment is made from, besides the placement.
 pub struct Knowledge {
@@ -166,7 +166,7 @@ impl Knowledge {
             }
         }
         health::add(self, &mut all);
-        let reserve = self.reserve(&mut all);
+        let reserve = self.reserve(&placement, &mut all);
         all.extend(links::problems(&self.facts));
         all.extend(remarks::problems(&self.facts));
         placement.mark_down(&down, &without_primary);
@@ -186,8 +186,15 @@ impl Knowledge {
     }
 
     /// The reserve, if it still holds. Adds its problems.
-    fn reserve(&self, problems: &mut Vec<Problem>) -> Option<Reserve> {
+    fn reserve(&self, placement: &Placement, problems: &mut Vec<Problem>) -> Option<Reserve> {
         let drilled = self.drilled.as_ref().filter(|_| self.no_quorum.is_none())?;
+        let is_gone = |machine: &MachineReserve| {
+            let mut nodes = placement.nodes.iter().chain(&placement.remote_nodes);
+            nodes.any(|node| node.name == machine.node && !node.online)
+        };
+        if drilled.reserve.outdated && drilled.reserve.machines.iter().any(is_gone) {
+            return None;
+        }
         // Drills begin with a cluster that works. Their good news does not hold for one that does not.
         let is_failing = problems.iter().any(|problem| problem.severity == Severity::Error)
             || self.facts.iter().any(OwnFacts::is_short_of_space);

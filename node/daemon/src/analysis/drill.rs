@@ -27,7 +27,8 @@ use lockstep_engine::places;
 use lockstep_engine::time::Timestamp;
 
 pub use preview::preview;
-pub use preview::preview_restart;
+pub use preview::preview_steps;
+pub(crate) use preview::rehearse;
 pub use scenario::Scenario;
 pub use scenario::{AgentFailure, Fault, TimedFault};
 

@@ -16,6 +16,7 @@ mod nodes;
 mod past;
 mod primaries;
 mod restricted;
+pub(crate) mod rollout;
 mod settings;
 mod stalled;
 #[cfg(test)]
@@ -252,6 +253,7 @@ impl Seen<'_> {
         settings::add(self, &mut overview);
         checks::add(self, &mut overview);
         gateways::add(self, &mut overview);
+        overview.problems.extend(rollout::problem(past));
         overview.problems.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
         overview.drop_repetitions();
         overview

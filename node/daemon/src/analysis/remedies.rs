@@ -19,6 +19,8 @@ use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::view::{self, Role};
 use lockstep_model::edit;
 
+pub use self::apply::apply as take_measure;
+
 /// Upper bound on the plans after a change. A cluster that needs more does not come to rest.
 const PLANS: usize = 5;
 /// Upper bound on the measures that are tried alone, and on those that are taken together.

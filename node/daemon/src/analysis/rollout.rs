@@ -1,13 +1,20 @@
-//! Decides the next step of a rolling restart, and whether a machine is fully back.
+//! Decides the next step of a rolling restart, and whether a machine is fully back. Predicts a whole restart.
 
+use lockstep_base::text::some_of;
 use lockstep_engine::parse::Document;
+use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::{Score, duration_ms};
-use lockstep_model::cluster::attributes;
-use lockstep_model::cluster::command::RolloutStep;
+use lockstep_model::cluster::command::{Lifetime, RolloutStep};
 use lockstep_model::cluster::nodes::rollout::{Rollout, Stage};
+use lockstep_model::cluster::{attributes, view};
 use lockstep_model::edit;
+use lockstep_model::operation::{NodeState, Step};
 
-use crate::api::types::{ResourceStatus, Status};
+use super::drill::{DrillError, rehearse};
+use super::problems::rollout::doing;
+use crate::api::types::{
+    DrillConditions, Preview, ResourceStatus, RestartProgress, RestartTurn, Status,
+};
 
 /// Time after which a rollout stops waiting for a step, in seconds.
 const STEP_TIMEOUT_S: i64 = 30 * 60;
@@ -53,23 +60,20 @@ impl Situation<'_> {
     fn proceed(self, rollout: &Rollout) -> Next {
         let unless = |obstacle: Option<String>, step| obstacle.map_or(Next::Step(step), Next::Wait);
         let Some(turn) = &rollout.turn else {
-            let node = in_order(self.status, rollout.waiting.clone())
+            let node = in_order(&self.status.resources, rollout.waiting.clone())
                 .into_iter()
                 .next()
                 .unwrap_or_default();
             return unless(self.why_needed(&node), RolloutStep::Empty { node });
         };
         let node = &turn.node;
-        match (&turn.stage, &rollout.job.hook) {
-            (Stage::Emptying, _) => {
+        match &turn.stage {
+            Stage::Emptying => {
                 let is_empty = self.status.is_at_rest() && self.on(node).next().is_none();
-                unless(
-                    (!is_empty).then(|| format!("{node} is being emptied")),
-                    RolloutStep::Prepare,
-                )
+                unless((!is_empty).then(|| doing(rollout, turn)), RolloutStep::Prepare)
             }
-            (Stage::Preparing, Some(hook)) => Next::Wait(format!("{node} runs {hook}")),
-            (Stage::Rejoining, _) => {
+            Stage::Preparing | Stage::Restarting { .. } => Next::Wait(doing(rollout, turn)),
+            Stage::Rejoining => {
                 // A score from before the restart stays until the primary's next monitor.
                 let is_early = self
                     .replicas_on(node)
@@ -78,8 +82,6 @@ impl Situation<'_> {
                     self.why_not_back(node).or_else(|| is_early.then(|| catching_up(node)));
                 unless(obstacle, RolloutStep::Finish)
             }
-            _ if rollout.job.reboot => Next::Wait(format!("{node} reboots")),
-            _ => Next::Wait(format!("{node} restarts Lockstep")),
         }
     }
 
@@ -89,9 +91,12 @@ impl Situation<'_> {
         let problems = self.status.amiss.iter().flatten().filter(|one| one.resource.is_some());
         let mut failures = problems.filter(|one| one.latest > Some(rollout.began_at));
         let gone = rollout.waiting.iter().chain(&rollout.done).find(|node| !self.is_online(node));
+        // A new configuration can end the standby. Services must not start on a machine that is about to reboot.
+        let released = rollout.held_node().filter(|node| !is_standby(self.cib, node));
         (fenced.map(|fencing| format!("{} had to be fenced", fencing.target)))
             .or_else(|| failures.next().map(|failure| failure.text.clone()))
             .or_else(|| gone.map(|node| format!("{node} is offline")))
+            .or_else(|| released.map(|node| format!("the standby of {node} was ended")))
     }
 
     /// Why a machine cannot be spared now.
@@ -117,18 +122,13 @@ impl Situation<'_> {
 
     /// Why a machine could not take over from another one yet.
     pub fn why_not_back(self, node: &str) -> Option<String> {
-        let is_promotable = |replica: &ResourceStatus| {
-            let name = format!("master-{}", replica.id);
-            let score = attributes::transient(self.cib, node, &name)
-                .or_else(|| attributes::permanent(self.cib, node, &name));
-            score.and_then(Score::parse).is_some_and(|score| score > Score::ZERO)
-        };
         if !self.is_online(node) || self.lacking_votes.iter().any(|other| other == node) {
             Some(format!("{node} has not rejoined"))
         } else if !self.status.is_at_rest() {
             Some(format!("{node} is back, and the cluster is settling"))
         } else {
-            (!self.replicas_on(node).all(is_promotable)).then(|| catching_up(node))
+            (!self.replicas_on(node).all(|one| has_score(self.cib, one, node)))
+                .then(|| catching_up(node))
         }
     }
 
@@ -160,12 +160,85 @@ fn catching_up(node: &str) -> String {
     format!("the replicas on {node} are catching up")
 }
 
+fn is_standby(cib: &Document, node: &str) -> bool {
+    attributes::permanent(cib, node, "standby").is_some_and(edit::is_true)
+}
+
+/// Whether the agent of an instance allows its promotion.
+fn has_score(cib: &Document, resource: &ResourceStatus, node: &str) -> bool {
+    let name = format!("master-{}", resource.id);
+    let score =
+        attributes::transient(cib, node, &name).or_else(|| attributes::permanent(cib, node, &name));
+    score.and_then(Score::parse).is_some_and(|score| score > Score::ZERO)
+}
+
+/// The warning about a machine without which a primary is left with no replica that could take over.
+pub fn last_replica(resources: &[ResourceStatus], cib: &Document, node: &str) -> Option<String> {
+    let is_last = |resource: &&ResourceStatus| {
+        let working = resource.active.iter().filter(|active| {
+            !active.failed && (active.role == "promoted" || has_score(cib, resource, &active.node))
+        });
+        let nodes = Vec::from_iter(working.map(|active| active.node.as_str()));
+        let has_primary = resource.active.iter().any(|active| active.role == "promoted");
+        has_primary && nodes.len() == 2 && nodes.contains(&node)
+    };
+    let alone =
+        Vec::from_iter(resources.iter().filter(is_last).map(|resource| resource.id.clone()));
+    let verb = if alone.len() == 1 { "has" } else { "have" };
+    (!alone.is_empty())
+        .then(|| format!("without {node}, {} {verb} no working replica", some_of(&alone)))
+}
+
+/// Why the standby of a machine cannot be ended.
+pub fn is_held(node: &str) -> String {
+    format!(
+        "the rolling restart keeps {node} in standby until it is restarted; `lockstep cluster restart --cancel` gives \
+         the restart up"
+    )
+}
+
+pub fn missing_hook(hook: &str, node: &str) -> String {
+    format!("{hook} does not exist on {node}; the hook has to be on every machine")
+}
+
 /// Primaries go last, so that they move to machines that are done.
-pub fn in_order(status: &Status, mut nodes: Vec<String>) -> Vec<String> {
+pub fn in_order(resources: &[ResourceStatus], mut nodes: Vec<String>) -> Vec<String> {
     nodes.sort_by_cached_key(|node| {
-        let services = status.resources.iter().filter(|resource| !resource.is_fence_device());
+        let services = resources.iter().filter(|resource| !resource.is_fence_device());
         let roles: Vec<&str> = services.filter_map(|resource| resource.role_on(node)).collect();
         (roles.contains(&"promoted"), roles.len())
     });
     nodes
+}
+
+/// Plays the rest of an unfinished rolling restart, or else a new one of `all` machines. Each turn begins where the
+/// one before it has ended.
+pub fn preview(
+    mut cib: Document,
+    all: Vec<String>,
+    progress: &RestartProgress,
+    now: Timestamp,
+    mut conditions: DrillConditions,
+) -> Result<Vec<RestartTurn>, DrillError> {
+    let mut left = if progress.left.is_empty() { all } else { progress.left.clone() };
+    // A machine that the restart does not keep in standby has nothing left to move.
+    left.retain(|node| progress.keeps_standby || progress.current.as_ref() != Some(node));
+    let mut current = progress.current.clone().filter(|_| progress.keeps_standby);
+    let mut turns = Vec::new();
+    loop {
+        let resources = Vec::from_iter(view::resources_at(&cib, now).into_iter().map(Into::into));
+        let is_begun = current.is_some();
+        let next = || in_order(&resources, left.clone()).into_iter().next();
+        let Some(node) = current.take().or_else(next) else { return Ok(turns) };
+        left.retain(|other| *other != node);
+        let (warning, returns) =
+            (last_replica(&resources, &cib, &node), is_begun || !is_standby(&cib, &node));
+        let mut switch = |state| {
+            let step = Step::Switch { nodes: vec![node.clone()], state };
+            rehearse(&step, &mut cib, now, &mut conditions)
+        };
+        let leaving = switch(NodeState::Standby(Lifetime::Permanent))?;
+        let returning = if returns { switch(NodeState::Online)? } else { Preview::default() };
+        turns.push(RestartTurn { node, leaving, returning, warning });
+    }
 }

@@ -117,6 +117,10 @@ pub struct FencingText {
     /// The device that did it, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub device: Option<String>,
+    /// Why it was necessary, as a clause; only with `amiss`, and only for the latest fencing.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
 }
 
 impl From<&FencingRecord> for FencingText {
@@ -129,6 +133,7 @@ impl From<&FencingRecord> for FencingText {
             succeeded: record.succeeded,
             detail: record.detail.clone(),
             device: record.device().map(str::to_owned),
+            cause: None,
         }
     }
 }
@@ -390,6 +395,10 @@ pub struct Supposed {
     /// The configuration that leads to this, if it has to change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub config: Option<ConfigText>,
+    /// The requests for `POST /v1/attribute` that lead to this.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub attributes: Vec<AttributeRequest>,
 }
 
 /// A configuration for `POST /v1/config`.

@@ -13,8 +13,10 @@ use super::Cluster;
 use super::command::{Command, Epoch, Lifetime};
 use super::levels::feature::Feature;
 use crate::edit;
-use crate::edit::difference::{self, DRBD_CONSTRAINT, Difference, Objects, is_promotion_score};
-use crate::edit::meta::BEFORE_DELETION;
+use crate::edit::difference::{
+    self, DRBD_CONSTRAINT, Difference, HoldChange, Objects, is_promotion_score,
+};
+use crate::edit::hold::Purpose;
 
 /// Upper bound on the changes that are kept.
 const MAX_CHANGES: usize = 1000;
@@ -37,7 +39,20 @@ pub struct Change {
     pub to: Epoch,
     /// The user, and the node on which that user was.
     pub author: Option<(String, String)>,
+    /// Empty for the beginning of a rolling restart.
     pub differences: Arc<[Difference]>,
+}
+
+/// What a change means to an operator.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Meaning {
+    /// Its differences say what it is. Only such a change can be undone.
+    Edit,
+    /// The restart of this resource.
+    Restart(String),
+    /// The stop of this resource, whose deletion has not followed yet.
+    StopForDeletion(String),
+    RollingRestart,
 }
 
 /// The changes, oldest first.
@@ -57,15 +72,26 @@ impl Change {
     /// The kernel calls DRBD's handler, so its changes bear the name of root.
     pub fn is_by_agent(&self) -> bool {
         self.author.as_ref().is_some_and(|(user, _)| user == AGENT)
-            || self.differences.iter().all(|one| one.id.starts_with(DRBD_CONSTRAINT))
+            || !self.differences.is_empty()
+                && self.differences.iter().all(|one| one.id.starts_with(DRBD_CONSTRAINT))
     }
 
-    fn only_prepares(&self, next: &Self) -> bool {
-        let is_marked = |text: &Option<String>| {
-            text.as_ref().is_some_and(|text| text.contains(BEFORE_DELETION))
-        };
-        self.differences.iter().any(|one| !is_marked(&one.before) && is_marked(&one.after))
-            && next.differences.iter().any(|one| is_marked(&one.before) && !is_marked(&one.after))
+    /// `None` for the release of a hold.
+    fn meaning(&self) -> Option<Meaning> {
+        let holds: Option<Vec<_>> = self.differences.iter().map(Difference::of_holds).collect();
+        match holds {
+            None => Some(Meaning::Edit),
+            Some(holds) if holds.is_empty() => Some(Meaning::RollingRestart),
+            Some(holds) => holds.into_iter().find_map(|hold| match hold {
+                HoldChange::Set(Purpose::Restart, id) => Some(Meaning::Restart(id)),
+                HoldChange::Set(Purpose::Deletion, id) => Some(Meaning::StopForDeletion(id)),
+                HoldChange::Released => None,
+            }),
+        }
+    }
+
+    fn shares_object(&self, other: &Self) -> bool {
+        self.differences.iter().any(|own| other.differences.iter().any(|one| one.id == own.id))
     }
 
     fn bytes(&self) -> usize {
@@ -78,6 +104,21 @@ impl Changelog {
         self.0.iter()
     }
 
+    /// One change for each operation, with its meaning. The other steps of restarts and deletions are left out.
+    pub fn operations(&self) -> impl DoubleEndedIterator<Item = (&Change, Meaning)> {
+        self.0.iter().enumerate().filter_map(|(at, change)| {
+            let meaning = change.meaning()?;
+            let is_continued = || self.0.range(at + 1..).any(|later| change.shares_object(later));
+            let is_part = matches!(meaning, Meaning::StopForDeletion(_)) && is_continued();
+            (!is_part).then_some((change, meaning))
+        })
+    }
+
+    /// The user who began or continued the latest rolling restart, and the node on which that user was.
+    pub fn author_of_rollout(&self) -> Option<&(String, String)> {
+        self.iter().rfind(|change| change.differences.is_empty())?.author.as_ref()
+    }
+
     /// Undoes in the cluster's CIB what operators have changed since a version, or their latest change. Returns that version.
     ///
     /// # Errors
@@ -87,10 +128,12 @@ impl Changelog {
         cib: &mut Document,
         version: Option<Epoch>,
     ) -> Result<Epoch, CannotRevert> {
-        let by_operators = || self.iter().rev().filter(|change| !change.is_by_agent());
+        let by_operators = || {
+            let edits = self.operations().rev().filter(|(_, meaning)| *meaning == Meaning::Edit);
+            edits.map(|(change, _)| change).filter(|change| !change.is_by_agent())
+        };
         let latest = by_operators().next().ok_or(CannotRevert::Empty)?;
-        let preparation = by_operators().nth(1).filter(|earlier| earlier.only_prepares(latest));
-        let wanted = version.unwrap_or(preparation.unwrap_or(latest).from);
+        let wanted = version.unwrap_or(latest.from);
         let (oldest, present) = (self.0[0].from, super::status::epoch(cib));
         if !(oldest..=present).contains(&wanted) {
             return Err(CannotRevert::Unknown { wanted, oldest, present });
@@ -174,15 +217,19 @@ impl Cluster {
     pub(super) fn record_change(&mut self, Original { scope, epoch: from, objects }: Original) {
         let differences: Arc<[_]> = objects.differences(scope.read(&self.cib)).into();
         if !differences.is_empty() {
-            let change = Change {
-                index: self.index,
-                at: self.clock,
-                from,
-                to: self.epoch(),
-                author: None,
-                differences,
-            };
-            self.additions.changelog.add(change);
+            self.add_change(from, differences);
         }
+    }
+
+    /// Gives the beginning of a rolling restart an entry, which its author then signs.
+    pub(super) fn record_rollout(&mut self) {
+        if Feature::RecordsRollouts.is_in(self.versions.level()) {
+            self.add_change(self.epoch(), Arc::default());
+        }
+    }
+
+    fn add_change(&mut self, from: Epoch, differences: Arc<[Difference]>) {
+        let (index, at, to) = (self.index, self.clock, self.epoch());
+        self.additions.changelog.add(Change { index, at, from, to, author: None, differences });
     }
 }

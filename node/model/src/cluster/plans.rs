@@ -11,4 +11,5 @@ pub(super) mod pending;
 mod planning;
 pub mod policy;
 pub(super) mod results;
+pub mod running;
 pub mod transition;

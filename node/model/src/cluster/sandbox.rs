@@ -155,6 +155,14 @@ impl Sandbox {
         self.remove(node, false);
     }
 
+    /// Lets a node count as fenced.
+    pub fn confirm_down(&mut self, node: &str) {
+        if self.is_online(node) {
+            self.lose(node);
+        }
+        self.apply(Command::ConfirmFenced { node: node.to_owned() });
+    }
+
     fn remove(&mut self, node: &str, clean: bool) {
         let incarnation = self.incarnation(node);
         self.apply(Command::NodeLost { node: node.to_owned(), incarnation, clean });

@@ -90,13 +90,16 @@ fn add(cib: &mut Document, kind: &str, id: &str, attributes: &[(&str, &str)]) ->
     id
 }
 
-/// The clone around a resource, if there is one: a constraint applies to all of its instances.
+/// The clone or bundle that a resource is, or is a part of.
+pub(crate) fn with_instances(cib: &Document, resource: ElementId) -> Option<ElementId> {
+    super::with_parents(cib, resource)
+        .find(|e| matches!(cib.name(*e), "clone" | "master" | "bundle"))
+}
+
+/// The clone or bundle around a resource, if there is one: a constraint applies to all of its instances.
 pub fn outermost(cib: &Document, id: &str) -> String {
-    let resource = super::resource(cib, id);
-    let around = resource.and_then(|resource| cib.parent(resource));
-    let clone = around.filter(|around| cib.name(*around) == "clone");
-    let clone = clone.and_then(|clone| cib.id(clone));
-    clone.unwrap_or(id).to_owned()
+    let whole = super::resource(cib, id).and_then(|resource| with_instances(cib, resource));
+    whole.and_then(|whole| cib.id(whole)).unwrap_or(id).to_owned()
 }
 
 /// Whether the engine understands a text as a score.

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bincode::{Decode, Encode};
 use lockstep_engine::parse::{Document, ElementId, Limits};
 
+use super::hold::{self, Purpose};
 use super::{is_resource, section, section_or_new};
 
 /// The beginning of the ids with which DRBD's fence handler keeps stale data from being promoted.
@@ -96,12 +97,51 @@ impl Difference {
             .map(|text| Document::parse(text.as_ref()?.as_bytes(), &Limits::default()).ok())
     }
 
+    /// What it does to holds, if it changes nothing else.
+    pub(crate) fn of_holds(&self) -> Option<HoldChange> {
+        let mut texts = self.before.iter().chain(&self.after);
+        if self.before == self.after || !texts.any(|xml| hold::may_be_in(xml)) {
+            return None;
+        }
+        let [(old, old_rest), (new, new_rest)] = self.sides().map(split_holds);
+        // Of several new holds, the first one is that of the outermost resource.
+        let added = new.into_iter().find(|(xml, ..)| old.iter().all(|(known, ..)| known != xml));
+        (old_rest == new_rest).then(|| match added {
+            Some((_, purpose, resource)) => HoldChange::Set(purpose, resource),
+            None => HoldChange::Released,
+        })
+    }
+
     pub(crate) fn bytes(&self) -> usize {
         self.before.iter().chain(&self.after).map(String::len).sum()
     }
 }
 
-/// Undoes the differences of one change. Other changes to the same objects stay, and so does all that agents own.
+/// A difference that only concerns holds.
+pub(crate) enum HoldChange {
+    /// With the id of the resource.
+    Set(Purpose, String),
+    Released,
+}
+
+/// The holds in an object, each as XML with its purpose and its resource; and the XML of the rest.
+fn split_holds(object: Option<Document>) -> (Vec<(String, Purpose, String)>, Option<String>) {
+    let Some(mut object) = object else { return (Vec::new(), None) };
+    let (root, mut holds) = (object.root(), Vec::new());
+    let found = Vec::from_iter(object.subtree(root).filter(|e| hold::read(&object, *e).is_some()));
+    for e in found {
+        let mut xml = String::new();
+        object.write_xml(e, &mut xml);
+        holds.extend(hold::read(&object, e).map(|(purpose, id)| (xml, purpose, id.to_owned())));
+        if e == root {
+            return (holds, None);
+        }
+        object.remove(e);
+    }
+    (holds, Some(object.to_xml()))
+}
+
+/// Undoes the differences of one change. Other changes to the same objects stay, and so do holds and all that agents own.
 pub(crate) fn undo(cib: &mut Document, differences: &[Difference]) {
     let sections: BTreeSet<&str> = differences.iter().map(|one| one.section.as_str()).collect();
     for name in sections {
@@ -148,7 +188,8 @@ fn restore(
     before: Side<'_>,
     after: Side<'_>,
 ) -> Option<ElementId> {
-    if before.or(after).is_some_and(|(document, e)| belongs_to_agent(document, e)) {
+    let stays = |(document, e)| belongs_to_agent(document, e) || hold::read(document, e).is_some();
+    if before.or(after).is_some_and(stays) {
         return present;
     }
     let element = match (present, before, after) {

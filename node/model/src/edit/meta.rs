@@ -39,19 +39,3 @@ pub fn manage(cib: &mut Document, resource: ElementId) -> bool {
     let inside: Vec<_> = cib.subtree(resource).filter(|e| super::is_resource(cib, *e)).collect();
     inside.into_iter().filter(|e| remove(cib, *e, "is-managed")).count() > 0
 }
-
-/// The end of the id of a `target-role` that only prepares a deletion. The two changes are undone together.
-pub(crate) const BEFORE_DELETION: &str = "-before-deletion";
-
-/// Keeps a resource stopped, so that it can be deleted.
-pub fn disable_for_deletion(cib: &mut Document, resource: ElementId) {
-    if disable(cib, resource)
-        && let Some(pair) = Pairs::options(resource).named(cib, "target-role").first()
-    {
-        let id = super::id::new_id(
-            cib,
-            &format!("{}{BEFORE_DELETION}", cib.id(resource).unwrap_or_default()),
-        );
-        cib.set_attr(*pair, "id", &id);
-    }
-}

@@ -14,6 +14,9 @@ use super::{section, section_or_new};
 #[cfg(test)]
 mod tests;
 
+/// The beginning of the id of a ban that only lasts for the restart of an instance.
+pub(super) const RESTART_BAN: &str = "cli-restart-";
+
 /// Where an operator wants a resource to run, or not to run.
 #[derive(Clone, Copy, Debug)]
 pub struct Placement<'a> {
@@ -64,8 +67,7 @@ struct Ids {
 }
 
 impl Ids {
-    fn ban(resource: &str, node: &str) -> Self {
-        let location = as_id(&format!("cli-ban-{resource}-on-{node}"));
+    fn ban(location: String) -> Self {
         Self {
             rule: format!("{location}-rule"),
             expression: format!("{location}-expr"),
@@ -86,9 +88,19 @@ impl Ids {
 
 /// Bans a resource from a node. Returns the constraint's id.
 pub fn ban(cib: &mut Document, placement: &Placement<'_>) -> String {
-    let ids = Ids::ban(placement.resource, placement.node);
+    let ids = Ids::ban(as_id(&format!("cli-ban-{}-on-{}", placement.resource, placement.node)));
     add(cib, placement, &ids, "-INFINITY");
     ids.location
+}
+
+pub(super) fn restart_ban_id(resource: &str, node: &str) -> String {
+    as_id(&format!("{RESTART_BAN}{resource}-on-{node}"))
+}
+
+/// Like [`ban`], but beside the operator's own bans.
+pub(super) fn ban_for_restart(cib: &mut Document, placement: &Placement<'_>) {
+    let ids = Ids::ban(restart_ban_id(placement.resource, placement.node));
+    add(cib, placement, &ids, "-INFINITY");
 }
 
 /// Prefers a node for a resource, with the highest score. Returns the constraint's id.
@@ -102,6 +114,12 @@ pub fn prefer(cib: &mut Document, placement: &Placement<'_>) -> String {
 pub fn move_to(cib: &mut Document, placement: &Placement<'_>) -> String {
     clear(cib, placement.resource, Some(placement.node));
     prefer(cib, placement)
+}
+
+/// Removes the preference of a member, and its ban from the node to which its group or clone moves.
+pub(crate) fn make_way(cib: &mut Document, member: &str, node: &str) {
+    let (found, preference) = (made_by_commands(cib, member), Ids::prefer(member).location);
+    remove(cib, found, |cib, e| cib.id(e) == Some(&preference) || is_about(cib, e, node));
 }
 
 fn add(cib: &mut Document, placement: &Placement<'_>, ids: &Ids, score: &str) {

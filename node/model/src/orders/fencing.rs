@@ -30,6 +30,13 @@ pub fn fencing_device<'r>(report: &'r str, target: &str) -> Option<&'r str> {
     rest.strip_prefix(target)?.strip_prefix(" by ")
 }
 
+/// The devices in the reason of a failed fencing, which has `DEVICE: why` for each, separated by semicolons.
+#[doc(hidden)]
+pub fn failed_devices(reason: &str) -> impl Iterator<Item = &str> {
+    let names = reason.split("; ").filter_map(|failure| Some(failure.split_once(": ")?.0));
+    names.filter(|name| !name.contains(' '))
+}
+
 /// The way to fence a node: levels are tried in turn until one succeeds. A level succeeds if all
 /// its attempts do.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]

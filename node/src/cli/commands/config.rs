@@ -13,6 +13,7 @@ use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::NoteText;
 use lockstep_engine::Severity;
 use lockstep_engine::parse::{Document, Limits};
+use lockstep_model::cluster::command::Epoch;
 use lockstep_model::controller::halves;
 use lockstep_model::edit::keep::{dropped, keep};
 use lockstep_model::edit::section;
@@ -46,7 +47,7 @@ pub(crate) struct Args {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Print the CIB, one section of its configuration (`resources`, …), or its `status`
+    /// Print the CIB, one section of its configuration (`resources`, …), its `status`, or an earlier version
     #[command(after_help = "Example: lockstep config show resources")]
     Show {
         section: Option<String>,
@@ -174,6 +175,9 @@ fn show(wanted: Option<&str>, target: &Target) -> Outcome {
     let Some(wanted) = wanted else {
         return output::print(&live.send(Client::cib)?);
     };
+    if Epoch::parse(wanted).is_some() {
+        return output::print(&live.ask(|client| client.reverted_config(Some(wanted)))?.cib);
+    }
     let cib = live.cib()?;
     let found = match wanted {
         "configuration" | "status" => cib.child(cib.root(), wanted),

@@ -7,7 +7,7 @@ use lockstep_base::clock;
 use lockstep_base::exit::Exit;
 use lockstep_base::hex::hex;
 use lockstep_daemon::api::client::Client;
-use lockstep_daemon::api::types::{ConfigVersion, ProgressText, SavedPlanText};
+use lockstep_daemon::api::types::{ConfigVersion, ProgressText, SavedPlanText, action_words};
 use lockstep_engine::encode::{self, graph_xml};
 use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::parse::Document;
@@ -199,9 +199,10 @@ fn reason(plan: &SavedPlanText, all: &[SavedPlanText], versions: &[ConfigVersion
     let causes = versions
         .iter()
         .filter(|one| one.author.is_some() && (earlier..plan.index).contains(&one.index));
+    let reason = Vec::from_iter(plan.reason.split(' ').map(action_words)).join(" ");
     match Vec::from_iter(causes.map(crate::cli::shared::versions::summary)).join("; ") {
-        changes if changes.is_empty() => plan.reason.clone(),
-        changes => format!("{} ({changes})", plan.reason),
+        changes if changes.is_empty() => reason,
+        changes => format!("{reason} ({changes})"),
     }
 }
 

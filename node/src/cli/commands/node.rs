@@ -11,15 +11,19 @@ mod wait;
 
 use std::sync::Arc;
 
+use lockstep_base::exit::Exit;
+use lockstep_daemon::analysis::rollout::is_held;
+use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{AttributeRequest, LifetimeText};
 use lockstep_model::cluster::plans::policy::Policy;
+use lockstep_model::operation::{Done, NodeState, Operation};
 
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::consent::{Consent, Force};
-use crate::cli::shared::failure::Outcome;
-use crate::cli::shared::goal::Goal;
-use crate::cli::shared::output;
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::Live;
 use crate::cli::shared::then::StateChangeArgs;
+use crate::cli::shared::{operate, output};
 
 #[derive(Debug, clap::Args)]
 #[command(
@@ -174,25 +178,12 @@ pub(crate) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
         Command::Show { node, target } => show::describe(&node, &target),
         Command::Wait(arguments) => wait::run(&arguments),
         Command::Standby { node, lifetime, force, then } => {
-            let means = "is standby: everything moves off it";
-            Switch { name: "standby", value: Some("on"), lifetimes: &[lifetime.into()], means }
-                .apply(&node, force.into(), &then)
+            let state = NodeState::Standby(LifetimeText::from(lifetime).into());
+            switch(&node, state, force.into(), &then)
         }
-        Command::Online { node, then } => {
-            let lifetimes = &[LifetimeText::Forever, LifetimeText::Reboot];
-            Switch { name: "standby", value: None, lifetimes, means: "may run resources" }.apply(
-                &node,
-                Consent::ROUTINE,
-                &then,
-            )
-        }
+        Command::Online { node, then } => switch(&node, NodeState::Online, Consent::ROUTINE, &then),
         Command::Maintenance { node, then } => {
-            let (lifetimes, means) = (&[LifetimeText::Forever], "is in maintenance: left as it is");
-            Switch { name: "maintenance", value: Some("true"), lifetimes, means }.apply(
-                &node,
-                Consent::ROUTINE,
-                &then,
-            )
+            switch(&node, NodeState::Maintenance, Consent::ROUTINE, &then)
         }
         Command::Ready { node, force, then } => ready::run(&node, force, &then),
         Command::Fence { node, force, then } => fence::run(&node, force, &then),
@@ -202,41 +193,30 @@ pub(crate) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
     }
 }
 
-/// A change of an attribute that is a state of nodes.
-struct Switch<'s> {
-    name: &'s str,
-    value: Option<&'s str>,
-    lifetimes: &'s [LifetimeText],
-    /// What it means for a node.
-    means: &'s str,
+/// Puts nodes into a state.
+fn switch(nodes: &[String], state: NodeState, consent: Consent, then: &StateChangeArgs) -> Outcome {
+    let live = then.changing.cluster_or_file()?;
+    let operation = Operation::Switch { nodes: nodes.to_vec(), state };
+    let step = operate::steps(&operation, &live.cib()?)?.last;
+    let requests = Vec::from_iter(step.settings().into_iter().map(AttributeRequest::from));
+    if state == NodeState::Online {
+        refuse_held(&live, &requests)?;
+    }
+    let index = live.revise_attributes(&requests, consent)?;
+    let done = Done { step, ids: Vec::new() };
+    let already = if index.is_none() { " already" } else { "" };
+    done.words().iter().try_for_each(|line| output::print(&format!("{line}{already}\n")))?;
+    then.waiting.follow(&live, index, done.step.goal())
 }
 
-impl Switch<'_> {
-    fn apply(self, nodes: &[String], consent: Consent, then: &StateChangeArgs) -> Outcome {
-        let live = then.changing.cluster_or_file()?;
-        let nodes: Vec<String> =
-            nodes.iter().map(|node| live.node_name(node)).collect::<Result<_, _>>()?;
-        // A wrong name must not leave half of the change behind.
-        if nodes.len() > 1 {
-            let cib = live.cib()?;
-            nodes
-                .iter()
-                .try_for_each(|node| crate::cli::shared::lookup::find_node(&cib, node).map(drop))?;
+/// Refuses to end the standby that a rolling restart needs. A file has none, and ACLs may hide it.
+fn refuse_held(live: &Live, requests: &[AttributeRequest]) -> Outcome {
+    let progress = live.ask(Client::restart_progress).ok();
+    let progress = progress.filter(|progress| progress.keeps_standby && progress.stopped.is_none());
+    match progress.and_then(|progress| progress.current) {
+        Some(node) if requests.iter().any(|request| request.node == node) => {
+            Err(Failure::new(Exit::NotSafe, is_held(&node)))
         }
-        let requests = nodes.iter().flat_map(|node| {
-            self.lifetimes.iter().map(|&lifetime| AttributeRequest {
-                node: node.clone(),
-                name: self.name.to_owned(),
-                value: self.value.map(str::to_owned),
-                lifetime,
-            })
-        });
-        let index = live.revise_attributes(&Vec::from_iter(requests), consent)?;
-        let already = if index.is_none() { " already" } else { "" };
-        nodes.iter().try_for_each(|node| {
-            output::print(&format!("node {node} {}{already}\n", self.means))
-        })?;
-        let empties = self.name == "standby" && self.value.is_some();
-        then.waiting.follow(&live, index, empties.then_some(Goal::Empty(&nodes)))
+        _ => Ok(()),
     }
 }

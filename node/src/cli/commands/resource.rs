@@ -7,7 +7,7 @@ mod describe;
 mod disks;
 mod group;
 mod log;
-pub(crate) mod place;
+mod place;
 pub(crate) mod restart;
 mod role;
 pub(crate) mod show;
@@ -16,16 +16,13 @@ mod upkeep;
 
 pub(crate) use create::{FenceArgs, fence as make_fence_device};
 
-use std::collections::BTreeSet;
-
 use lockstep_engine::parse::{Document, ElementId};
-use lockstep_model::cluster::view::{self, Role};
-use lockstep_model::edit::{self, meta};
+use lockstep_model::operation::{Operation, Whereabouts};
 
 use super::explain;
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::failure::Outcome;
-use crate::cli::shared::live::{Changed, Live};
+use crate::cli::shared::live::Live;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \
@@ -79,7 +76,8 @@ enum Command {
     Log(log::Args),
     /// Move a resource to another node, and prefer that node until `clear`
     ///
-    /// Without a node, the resource is banned from its present one.
+    /// A member moves with its group, and of a promotable clone the primary moves. Without a node, the resource is
+    /// banned from its present one.
     #[command(after_help = "Example: lockstep resource move db n2 --wait")]
     Move(place::MoveArgs),
     /// Ban a resource from a node until `clear`
@@ -88,13 +86,13 @@ enum Command {
     /// Remove the constraints made by `move` and `ban`
     #[command(after_help = "Example: lockstep resource clear db")]
     Clear(place::ClearArgs),
-    /// Let a disabled resource run again (removes its `target-role`)
+    /// Let a disabled resource run again, and its group or clone (removes `target-role`)
     #[command(after_help = "Example: lockstep resource enable web --wait")]
     Enable(role::Args),
     /// Stop a resource and keep it stopped (sets its `target-role`)
     #[command(after_help = "Example: lockstep resource disable web --wait")]
     Disable(role::Args),
-    /// Let the cluster manage a resource again (removes `is-managed`)
+    /// Let the cluster manage a resource again, and its group or clone (removes `is-managed`)
     #[command(after_help = "Example: lockstep resource manage db")]
     Manage(role::Args),
     /// Leave a resource alone, whatever happens to it (sets `is-managed`)
@@ -138,10 +136,10 @@ pub(crate) fn run(arguments: Args) -> Outcome {
         Command::Move(arguments) => place::move_to(&arguments),
         Command::Ban(arguments) => place::ban(&arguments),
         Command::Clear(arguments) => place::clear(&arguments),
-        Command::Enable(arguments) => role::run(&arguments, role::Change::Enable),
-        Command::Disable(arguments) => role::run(&arguments, role::Change::Disable),
-        Command::Manage(arguments) => role::run(&arguments, role::Change::Manage),
-        Command::Unmanage(arguments) => role::run(&arguments, role::Change::Unmanage),
+        Command::Enable(arguments) => role::run(arguments, Operation::Start),
+        Command::Disable(arguments) => role::run(arguments, Operation::Stop),
+        Command::Manage(arguments) => role::run(arguments, Operation::Manage),
+        Command::Unmanage(arguments) => role::run(arguments, Operation::Unmanage),
         Command::Cleanup(arguments) => upkeep::cleanup(arguments, false),
         Command::Refresh(arguments) => upkeep::cleanup(arguments, true),
         Command::Restart(arguments) => restart::run(&arguments),
@@ -152,34 +150,6 @@ pub(crate) fn run(arguments: Args) -> Outcome {
     }
 }
 
-/// Whether neither a resource nor its group, clone or bundle has `is-managed=false`.
-fn is_managed(cib: &Document, resource: ElementId) -> bool {
-    let mut above = edit::with_parents(cib, resource);
-    !above.any(|e| meta::get(cib, e, "is-managed").is_some_and(|text| !edit::is_true(text)))
-}
-
-/// Nodes on which something of a resource runs, and those where it is promoted.
-#[derive(Debug, Default)]
-struct Whereabouts {
-    active: BTreeSet<String>,
-    promoted: BTreeSet<String>,
-}
-
 fn whereabouts(cib: &Document, resource: ElementId) -> Whereabouts {
-    let inside = edit::primitives(cib, resource);
-    let mut found = Whereabouts::default();
-    for primitive in view::resources_at(cib, Live::now()) {
-        if !inside.contains(primitive.id.as_str()) {
-            continue;
-        }
-        for activity in primitive.active {
-            if activity.role == Role::Promoted {
-                found.promoted.insert(activity.node.clone());
-            }
-            if activity.role != Role::Stopped {
-                found.active.insert(activity.node);
-            }
-        }
-    }
-    found
+    Whereabouts::of(cib, resource, Live::now())
 }

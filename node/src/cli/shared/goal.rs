@@ -6,47 +6,37 @@
 use std::collections::BTreeSet;
 
 use lockstep_base::exit::Exit;
-use lockstep_base::text::listed;
 use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{ResourceStatus, Status, TroubleText};
 use lockstep_engine::parse::Document;
 use lockstep_model::edit;
+pub(crate) use lockstep_model::operation::{Goal, Promoted};
 
 use super::failure::{Failure, Outcome};
 use super::live::Live;
 use super::status_text::problems::sentence;
 use super::status_text::states::whereabouts;
 
-/// The state that a command expects once the cluster has nothing left to do.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Goal<'w> {
-    /// A resource runs, and has a primary if it should have one.
-    Runs(&'w str),
-    /// The resource runs nowhere.
-    Stopped(&'w str),
-    /// The resource runs on that node, and is promoted there if `promoted` is set.
-    On(&'w str, &'w str, Promoted),
-    /// The resource does not run there, or is not promoted there.
-    NotOn(&'w str, &'w str, Promoted),
-    /// Nothing runs on these nodes.
-    Empty(&'w [String]),
-    /// These resources have no problems.
-    Well(&'w [&'w str]),
-    /// None of these resources is down. They may be disabled.
-    NotDown(&'w [&'w str]),
+fn is_on(resource: &ResourceStatus, node: &str, Promoted(promoted): Promoted) -> bool {
+    let mut active = resource.active.iter().filter(|active| active.node == node);
+    active.any(|active| if promoted { active.role == "promoted" } else { active.role != "stopped" })
 }
 
-/// Whether only the promoted role counts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Promoted(pub(crate) bool);
+/// Whether a resource is on a node, and has not failed there. After a failed migration, it has failed on both nodes.
+fn works_on(resource: &ResourceStatus, node: &str, promoted: Promoted) -> bool {
+    let has_failed = resource.active.iter().any(|active| active.node == node && active.failed);
+    is_on(resource, node, promoted) && !has_failed
+}
 
-impl Promoted {
-    fn is(self, resource: &ResourceStatus, node: &str) -> bool {
-        let mut active = resource.active.iter().filter(|active| active.node == node);
-        active.any(|active| match self {
-            Self(true) => active.role == "promoted",
-            Self(false) => active.role != "stopped",
-        })
+/// `web stays on n1`, or `web is not on n2` if it runs nowhere else, or has several instances.
+fn not_arrived(id: &str, node: &str, missing: &[&ResourceStatus]) -> String {
+    let active =
+        missing.iter().flat_map(|one| &one.active).filter(|active| active.role != "stopped");
+    let elsewhere =
+        BTreeSet::from_iter(active.map(|active| &active.node).filter(|other| *other != node));
+    match Vec::from_iter(elsewhere)[..] {
+        [other] if missing.iter().all(|one| runs(one)) => format!("{id} stays on {other}"),
+        _ => format!("{id} is not on {node}"),
     }
 }
 
@@ -59,121 +49,105 @@ fn may_lack_primary(resource: &ResourceStatus) -> bool {
         && resource.active.iter().all(|active| active.role != "promoted" || active.failed)
 }
 
-impl Goal<'_> {
-    /// The goal as a fact.
-    pub(crate) fn reached(self) -> String {
-        match self {
-            Self::Runs(id) => format!("{id} is up"),
-            Self::Stopped(id) => format!("{id} is stopped"),
-            Self::On(id, node, Promoted(true)) => format!("{id} is promoted on {node}"),
-            Self::On(id, node, _) => format!("{id} runs on {node}"),
-            Self::NotOn(id, node, Promoted(true)) => format!("{id} is not promoted on {node}"),
-            Self::NotOn(id, node, _) => format!("{id} is off {node}"),
-            Self::Empty([node]) => format!("{node} is empty"),
-            Self::Empty(nodes) => format!("{} are empty", listed(nodes)),
-            Self::Well([]) | Self::NotDown(_) => "the cluster has settled".to_owned(),
-            Self::Well(_) => "the failures are gone".to_owned(),
-        }
-    }
+/// Whether a goal says where a resource is.
+pub(crate) fn tells_of(goal: Goal<'_>, resource: &ResourceStatus) -> bool {
+    matches!(goal, Goal::Stopped(id) | Goal::On(id, ..) if resource.names().any(|name| name == id))
+}
 
-    /// Whether the goal says where a resource is.
-    pub(crate) fn tells_of(self, resource: &ResourceStatus) -> bool {
-        matches!(self, Self::Stopped(id) | Self::On(id, ..) if resource.names().any(|name| name == id))
-    }
-
-    /// Returns an error with the reason if the cluster is not in this state.
-    pub(crate) fn check(self, live: &Live) -> Outcome {
-        let cib = live.cib()?;
+impl Live {
+    /// Returns an error with the reason if the cluster has not reached a goal.
+    pub(crate) fn check(&self, goal: Goal<'_>) -> Outcome {
+        let cib = self.cib()?;
         // Problems take a controller much longer to find, and are mostly needed only for the error.
-        let status = live.status()?;
-        if !self.needs_problems(&status) && self.unmet(&cib, &status).is_none() {
+        let status = self.status()?;
+        if !needs_problems(goal, &status) && unmet(goal, &cib, &status).is_none() {
             return Ok(());
         }
-        match self.unmet(&cib, &live.ask(Client::status_with_problems)?) {
+        match unmet(goal, &cib, &self.ask(Client::status_with_problems)?) {
             None => Ok(()),
             Some(why) => Err(Failure::new(Exit::Error, why)),
         }
     }
+}
 
-    /// Whether only the problems show if the goal was reached.
-    fn needs_problems(self, status: &Status) -> bool {
-        let may_be_down = |id: &str| {
-            let mut named =
-                status.resources.iter().filter(|one| one.names().any(|name| name == id));
-            named.any(|one| !runs(one) || may_lack_primary(one))
-        };
-        match self {
-            Self::Well(_) => true,
-            Self::Runs(id) => may_be_down(id),
-            Self::NotDown(ids) => ids.iter().any(|id| may_be_down(id)),
-            Self::Stopped(_) | Self::On(..) | Self::NotOn(..) | Self::Empty(_) => false,
-        }
+/// Whether only the problems show if a goal was reached.
+fn needs_problems(goal: Goal<'_>, status: &Status) -> bool {
+    let may_be_down = |id: &str| {
+        let mut named = status.resources.iter().filter(|one| one.names().any(|name| name == id));
+        named.any(|one| !runs(one) || may_lack_primary(one))
+    };
+    match goal {
+        Goal::Well(_) => true,
+        Goal::Runs(id) | Goal::AsConfigured(id) => may_be_down(id),
+        Goal::NotDown(ids) => ids.iter().any(|id| may_be_down(id)),
+        Goal::Stopped(_) | Goal::On(..) | Goal::NotOn(..) | Goal::Empty(_) => false,
     }
+}
 
-    /// Describes the actual state and its reasons; `None` if the expected one was reached.
-    fn unmet(self, cib: &Document, status: &Status) -> Option<String> {
-        let of = |id: &str| -> Vec<&ResourceStatus> {
-            let inside = edit::resource(cib, id).map(|e| edit::primitives(cib, e));
-            let inside: BTreeSet<&str> = inside.unwrap_or_default();
+/// Describes the actual state and its reasons; `None` if the expected one was reached.
+fn unmet(goal: Goal<'_>, cib: &Document, status: &Status) -> Option<String> {
+    let of = |id: &str| -> Vec<&ResourceStatus> {
+        let inside = edit::resource(cib, id).map(|e| edit::primitives(cib, e));
+        let inside: BTreeSet<&str> = inside.unwrap_or_default();
+        let all = status.resources.iter();
+        all.filter(|one| inside.contains(one.id.as_str())).collect()
+    };
+    let (what, about): (String, Vec<&ResourceStatus>) = match goal {
+        Goal::Runs(id) if of(id).into_iter().all(runs) => {
+            return unmet(Goal::AsConfigured(id), cib, status);
+        }
+        Goal::AsConfigured(id) => return unmet(Goal::NotDown(&[id]), cib, status),
+        Goal::NotDown(ids) => {
+            let id = ids.iter().find(|id| of(id).iter().any(|one| one.down))?;
+            (format!("{id} is down"), of(id).into_iter().filter(|one| one.down).collect())
+        }
+        Goal::Runs(id) => {
+            (format!("{id} does not run"), of(id).into_iter().filter(|one| !runs(one)).collect())
+        }
+        Goal::Stopped(id) => {
+            (format!("{id} still runs"), of(id).into_iter().filter(|one| runs(one)).collect())
+        }
+        Goal::On(id, node, promoted) => {
+            let missing = of(id).into_iter().filter(|one| !works_on(one, node, promoted));
+            let missing = Vec::from_iter(missing);
+            (not_arrived(id, node, &missing), missing)
+        }
+        Goal::NotOn(id, node, promoted) => (
+            format!("{id} is still on {node}"),
+            of(id).into_iter().filter(|one| is_on(one, node, promoted)).collect(),
+        ),
+        Goal::Empty(nodes) => {
+            let node = nodes
+                .iter()
+                .find(|node| status.resources.iter().any(|one| one.role_on(node).is_some()))?;
             let all = status.resources.iter();
-            all.filter(|one| inside.contains(one.id.as_str())).collect()
-        };
-        let (what, about): (String, Vec<&ResourceStatus>) = match self {
-            Self::Runs(id) if of(id).into_iter().all(runs) => {
-                return Goal::NotDown(&[id]).unmet(cib, status);
-            }
-            Self::NotDown(ids) => {
-                let id = ids.iter().find(|id| of(id).iter().any(|one| one.down))?;
-                (format!("{id} is down"), of(id).into_iter().filter(|one| one.down).collect())
-            }
-            Self::Runs(id) => (
-                format!("{id} does not run"),
-                of(id).into_iter().filter(|one| !runs(one)).collect(),
-            ),
-            Self::Stopped(id) => {
-                (format!("{id} still runs"), of(id).into_iter().filter(|one| runs(one)).collect())
-            }
-            Self::On(id, node, promoted) => (
-                format!("{id} is not on {node}"),
-                of(id).into_iter().filter(|one| !promoted.is(one, node)).collect(),
-            ),
-            Self::NotOn(id, node, promoted) => (
-                format!("{id} is still on {node}"),
-                of(id).into_iter().filter(|one| promoted.is(one, node)).collect(),
-            ),
-            Self::Empty(nodes) => {
-                let node = nodes
-                    .iter()
-                    .find(|node| status.resources.iter().any(|one| one.role_on(node).is_some()))?;
-                let all = status.resources.iter();
-                let left = all.filter(|one| Promoted(false).is(one, node));
-                (format!("{node} still runs something"), left.collect())
-            }
-            Self::Well(ids) => {
-                let is_wrong = |one: &&ResourceStatus| {
-                    let mut problems = problems_of(status, |subject| subject == one.id);
-                    ids.contains(&one.id.as_str())
-                        && (one.down || problems.any(|problem| problem.severity != "notice"))
-                };
-                (
-                    "it still has problems after the cleanup".to_owned(),
-                    status.resources.iter().filter(is_wrong).collect(),
-                )
-            }
-        };
-        if about.is_empty() {
-            return None;
+            let left = all.filter(|one| is_on(one, node, Promoted(false)));
+            (format!("{node} still runs something"), left.collect())
         }
-        let mut said = what;
-        for resource in &about {
-            said += &format!("\n  {}: {}", resource.id, whereabouts(resource, status));
+        Goal::Well(ids) => {
+            let is_wrong = |one: &&ResourceStatus| {
+                let mut problems = problems_of(status, |subject| subject == one.id);
+                ids.contains(&one.id.as_str())
+                    && (one.down || problems.any(|problem| problem.severity != "notice"))
+            };
+            (
+                "it still has problems after the cleanup".to_owned(),
+                status.resources.iter().filter(is_wrong).collect(),
+            )
         }
-        let about = |id: &str| about.iter().any(|one| one.names().any(|name| name == id));
-        for problem in problems_of(status, about) {
-            said += &format!("\n  {}", sentence(problem));
-        }
-        Some(said)
+    };
+    if about.is_empty() {
+        return None;
     }
+    let mut said = what;
+    for resource in &about {
+        said += &format!("\n  {}: {}", resource.id, whereabouts(resource, status));
+    }
+    let about = |id: &str| about.iter().any(|one| one.names().any(|name| name == id));
+    for problem in problems_of(status, about) {
+        said += &format!("\n  {}", sentence(problem));
+    }
+    Some(said)
 }
 
 /// Ends with an error if some resource does not run and never will by itself.
@@ -191,7 +165,7 @@ pub(crate) fn check_nothing_down(live: &Live) -> Outcome {
     let down =
         Vec::from_iter(status.resources.iter().filter(|one| one.down).map(|one| one.id.as_str()));
     let cib = live.cib()?;
-    match errors(&status).or_else(|| Goal::NotDown(&down).unmet(&cib, &status)) {
+    match errors(&status).or_else(|| unmet(Goal::NotDown(&down), &cib, &status)) {
         None => Ok(()),
         Some(why) => Err(Failure::new(Exit::Error, why)),
     }
@@ -268,7 +242,7 @@ mod tests {
         let cib = r#"<cib><configuration><resources><group id="shop"><primitive id="web"/><primitive id="db"/></group>
             </resources></configuration></cib>"#;
         let cib = Document::parse(cib.as_bytes(), &Limits::default()).expect("it is XML");
-        goal.unmet(&cib, &status(active))
+        super::unmet(goal, &cib, &status(active))
     }
 
     #[test]
@@ -278,7 +252,7 @@ mod tests {
         assert_eq!(
             unmet(goal, &on_n2).as_deref(),
             Some(
-                "web is not on n1\n  web: started on n2\n  web: start on n1 failed at 02:23:07, \"mount failed\""
+                "web stays on n2\n  web: started on n2\n  web: start on n1 failed at 02:23:07, \"mount failed\""
             )
         );
         assert_eq!(unmet(Goal::On("shop", "n2", Promoted(false)), &on_n2), None);
@@ -287,6 +261,16 @@ mod tests {
             Some("n2 still runs something\n  db: started on n2")
         );
         assert_eq!(unmet(Goal::Empty(&["n1".into()]), &on_n2), None);
+    }
+
+    #[test]
+    fn a_guest_that_has_failed_on_both_nodes_has_not_arrived() {
+        let cib = r#"<cib><configuration><resources><primitive id="web"/></resources></configuration></cib>"#;
+        let cib = Document::parse(cib.as_bytes(), &Limits::default()).expect("it is XML");
+        let mut status = status(&[("web", "n1", "started"), ("web", "n2", "started")]);
+        status.resources[0].active.iter_mut().for_each(|active| active.failed = true);
+        let why = super::unmet(Goal::On("web", "n2", Promoted(false)), &cib, &status);
+        assert!(why.as_ref().is_some_and(|why| why.starts_with("web stays on n1\n")), "{why:?}");
     }
 
     #[test]
@@ -332,7 +316,7 @@ mod tests {
         for is_down in [false, true] {
             status.resources[1].down = is_down;
             for goal in [Goal::Runs("dbs"), Goal::NotDown(&["dbs"]), Goal::Well(&["db"])] {
-                assert_eq!(goal.unmet(&cib, &status).is_some(), is_down, "{goal:?}");
+                assert_eq!(super::unmet(goal, &cib, &status).is_some(), is_down, "{goal:?}");
             }
         }
     }

@@ -5,19 +5,45 @@ use lockstep_daemon::api::types::MembersAnswer;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::spelling::nearest;
 use lockstep_model::cluster::status;
-use lockstep_model::edit::{self};
+use lockstep_model::edit;
+use lockstep_model::operation::{self, Impossible};
 
 use super::failure::Failure;
 use super::live::Live;
 
 /// Finds a configured resource.
 pub(crate) fn find(cib: &Document, id: &str) -> Result<ElementId, Failure> {
-    edit::resource(cib, id).ok_or_else(|| {
-        let resources = edit::section(cib, "resources").into_iter();
-        let resources = resources.flat_map(|e| cib.descendants(e));
-        let known = resources.filter(|e| edit::is_resource(cib, *e)).filter_map(|e| cib.id(e));
-        no_such("resource", id, known, "lockstep resource list")
-    })
+    edit::resource(cib, id).ok_or_else(|| refusal(cib, Impossible::NoResource(id.to_owned())))
+}
+
+/// The error about an operation that is impossible in a CIB.
+pub(crate) fn refusal(cib: &Document, why: Impossible) -> Failure {
+    match why {
+        Impossible::NoResource(id) => {
+            let resources = edit::section(cib, "resources").into_iter();
+            let resources = resources.flat_map(|e| cib.descendants(e));
+            let known = resources.filter(|e| edit::is_resource(cib, *e)).filter_map(|e| cib.id(e));
+            no_such("resource", &id, known, "lockstep resource list")
+        }
+        Impossible::NoNode(name) => {
+            let known = status::node_names(cib);
+            no_such("node", &name, known.iter().map(String::as_str), "lockstep node list")
+        }
+        Impossible::NotRunning { .. } => Failure::new(Exit::NoSuch, why),
+        Impossible::Disabled(_) | Impossible::Unmanaged(_) => Failure::new(Exit::TryLater, why),
+        Impossible::CannotStop(_) => {
+            let hint =
+                "Nothing was changed. `lockstep resource manage` lets the cluster manage it again.";
+            Failure::new(Exit::NotSafe, format!("{why}\n{hint}"))
+        }
+        Impossible::NotPromotable(_) => {
+            Failure::new(Exit::Usage, format!("{why}: omit --promoted"))
+        }
+        Impossible::RunsNowhere(_) | Impossible::RunsOnSeveral { .. } => {
+            Failure::new(Exit::Usage, why)
+        }
+        Impossible::Refused(refusal) => refusal.into(),
+    }
 }
 
 /// The error about something that does not exist, with the name that is probably meant.
@@ -36,13 +62,7 @@ pub(crate) fn no_such<'k>(
 
 /// Finds a configured node, and returns its name as the cluster spells it.
 pub(crate) fn find_node(cib: &Document, given: &str) -> Result<String, Failure> {
-    let node = status::spelled(cib, given);
-    // A remote node may appear only in the status.
-    if status::node_id(cib, &node).is_some() || status::find_state(cib, &node).is_some() {
-        return Ok(node);
-    }
-    let known = status::node_names(cib);
-    Err(no_such("node", given, known.iter().map(String::as_str), "lockstep node list"))
+    operation::find_node(cib, given).map_err(|why| refusal(cib, why))
 }
 
 /// The same for a node that may have just joined: it is a member before it is on the list of nodes.

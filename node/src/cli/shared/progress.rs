@@ -10,7 +10,7 @@ use lockstep_base::text::{counted, for_terminal, some_of};
 use lockstep_daemon::api::types::{ActionStatus, EventText, ResourceStatus, Status, parts_of};
 use lockstep_model::orders::ResultCode;
 
-use super::goal::Goal;
+use super::goal::{Goal, tells_of};
 
 /// The result names this many places.
 const PLACES_SHOWN: usize = 5;
@@ -22,6 +22,51 @@ pub(crate) struct Progress {
     clock: Clock,
     /// The resources that have changed their state.
     changed: BTreeSet<String>,
+    migrations: Migrations,
+}
+
+/// Follows live migrations, each of which consists of three actions.
+#[derive(Default)]
+struct Migrations {
+    /// The latest migration of each resource.
+    latest: BTreeMap<String, Migration>,
+    /// The resources that were started after a failed migration, each with its node.
+    restarted: BTreeMap<String, String>,
+}
+
+enum Migration {
+    /// It has left this node.
+    Sent(String),
+    /// It has arrived. A stop on this node, its source, follows.
+    Arrived(String),
+    Failed,
+}
+
+impl Migrations {
+    /// The line for an event, which is `usual` unless the event is a part of a migration.
+    fn retell(&mut self, event: &EventText, usual: Option<String>) -> Option<String> {
+        let parts = event.key.as_deref().and_then(parts_of);
+        let (Some((id, task, _)), Some(node)) = (parts, &event.node) else { return usual };
+        let (id, succeeded) = (primitive(id), event.expected == Some(true));
+        let (next, line) = match (task, self.latest.remove(id)) {
+            ("migrate_to" | "migrate_from", _) if !succeeded => (Some(Migration::Failed), usual),
+            ("migrate_to", _) => (Some(Migration::Sent(node.clone())), None),
+            ("migrate_from", Some(Migration::Sent(source))) => {
+                let line = format!("migrated {id} live from {source} to {node}");
+                (Some(Migration::Arrived(source)), Some(line))
+            }
+            ("stop", Some(Migration::Arrived(source))) if succeeded && source == *node => {
+                (None, None)
+            }
+            ("start", Some(Migration::Failed | Migration::Sent(_))) if succeeded => {
+                self.restarted.insert(id.to_owned(), node.clone());
+                (None, usual)
+            }
+            (_, known) => (known, usual),
+        };
+        self.latest.extend(next.map(|next| (id.to_owned(), next)));
+        line
+    }
 }
 
 /// A line on a terminal that shows what a command waits for, and since when.
@@ -42,6 +87,7 @@ impl Progress {
             verbose,
             clock: Clock::start(),
             changed: BTreeSet::new(),
+            migrations: Migrations::default(),
         }
     }
 
@@ -62,7 +108,8 @@ impl Progress {
             {
                 self.changed.insert(primitive(resource).to_owned());
             }
-            if let Some(line) = if self.verbose { in_detail(event) } else { in_words(event) } {
+            let words = self.migrations.retell(event, in_words(event));
+            if let Some(line) = if self.verbose { in_detail(event) } else { words } {
                 self.print(&format!("{}  {line}", clock::time_of_day(event.at)));
             }
         }
@@ -71,11 +118,19 @@ impl Progress {
         }
     }
 
+    /// A line for each resource that was restarted because its migration failed; `None` if there is none.
+    pub(crate) fn restarted_guests(&self) -> Option<String> {
+        let lines = self.migrations.restarted.iter().map(|(id, node)| {
+            format!("the live migration of {id} failed, so it was restarted on {node}")
+        });
+        lines.reduce(|all, line| format!("{all}\n{line}"))
+    }
+
     pub(crate) fn end(self, goal: Option<Goal<'_>>, status: &Status) {
         let is_news = |one: &&ResourceStatus| {
             self.changed.contains(&one.id)
                 && !one.is_fence_device()
-                && !goal.is_some_and(|goal| goal.tells_of(one))
+                && !goal.is_some_and(|goal| tells_of(goal, one))
         };
         let reached = goal.map_or_else(|| "the cluster has settled".to_owned(), Goal::reached);
         let seconds = self.clock.elapsed().as_secs_f64();
@@ -202,6 +257,43 @@ fn places<'s>(resources: impl Iterator<Item = &'s ResourceStatus>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// The lines for results such as `vm_start_0 n1 0`, and the error at the end.
+    fn told(results: &[&str]) -> (Vec<String>, Option<String>) {
+        let mut progress = Progress::new(false, true);
+        let lines = results.iter().filter_map(|result| {
+            let [key, node, code] = result.split(' ').collect::<Vec<_>>()[..] else {
+                panic!("{result}")
+            };
+            let event = EventText {
+                key: Some(key.into()),
+                node: Some(node.into()),
+                result: Some("why".into()),
+                code: code.parse().ok(),
+                expected: Some(code == "0"),
+                ..EventText::default()
+            };
+            progress.migrations.retell(&event, in_words(&event))
+        });
+        (lines.collect(), progress.restarted_guests())
+    }
+
+    #[test]
+    fn a_migration_has_one_line() {
+        let results =
+            ["vm_migrate_to_0 n3 0", "vm_migrate_from_0 n1 0", "vm_stop_0 n3 0", "vm_stop_0 n1 0"];
+        let lines = ["migrated vm live from n3 to n1", "stopped vm on n1"];
+        assert_eq!(told(&results), (lines.map(String::from).to_vec(), None));
+    }
+
+    #[test]
+    fn a_restart_after_a_failed_migration_is_an_error() {
+        let (lines, error) = told(&["vm_migrate_to_0 n3 1", "vm_stop_0 n3 0", "vm_start_0 n1 0"]);
+        assert_eq!(lines.len(), 3, "{lines:?}");
+        let expected = "the live migration of vm failed, so it was restarted on n1";
+        assert_eq!(error.as_deref(), Some(expected));
+        assert_eq!(told(&["vm_migrate_to_0 n3 1", "vm_monitor_0 n3 0"]).1, None);
+    }
 
     #[test]
     fn only_changes_and_failures_get_a_line() {

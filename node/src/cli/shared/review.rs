@@ -11,20 +11,22 @@ use lockstep_base::text::some_of;
 use lockstep_daemon::analysis::changes;
 use lockstep_daemon::analysis::drill::impact::Impact;
 use lockstep_daemon::analysis::drill::reserve::DrillPolicy;
-use lockstep_daemon::analysis::drill::{preview, with_configuration};
+use lockstep_daemon::analysis::drill::{preview, preview_steps, with_configuration};
 use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{Consequence, DrillConditions, Preview};
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::attributes::{self, SHUTDOWN};
 use lockstep_model::cluster::command::Command;
 use lockstep_model::cluster::sandbox;
+use lockstep_model::operation::{Step, Steps};
 use lockstep_model::policy::{self, Engine};
 
 use super::arguments::Target;
 use super::confirm::{Unattended, has_terminal};
 use super::consent::{Consent, Review};
 use super::failure::{Failure, Outcome};
-use super::live::Live;
+use super::live::{Live, not_current};
+use super::lookup::refusal;
 use super::output;
 
 /// Scripts do not wait for a preview of a CIB with more bytes than this.
@@ -87,8 +89,26 @@ impl Changing {
 struct Change<'c> {
     before: &'c Document,
     after: &'c Document,
-    /// The node that is fenced. In `after`, it shuts down.
-    fenced: Option<&'c str>,
+    way: Way<'c>,
+}
+
+/// How a change is made.
+#[derive(Clone, Copy)]
+enum Way<'w> {
+    AtOnce,
+    InSteps(&'w Steps),
+    /// This node is fenced. In the CIB after the change, it shuts down.
+    ByFencing(&'w str),
+}
+
+/// Reviews an operation that leads from one CIB to another in several steps.
+pub(crate) fn steps(
+    live: &Live,
+    [before, after]: [&Document; 2],
+    steps: &Steps,
+    consent: Consent,
+) -> Outcome {
+    Change { before, after, way: Way::InSteps(steps) }.review(live, consent)
 }
 
 /// Reviews a new configuration, given as XML. `before` is the cluster's CIB with its status.
@@ -99,8 +119,10 @@ pub(crate) fn configuration(
     consent: Consent,
 ) -> Outcome {
     match policy::admit(new, Live::now()) {
-        Ok(new) => Change { before, after: &with_configuration(before, &new.cib), fenced: None }
-            .review(live, consent),
+        Ok(new) => {
+            Change { before, after: &with_configuration(before, &new.cib), way: Way::AtOnce }
+                .review(live, consent)
+        }
         Err(refused) if live.is_dry_run() => {
             Err(super::notes::not_admitted("the new configuration", &refused))
         }
@@ -133,7 +155,7 @@ pub(crate) fn edit(
         return Ok(());
     }
     let Some([before, after]) = edited(live, edit)? else { return Ok(()) };
-    Change { before: &before, after: &after, fenced: None }.review(live, consent)
+    Change { before: &before, after: &after, way: Way::AtOnce }.review(live, consent)
 }
 
 /// Reviews the shutdown or the fencing of a node. In scripts, only `drill-policy=refuse` delays these.
@@ -149,8 +171,8 @@ pub(crate) fn departure(live: &Live, node: &str, is_fenced: bool, consent: Conse
                 || has_terminal()
                 || DrillPolicy::of(&before) == DrillPolicy::Refuse =>
         {
-            Change { before: &before, after: &after, fenced: is_fenced.then_some(node) }
-                .review(live, consent)
+            let way = if is_fenced { Way::ByFencing(node) } else { Way::AtOnce };
+            Change { before: &before, after: &after, way }.review(live, consent)
         }
         _ => Ok(()),
     }
@@ -190,7 +212,7 @@ pub(crate) fn predict(
 }
 
 /// Makes a preview with what the controller has measured, if this user may know that.
-pub(crate) fn with_conditions(
+fn with_conditions(
     live: &Live,
     preview: impl FnOnce(&DrillConditions) -> Result<Preview, Failure>,
 ) -> Result<Preview, Failure> {
@@ -210,13 +232,45 @@ pub(crate) fn with_conditions(
     }
 }
 
+/// Fails as a change would without a quorum.
+fn require_quorum(live: &Live) -> Outcome {
+    if live.is_file() {
+        return Ok(());
+    }
+    match live.brief_status()? {
+        status if status.no_quorum.is_some() => Err(not_current(&status)),
+        _ => live.catch_up(),
+    }
+}
+
 impl Change<'_> {
+    /// A restart leaves the configuration as it was, and so the reserve.
+    fn is_restart(&self) -> bool {
+        matches!(self.way, Way::InSteps(Steps { last: Step::Release(_), .. }))
+    }
+
+    fn predict(&self, live: &Live) -> Result<Preview, Failure> {
+        let Self { before, after, way } = *self;
+        match way {
+            Way::AtOnce => predict(live, [before, after], None),
+            Way::ByFencing(node) => predict(live, [before, before], Some(node)),
+            Way::InSteps(steps) => with_conditions(live, |conditions| {
+                let (mut begun, now) = (before.clone(), Live::now());
+                steps.first().apply(&mut begun, now).map_err(|why| refusal(before, why))?;
+                Ok(preview_steps([before, &begun], steps, now, conditions)?)
+            }),
+        }
+    }
+
     /// A dry run ends the command here.
     fn review(self, live: &Live, consent: Consent) -> Outcome {
-        let Self { before, after, fenced } = self;
-        let predict =
-            || predict(live, [before, if fenced.is_some() { before } else { after }], fenced);
-        let impact = reserve::losses(live, before, after, consent)?;
+        let Self { before, after, .. } = self;
+        if live.is_dry_run() {
+            require_quorum(live)?;
+        }
+        let predict = || self.predict(live);
+        let impact =
+            if self.is_restart() { None } else { reserve::losses(live, before, after, consent)? };
         let reserve = impact.as_ref().map(Impact::all);
         let enforced = reserve::enforce(before, &impact.unwrap_or_default().unexpected, consent);
         if live.is_dry_run() {
@@ -241,20 +295,22 @@ impl Change<'_> {
     }
 }
 
-/// A sentence about the services that would stay down without being named.
+/// A sentence about the services that would stay down, unless the operator has asked for that by naming them.
 fn side_effect(preview: &Preview, named: &BTreeSet<String>) -> Option<String> {
-    let down = preview
-        .effects
-        .iter()
-        .filter(|effect| effect.stays_down)
-        .flat_map(|effect| &effect.services);
-    let others: Vec<String> = down.filter(|service| !named.contains(*service)).cloned().collect();
+    let down = || preview.effects.iter().filter(|effect| effect.stays_down && !effect.anyway);
+    if let Some(until) = down().find_map(|effect| effect.until.as_ref()) {
+        let waiting = down().filter(|effect| effect.until.is_some());
+        let waiting = Vec::from_iter(waiting.flat_map(|effect| effect.services.clone()));
+        return Some(format!("{} will stay down until {until}", some_of(&waiting)));
+    }
+    let services = down().flat_map(|effect| &effect.services);
+    let others = Vec::from_iter(services.filter(|service| !named.contains(*service)).cloned());
     (!others.is_empty())
         .then(|| format!("{} will stay down because of this change", some_of(&others)))
 }
 
 /// Prints the result of a dry run.
-pub(crate) fn show(live: &Live, changes: &[String], preview: &Preview) -> Outcome {
+fn show(live: &Live, changes: &[String], preview: &Preview) -> Outcome {
     if live.review() == (Review::DryRun { json: true }) {
         return output::json(&serde_json::json!({ "changes": changes, "preview": preview }));
     }
@@ -276,13 +332,9 @@ pub(crate) fn text(changes: &[String], preview: &Preview) -> String {
 }
 
 pub(crate) fn effects(preview: &Preview) -> String {
-    let line = |Consequence { services, what, outage, stays_down }: &Consequence| {
-        let time = outage.as_deref().or(stays_down.then_some("stays down"));
-        format!(
-            "{}: {what}{}\n",
-            some_of(services),
-            time.map_or_else(String::new, |time| format!(" ({time})"))
-        )
+    let line = |Consequence { subject, what, remark, .. }: &Consequence| match remark.as_str() {
+        "" => format!("{subject}: {what}\n"),
+        remark => format!("{subject}: {what} ({remark})\n"),
     };
     match preview.effects.as_slice() {
         [] => "No service would be interrupted or moved.".to_owned(),

@@ -13,6 +13,7 @@ use lockstep_engine::parse::Document;
 use lockstep_model::cluster::sandbox;
 use lockstep_model::edit::create::ParameterCheck;
 use lockstep_model::edit::update::{AddedParameters, added_parameters};
+use lockstep_model::operation::Steps;
 use lockstep_model::policy::{self, Engine, Note};
 
 use super::consent::Consent;
@@ -26,24 +27,39 @@ pub(crate) fn revise<T>(
     consent: Consent,
     mut edit: impl FnMut(&mut Document) -> Result<T, Failure>,
 ) -> Result<Changed<T>, Failure> {
-    let mut caused: Vec<Note> = Vec::new();
+    let mut notes = Vec::new();
     let changed = live.change(|cib| {
         let before = cib.clone();
         let result = edit(cib)?;
-        let (old, new) = (without_status(&before), without_status(cib));
-        // The operator has not seen the text that places refer to.
-        let notes = caused_notes(&old, &new).into_iter();
-        caused = notes.map(|note| Note { place: None, ..note }).collect();
-        check(&caused, consent)?;
-        if live.is_dry_run() {
-            notes::remark(&Vec::from_iter(caused.iter().cloned().map(NoteText::from)));
-        }
-        if old != new || live.is_dry_run() {
-            review::configuration(live, &before, new.as_bytes(), consent)?;
-        }
+        notes = vet(live, &before, cib, None, consent)?;
         Ok(result)
     })?;
-    Ok(Changed { notes: caused.into_iter().map(NoteText::from).collect(), ..changed })
+    Ok(Changed { notes, ..changed })
+}
+
+/// Checks and reviews a change, which may be made in `steps`. Returns the notes that it causes.
+pub(super) fn vet(
+    live: &Live,
+    before: &Document,
+    after: &Document,
+    steps: Option<&Steps>,
+    consent: Consent,
+) -> Result<Vec<NoteText>, Failure> {
+    let (old, new) = (without_status(before), without_status(after));
+    // The operator has not seen the text that places refer to.
+    let caused = caused_notes(&old, &new).into_iter();
+    let caused = Vec::from_iter(caused.map(|note| Note { place: None, ..note }));
+    check(&caused, consent)?;
+    let notes = Vec::from_iter(caused.into_iter().map(NoteText::from));
+    if live.is_dry_run() {
+        notes::remark(&notes);
+    }
+    if let Some(steps) = steps.filter(|steps| steps.hold.is_some()) {
+        review::steps(live, [before, after], steps, consent)?;
+    } else if old != new || live.is_dry_run() {
+        review::configuration(live, before, new.as_bytes(), consent)?;
+    }
+    Ok(notes)
 }
 
 impl Live {

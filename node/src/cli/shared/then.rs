@@ -1,7 +1,5 @@
 //! The arguments of a change, and what follows it: its report, and the wait for its effects.
 
-use lockstep_daemon::api::types::Status;
-
 use super::failure::Failure;
 use super::goal::Goal;
 use super::live::{Changed, Live};
@@ -51,20 +49,13 @@ pub(crate) fn finish(
         output::print(&format!("{done}{already}\n"))?;
         return then.waiting.follow(live, changed.index, goal);
     }
-    let status: Option<Status> = if then.waiting.wait {
-        let index = changed.index.unwrap_or(0);
-        Some(live.settle_for(index, &then.waiting.patience, then.json, goal)?)
-    } else {
-        None
-    };
+    let reach = || live.reach_quietly(changed.index.unwrap_or(0), &then.waiting.patience, goal);
+    let (status, outcome) = then.waiting.wait.then(reach).transpose()?.unzip();
     let resources = status.as_ref().map(|status| &status.resources);
     output::json(&serde_json::json!({
                 "changed": changed.index.is_some(),
                 "index": changed.index,
                 "resources": resources,
     }))?;
-    match goal.filter(|_| then.waiting.wait) {
-        Some(goal) => goal.check(live),
-        None => Ok(()),
-    }
+    outcome.unwrap_or(Ok(()))
 }

@@ -104,9 +104,26 @@ impl Live {
         goal: Option<Goal<'_>>,
     ) -> Outcome {
         let status = self.settle_with(since, patience, &mut progress, goal)?;
-        goal.map_or(Ok(()), |goal| goal.check(self))?;
+        self.judge(goal, &progress)?;
         progress.end(goal, &status);
         Ok(())
+    }
+
+    /// Like [`Live::reach`], but prints nothing. Returns the final status, even if the goal was missed.
+    pub(crate) fn reach_quietly(
+        &self,
+        since: u64,
+        patience: &Patience,
+        goal: Option<Goal<'_>>,
+    ) -> Result<(Status, Outcome), Failure> {
+        let mut progress = Progress::new(false, true);
+        let status = self.settle_with(since, patience, &mut progress, goal)?;
+        Ok((status, self.judge(goal, &progress)))
+    }
+
+    fn judge(&self, goal: Option<Goal<'_>>, progress: &Progress) -> Outcome {
+        goal.map_or(Ok(()), |goal| self.check(goal))?;
+        progress.restarted_guests().map_or(Ok(()), |why| Err(Failure::new(Exit::Error, why)))
     }
 
     fn settle_with(
@@ -203,9 +220,11 @@ fn only_others_are_left(status: &Status, since: u64, goal: Goal<'_>) -> bool {
     };
     let is_finished = |id: &str| left.resources.iter().all(|other| other != id);
     match goal {
-        Goal::Runs(id) | Goal::Stopped(id) | Goal::On(id, ..) | Goal::NotOn(id, ..) => {
-            is_finished(id)
-        }
+        Goal::Runs(id)
+        | Goal::AsConfigured(id)
+        | Goal::Stopped(id)
+        | Goal::On(id, ..)
+        | Goal::NotOn(id, ..) => is_finished(id),
         Goal::Well(ids) | Goal::NotDown(ids) => {
             !ids.is_empty() && ids.iter().all(|id| is_finished(id))
         }

@@ -103,6 +103,7 @@ const MODEL: Layers = &[
     ("acl", "who may see and change what of it"),
     ("support", "what of a configuration is not carried out"),
     ("policy", "how that state runs the engine"),
+    ("operation", "what an operator can do, in steps"),
     ("controller", "what a controller does, and when"),
 ];
 
@@ -166,6 +167,7 @@ const NODE: Layers = &[
     ("cli/shared/review", "previews of a change"),
     ("cli/shared/revise", "checked changes"),
     ("cli/shared/then", "what follows a change"),
+    ("cli/shared/operate", "operations, step by step"),
     ("cli/commands/simulate", "plans for a CIB"),
     ("cli/commands/explain", "reasons for a plan"),
     ("cli/commands/drill", "predictions of failures"),

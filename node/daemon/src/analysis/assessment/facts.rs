@@ -4,11 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use lockstep_base::moment::Moment;
-use lockstep_base::text::counted;
 use lockstep_consensus::log::Damage;
 use lockstep_engine::explain::quoted;
 use lockstep_model::checks::LITTLE_SPACE;
-use lockstep_model::cluster::nodes::rollout::Rollout;
 use lockstep_model::controller::{Controller, Exclusion, HoldUp, Repeated, Wait};
 use serde::{Deserialize, Serialize};
 
@@ -145,9 +143,8 @@ impl Remark {
     }
 
     fn of_leader(controller: &Controller) -> Vec<Self> {
-        let excluded =
-            controller.exclusions().into_iter().map(|(node, why)| Self::of_exclusion(&node, why));
-        excluded.chain(Self::of_rollout(controller.cluster().rollout())).collect()
+        let excluded = controller.exclusions().into_iter();
+        excluded.map(|(node, why)| Self::of_exclusion(&node, why)).collect()
     }
 
     fn of_exclusion(node: &str, why: Exclusion) -> Self {
@@ -183,25 +180,6 @@ impl Remark {
             weight: Weight::Notice,
             ..Self::warning("A damaged log was repaired", finding, advice)
         })
-    }
-
-    fn of_rollout(rollout: &Rollout) -> Option<Self> {
-        let node = rollout.turn.iter().map(|turn| &turn.node).chain(&rollout.waiting).next()?;
-        let remark = match &rollout.stopped {
-            Some(why) => Self::warning(
-                format!("The rolling restart has stopped at {node}"),
-                why,
-                "fix the cause and repeat its command, or:",
-            ),
-            None => {
-                let progress = format!("{} done", counted(rollout.done.len(), "machine"));
-                Self {
-                    weight: Weight::Notice,
-                    ..Self::warning("A rolling restart is under way", progress, "to give it up:")
-                }
-            }
-        };
-        Some(remark.with_command("lockstep cluster restart --cancel"))
     }
 
     pub(crate) fn with_command(self, command: impl Into<String>) -> Self {

@@ -166,7 +166,7 @@ impl Placement {
     }
 
     /// Marks the services that have a reason to be down, unless they still run on a node that is there.
-    /// Without a primary, replicas do not count.
+    /// Without a primary, or with a lost one, replicas do not count.
     pub(super) fn mark_down(
         &mut self,
         reasons: &BTreeMap<String, String>,
@@ -177,7 +177,10 @@ impl Placement {
         for resource in &mut self.resources {
             let mut working =
                 resource.active.iter().filter(|one| !one.failed && one.role != "stopped");
-            let runs = working.any(|one| present.contains(one.node.as_str()));
+            let has_primary = resource.active.iter().any(|one| one.role == "promoted");
+            let runs = working.any(|one| {
+                present.contains(one.node.as_str()) && (one.role == "promoted" || !has_primary)
+            });
             let stopped = reasons.get(&resource.id).filter(|_| !runs);
             resource.why = stopped.or(without_primary.get(&resource.id)).cloned();
             resource.down = resource.why.is_some();

@@ -61,6 +61,8 @@ impl DrillConditions {
             cores: CORES,
             operations_ms: BTreeMap::new(),
             fencings_ms: BTreeMap::new(),
+            failed_fencings: BTreeMap::new(),
+            running: Vec::new(),
         }
     }
 
@@ -133,6 +135,10 @@ impl DrillConditions {
     /// How long the agent last took for this action.
     pub(super) fn measured_ms(&self, action: &GraphAction) -> Option<u64> {
         self.operations_ms.get(&without_instance(&action.key)).copied()
+    }
+
+    pub(super) fn has_measured(&self, key: &str) -> bool {
+        self.operations_ms.contains_key(&without_instance(key))
     }
 
     /// The duration of an action other than fencing.

@@ -1,5 +1,6 @@
 //! Plays one scenario: lets its faults strike, and plans until the cluster has settled.
 
+mod aftermath;
 mod execute;
 mod scores;
 mod verdict;
@@ -7,20 +8,20 @@ mod verdict;
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::config::{Evaluation, OperationContext, operation, operation_meta};
-use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Input, plan};
 use lockstep_model::cluster::base_name;
 use lockstep_model::cluster::sandbox::Sandbox;
 use lockstep_model::cluster::view::Role;
 
+pub(super) use self::aftermath::Aftermath;
 use super::durations::is_watched;
-use super::services::Services;
+use super::services::{Instance, Services};
 use super::timeline::Timeline;
 use super::{
     AgentFailure, Baseline, DrillError, Fault, Scenario, TimedFault, duration_text, quorum,
 };
-use crate::api::types::{Drill, DrillStep, OutagePhase, parts_of};
+use crate::api::types::{Drill, DrillStep, OutagePhase};
 
 /// Upper bound on the plans after one fault. Some configurations repeat a failed start for ever.
 const MAX_PLANS: usize = 50;
@@ -42,16 +43,20 @@ pub(super) struct Play<'b> {
     obstacle: Option<String>,
     /// Services whose failure the cluster does not notice, each with its node.
     unnoticed: BTreeMap<String, String>,
-    agents_score: bool,
+    /// The nodes whose fencing the latest plan cannot carry out.
+    unfenced: BTreeSet<String>,
+    /// The instances that probes have not found.
+    found_stopped: BTreeSet<Instance>,
+    kind: Kind,
     assumptions: BTreeSet<String>,
 }
 
-/// The services of a cluster that has settled.
-pub(super) struct Aftermath {
-    pub(super) services: Services,
-    /// The nodes on which each service was stopped on the way.
-    pub(super) stopped: BTreeMap<String, BTreeSet<String>>,
-    pub(super) assumptions: BTreeSet<String>,
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Drill,
+    /// A fencing that has failed keeps failing. Agents set a promotion score at each start, and delete it at each stop,
+    /// as nearly all do.
+    Preview,
 }
 
 impl<'b> Play<'b> {
@@ -67,46 +72,17 @@ impl<'b> Play<'b> {
             no_quorum: None,
             obstacle: None,
             unnoticed: BTreeMap::new(),
-            agents_score: false,
+            unfenced: BTreeSet::new(),
+            found_stopped: BTreeSet::new(),
+            kind: Kind::Drill,
             assumptions: BTreeSet::new(),
         }
-    }
-
-    /// Lets agents set a promotion score at each start, and delete it at each stop, as nearly all do.
-    pub(super) fn with_scoring_agents(self) -> Self {
-        Self { agents_score: true, ..self }
     }
 
     /// The cluster once it has settled without any fault.
     pub(super) fn into_settled(mut self) -> Result<Sandbox, DrillError> {
         self.settle()?;
         Ok(self.sandbox)
-    }
-
-    /// Lets the cluster settle, and then gives it another configuration.
-    pub(super) fn then_configure(mut self, cib: &Document) -> Result<Self, DrillError> {
-        self.settle()?;
-        self.sandbox.configure(cib);
-        Ok(self)
-    }
-
-    /// Lets the cluster settle, after the loss of a machine if one is given.
-    pub(super) fn into_aftermath(mut self, lost: Option<&str>) -> Result<Aftermath, DrillError> {
-        if let Some(node) = lost {
-            self.strike(&Fault::MachineDies { node: node.to_owned() });
-            self.check_quorum();
-        }
-        self.settle()?;
-        self.count_departures();
-        let mut stopped: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-        for DrillStep { key, node, .. } in self.steps {
-            if let Some((resource, "stop", _)) = parts_of(&key)
-                && let Some(service) = self.services.find(resource)
-            {
-                stopped.entry(service.name.clone()).or_default().insert(node);
-            }
-        }
-        Ok(Aftermath { services: self.services, stopped, assumptions: self.assumptions })
     }
 
     /// Faults with the same time strike together. Later ones wait until the cluster has settled.
@@ -260,7 +236,7 @@ impl<'b> Play<'b> {
     }
 
     /// Makes plans and carries them out, as long as one is due.
-    fn settle(&mut self) -> Result<(), DrillError> {
+    pub(super) fn settle(&mut self) -> Result<(), DrillError> {
         for _ in 0..MAX_PLANS {
             if self.no_quorum.is_some() {
                 return Ok(());
@@ -274,6 +250,7 @@ impl<'b> Play<'b> {
             let now = self.now();
             let graph = plan(&Input { cib: self.sandbox.next_input(now), now })?.graph;
             self.obstacle = None;
+            self.unfenced.clear();
             self.sandbox.begin(graph, now);
             self.execute();
         }

@@ -1,18 +1,28 @@
 //! Predicts what a change does to the services. The command line and the page both show this.
+//!
+//! A preview begins with the cluster as it is: running actions end first, and a fencing that has failed keeps failing.
+//! The result is compared with what runs now. What would also happen without the change is marked.
+
+mod fate;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_base::text;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
-use lockstep_model::cluster::view::Role;
+use lockstep_model::cluster::Cluster;
+use lockstep_model::cluster::plans::running::{Running, record_success};
+use lockstep_model::cluster::status;
+use lockstep_model::operation::{Step, Steps};
 
+use self::fate::Fate;
 use super::play::{Aftermath, Play};
-use super::services::Service;
-use super::{Baseline, DrillError, catching, duration_text};
-use crate::api::types::{Consequence, DrillConditions, Preview};
+use super::services::Services;
+use super::{Baseline, DrillError, catching, listed};
+use crate::api::types::{Consequence, DrillConditions, Preview, RunningAction, action_words};
 
-/// Compares what becomes of a cluster without a change, and with it. With the change, the machine `lost` is fenced.
+/// Predicts what follows if the cluster's CIB `before` becomes `after`. With the change, the machine `lost` is fenced.
 /// The reserve takes much longer, and is left to the caller.
 ///
 /// # Errors
@@ -23,97 +33,158 @@ pub fn preview(
     now: Timestamp,
     conditions: &DrillConditions,
 ) -> Result<Preview, DrillError> {
-    let play = |cib, lost| play(cib, now, conditions, |play| play.into_aftermath(lost));
-    Ok(compare(&play(before, None)?, &play(after, lost)?))
+    let present = Present::of(before, now, conditions)?;
+    present.compare(&present.play(after, |play| {
+        lost.inspect(|node| play.lose(node));
+        Ok(())
+    })?)
 }
 
-/// The same for a change that is undone as soon as the cluster has settled.
-pub fn preview_restart(
-    [before, stopped]: [&Document; 2],
+/// The same for an operation. `begun` is the CIB after its first step.
+pub fn preview_steps(
+    [before, begun]: [&Document; 2],
+    Steps { hold, last }: &Steps,
     now: Timestamp,
     conditions: &DrillConditions,
 ) -> Result<Preview, DrillError> {
-    let without = play(before, now, conditions, |play| play.into_aftermath(None))?;
-    Ok(compare(
-        &without,
-        &play(stopped, now, conditions, |play| play.then_configure(before)?.into_aftermath(None))?,
-    ))
+    let present = Present::of(before, now, conditions)?;
+    present.compare(&present.play(begun, |play| {
+        let Some(hold) = hold else { return Ok(()) };
+        play.settle()?;
+        if !hold.is_running(play.cib(), now) {
+            play.take(last);
+            return Ok(());
+        }
+        play.assume(format!("{} does not stop, so the operation is given up", hold.resource));
+        play.take(&Step::Release(hold.clone()));
+        Ok(())
+    })?)
 }
 
-fn play(
-    cib: &Document,
+/// Predicts one of several steps, between which the cluster settles. Afterwards, `cib` and `conditions` are those of the
+/// next step.
+pub(crate) fn rehearse(
+    step: &Step,
+    cib: &mut Document,
     now: Timestamp,
-    conditions: &DrillConditions,
-    to_end: impl FnOnce(Play<'_>) -> Result<Aftermath, DrillError>,
-) -> Result<Aftermath, DrillError> {
-    let mut baseline = Baseline::unsettled(cib.clone(), now, conditions.clone())?;
-    baseline.services.expect_promotions();
-    catching(|| to_end(Play::new(&baseline).with_scoring_agents()))
-}
-
-fn compare(without: &Aftermath, with: &Aftermath) -> Preview {
-    let [old, new] = [without, with].map(|end| -> BTreeMap<&str, &Service> {
-        end.services.iter().map(|service| (service.name.as_str(), service)).collect()
-    });
-    let added = with.services.iter().filter(|service| !old.contains_key(service.name.as_str()));
-    // The services with each fate, and their longest outage.
-    let mut fates: BTreeMap<(bool, String), (Vec<String>, u64)> = BTreeMap::new();
-    for name in without.services.iter().chain(added).map(|service| service.name.as_str()) {
-        let (was, is) = (old.get(name).copied(), new.get(name).copied());
-        let Some(what) = fate(was, is, &newly_stopped(name, without, with)) else { continue };
-        let role = |service: Option<&Service>| service.map_or(Role::Stopped, Service::role);
-        let (services, down_ms) = fates.entry((role(is) >= role(was), what)).or_default();
-        services.push(name.to_owned());
-        *down_ms = is.map_or(0, |service| service.down_ms).max(*down_ms);
+    conditions: &mut DrillConditions,
+) -> Result<Preview, DrillError> {
+    let mut after = cib.clone();
+    if step.apply(&mut after, now).is_err() {
+        return Ok(Preview::default());
     }
-    let effects = fates.into_iter().map(|((is_back, what), (services, down_ms))| {
-        let outage =
-            (is_back && down_ms > 0).then(|| format!("away for about {}", duration_text(down_ms)));
-        Consequence { services, what, outage, stays_down: !is_back }
-    });
-    let assumptions = with.assumptions.difference(&without.assumptions).cloned().collect();
-    Preview { effects: effects.collect(), reserve: None, assumptions }
+    let present = Present::of(cib, now, conditions)?;
+    let end = present.play(&after, |_| Ok(()))?;
+    let preview = present.compare(&end)?;
+    conditions.running.clear();
+    *cib = end.cib;
+    Ok(preview)
 }
 
-/// The nodes on which a service is stopped only because of the change.
-fn newly_stopped<'a>(service: &str, without: &Aftermath, with: &'a Aftermath) -> BTreeSet<&'a str> {
-    let is_new =
-        |node: &&String| without.stopped.get(service).is_none_or(|nodes| !nodes.contains(*node));
-    with.stopped.get(service).into_iter().flatten().filter(is_new).map(String::as_str).collect()
-}
-
-fn nodes(service: Option<&Service>, least: Role) -> BTreeSet<&str> {
-    let instances = service.into_iter().flat_map(|service| &service.instances);
-    instances.filter(|(_, role)| **role >= least).map(|((node, _), _)| node.as_str()).collect()
-}
-
-fn listed(nodes: BTreeSet<&str>) -> String {
-    // A cluster of the usual size is named in full.
-    if nodes.len() > 16 {
-        super::listed(nodes)
-    } else {
-        text::listed(&Vec::from_iter(nodes.into_iter().map(str::to_owned)))
+impl DrillConditions {
+    /// Adds what only previews need: the actions under way, and the fencings that have failed.
+    #[doc(hidden)]
+    pub fn learn_the_present(&mut self, cluster: &Cluster) {
+        let described =
+            |Running { order, key, node, success }| RunningAction { order, key, node, success };
+        self.running = cluster.running_actions().into_iter().map(described).collect();
+        let failure = |node: &String| {
+            let latest = cluster.fencings().iter().rfind(|fencing| fencing.target == *node);
+            (node.clone(), latest.map(|fencing| fencing.detail.clone()).unwrap_or_default())
+        };
+        self.failed_fencings = cluster.failed_fencings().keys().map(failure).collect();
     }
 }
 
-/// `None` if nothing happens to the service.
-fn fate(was: Option<&Service>, is: Option<&Service>, stopped: &BTreeSet<&str>) -> Option<String> {
-    let [ran, runs] = [was, is].map(|service| nodes(service, Role::Started));
-    let [led, leads] = [was, is].map(|service| nodes(service, Role::Promoted));
-    let (gone, added) = (&ran - &runs, &runs - &ran);
-    let on = |verb: &str, nodes: BTreeSet<&str>| {
-        (!nodes.is_empty()).then(|| format!("{verb} on {}", listed(nodes)))
-    };
-    let place = if gone.is_empty() || added.is_empty() {
-        on("stops", gone).or_else(|| on("starts", added))
-    } else {
-        Some(format!("{} → {}", listed(gone), listed(added)))
-    };
-    let parts = [
-        place,
-        on("restarts", &(&ran & &runs) & stopped),
-        on("promoted", &leads - &led),
-        on("demoted", &(&led - &leads) & &runs),
-    ];
-    parts.into_iter().flatten().reduce(|all, next| format!("{all}, {next}"))
+/// The cluster before a change.
+struct Present<'p> {
+    cib: &'p Document,
+    now: Timestamp,
+    conditions: &'p DrillConditions,
+    /// What works now.
+    services: Services,
+    /// What works once the running actions have ended.
+    imminent: Services,
+}
+
+impl<'p> Present<'p> {
+    fn of(
+        cib: &'p Document,
+        now: Timestamp,
+        conditions: &'p DrillConditions,
+    ) -> Result<Self, DrillError> {
+        let read =
+            |cib| catching(|| Ok(Services::of(&lockstep_engine::Cluster::read(cib, now)?.state)));
+        let services = read(cib)?;
+        let advanced = (!conditions.running.is_empty()).then(|| with_successes(cib, conditions));
+        let mut imminent = advanced.as_ref().map_or_else(|| Ok(services.clone()), read)?;
+        imminent.count_outages_since(&services);
+        Ok(Self { cib, now, conditions, services, imminent })
+    }
+
+    /// Lets the cluster settle with another CIB, after `events`.
+    fn play(
+        &self,
+        cib: &Document,
+        events: impl FnOnce(&mut Play<'_>) -> Result<(), DrillError>,
+    ) -> Result<Aftermath, DrillError> {
+        let cib = with_successes(cib, self.conditions);
+        let mut baseline = Baseline::unsettled(cib, self.now, self.conditions.clone())?;
+        // A cleanup makes the cluster forget a service, but does not stop it.
+        baseline.services.continue_from(&self.imminent);
+        baseline.services.expect_promotions();
+        catching(|| {
+            let mut play = Play::for_preview(&baseline);
+            events(&mut play)?;
+            play.into_aftermath()
+        })
+    }
+
+    fn compare(&self, with: &Aftermath) -> Result<Preview, DrillError> {
+        let without = self.play(self.cib, |_| Ok(()))?;
+        let (fates, anyway) =
+            (Fate::all(&self.services, with), Fate::all(&self.services, &without));
+        let anyway: BTreeMap<&str, Fate> = anyway.into_iter().collect();
+        let mut alike: BTreeMap<(bool, Fate), Vec<String>> = BTreeMap::new();
+        for (service, fate) in fates {
+            let is_anyway = anyway.get(service) == Some(&fate);
+            if !(is_anyway && fate.only_waits()) {
+                alike.entry((is_anyway, fate)).or_default().push(service.to_owned());
+            }
+        }
+        let effects = alike.into_iter().map(|((anyway, fate), services)| -> Consequence {
+            fate.into_consequence(services, anyway, &self.services, with)
+        });
+        Ok(Preview {
+            effects: effects.collect(),
+            reserve: None,
+            assumptions: self.assumptions(with),
+        })
+    }
+
+    fn assumptions(&self, end: &Aftermath) -> Vec<String> {
+        let running = self.conditions.running.iter();
+        let running = running.map(|one| format!("{} on {}", action_words(&one.key), one.node));
+        let running = Some(listed(running)).filter(|actions| !actions.is_empty());
+        let running = running.map(|actions| format!("what is under way succeeds: {actions}"));
+        // The probe of a service that is known to work only confirms its place.
+        let unknown = end.found_stopped.iter().filter_map(|(node, resource)| {
+            let service = end.services.find(resource)?;
+            let works = self.imminent.find(resource).is_some_and(|it| !it.instances.is_empty());
+            let has_history = status::resource_history(self.cib, node, resource).is_some();
+            (!(works && has_history)).then_some(&service.name)
+        });
+        let unknown = Some(listed(BTreeSet::from_iter(unknown))).filter(|names| !names.is_empty());
+        let probes = unknown.map(|names| format!("probes find no further instance of {names}"));
+        end.assumptions.iter().cloned().chain(running).chain(probes).collect()
+    }
+}
+
+/// A CIB in which the running actions have succeeded.
+fn with_successes(cib: &Document, conditions: &DrillConditions) -> Document {
+    let mut cib = cib.clone();
+    for RunningAction { node, success, .. } in &conditions.running {
+        record_success(&mut cib, node, success);
+    }
+    cib
 }

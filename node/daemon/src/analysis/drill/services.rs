@@ -4,9 +4,10 @@
 //! works while one instance has the highest role that the service has had. Fence devices and connections to remote
 //! nodes are not services.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::config::{Requires, Resource, Variant};
+use lockstep_engine::id::NodeId;
 use lockstep_engine::state::State;
 use lockstep_engine::value::boolean;
 use lockstep_model::cluster::base_name;
@@ -23,6 +24,8 @@ pub(super) struct Service {
     pub(super) name: String,
     /// The id of the outermost resource around it.
     pub(super) top: String,
+    /// The id of the group that it is a member of.
+    pub(super) group: Option<String>,
     pub(super) expendable: bool,
     pub(super) unmanaged: bool,
     pub(super) needs_quorum: bool,
@@ -59,6 +62,10 @@ pub(super) struct Services {
     all: Vec<Service>,
     /// Positions in `all`, by the names of resources.
     by_resource: BTreeMap<String, usize>,
+    /// The same by the names of services.
+    by_name: BTreeMap<String, usize>,
+    /// The fence devices and connections that were active at the beginning.
+    helpers: BTreeSet<Instance>,
     /// Guest nodes, by the resource in which they run.
     guests: BTreeMap<String, String>,
 }
@@ -66,18 +73,22 @@ pub(super) struct Services {
 impl Services {
     pub(super) fn of(state: &State) -> Self {
         let mut services = Self::default();
-        let mut by_name = BTreeMap::new();
         for (id, resource) in state.resources.enumerate() {
             if let (Some(launcher), Some(guest)) = (resource.launcher, resource.connection_to) {
                 services
                     .guests
                     .insert(state.resources[launcher].id.clone(), state.nodes[guest].name.clone());
             }
+            let seen = &state.resource_states[id];
+            let known_as = seen.history_id.as_deref().unwrap_or(resource.printable_id());
+            let instance = |node: NodeId| (state.nodes[node].name.clone(), known_as.to_owned());
+            let working = seen.active_on.iter().copied();
+            let working = working.filter(|node| state.node_states[*node].online && !seen.failed);
             let Some(name) = service_name(state, resource) else {
+                services.helpers.extend(working.map(instance));
                 continue;
             };
-            let seen = &state.resource_states[id];
-            let at = *by_name.entry(name).or_insert_with(|| {
+            let at = *services.by_name.entry(name.to_owned()).or_insert_with(|| {
                 let around = std::iter::successors(Some(resource), |inner| {
                     Some(&state.resources[inner.parent?])
                 });
@@ -85,6 +96,10 @@ impl Services {
                     around.clone().find_map(|one| boolean(one.meta_text.get(EXPENDABLE)?));
                 services.all.push(Service {
                     name: name.to_owned(),
+                    group: around
+                        .clone()
+                        .find(|one| matches!(one.variant, Variant::Group(_)))
+                        .map(|group| group.config_id.clone()),
                     top: around.last().unwrap_or(resource).id.clone(),
                     expendable: expendable == Some(true),
                     unmanaged: false,
@@ -100,17 +115,9 @@ impl Services {
             });
             services.by_resource.insert(resource.printable_id().to_owned(), at);
             let service = &mut services.all[at];
-            let known_as = seen.history_id.as_deref().unwrap_or(resource.printable_id());
-            for &node in seen
-                .active_on
-                .iter()
-                .filter(|node| state.node_states[**node].online && !seen.failed)
-            {
+            for node in working {
                 service.unmanaged |= !seen.managed || state.node_states[node].maintenance;
-                service.instances.insert(
-                    (state.nodes[node].name.clone(), known_as.to_owned()),
-                    seen.role.into(),
-                );
+                service.instances.insert(instance(node), seen.role.into());
             }
             service.needed = service.role();
         }
@@ -124,6 +131,37 @@ impl Services {
     /// The service that a resource is part of.
     pub(super) fn find(&self, resource: &str) -> Option<&Service> {
         self.position(resource).map(|at| &self.all[at])
+    }
+
+    pub(super) fn named(&self, name: &str) -> Option<&Service> {
+        self.by_name.get(name).map(|at| &self.all[*at])
+    }
+
+    pub(super) fn role_of(&self, instance: &Instance) -> Role {
+        let role = self.find(&instance.1).and_then(|service| service.instances.get(instance));
+        let of_helper = if self.helpers.contains(instance) { Role::Started } else { Role::Stopped };
+        role.copied().unwrap_or(of_helper)
+    }
+
+    /// Takes over what really runs from the services of an earlier configuration.
+    pub(super) fn continue_from(&mut self, earlier: &Self) {
+        self.helpers.extend(earlier.helpers.iter().cloned());
+        for service in &mut self.all {
+            if let Some(known) = earlier.named(&service.name) {
+                service.instances.extend(known.instances.clone());
+                (service.needed, service.down_since_ms) = (known.needed, known.down_since_ms);
+            }
+        }
+    }
+
+    /// Lets the outage of those services begin that have lost their role since an earlier state.
+    pub(super) fn count_outages_since(&mut self, earlier: &Self) {
+        for service in &mut self.all {
+            let needed = earlier.named(&service.name).map_or(Role::Stopped, Service::role);
+            if service.role() < needed {
+                (service.needed, service.down_since_ms) = (needed, Some(0));
+            }
+        }
     }
 
     fn position(&self, resource: &str) -> Option<usize> {
@@ -181,6 +219,7 @@ impl Services {
 
     /// Ends everything that runs on a node.
     pub(super) fn end_all_on(&mut self, node: &str, now_ms: u64) {
+        self.helpers.retain(|(on, _)| on != node);
         let instances = self.all.iter().flat_map(|service| service.instances.keys());
         for instance in instances.filter(|(on, _)| on == node).cloned().collect::<Vec<_>>() {
             self.lower(&instance, Role::Stopped, now_ms);

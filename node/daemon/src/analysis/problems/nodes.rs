@@ -15,7 +15,10 @@ use super::{Overview, Past, Problem, Seen, failed, loops};
 pub(super) fn add(seen: &Seen<'_>, past: &Past, overview: &mut Overview) {
     for id in seen.explainer.all_nodes() {
         let node = seen.explainer.node(id);
-        if let Some(problem) = about(seen, &node, past) {
+        // The rolling restart says why its machine is in standby or shut down.
+        let is_held = past.rollout.held_node() == Some(&node.node);
+        let is_news = |problem: &Problem| !is_held || problem.severity > Severity::Notice;
+        if let Some(problem) = about(seen, &node, past).filter(is_news) {
             if let Some(cause) = &problem.cause {
                 overview.down.extend(problem.affects.iter().map(|id| (id.clone(), cause.clone())));
             }

@@ -7,6 +7,7 @@ use lockstep_model::cluster::event::{Event, What};
 use lockstep_model::cluster::fencing::cause::{BeforeFencing, FencingCause};
 use lockstep_model::cluster::fencing::loops::STREAK_GAP_S;
 use lockstep_model::cluster::fencing::records::FencingRecord;
+use lockstep_model::cluster::nodes::rollout::Rollout;
 use lockstep_model::cluster::plans::transition::Progress;
 
 /// Number of plans that one failure may abandon, without a complete plan in between, before that is a problem.
@@ -30,6 +31,10 @@ pub struct Past {
     /// Whether the latest plan is complete, and no other is due.
     pub(super) is_idle: bool,
     pub(super) failed_plans: Option<FailedPlans>,
+    /// The latest rolling restart.
+    pub(super) rollout: Rollout,
+    /// For example `alice on n1`.
+    pub(super) rollout_author: Option<String>,
 }
 
 /// Those of the latest plans that one failure has abandoned.
@@ -73,7 +78,8 @@ impl Past {
         events: impl Iterator<Item = &'e Event>,
         now: i64,
     ) -> Self {
-        let fencings = cluster.fencings().iter();
+        let (fencings, author) =
+            (cluster.fencings().iter(), cluster.changelog().author_of_rollout());
         Self {
             now,
             fencings: fencings.map(|record| (record.clone(), cluster.before(record))).collect(),
@@ -88,6 +94,8 @@ impl Past {
             being_started: cluster.being_started(),
             is_idle: is_idle(cluster, now),
             failed_plans: failed_plans(cluster),
+            rollout: cluster.rollout().clone(),
+            rollout_author: author.map(|(user, node)| format!("{user} on {node}")),
         }
     }
 
@@ -96,6 +104,7 @@ impl Past {
     pub(crate) fn forget_reasons(&mut self) {
         self.fencings.iter_mut().for_each(|(_, before)| *before = BeforeFencing::default());
         self.failures.clear();
+        self.rollout.stopped.iter_mut().for_each(|why| "root can see why".clone_into(why));
         (self.is_idle, self.failed_plans) = (false, None);
         self.loops.iter_mut().flat_map(BTreeMap::values_mut).for_each(|one| one.cause = None);
     }
@@ -132,6 +141,18 @@ impl Past {
     /// Why a node was fenced; `None` if that is no longer known.
     pub(super) fn cause_of(&self, fencing: &FencingRecord) -> Option<FencingCause> {
         self.before(fencing)?.cause(&fencing.target)
+    }
+
+    /// Why the latest fencing was necessary, as a clause.
+    pub(crate) fn why_last_fenced(&self) -> Option<String> {
+        let (fencing, _) = self.fencings.last().filter(|(fencing, _)| fencing.is_off())?;
+        Some(match self.cause_of(fencing)? {
+            FencingCause::Lost => "it was lost".to_owned(),
+            FencingCause::Failed { resource, task, .. } => {
+                format!("{resource} {} there", super::failed(&task))
+            }
+            FencingCause::Requested => "that was requested".to_owned(),
+        })
     }
 
     /// A resource that was promoted on a node when it was fenced.

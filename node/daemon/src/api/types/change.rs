@@ -4,6 +4,7 @@ use std::fmt;
 
 use lockstep_base::text::is_in_xml;
 use lockstep_model::cluster::command::{Cleanup, CleanupOperation, Lifetime, TicketChange};
+use lockstep_model::operation::Setting;
 use lockstep_model::policy::Note;
 use serde::de::{Error, Unexpected, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -231,6 +232,16 @@ impl From<LifetimeText> for Lifetime {
             LifetimeText::Forever => Self::Permanent,
             LifetimeText::Reboot => Self::Transient,
         }
+    }
+}
+
+impl From<Setting<'_>> for AttributeRequest {
+    fn from(Setting { node, name, value, lifetime }: Setting<'_>) -> Self {
+        let lifetime = match lifetime {
+            Lifetime::Permanent => LifetimeText::Forever,
+            Lifetime::Transient => LifetimeText::Reboot,
+        };
+        Self { node: node.into(), name: name.into(), value: value.map(str::to_owned), lifetime }
     }
 }
 

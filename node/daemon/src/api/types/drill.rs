@@ -118,6 +118,27 @@ pub struct DrillConditions {
     pub operations_ms: BTreeMap<String, u64>,
     /// The duration of the latest fencing of each node.
     pub fencings_ms: BTreeMap<String, u64>,
+    /// For previews: the nodes whose latest fencing has failed, each with the reason.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub failed_fencings: BTreeMap<String, String>,
+    /// For previews: the actions that are changing services now.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub running: Vec<RunningAction>,
+}
+
+/// An action under way.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RunningAction {
+    /// The order, as `transition:action`.
+    pub order: String,
+    /// Its operation key.
+    pub key: String,
+    pub node: String,
+    /// What its success adds to the status of that node, as an element `lrm_resource`.
+    pub success: String,
 }
 
 /// Whether the cluster survives the loss of any one machine.

@@ -1,6 +1,7 @@
 //! Events and failures.
 
 use lockstep_model::cluster::event::{Event, What, describe, short};
+use lockstep_model::orders::failed_devices;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -81,6 +82,10 @@ pub struct FailureText {
     pub text: String,
     /// The end of the agent's output; may be empty.
     pub output: String,
+    /// For a fencing: the devices that have failed.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub devices: Vec<String>,
 }
 
 impl FailureText {
@@ -95,7 +100,9 @@ impl FailureText {
         if key.ends_with("_monitor_0") && outcome.is_no_failure() {
             return None;
         }
+        let devices = failed_devices(&outcome.reason).filter(|_| key.starts_with("stonith-"));
         Some(Self {
+            devices: devices.map(str::to_owned).collect(),
             at: event.at,
             key: key.clone(),
             node: node.clone(),
@@ -104,9 +111,9 @@ impl FailureText {
         })
     }
 
-    /// Whether it is an operation of that primitive, or of one of its instances.
+    /// Whether it is an operation of that primitive or of one of its instances, or a fencing with that device.
     pub fn is_of(&self, resource: &str) -> bool {
-        task_of(&self.key, resource).is_some()
+        task_of(&self.key, resource).is_some() || self.devices.iter().any(|id| id == resource)
     }
 }
 
@@ -120,6 +127,28 @@ pub fn parts_of(key: &str) -> Option<(&str, &str, u32)> {
     // A notification names the task that it is about.
     let notified = resource.strip_suffix("_pre_notify").or(resource.strip_suffix("_post_notify"));
     Some(notified.map_or((resource, task, interval_ms), |own| (own, "notify", interval_ms)))
+}
+
+/// An operation key for people: `stop of web`, `probe of db`, `fencing of n3`. Other text stays as it is.
+#[doc(hidden)]
+pub fn action_words(key: &str) -> String {
+    if let Some((target, action)) =
+        key.strip_prefix("stonith-").and_then(|rest| rest.rsplit_once('-'))
+    {
+        return format!("{} of {target}", if action == "on" { "unfencing" } else { "fencing" });
+    }
+    let Some((resource, task, interval_ms)) = parts_of(key) else { return key.to_owned() };
+    let task = match task {
+        "monitor" if interval_ms == 0 => "probe",
+        "migrate_to" | "migrate_from" => "migration",
+        "promote" => "promotion",
+        "demote" => "demotion",
+        "notify" => "notification",
+        "reload-agent" => "reload",
+        "start" | "stop" | "monitor" | "reload" => task,
+        _ => return key.to_owned(),
+    };
+    format!("{task} of {}", resource.split_once(':').map_or(resource, |(id, _)| id))
 }
 
 /// The task in an operation key, if the key belongs to that primitive or to one of its instances.

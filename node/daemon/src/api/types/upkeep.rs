@@ -20,11 +20,27 @@ pub struct Preview {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Consequence {
     pub services: Vec<String>,
-    /// For example `n1 → n2` or `stops on n1`.
+    /// For example `restarts, n1 → n2`, `migrates live, n1 → n2` or `stops on n1`.
     pub what: String,
     /// For example `away for about 3 s`.
     pub outage: Option<String>,
     pub stays_down: bool,
+    /// The services in a few words, for example `group web`.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub subject: String,
+    /// How long they are down, and what else to know; may be empty.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub remark: String,
+    /// What has to happen before they work again, for example `n3 is fenced`.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until: Option<String>,
+    /// Whether the same would happen without the change.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub anyway: bool,
 }
 
 /// `GET /v1/config/history`: a change of the configuration.
@@ -44,6 +60,10 @@ pub struct ConfigVersion {
     pub by_agent: bool,
     /// The change in words.
     pub changes: Vec<String>,
+    /// Whether it has changed no setting, so that there is nothing to undo: a restart, for example.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub passing: bool,
 }
 
 /// `POST /v1/restart`
@@ -69,7 +89,7 @@ impl RestartRequest {
 }
 
 /// `GET /v1/restart`: the latest rolling restart.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RestartProgress {
     /// The machines that have been restarted.
     pub done: Vec<String>,
@@ -79,4 +99,25 @@ pub struct RestartProgress {
     pub doing: Option<String>,
     /// Why it does not go on.
     pub stopped: Option<String>,
+    /// The machine whose turn it is.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub current: Option<String>,
+    /// Whether the restart keeps that machine in standby.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_standby: bool,
+}
+
+/// `GET /v1/restart/preview`: what would happen to one machine of a rolling restart.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RestartTurn {
+    pub node: String,
+    /// What happens when it is emptied.
+    pub leaving: Preview,
+    /// What happens when it is back.
+    pub returning: Preview,
+    /// For example `without n1, db has no replica`.
+    pub warning: Option<String>,
 }

@@ -251,7 +251,7 @@ pub fn read_result(operation: &Operation, finished: Finished) -> Outcome {
 }
 
 /// Gives a failure without a reason the agent's last error line.
-fn complete_reason(outcome: &mut Outcome) {
+pub(super) fn complete_reason(outcome: &mut Outcome) {
     if outcome.reason.is_empty() && !outcome.is_no_failure() {
         let reason = last_error(&outcome.output);
         outcome.reason = Outcome::new(outcome.code, outcome.status, reason).reason;

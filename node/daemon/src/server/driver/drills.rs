@@ -236,6 +236,24 @@ impl CoreHandle {
         Some(conditions)
     }
 
+    /// The same, with what previews need.
+    pub(crate) async fn preview_conditions(&self) -> Option<DrillConditions> {
+        let mut conditions = self.drill_conditions().await?;
+        let asked = self.ask(move |view| {
+            conditions.learn_the_present(view.cluster());
+            conditions
+        });
+        let mut conditions = asked.await?;
+        // Only the leader knows which of the actions that are due have to wait.
+        if !conditions.running.is_empty() {
+            let facts = self.facts().await;
+            let is_held = |order| facts.iter().any(|facts| facts.held.contains_key(order));
+            let running = conditions.running.iter().filter(|action| !is_held(&action.order));
+            conditions.running = running.cloned().collect();
+        }
+        Some(conditions)
+    }
+
     /// The results of the drills that this controller has played.
     pub(crate) async fn drills(&self) -> Option<Drills> {
         let version = self.version().await?;

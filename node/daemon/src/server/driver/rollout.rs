@@ -48,7 +48,7 @@ impl CoreHandle {
         let decide = move || {
             let next = Situation { status: &status, cib: &cib, lacking_votes: &lacking_votes, now }
                 .next(&rollout);
-            rollout.waiting = in_order(&status, rollout.waiting);
+            rollout.waiting = in_order(&status.resources, rollout.waiting);
             (rollout, Some(next))
         };
         tokio::task::spawn_blocking(decide).await.ok()

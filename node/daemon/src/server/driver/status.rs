@@ -85,6 +85,9 @@ pub(crate) async fn assessed(
         };
         assessment.write_into(&mut status);
         add_reasons(&mut status, &known);
+        if let Some(latest) = status.fencing.last_mut() {
+            latest.cause = known.past.why_last_fenced();
+        }
         status
     };
     spawn_blocking(assess).await.ok()

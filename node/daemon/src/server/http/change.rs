@@ -10,6 +10,8 @@ use lockstep_model::cluster::command::{Command, TicketChange};
 use lockstep_model::cluster::levels::feature::Feature;
 use lockstep_model::cluster::{Refusal, attributes};
 use lockstep_model::controller::CONFIRMATION_MS;
+use lockstep_model::edit::is_true;
+use lockstep_model::operation::is_plain_stop;
 use serde::de::DeserializeOwned;
 
 use super::author::Changed;
@@ -19,6 +21,7 @@ use super::restricted;
 use super::server::{problem, stopping};
 use super::unknown::Unknown;
 use crate::analysis::drill::reserve;
+use crate::analysis::rollout::is_held;
 use crate::api::types::{
     AppliedAnswer, AttributeBody, AttributeRequest, CleanupRequest, ConfirmFencedRequest,
     DisableRequest, EventText, FailRequest, HoldRequest, LifetimeText, TicketChangeText,
@@ -29,17 +32,24 @@ use crate::server::driver::{CoreHandle, SubmitError};
 /// Stops a resource, and keeps it stopped
 ///
 /// This is much quicker than replacing a large configuration. It is refused with 412 if a fence device or a node may
-/// stop with the resource.
+/// stop with the resource, or if a member's own `target-role` or a restart is in the way.
 #[utoipa::path(post, path = "/v1/disable", request_body = DisableRequest,
     responses((status = 200, body = AppliedAnswer)))]
 pub(super) async fn disable(guarded: Guarded, body: Bytes) -> Handled {
     let DisableRequest { resource } = read(&body)?;
     check(&[&resource], None)?;
     let id = resource.clone();
-    match guarded.core.ask(move |view| reserve::may_depend_on(view.cluster().cib(), &id)).await {
-        Some(false) => apply(&guarded, Command::Disable { resource }).await,
-        Some(true) => {
-            let text = format!("a fence device or a node may stop together with {resource}");
+    let obstacle = guarded.core.ask(move |view| {
+        let cib = view.cluster().cib();
+        if reserve::may_depend_on(cib, &id) {
+            return Some(format!("a fence device or a node may stop together with {id}"));
+        }
+        (!is_plain_stop(cib, &id))
+            .then(|| format!("{id} has other target roles, which have to change too"))
+    });
+    match obstacle.await {
+        Some(None) => apply(&guarded, Command::Disable { resource }).await,
+        Some(Some(text)) => {
             let hint =
                 "Nothing was changed. `lockstep resource disable` checks what follows first.";
             Err(problem(StatusCode::PRECONDITION_FAILED, text, Some(hint)).into())
@@ -62,6 +72,7 @@ pub(super) async fn attribute(
     if request.value.is_none() {
         unknown.refuse()?;
     }
+    check_not_held(&guarded.core, &request).await?;
     let hold: HoldRequest = read(&body)?;
     if request.lifetime == LifetimeText::Reboot && hold != HoldRequest::default() {
         let held = Command::HoldAttribute {
@@ -84,6 +95,18 @@ pub(super) async fn attribute(
         lifetime: request.lifetime.into(),
     };
     apply(&guarded, command).await
+}
+
+/// Refuses to end the standby of the machine that a rolling restart is working on.
+async fn check_not_held(core: &CoreHandle, request: &AttributeRequest) -> Result<(), ApiError> {
+    if request.name != "standby" || request.value.as_deref().is_some_and(is_true) {
+        return Ok(());
+    }
+    let held = core.ask(|view| view.cluster().rollout().held_node().map(str::to_owned)).await;
+    match held.flatten().filter(|node| node.eq_ignore_ascii_case(&request.node)) {
+        Some(node) => Err(problem(StatusCode::PRECONDITION_FAILED, is_held(&node), None).into()),
+        None => Ok(()),
+    }
 }
 
 /// Refuses an attribute for which older controllers would make an invalid id. That would block other changes.

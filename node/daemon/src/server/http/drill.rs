@@ -39,7 +39,7 @@ pub(super) async fn list(
 /// Get the inputs of drills that are not in the CIB
 #[utoipa::path(get, path = "/v1/drills/conditions", responses((status = 200, body = DrillConditions)))]
 pub(super) async fn conditions(State(core): State<CoreHandle>) -> Response {
-    core.drill_conditions().await.map_or_else(stopping, |found| Json(found).into_response())
+    core.preview_conditions().await.map_or_else(stopping, |found| Json(found).into_response())
 }
 
 #[derive(Deserialize, IntoParams)]

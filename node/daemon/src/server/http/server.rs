@@ -201,6 +201,7 @@ pub(super) fn operators() -> OpenApiRouter<CoreHandle> {
         .routes(routes!(super::versions::reverted))
         .routes(routes!(super::settings::settings))
         .routes(routes!(super::restart::request_restart, super::restart::restart_progress))
+        .routes(routes!(super::restart::restart_preview))
         .routes(routes!(super::authority::renew_authority))
         .routes(routes!(drill::list))
         .routes(routes!(drill::conditions))

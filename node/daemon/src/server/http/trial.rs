@@ -10,28 +10,32 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::simulate::{self, Injections, Settings};
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Severity};
+use lockstep_model::cluster::changelog::Changelog;
 use lockstep_model::cluster::plans::history::SavedPlan;
 use lockstep_model::cluster::plans::policy::guarded;
-use lockstep_model::cluster::{attributes, status, view};
+use lockstep_model::cluster::{status, view};
 use lockstep_model::edit;
 use lockstep_model::edit::constrain::{self, is_score};
+use lockstep_model::operation::{Steps, find_node};
 use serde::Deserialize;
 use utoipa::IntoParams;
 
-use super::history;
 use super::query::Parameters;
 use super::server::{problem, stopping};
+use super::{history, versions};
 use crate::analysis::drill;
 use crate::analysis::drill::impact::Impact;
 use crate::analysis::drill::reserve::{DrillPolicy, PATIENCE};
 use crate::analysis::problems::{Problem, problems};
 use crate::analysis::remedies::prove;
-use crate::api::types::{ConfigText, DrillConditions, Explained, PlannedGraph, Preview, Supposed};
+use crate::api::types::{
+    AttributeRequest, ConfigText, DrillConditions, Explained, PlannedGraph, Preview, Supposed,
+};
 use crate::server::driver::CoreHandle;
 
 mod operation;
 
-use operation::Operation;
+use operation::Verb;
 
 /// The subject of a question; without one, everything that happens.
 #[derive(Default, Deserialize, IntoParams)]
@@ -63,13 +67,19 @@ pub(super) struct Supposition {
     standby: Option<String>,
     /// A node that is taken out of it.
     online: Option<String>,
+    /// A node that is put into maintenance.
+    maintenance: Option<String>,
+    /// A node that is taken out of it.
+    ready: Option<String>,
+    /// A version to which the configuration returns, as `ADMIN.EPOCH`.
+    revert: Option<String>,
     /// A cluster option that is reset to its default.
     unset: Option<String>,
     /// A resource that is operated, or gets another score on a `node`, or another stickiness.
     resource: Option<String>,
     /// What to do with the resource.
     #[param(inline)]
-    operation: Option<Operation>,
+    operation: Option<Verb>,
     /// The node to which the resource moves, or for which it gets the `score`.
     node: Option<String>,
     /// The number of seconds after which a move ends by itself.
@@ -83,7 +93,49 @@ pub(super) struct Supposition {
     stickiness: Option<String>,
 }
 
+/// The cluster to which a supposition is applied.
+struct Present {
+    cib: Document,
+    changelog: Changelog,
+    now: Timestamp,
+}
+
+/// A cluster right after an assumed change, with the requests that make the change.
+struct Assumed {
+    cib: Document,
+    /// The steps of the last operation. Only the first of them has been taken.
+    steps: Option<Steps>,
+    config: Option<ConfigText>,
+    attributes: Vec<AttributeRequest>,
+}
+
 impl Supposition {
+    fn assume(&self, Present { cib, changelog, now }: &Present) -> Result<Assumed, String> {
+        let mut assumed =
+            Assumed { cib: cib.clone(), steps: None, config: None, attributes: Vec::new() };
+        if let Some(version) = &self.revert {
+            versions::revert(changelog, &mut assumed.cib, Some(version))?;
+        }
+        if let Some(option) = &self.unset {
+            edit::option::unset(&mut assumed.cib, option);
+        }
+        if let (Some(resource), None) = (&self.resource, self.operation) {
+            rescore(&mut assumed.cib, resource, self)?;
+        }
+        for operation in self.operations(*now) {
+            let steps = operation.steps(&assumed.cib, *now).map_err(|error| error.to_string())?;
+            let first = steps.first();
+            first.apply(&mut assumed.cib, *now).map_err(|error| error.to_string())?;
+            assumed.attributes.extend(first.settings().into_iter().map(AttributeRequest::from));
+            assumed.steps = Some(steps);
+        }
+        let is_edit = self.resource.is_some() && self.operation != Some(Verb::Cleanup);
+        if is_edit || self.unset.is_some() || self.revert.is_some() {
+            assumed.config = Some(versions::config_text(assumed.cib.clone(), status::epoch(cib)));
+        }
+        Ok(assumed)
+    }
+
     /// The answer if a score cannot be read.
     fn refusal(&self) -> Option<Response> {
         let wrong = self.score.iter().chain(&self.stickiness).find(|score| !is_score(score))?;
@@ -129,17 +181,17 @@ pub(super) async fn what_if(
     State(core): State<CoreHandle>,
     Parameters(supposition): Parameters<Supposition>,
 ) -> Response {
-    let asked = core.ask(|view| (view.cluster().cib().clone(), view.time()));
-    let Some((cib, now)) = asked.await else {
-        return stopping();
-    };
     if let Some(refusal) = supposition.refusal() {
         return refusal;
     }
-    let conditions = core.drill_conditions().await;
+    let (Some(present), Some(conditions)) = (present(&core).await, core.drill_conditions().await)
+    else {
+        return stopping();
+    };
     with_engine(move || {
-        let impact = conditions.and_then(|known| impact(&cib, now, &supposition, &known));
-        let mut supposed = supposed(cib, now, supposition)?;
+        let assumed = supposition.assume(&present)?;
+        let impact = impact(&present, &assumed, &conditions);
+        let mut supposed = supposed(assumed, present.now, supposition.off)?;
         let severe = supposed.amiss.partition_point(|problem| problem.severity != "notice");
         let problem = |why: String| {
             Problem::new(Severity::Warning, "This reduces the reserve").because(&why).into()
@@ -160,24 +212,38 @@ pub(super) async fn preview(
     State(core): State<CoreHandle>,
     Parameters(wanted): Parameters<Supposition>,
 ) -> Response {
-    let asked = core.ask(|view| (view.cluster().cib().clone(), view.time()));
-    let (Some((cib, now)), Some(conditions)) = (asked.await, core.drill_conditions().await) else {
-        return stopping();
-    };
     if let Some(refusal) = wanted.refusal() {
         return refusal;
     }
+    if let Some(why) = core.lasting_loss_of_quorum().await {
+        let text = format!("nothing can be changed, because there is no quorum: {why}");
+        return problem(StatusCode::SERVICE_UNAVAILABLE, text, None);
+    }
+    let (Some(present), Some(conditions)) = (present(&core).await, core.preview_conditions().await)
+    else {
+        return stopping();
+    };
     with_engine(move || {
-        let mut after = cib.clone();
-        assume(&mut after, now, &wanted)?;
-        let preview = match wanted.operation {
-            Some(Operation::Restart) => drill::preview_restart([&cib, &after], now, &conditions),
-            _ => drill::preview([&cib, &after], wanted.off.as_deref(), now, &conditions),
+        let assumed = wanted.assume(&present)?;
+        let (cibs, now) = ([&present.cib, &assumed.cib], present.now);
+        let preview = match assumed.steps.as_ref().filter(|_| wanted.off.is_none()) {
+            Some(steps) => drill::preview_steps(cibs, steps, now, &conditions),
+            None => drill::preview(cibs, wanted.off.as_deref(), now, &conditions),
         };
-        let reserve = impact(&cib, now, &wanted, &conditions).map(|impact| impact.all());
+        let reserve = impact(&present, &assumed, &conditions).map(|impact| impact.all());
         Ok(Json(Preview { reserve, ..preview.map_err(|error| error.to_string())? }).into_response())
     })
     .await
+}
+
+/// `None` if the core has ended.
+async fn present(core: &CoreHandle) -> Option<Present> {
+    let copy = core.ask(|view| Present {
+        cib: view.cluster().cib().clone(),
+        changelog: view.cluster().changelog().clone(),
+        now: view.time(),
+    });
+    copy.await
 }
 
 /// Runs the engine on a thread of its own, because it needs some time for a large cluster.
@@ -230,54 +296,23 @@ pub fn happening(nodes: &[NodeExplanation], resources: &[ResourceExplanation]) -
     texts.collect::<Vec<_>>().join("\n")
 }
 
-/// Applies the assumed change. Returns the configuration, if the page has to replace it for that.
-fn assume(
-    cib: &mut Document,
-    now: Timestamp,
-    wanted: &Supposition,
-) -> Result<Option<ConfigText>, String> {
-    let Supposition { standby, online, node, .. } = wanted;
-    let scored = node.as_ref().filter(|_| wanted.operation.is_none());
-    for node in [standby.as_ref(), online.as_ref(), scored].into_iter().flatten() {
-        if status::node_id(cib, node).is_none() {
-            return Err(format!("there is no node '{node}'"));
-        }
-    }
-    for (node, value) in [(standby, Some("on")), (online, None)] {
-        if let Some(node) = node {
-            attributes::set_permanent(cib, node, "standby", value);
-        }
-    }
-    (wanted.resource.is_some() || wanted.unset.is_some())
-        .then(|| changed(cib, wanted, now))
-        .transpose()
-}
-
 /// The failures that are no longer survived after the assumed change, as far as drills find them in time.
-fn impact(
-    cib: &Document,
-    now: Timestamp,
-    wanted: &Supposition,
-    conditions: &DrillConditions,
-) -> Option<Impact> {
-    let mut after = cib.clone();
-    let is_change = assume(&mut after, now, wanted).ok()?.is_some() || wanted.standby.is_some();
-    if !is_change || DrillPolicy::of(cib) == DrillPolicy::Off {
+fn impact(present: &Present, assumed: &Assumed, conditions: &DrillConditions) -> Option<Impact> {
+    let is_change = assumed.config.is_some() || !assumed.attributes.is_empty();
+    if !is_change || DrillPolicy::of(&present.cib) == DrillPolicy::Off {
         return None;
     }
-    let until = thread_time() + PATIENCE;
-    Impact::of([cib.clone(), after], now, conditions, |_| thread_time() < until).ok()?
+    let (cibs, until) = ([present.cib.clone(), assumed.cib.clone()], thread_time() + PATIENCE);
+    Impact::of(cibs, present.now, conditions, |_| thread_time() < until).ok()?
 }
 
-fn supposed(mut cib: Document, now: Timestamp, wanted: Supposition) -> Result<Supposed, String> {
-    let config = assume(&mut cib, now, &wanted)?;
+/// The cluster once it has carried out one plan. The node `off` fails first.
+fn supposed(assumed: Assumed, now: Timestamp, off: Option<String>) -> Result<Supposed, String> {
+    let Assumed { mut cib, config, attributes, .. } = assumed;
     let settings = Settings {
         schedule: true,
         execute: true,
-        injections: Injections {
-            node_fail: wanted.off.into_iter().collect(),
-            ..Injections::default()
-        },
+        injections: Injections { node_fail: off.into_iter().collect(), ..Injections::default() },
         wall_clock: now.seconds,
         ..Settings::default()
     };
@@ -289,36 +324,7 @@ fn supposed(mut cib: Document, now: Timestamp, wanted: Supposition) -> Result<Su
         amiss: problems(&cib, now, &[]).into_iter().map(Into::into).collect(),
         actions: graph.map(|graph| graph.actions).unwrap_or_default(),
         config,
-    })
-}
-
-/// Changes an option or a resource as wanted. Returns the changed configuration.
-fn changed(cib: &mut Document, wanted: &Supposition, now: Timestamp) -> Result<ConfigText, String> {
-    let expected = ["admin_epoch", "epoch"].map(|counter| status::number(cib, counter));
-    if let Some(option) = &wanted.unset {
-        edit::option::unset(cib, option);
-    }
-    match (&wanted.resource, wanted.operation) {
-        (Some(resource), Some(operation)) => {
-            operation::carry_out(
-                cib,
-                operation,
-                resource,
-                wanted.node.as_deref(),
-                wanted.seconds,
-                now,
-            )?;
-        }
-        (Some(resource), None) => rescore(cib, resource, wanted)?,
-        (None, _) => {}
-    }
-    let mut config = cib.clone();
-    if let Some(status) = config.child(config.root(), "status") {
-        config.remove(status);
-    }
-    Ok(ConfigText {
-        cib: config.to_xml(),
-        expected: expected.map(|number| number.to_string()).join("."),
+        attributes,
     })
 }
 
@@ -331,8 +337,9 @@ fn rescore(cib: &mut Document, resource: &str, wanted: &Supposition) -> Result<(
     if let Some(stickiness) = &wanted.stickiness {
         edit::meta::set(cib, element, "resource-stickiness", stickiness);
     }
-    if let (Some(node), Some(score)) = (&wanted.node, &wanted.score) {
-        constrain::relocate(cib, &whole, node, score);
+    let node = wanted.node.as_ref().map(|node| find_node(cib, node)).transpose();
+    if let (Some(node), Some(score)) = (node.map_err(|error| error.to_string())?, &wanted.score) {
+        constrain::relocate(cib, &whole, &node, score);
     }
     Ok(())
 }

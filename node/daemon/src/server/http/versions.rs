@@ -3,8 +3,9 @@
 use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
+use lockstep_engine::parse::Document;
 use lockstep_engine::places;
-use lockstep_model::cluster::changelog::Change;
+use lockstep_model::cluster::changelog::{Change, Changelog, Meaning};
 use lockstep_model::cluster::command::Epoch;
 use lockstep_model::cluster::status;
 use serde::Deserialize;
@@ -46,17 +47,25 @@ pub(super) async fn versions(
         return stopping();
     };
     with_engine(move || {
-        let recent =
-            changelog.iter().filter(|change| change.at >= since.map_or(i64::MIN, i64::from));
-        Ok(Json(Vec::from_iter(recent.filter_map(|change| described(change, name.as_deref()))))
-            .into_response())
+        let since = since.map_or(i64::MIN, i64::from);
+        let recent = changelog.operations().filter(|(change, _)| change.at >= since);
+        let wanted =
+            recent.filter_map(|(change, meaning)| described(change, &meaning, name.as_deref()));
+        Ok(Json(Vec::from_iter(wanted)).into_response())
     })
     .await
 }
 
 /// `None` if the change is not about that name.
-fn described(change: &Change, name: Option<&str>) -> Option<ConfigVersion> {
-    let wording = describe(&change.differences);
+fn described(change: &Change, meaning: &Meaning, name: Option<&str>) -> Option<ConfigVersion> {
+    let mut wording = describe(&change.differences);
+    let mut tell = |sentence| wording.sentences = vec![sentence];
+    match meaning {
+        Meaning::Edit => {}
+        Meaning::Restart(id) => tell(format!("restarted {id}")),
+        Meaning::StopForDeletion(id) => tell(format!("stopped {id} in order to delete it")),
+        Meaning::RollingRestart => tell("asked for a rolling restart".to_owned()),
+    }
     let is_wanted =
         name.is_none_or(|name| wording.subjects.contains(name) || wording.parents.contains(name));
     is_wanted.then(|| ConfigVersion {
@@ -67,6 +76,7 @@ fn described(change: &Change, name: Option<&str>) -> Option<ConfigVersion> {
         author: change.author.as_ref().map(|(user, node)| format!("{user} on {node}")),
         by_agent: change.is_by_agent(),
         changes: wording.sentences,
+        passing: *meaning != Meaning::Edit,
     })
 }
 
@@ -83,16 +93,27 @@ pub(super) async fn reverted(
         return stopping();
     };
     with_engine(move || {
-        let parse = |text: String| {
-            Epoch::parse(&text).ok_or(format!("'{text}' is not a version, such as 0.12"))
-        };
-        changelog
-            .revert(&mut cib, version.map(parse).transpose()?)
-            .map_err(|error| error.to_string())?;
-        let root = cib.root();
-        places::remove_children(&mut cib, root, "status");
-        Ok(Json(ConfigText { cib: cib.to_xml(), expected: status::epoch(&cib).to_string() })
-            .into_response())
+        revert(&changelog, &mut cib, version.as_deref())?;
+        let expected = status::epoch(&cib);
+        Ok(Json(config_text(cib, expected)).into_response())
     })
     .await
+}
+
+/// Undoes in a CIB what operators have changed since a version, or their latest change.
+pub(super) fn revert(
+    changelog: &Changelog,
+    cib: &mut Document,
+    version: Option<&str>,
+) -> Result<(), String> {
+    let parse = |text| Epoch::parse(text).ok_or(format!("'{text}' is not a version, such as 0.12"));
+    let reverted = changelog.revert(cib, version.map(parse).transpose()?);
+    reverted.map(drop).map_err(|error| error.to_string())
+}
+
+/// The configuration of a CIB, as the replacement of a version.
+pub(super) fn config_text(mut cib: Document, expected: Epoch) -> ConfigText {
+    let root = cib.root();
+    places::remove_children(&mut cib, root, "status");
+    ConfigText { cib: cib.to_xml(), expected: expected.to_string() }
 }

@@ -113,6 +113,9 @@ pub enum Feature {
     /// The cluster's certificate authority can be replaced.
     #[doc(hidden)]
     RotatesAuthority,
+    /// The history of the configuration says who has begun a rolling restart.
+    #[doc(hidden)]
+    RecordsRollouts,
     /// A new cluster moves a service that keeps failing.
     #[doc(hidden)]
     PresetsThreshold,
@@ -172,6 +175,7 @@ impl Feature {
             | Self::DoubtsMonitors
             | Self::FollowsUp
             | Self::RotatesAuthority
+            | Self::RecordsRollouts
             | Self::DropsRoutinePlans
             | Self::AvoidsUnsteadyNodes
             | Self::CorrectsTime

@@ -57,6 +57,17 @@ impl Rollout {
     pub fn is_under_way(&self) -> bool {
         self.is_unfinished() && self.stopped.is_none()
     }
+
+    /// The machine that has to stay in standby, because it is being emptied, prepared or restarted.
+    pub fn held_node(&self) -> Option<&str> {
+        let turn = self.turn.as_ref().filter(|turn| turn.stage != Stage::Rejoining)?;
+        self.is_under_way().then_some(&turn.node)
+    }
+
+    /// Whether the machine whose turn it is has a standby that no operator has set.
+    pub fn keeps_standby(&self) -> bool {
+        self.turn.as_ref().is_some_and(|turn| turn.stage != Stage::Rejoining && !turn.was_standby)
+    }
 }
 
 impl Cluster {
@@ -76,7 +87,8 @@ impl Cluster {
             _ if version != rollout.version => return Err(Refusal::Superseded),
             (RolloutStep::Cancel, _) => rollout = Rollout::default(),
             (RolloutStep::Begin { job, nodes }, _) if !is_under_way => {
-                rollout = self.begun(rollout, job, nodes, news)
+                self.record_rollout();
+                rollout = self.begun(rollout, job, nodes, news);
             }
             _ if !is_under_way => return Err(Refusal::Superseded),
             (RolloutStep::Stop { why }, _) => rollout.stopped = Some(why),

@@ -1,14 +1,17 @@
 //! `lockstep cluster restart`: asks for a rolling restart, and follows it. The leader carries it out.
 
+use std::collections::BTreeSet;
+use std::path::Path;
 use std::time::Duration;
 
 use lockstep_base::clock;
 use lockstep_base::exit::Exit;
-use lockstep_base::text::{for_terminal, listed};
-use lockstep_daemon::analysis::rollout::in_order;
+use lockstep_base::text::for_terminal;
+use lockstep_daemon::analysis::rollout::{self, in_order, last_replica, missing_hook};
 use lockstep_daemon::api::client::Client;
-use lockstep_daemon::api::types::{RestartProgress, RestartRequest};
-use lockstep_model::cluster::attributes;
+use lockstep_daemon::api::types::{RestartProgress, RestartRequest, RestartTurn, Status};
+use lockstep_engine::explain::quoted;
+use lockstep_engine::parse::Document;
 
 use crate::cli::shared::confirm::Unattended;
 use crate::cli::shared::failure::{Failure, Outcome};
@@ -47,38 +50,89 @@ pub(super) fn run(Args { reboot, hook, cancel, changing }: Args) -> Outcome {
     let (live, request) = (changing.cluster()?, RestartRequest { reboot, hook, cancel });
     request.check().map_err(|why| Failure::new(Exit::Usage, why))?;
     let status = live.current_status()?;
-    let RestartProgress { left, stopped, .. } = live.ask(Client::restart_progress)?;
+    let progress = live.ask(Client::restart_progress)?;
     if cancel {
-        live.send(|client| client.restart(&request))?;
-        return output::print("no further machine is restarted\n");
+        return give_up(&live, &request, &progress);
     }
-    let is_under_way = !left.is_empty() && stopped.is_none();
-    let all = || in_order(&status, status.nodes.iter().map(|node| node.name.clone()).collect());
-    let nodes = if left.is_empty() { all() } else { left };
+    let all = Vec::from_iter(status.nodes.iter().map(|node| node.name.clone()));
     if live.is_dry_run() {
-        return preview(&live, &nodes);
+        // Only the controller knows whether this machine is a node.
+        if let Some(hook) = request.hook.filter(|hook| !Path::new(hook).exists()) {
+            output::remark(&format!("warning: {}", missing_hook(&hook, "this machine")));
+        }
+        return preview(&live, all, &progress);
     }
-    if !is_under_way {
-        let verb = if reboot { "rebooted" } else { "restarted" };
-        live.confirm(
-            &format!("{} will be {verb}, one after the other", listed(&nodes)),
-            false,
-            Unattended::Proceeds,
-        )?;
+    let nodes = if progress.left.is_empty() { all } else { progress.left.clone() };
+    if progress.left.is_empty() || progress.stopped.is_some() {
+        let danger = announcement(&status, &live.cib()?, &nodes, &progress, reboot);
+        live.confirm(&danger, false, Unattended::Proceeds)?;
     }
+    let interrupted = live.connection()?.catch_signals()?;
     live.send(|client| client.restart(&request))?;
-    follow(&live, nodes)
+    match live.interruptible(&interrupted, |live| follow(live, nodes)) {
+        Err(_) if *interrupted.borrow() => Err(Failure::new(
+            Exit::Error,
+            "interrupted: the cluster goes on with the restart\n\
+             The same command follows it again; `lockstep cluster restart --cancel` gives it up.",
+        )),
+        outcome => outcome,
+    }
 }
 
-/// What emptying each machine would do now.
-fn preview(live: &Live, nodes: &[String]) -> Outcome {
-    let before = live.cib()?;
-    for (number, node) in (1..).zip(nodes) {
-        let mut after = before.clone();
-        attributes::set_permanent(&mut after, node, "standby", Some("on"));
-        let effects = review::effects(&review::predict(live, [&before, &after], None)?);
-        output::print(&output::section(&format!("{number}. {node}"), &effects))?;
+fn give_up(live: &Live, request: &RestartRequest, progress: &RestartProgress) -> Outcome {
+    if progress.left.is_empty() {
+        return output::print("there is no rolling restart to give up\n");
     }
+    live.send(|client| client.restart(request))?;
+    output::print("no further machine is restarted\n")?;
+    // Its hook may still be running, or have failed halfway. So the operator decides when it gets services again.
+    match progress.current.as_ref().filter(|_| progress.keeps_standby) {
+        Some(node) => output::print(&format!(
+            "{node} stays in standby. Once it is in order: lockstep node online {}\n",
+            quoted(node)
+        )),
+        None => Ok(()),
+    }
+}
+
+/// What is going to happen, with warnings. Only the first machine is certain: services move with each turn.
+fn announcement(
+    status: &Status,
+    cib: &Document,
+    nodes: &[String],
+    progress: &RestartProgress,
+    reboot: bool,
+) -> String {
+    let verb = if reboot { "rebooted" } else { "restarted" };
+    let first = progress.current.iter().cloned().chain(in_order(&status.resources, nodes.to_vec()));
+    let first = String::from_iter(first.take(1));
+    let plan = match nodes.len() {
+        1 => format!("{first} will be {verb}"),
+        count => {
+            format!("{count} machines will be {verb}, one after the other, beginning with {first}")
+        }
+    };
+    // The machine whose turn it is gets its replicas back before the next one leaves.
+    let checked = nodes.iter().filter(|_| !progress.keeps_standby);
+    let warnings = checked.filter_map(|node| last_replica(&status.resources, cib, node));
+    warnings.map(|warning| format!("warning: {warning}\n")).chain([plan]).collect()
+}
+
+fn preview(live: &Live, all: Vec<String>, progress: &RestartProgress) -> Outcome {
+    let conditions = live.ask(Client::drill_conditions)?;
+    let turns = rollout::preview(live.cib()?, all, progress, Live::now(), conditions)?;
+    let mut assumptions = BTreeSet::new();
+    for (number, RestartTurn { node, leaving, returning, warning }) in (1..).zip(turns) {
+        let mut lines = review::effects(&leaving).trim_end().to_owned();
+        lines.extend(warning.map(|warning| format!("\nwarning: {warning}")));
+        if !returning.effects.is_empty() {
+            lines +=
+                &format!("\n{}", output::section("When it is back", &review::effects(&returning)));
+        }
+        output::print(&output::section(&format!("{number}. {node}"), lines.trim_end()))?;
+        assumptions.extend(leaving.assumptions.into_iter().chain(returning.assumptions));
+    }
+    output::print(&output::section("Assumptions", &Vec::from_iter(assumptions).join("\n")))?;
     output::print(review::NOTHING_CHANGED)
 }
 
@@ -105,7 +159,7 @@ fn follow(live: &Live, mut left: Vec<String>) -> Outcome {
             .try_for_each(|node| print(&format!("{node} is done")))?;
         if let Some(why) = progress.stopped {
             let message = format!(
-                "the restart has stopped: {why}\nThe same command continues it; --cancel gives it up."
+                "the restart has stopped: {why}\nThe same command continues it, also with another hook; --cancel gives it up."
             );
             return Err(Failure::new(Exit::Error, message));
         }

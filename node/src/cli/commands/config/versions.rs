@@ -52,7 +52,16 @@ pub(super) fn history(HistoryArgs { name, since, json, target }: &HistoryArgs) -
             one.changes.join("; "),
         ]
     };
-    output::print(&Look::of_stdout().table(&Vec::from_iter(versions.iter().map(row))))
+    let (look, rows) = (Look::of_stdout(), Vec::from_iter(versions.iter().map(row)));
+    if look.has_room(&rows) {
+        return output::print(&look.table(&rows));
+    }
+    // On a narrow terminal, the changes get lines of their own.
+    let entries = rows.iter().filter_map(|row| row.split_last());
+    let entries = entries.map(|(changes, head)| {
+        output::section(&head.join("  "), &look.indented().paragraph(changes))
+    });
+    output::print(&String::from_iter(entries))
 }
 
 pub(super) fn revert(version: Option<&str>, then: &ReplaceArgs) -> Outcome {

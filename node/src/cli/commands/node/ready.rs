@@ -2,11 +2,11 @@
 
 use lockstep_base::clock::Clock;
 use lockstep_base::exit::Exit;
-use lockstep_daemon::api::types::LifetimeText;
 use lockstep_model::cluster::status;
+use lockstep_model::operation::NodeState;
 
 use super::shutdown::{is_online, running_on};
-use super::{StateChangeArgs, Switch};
+use super::{StateChangeArgs, switch};
 use crate::cli::shared::consent::Consent;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::{Live, POLL, node_name};
@@ -19,13 +19,7 @@ pub(super) fn run(nodes: &[String], force: bool, then: &StateChangeArgs) -> Outc
     if !force && !live.is_file() && !live.is_dry_run() {
         nodes.iter().try_for_each(|node| until_back(&live, node))?;
     }
-    Switch {
-        name: "maintenance",
-        value: None,
-        lifetimes: &[LifetimeText::Forever],
-        means: "is managed",
-    }
-    .apply(nodes, Consent::ROUTINE, then)
+    switch(nodes, NodeState::Ready, Consent::ROUTINE, then)
 }
 
 /// The services of a node in maintenance continue when Lockstep stops there. If maintenance ended

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use lockstep_base::clock::Clock;
 use lockstep_base::exit::Exit;
-use lockstep_daemon::analysis::rollout::Situation;
+use lockstep_daemon::analysis::rollout::{Situation, last_replica};
 use lockstep_daemon::api::client::Client;
 
 use crate::cli::shared::arguments::Target;
@@ -48,6 +48,14 @@ pub(super) fn run(Args { node, spare, timeout, target }: &Args) -> Outcome {
         live.pause(PAUSE);
     }
     bar.finish_and_clear();
+    if *spare {
+        let cib = live.cib()?;
+        if let Some(warning) =
+            last_replica(&live.status()?.resources, &cib, &find_node(&cib, node)?)
+        {
+            output::remark(&format!("warning: {warning}"));
+        }
+    }
     output::print(&format!("{node} {}\n", if *spare { "can be spared" } else { "is back" }))
 }
 

@@ -59,6 +59,7 @@ mod tests {
                 node: String::new(),
                 text: String::new(),
                 output: String::new(),
+                devices: Vec::new(),
             };
             failure.is_of(resource)
         };

@@ -75,5 +75,6 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         metadata: metadata.as_ref(),
     };
     let changed = revise(&live, (*force).into(), |cib| Ok(update(cib, &change)?))?;
-    finish(&live, then, &format!("{id} is changed"), &changed, goal)
+    let done = if changed.index.is_some() { "is changed" } else { "has these settings" };
+    finish(&live, then, &format!("{id} {done}"), &changed, goal)
 }

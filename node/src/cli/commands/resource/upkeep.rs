@@ -1,16 +1,15 @@
 //! `resource cleanup`, `refresh` and `wait`.
 
 use lockstep_daemon::api::types::CleanupRequest;
-use lockstep_engine::parse::Document;
-use lockstep_model::cluster::{failures, status};
 use lockstep_model::edit;
+use lockstep_model::operation::Operation;
 
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::consent::Consent;
 use crate::cli::shared::failure::Outcome;
 use crate::cli::shared::goal::{Goal, check_all};
 use crate::cli::shared::live::Live;
-use crate::cli::shared::lookup::find;
+use crate::cli::shared::lookup::{find, refusal};
 use crate::cli::shared::status_text::states::whereabouts;
 use crate::cli::shared::then::ChangeArgs;
 use crate::cli::shared::wait::Patience;
@@ -58,7 +57,10 @@ pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
         everything,
     };
     if live.is_dry_run() {
-        return review::edit(&live, Consent::ROUTINE, |cib| forget_failures(cib, &request));
+        let operation = Operation::CleanUp(request.into());
+        return review::edit(&live, Consent::ROUTINE, |cib| {
+            operation.begin(cib, Live::now()).map(drop).map_err(|why| refusal(cib, why))
+        });
     }
     let answer = live.clean_up(&request)?;
     let cleaned = answer.events.iter().filter(|event| event.kind == "cleaned");
@@ -85,21 +87,6 @@ pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
     reached.unwrap_or(Ok(()))
 }
 
-/// The lasting effect of a cleanup, if its probes find what is known now.
-fn forget_failures(cib: &mut Document, request: &CleanupRequest) -> Outcome {
-    let scope = request.resource.as_ref().map_or(Ok(cib.root()), |id| find(cib, id))?;
-    let primitives: Vec<String> =
-        edit::primitives(cib, scope).into_iter().map(str::to_owned).collect();
-    let operation = request.task.as_deref().map(|task| (task, request.interval_ms));
-    for node in request.node.clone().map_or_else(|| status::node_names(cib), |node| vec![node]) {
-        for id in &primitives {
-            failures::clear(cib, &node, id, operation);
-            failures::forget_last(cib, &node, id, operation);
-        }
-    }
-    Ok(())
-}
-
 pub(super) fn wait(arguments: &WaitArgs) -> Outcome {
     let live = Live::new(&arguments.target)?;
     let wanted = match &arguments.resource {
@@ -119,7 +106,7 @@ pub(super) fn wait(arguments: &WaitArgs) -> Outcome {
         output::print(&format!("{}: {}\n", resource.id, whereabouts(resource, &status)))?;
     }
     match &arguments.resource {
-        Some(id) => Goal::Runs(id).check(&live),
+        Some(id) => live.check(Goal::Runs(id)),
         None => check_all(&live),
     }
 }

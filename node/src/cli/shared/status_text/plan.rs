@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use lockstep_base::clock;
-use lockstep_daemon::api::types::{ActionStatus, PlanStatus, Status};
+use lockstep_daemon::api::types::{ActionStatus, PlanStatus, Status, action_words};
 use lockstep_engine::time::Date;
 
 /// Maximum number of pending actions to name.
@@ -70,8 +70,9 @@ fn held(plan: &PlanStatus) -> BTreeMap<&str, usize> {
 
 /// An action under way: which, where, since when.
 fn awaited(action: &ActionStatus) -> String {
-    let mut text = action.key.clone();
-    if let Some(node) = &action.node {
+    let mut text = format!("the {}", action_words(&action.key));
+    // The node of a fencing is its target, which the words name.
+    if let Some(node) = action.node.as_ref().filter(|_| !action.key.starts_with("stonith-")) {
         text += &format!(" on {node}");
     }
     if let Some(since) = action.since {

@@ -24,13 +24,14 @@ pub(crate) fn fencings<'f>(
     section("Fencing", &look.indented().states(&Vec::from_iter(rows)))
 }
 
-/// `n2 was rebooted by power, requested by n1`.
+/// `n2 was rebooted by power from n1, because it was lost`.
 fn fencing_text(record: &FencingText) -> String {
-    let FencingText { target, action, by, succeeded, detail, device, .. } = record;
-    let requested = by.as_ref().map_or_else(String::new, |by| format!(", requested by {by}"));
+    let FencingText { target, action, by, succeeded, detail, device, cause, .. } = record;
+    let from = by.as_ref().map_or_else(String::new, |by| format!(" from {by}"));
+    let cause = cause.as_ref().map_or_else(String::new, |cause| format!(", because {cause}"));
     if !succeeded {
         let why = if detail.is_empty() { String::new() } else { format!(": {detail}") };
-        return format!("{action} of {target} FAILED{requested}{why}");
+        return format!("{action} of {target}{from} FAILED{why}");
     }
     let done = match action.as_str() {
         "off" => "switched off",
@@ -38,8 +39,8 @@ fn fencing_text(record: &FencingText) -> String {
         _ => "rebooted",
     };
     match device {
-        Some(device) => format!("{target} was {done} by {device}{requested}"),
-        None => format!("{target} was {done}{requested} ({detail})"),
+        Some(device) => format!("{target} was {done} by {device}{from}{cause}"),
+        None => format!("{target} was {done}{from}{cause} ({detail})"),
     }
 }
 
@@ -69,6 +70,9 @@ pub(crate) fn node_state(node: &NodeStatus) -> String {
 /// Where a resource runs: `promoted on n1, started on n2, n3`. On a lost node it may run until that
 /// is fenced, and is marked as unclean, as in `crm_mon`.
 pub(crate) fn whereabouts(resource: &ResourceStatus, status: &Status) -> String {
+    if let Some(migration) = migration(resource, status) {
+        return migration;
+    }
     // An action under way says more than the last known state.
     let mut changing: Vec<(&str, &str)> = Vec::new();
     for action in plan::current(status).into_iter().flat_map(under_way) {
@@ -106,6 +110,22 @@ pub(crate) fn whereabouts(resource: &ResourceStatus, status: &Status) -> String 
         (true, None) => "stopped".to_owned(),
         (true, Some(_)) => "not running here".to_owned(),
     }
+}
+
+/// `migrating from n3 to n1`, while one of the three actions of a migration is under way.
+fn migration(resource: &ResourceStatus, status: &Status) -> Option<String> {
+    // Of a clone, the other instances have to be shown as well.
+    let plan =
+        plan::current(status).filter(|_| resource.parents.iter().all(|it| it.kind == "group"))?;
+    let task = |action: &ActionStatus, wanted| task_of(&action.key, &resource.id) == Some(wanted);
+    let node = |wanted| {
+        let action = plan.actions.iter().find(|action| task(action, wanted));
+        action.filter(|action| action.progress != "failed")?.node.as_ref()
+    };
+    let (source, target) = (node("migrate_to")?, node("migrate_from")?);
+    let is_part =
+        |action| ["migrate_to", "migrate_from", "stop"].iter().any(|one| task(action, one));
+    under_way(plan).any(is_part).then(|| format!("migrating from {source} to {target}"))
 }
 
 /// The word for an action that changes a primitive's state; `None` for others.

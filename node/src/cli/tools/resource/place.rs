@@ -2,13 +2,13 @@
 
 use lockstep_base::exit::Exit;
 use lockstep_engine::parse::Document;
-use lockstep_model::edit::{self, place};
+use lockstep_model::edit::place;
+use lockstep_model::operation::{Done, Impossible, Operation, Relocation, Scope, Step};
 
 use super::super::answer::Answer;
 use super::{Failure, NOTHING, Outcome, find};
-use crate::cli::commands::resource::place as decide;
 use crate::cli::shared::live::{self, Live};
-use crate::cli::shared::lookup::find_node;
+use crate::cli::shared::lookup::refusal;
 
 #[derive(Debug, clap::Args)]
 #[group(skip)]
@@ -51,31 +51,27 @@ fn constrain(all: &super::Args, answer: &mut Answer) -> Outcome {
         return Err(Failure::new(Exit::INVALID_PARAMETER, message));
     }
     let until = live::until(arguments.lifetime.as_deref())?;
+    let relocation = Relocation {
+        promoted: arguments.promoted,
+        until,
+        scope: Scope::Named,
+        ..Relocation::new(resource, all.node.as_deref())
+    };
+    let operation = if arguments.r#move {
+        Operation::Move { relocation, force: all.force }
+    } else {
+        Operation::Ban(relocation)
+    };
     let made = all.place.store()?.change(|cib| {
-        let element = find(cib, resource)?;
-        if arguments.promoted && !edit::is_promotable(cib, element) {
-            let message = format!("{resource} cannot be promoted: leave out --promoted");
-            return Err(Failure::new(Exit::Usage, message));
-        }
-        let (node, is_move) = match &all.node {
-            Some(node) => (node.clone(), arguments.r#move),
-            // Away from where it is.
-            None => (decide::only_node(cib, resource)?, false),
-        };
-        find_node(cib, &node).map_err(|unknown| {
-            Failure::new(unknown.exit, format!("Node '{node}' not found\n{NOTHING}"))
-        })?;
-        let placement =
-            place::Placement { resource, node: &node, promoted: arguments.promoted, until };
-        if !is_move {
-            return Ok(Some((place::ban(cib, &placement), node)));
-        }
-        match decide::to_node(cib, &placement, all.force) {
-            Some(_) => Ok(None),
-            None => {
-                let message = format!("{resource} is already active on {node}");
+        find(cib, resource)?;
+        let Done { step, ids } = begin(&operation, cib)?;
+        match step {
+            Step::Ban(place) => Ok(Some((ids.concat(), place.node))),
+            Step::Stay(place) => {
+                let message = format!("{resource} is already active on {}", place.node);
                 Err(Failure::new(Exit::Exists, message))
             }
+            _ => Ok(None),
         }
     })?;
     if let Some(until) = until.filter(|_| !all.quiet) {
@@ -92,6 +88,19 @@ fn constrain(all: &super::Args, answer: &mut Answer) -> Outcome {
     }
 }
 
+/// Makes the change of an operation. Errors have Pacemaker's words.
+fn begin(operation: &Operation, cib: &mut Document) -> Result<Done, Failure> {
+    operation.begin(cib, Live::now()).map_err(|why| match why {
+        Impossible::NotPromotable(_) => {
+            Failure::new(Exit::Usage, format!("{why}: leave out --promoted"))
+        }
+        Impossible::NoNode(node) => {
+            Failure::new(Exit::NoSuch, format!("Node '{node}' not found\n{NOTHING}"))
+        }
+        why => refusal(cib, why),
+    })
+}
+
 fn clear(all: &super::Args, answer: &mut Answer) -> Outcome {
     let arguments = &all.location;
     let resource = if arguments.expired { all.resource.as_deref() } else { Some(all.id()?) };
@@ -101,7 +110,10 @@ fn clear(all: &super::Args, answer: &mut Answer) -> Outcome {
             find(cib, resource)?;
         }
         Ok(match (arguments.expired, resource) {
-            (false, Some(resource)) => place::clear(cib, resource, node),
+            (false, Some(resource)) => {
+                let (resource, node) = (resource.to_owned(), all.node.clone());
+                begin(&Operation::Clear { resource, node, scope: Scope::Named }, cib)?.ids
+            }
             _ => place::clear_expired(cib, resource, node, Live::now()),
         })
     };

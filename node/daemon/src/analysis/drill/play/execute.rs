@@ -11,10 +11,10 @@ use lockstep_model::cluster::plans::action::{
 };
 use lockstep_model::cluster::view::Role;
 use lockstep_model::cluster::{base_name, status};
-use lockstep_model::controller::forecast::fence_method;
+use lockstep_model::controller::forecast::{FenceMethod, fence_method};
 use lockstep_model::orders::{Outcome, ResultCode, Status};
 
-use super::Play;
+use super::{Kind, Play};
 use crate::analysis::drill::services::Instance;
 use crate::analysis::drill::{AgentFailure, Fault};
 use crate::api::types::{DrillStep, OutagePhase};
@@ -77,11 +77,13 @@ impl Play<'_> {
     /// Begins an action; `None` if it can never end.
     fn begin(&mut self, action: GraphAction) -> Option<Job> {
         let (phase, failure) = if action.to_task() == Task::Fence {
-            match fence_method(&action, self.sandbox.cluster()) {
+            match self.fence_method(&action) {
                 Ok(method) => (self.baseline.conditions.fencing(node(&action), method), None),
                 Err(why) => {
                     self.assumptions.insert(format!("{} is not fenced: {why}", node(&action)));
                     self.obstacle = Some(why);
+                    self.unfenced
+                        .extend(is_switching_off(&action).then(|| node(&action).to_owned()));
                     return None;
                 }
             }
@@ -96,6 +98,30 @@ impl Play<'_> {
             _ => {}
         }
         Some(Job { span: self.timeline.begin(phase), action, failure })
+    }
+
+    fn fence_method(&self, action: &GraphAction) -> Result<FenceMethod, String> {
+        match self.baseline.conditions.failed_fencings.get(node(action)) {
+            Some(why) if self.kind == Kind::Preview => {
+                Err(format!("its fencing keeps failing ({why})"))
+            }
+            _ => fence_method(action, self.sandbox.cluster()),
+        }
+    }
+
+    /// The code of an agent that works. A probe finds what really runs.
+    fn code_of(&mut self, action: &GraphAction) -> ResultCode {
+        if !is_probe(action) {
+            return ResultCode(expected_code(action));
+        }
+        match self.services.role_of(&instance(action)) {
+            Role::Promoted => ResultCode::RUNNING_PROMOTED,
+            Role::Started => ResultCode::OK,
+            Role::Stopped => {
+                self.found_stopped.insert(instance(action));
+                ResultCode::NOT_RUNNING
+            }
+        }
     }
 
     /// How long an agent takes for an action, and how it fails if it does.
@@ -159,12 +185,12 @@ impl Play<'_> {
     fn end(&mut self, synapse: u32, Job { action, span, failure }: Job) {
         self.timeline.end(span);
         let now_ms = self.timeline.now_ms();
-        let success = || Outcome::new(ResultCode(expected_code(&action)), Status::Done, "");
+        let success = Outcome::new(self.code_of(&action), Status::Done, "");
         self.sandbox.set_clock(self.now().seconds);
-        if self.agents_score && failure.is_none() {
+        if self.kind == Kind::Preview && failure.is_none() {
             self.update_score(action.to_task(), &instance(&action));
         }
-        self.sandbox.end(synapse, failure.map_or_else(success, AgentFailure::outcome));
+        self.sandbox.end(synapse, failure.map_or(success, AgentFailure::outcome));
         match action.to_task() {
             _ if failure.is_some() => {}
             Task::Start | Task::MigrateFrom => {
@@ -199,7 +225,8 @@ fn instance(action: &GraphAction) -> Instance {
     (node(action).to_owned(), resource.to_owned())
 }
 
-/// Number of agents that an action runs on its node.
+/// Number of agents that an action runs on its node. Probes do not count: if they took turns, those that find a service
+/// would cause one plan after the other.
 fn agents(action: &GraphAction) -> usize {
-    usize::from(action.kind == GraphActionKind::Resource)
+    usize::from(action.kind == GraphActionKind::Resource && !is_probe(action))
 }

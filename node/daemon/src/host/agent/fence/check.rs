@@ -8,7 +8,7 @@ use lockstep_model::orders::{Ask, Device, Operation, Outcome, Reach, ResultCode,
 use super::{Fence, IS_OFF, PAUSE};
 use crate::host::agent::Run;
 use crate::host::agent::check::fails;
-use crate::host::agent::ocf::read_result;
+use crate::host::agent::ocf::{complete_reason, read_result};
 
 /// The line that agents print beside [`IS_OFF`].
 const OFF_LINE: &str = "Status: OFF";
@@ -81,7 +81,8 @@ impl Fence {
         };
         let is_printed =
             String::from_utf8_lossy(&finished.stdout).lines().any(|line| line.trim() == OFF_LINE);
-        let outcome = read_result(fencing, finished);
+        let mut outcome = read_result(fencing, finished);
+        complete_reason(&mut outcome);
         match (action, outcome.code) {
             ("status", ResultCode::OK) => Answer::On,
             (_, ResultCode::OK) => Answer::Monitored,

@@ -13,6 +13,7 @@ use lockstep_model::orders::{
 use super::Fence;
 use crate::host::agent::Run;
 use crate::host::agent::metadata::Metadata;
+use crate::host::agent::ocf::complete_reason;
 
 /// Actions that take no power away, whatever they are called for.
 const HARMLESS: [&str; 7] =
@@ -60,10 +61,11 @@ impl Fence {
             tokio::time::sleep(Duration::from_millis(delay_ms)).await;
         }
         let mut outcome = self.switch(operation, action, target, run).await;
+        complete_reason(&mut outcome);
         if outcome.code == ResultCode::OK {
             outcome.reason = fencing_report(action, target, &operation.resource);
         } else if outcome.reason.is_empty() {
-            // Not the agent's last line: agents print the commands that they ran, with passwords.
+            // No line is marked as an error. The last one may be any command that the agent ran.
             outcome.reason =
                 format!("{} exited with code {}", operation.agent.kind, outcome.code.0);
         }

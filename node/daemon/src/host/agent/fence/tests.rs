@@ -377,6 +377,18 @@ async fn a_failed_fencing_names_the_device_and_the_exit_code() {
 }
 
 #[tokio::test]
+async fn a_failed_fencing_has_the_error_of_the_agent_without_its_password() {
+    let shed = Shed::new("off", "plug");
+    let script = SCRIPT.replace("no answer", "2026-01-02 ERROR: Failed: no login with Sesame123");
+    shed.put("fence_a", &script);
+    shed.put("off", "once\ntwice\n");
+    let parameters = [LISTED, ("pcmk_off_retries", "1"), ("password", "Sesame123")];
+    let reason = shed.fence("fence_a", "off", &parameters).await.reason;
+    assert_eq!(reason, "device-a: Failed: no login with (taken out)");
+    assert_eq!(Vec::from_iter(lockstep_model::orders::failed_devices(&reason)), ["device-a"]);
+}
+
+#[tokio::test]
 async fn a_node_that_does_not_watch_is_not_fenced_through_disks() {
     let shed = Shed::new("reboot", "plug");
     std::fs::rename(shed.path("fence_b"), shed.path("fence_sbd")).unwrap();

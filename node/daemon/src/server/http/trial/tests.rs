@@ -39,6 +39,15 @@ fn scored(resource: &str, node: &str, score: &str) -> Supposition {
     }
 }
 
+pub(super) fn tried(
+    cib: Document,
+    now: Timestamp,
+    wanted: Supposition,
+) -> Result<Supposed, String> {
+    let present = Present { cib, changelog: Changelog::default(), now };
+    supposed(wanted.assume(&present)?, now, wanted.off)
+}
+
 fn place_of<'s>(supposed: &'s Supposed, id: &str) -> Vec<&'s str> {
     let mut resources = supposed.resources.iter();
     let found = resources.find(|resource| resource.id == id);
@@ -48,18 +57,18 @@ fn place_of<'s>(supposed: &'s Supposed, id: &str) -> Vec<&'s str> {
 
 #[test]
 fn another_score_moves_a_resource_and_comes_with_its_configuration() {
-    let is = supposed(cib(CIB), now(), Supposition::default()).expect("it can be planned");
+    let is = tried(cib(CIB), now(), Supposition::default()).expect("it can be planned");
     assert_eq!(place_of(&is, "web"), ["n1"]);
     assert_eq!(is.config, None);
 
-    let moved = supposed(cib(CIB), now(), scored("web", "n2", "50")).expect("it can be planned");
+    let moved = tried(cib(CIB), now(), scored("web", "n2", "50")).expect("it can be planned");
     assert_eq!(place_of(&moved, "web"), ["n2"]);
     let config = moved.config.expect("it takes another one");
     assert_eq!(config.expected, "2.7");
     assert!(!config.cib.contains("<status>"), "{}", config.cib);
 
     // Once more, the first constraint is replaced.
-    let back = supposed(cib(&config.cib), now(), scored("web", "n2", "-50"));
+    let back = tried(cib(&config.cib), now(), scored("web", "n2", "-50"));
     let config = back.expect("it can be planned").config.expect("it is there");
     assert_eq!(config.cib.matches("rsc_location").count(), 1, "{}", config.cib);
     assert!(config.cib.contains(r#"score="-50""#), "{}", config.cib);
@@ -69,7 +78,7 @@ fn another_score_moves_a_resource_and_comes_with_its_configuration() {
 fn what_is_in_a_clone_gets_scores_as_a_whole() {
     let wanted =
         Supposition { stickiness: Some("7".to_owned()), ..scored("log", "n1", "-INFINITY") };
-    let supposed = supposed(cib(CIB), now(), wanted).expect("it can be planned");
+    let supposed = tried(cib(CIB), now(), wanted).expect("it can be planned");
     assert_eq!(place_of(&supposed, "log"), ["n2"]);
     let config = cib(&supposed.config.expect("it takes another one").cib);
     let clone = edit::resource(&config, "logs").expect("it is configured");
@@ -80,7 +89,7 @@ fn what_is_in_a_clone_gets_scores_as_a_whole() {
 fn what_is_not_there_is_named() {
     for (wanted, missing) in [(scored("web", "n3", "1"), "n3"), (scored("mail", "n1", "1"), "mail")]
     {
-        let refused = supposed(cib(CIB), now(), wanted).expect_err(missing);
+        let refused = tried(cib(CIB), now(), wanted).expect_err(missing);
         assert!(refused.contains(missing), "{refused}");
     }
 }

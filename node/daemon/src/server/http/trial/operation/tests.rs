@@ -1,10 +1,10 @@
 //! Tests the effect of each operation on a cluster of two nodes.
 
-use lockstep_engine::parse::Limits;
+use lockstep_engine::parse::{Document, Limits};
 
 use super::*;
 use crate::api::types::Supposed;
-use crate::server::http::trial::{Supposition, supposed};
+use crate::server::http::trial::tests::tried;
 
 const CIB: &str = r#"<cib validate-with="pacemaker-4.0" admin_epoch="2" epoch="7" num_updates="1" have-quorum="1">
   <configuration>
@@ -36,7 +36,7 @@ fn cib(text: &str) -> Document {
 /// The cluster after an operation, with the status that the trial predicts.
 fn after(
     config: &str,
-    operation: Operation,
+    operation: Verb,
     resource: &str,
     node: Option<&str>,
     now: Timestamp,
@@ -55,7 +55,7 @@ fn after(
         node: node.map(str::to_owned),
         ..Supposition::default()
     };
-    supposed(running, now, wanted)
+    tried(running, now, wanted)
 }
 
 /// Each resource, with the node on which it runs.
@@ -75,35 +75,35 @@ fn config(supposed: Supposed) -> String {
 
 #[test]
 fn what_was_stopped_starts_again() {
-    let stopped = after(CIB, Operation::Stop, "web", None, NOW).expect("it can be stopped");
+    let stopped = after(CIB, Verb::Stop, "web", None, NOW).expect("it can be stopped");
     assert_eq!(places(&stopped), ["db n1", "web"]);
     assert!(stopped.resources[1].disabled, "{:?}", stopped.resources);
     let stops = stopped.actions.iter().any(|action| action.key == "web_stop_0");
     assert!(stops, "{:?}", stopped.actions);
 
-    let started = after(&config(stopped), Operation::Start, "web", None, NOW);
+    let started = after(&config(stopped), Verb::Start, "web", None, NOW);
     assert_eq!(places(&started.expect("it can be started")), ["db n1", "web n1"]);
 }
 
 #[test]
 fn a_member_starts_even_if_its_group_was_stopped() {
-    let stopped = after(CIB, Operation::Stop, "shop", None, NOW).expect("it can be stopped");
+    let stopped = after(CIB, Verb::Stop, "shop", None, NOW).expect("it can be stopped");
     assert_eq!(places(&stopped), ["db", "web"]);
-    let started = after(&config(stopped), Operation::Start, "web", None, NOW);
+    let started = after(&config(stopped), Verb::Start, "web", None, NOW);
     assert_eq!(places(&started.expect("it can be started")), ["db n1", "web n1"]);
 }
 
 #[test]
 fn a_restart_ends_by_itself_and_leaves_nothing_behind() {
-    let stopped = after(CIB, Operation::Restart, "shop", None, NOW).expect("it can be stopped");
+    let stopped = after(CIB, Verb::Restart, "shop", None, NOW).expect("it can be stopped");
     assert_eq!(places(&stopped), ["db", "web"]);
     let stopped = config(stopped);
 
-    let later = Timestamp { seconds: NOW.seconds + RESTART_S + 1, ..NOW };
-    let alone = after(&stopped, Operation::Clear, "shop", None, later).expect("it can be planned");
+    let later = Timestamp { seconds: NOW.seconds + i64::from(RESTART_S) + 1, ..NOW };
+    let alone = after(&stopped, Verb::Clear, "shop", None, later).expect("it can be planned");
     assert_eq!(places(&alone), ["db n1", "web n1"]);
 
-    let resumed = after(&stopped, Operation::Resume, "shop", None, NOW).expect("it can go on");
+    let resumed = after(&stopped, Verb::Resume, "shop", None, NOW).expect("it can go on");
     assert_eq!(places(&resumed), ["db n1", "web n1"]);
     let (resumed, before) = (config(resumed), cib(CIB));
     assert_eq!(resumed.matches("<meta_attributes").count(), 1, "{resumed}");
@@ -112,11 +112,11 @@ fn a_restart_ends_by_itself_and_leaves_nothing_behind() {
 
 #[test]
 fn a_member_takes_its_group_along() {
-    let moved = after(CIB, Operation::Move, "web", Some("n2"), NOW).expect("it can be moved");
+    let moved = after(CIB, Verb::Move, "web", Some("n2"), NOW).expect("it can be moved");
     assert_eq!(places(&moved), ["db n2", "web n2"]);
-    let away = after(CIB, Operation::Move, "db", None, NOW).expect("it can be moved");
+    let away = after(CIB, Verb::Move, "db", None, NOW).expect("it can be moved");
     assert_eq!(places(&away), ["db n2", "web n2"]);
-    let back = after(&config(away), Operation::Clear, "db", None, NOW).expect("it can go back");
+    let back = after(&config(away), Verb::Clear, "db", None, NOW).expect("it can go back");
     assert!(!config(back).contains("rsc_location"));
 }
 
@@ -126,10 +126,10 @@ fn an_impossible_operation_is_refused() {
         ("mail", None, "there is no resource 'mail'"),
         ("web", Some("n3"), "there is no node 'n3'"),
     ] {
-        let refused = after(CIB, Operation::Move, resource, node, NOW).expect_err(why);
+        let refused = after(CIB, Verb::Move, resource, node, NOW).expect_err(why);
         assert_eq!(refused, why);
     }
-    let stopped = after(CIB, Operation::Stop, "shop", None, NOW).expect("it can be stopped");
-    let refused = after(&config(stopped), Operation::Move, "web", None, NOW);
-    assert_eq!(refused.expect_err("nothing runs"), "shop is not running");
+    let stopped = after(CIB, Verb::Stop, "shop", None, NOW).expect("it can be stopped");
+    let refused = after(&config(stopped), Verb::Move, "web", None, NOW);
+    assert_eq!(refused.expect_err("nothing runs"), "shop runs nowhere: name a node");
 }

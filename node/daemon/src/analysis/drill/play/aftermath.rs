@@ -1,0 +1,125 @@
+//! Plays the steps of a preview, and sums up what they have done.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_engine::parse::Document;
+use lockstep_model::operation::Step;
+
+use super::{Kind, Play};
+use crate::analysis::drill::services::{Instance, Services};
+use crate::analysis::drill::{Baseline, DrillError, Fault};
+use crate::api::types::{DrillStep, parts_of};
+
+/// A cluster that has settled.
+pub(in crate::analysis::drill) struct Aftermath {
+    pub(in crate::analysis::drill) cib: Document,
+    pub(in crate::analysis::drill) services: Services,
+    pub(in crate::analysis::drill) blockade: Option<Blockade>,
+    /// The instances that probes have not found.
+    pub(in crate::analysis::drill) found_stopped: BTreeSet<Instance>,
+    pub(in crate::analysis::drill) assumptions: BTreeSet<String>,
+    /// The actions of each service.
+    steps: BTreeMap<String, Vec<DrillStep>>,
+}
+
+/// Fencings that the cluster waits for.
+pub(in crate::analysis::drill) struct Blockade {
+    pub(in crate::analysis::drill) unfenced: BTreeSet<String>,
+    /// The services once these nodes are fenced.
+    pub(in crate::analysis::drill) released: Services,
+}
+
+impl Aftermath {
+    fn steps_of(&self, service: &str, wanted: &str) -> impl Iterator<Item = &DrillStep> {
+        let steps = self.steps.get(service).into_iter().flatten();
+        steps.filter(move |step| parts_of(&step.key).is_some_and(|(_, task, _)| task == wanted))
+    }
+
+    /// The nodes on which a task was carried out for a service.
+    pub(in crate::analysis::drill) fn nodes_of(
+        &self,
+        service: &str,
+        task: &str,
+    ) -> BTreeSet<String> {
+        self.steps_of(service, task).map(|step| step.node.clone()).collect()
+    }
+
+    /// The duration of a service's live migrations; 0 if the cluster has not measured any.
+    pub(in crate::analysis::drill) fn migration_ms(&self, service: &str) -> u64 {
+        self.steps_of(service, "migrate_to").map(|step| step.ends_ms - step.begins_ms).sum()
+    }
+}
+
+impl<'b> Play<'b> {
+    /// Begins after the running actions, which the baseline counts as successful.
+    pub(in crate::analysis::drill) fn for_preview(baseline: &'b Baseline) -> Self {
+        let steps = baseline.conditions.running.iter().map(|action| DrillStep {
+            key: action.key.clone(),
+            node: action.node.clone(),
+            begins_ms: 0,
+            ends_ms: 0,
+            failed: false,
+        });
+        Self { kind: Kind::Preview, steps: steps.collect(), ..Self::new(baseline) }
+    }
+
+    pub(in crate::analysis::drill) fn cib(&self) -> &Document {
+        self.sandbox.cluster().cib()
+    }
+
+    pub(in crate::analysis::drill) fn assume(&mut self, text: String) {
+        self.assumptions.insert(text);
+    }
+
+    pub(in crate::analysis::drill) fn lose(&mut self, node: &str) {
+        self.strike(&Fault::MachineDies { node: node.to_owned() });
+        self.check_quorum();
+    }
+
+    /// Takes a step that changes the configuration.
+    pub(in crate::analysis::drill) fn take(&mut self, step: &Step) {
+        let mut cib = self.cib().clone();
+        if step.apply(&mut cib, self.now()).is_ok() {
+            self.sandbox.configure(&cib);
+        }
+    }
+
+    /// Lets the cluster settle.
+    pub(in crate::analysis::drill) fn into_aftermath(mut self) -> Result<Aftermath, DrillError> {
+        self.settle()?;
+        self.count_departures();
+        let mut steps: BTreeMap<String, Vec<DrillStep>> = BTreeMap::new();
+        for mut step in std::mem::take(&mut self.steps) {
+            if !self.baseline.conditions.has_measured(&step.key) {
+                step.ends_ms = step.begins_ms;
+            }
+            if let Some(service) = parts_of(&step.key).and_then(|(id, ..)| self.services.find(id)) {
+                steps.entry(service.name.clone()).or_default().push(step);
+            }
+        }
+        Ok(Aftermath {
+            cib: self.cib().clone(),
+            services: self.services.clone(),
+            found_stopped: std::mem::take(&mut self.found_stopped),
+            assumptions: std::mem::take(&mut self.assumptions),
+            steps,
+            blockade: self.into_blockade()?,
+        })
+    }
+
+    /// Plays on as if the fencings had succeeded that cannot be carried out.
+    fn into_blockade(mut self) -> Result<Option<Blockade>, DrillError> {
+        let unfenced = std::mem::take(&mut self.unfenced);
+        if unfenced.is_empty() {
+            return Ok(None);
+        }
+        for node in &unfenced {
+            self.switch_off(node);
+            self.sandbox.confirm_down(node);
+        }
+        // The plan in force goes on after its fencings.
+        self.execute();
+        self.settle()?;
+        Ok(Some(Blockade { unfenced, released: self.services }))
+    }
+}

@@ -1,0 +1,160 @@
+//! Previews of operations on clusters that are well, sick or busy.
+
+use lockstep_engine::parse::Limits;
+use lockstep_model::cluster::attributes;
+use lockstep_model::cluster::command::Cleanup;
+use lockstep_model::cluster::fencing::records::FencingRecord;
+use lockstep_model::operation::{Operation, Relocation};
+
+use super::*;
+use crate::analysis::assessment::{Assessment, Drilled, Knowledge};
+use crate::analysis::problems::Past;
+use crate::analysis::rollout;
+use crate::api::types::RestartProgress;
+
+const NOW: Timestamp = Timestamp::utc(1_800_000_000);
+
+/// The group `web` and the guest `vm` are on n2, `cache` is on n1, and the primary of `db` on n3.
+fn settled(constraints: &str) -> Document {
+    let agent = "class='ocf' provider='test' type='Agent'";
+    let node = |n| {
+        format!(
+            "<node id='{n}' uname='n{n}'><instance_attributes id='a{n}'>
+            <nvpair id='s{n}' name='master-db' value='{n}'/></instance_attributes></node>"
+        )
+    };
+    let text = format!(
+        "<cib validate-with='pacemaker-4.0' admin_epoch='0' epoch='1' num_updates='0'><configuration><crm_config/>
+        <nodes>{}{}{}</nodes><resources>
+        <primitive id='power' class='stonith' type='fence_test'/>
+        <primitive id='cache' {agent}/>
+        <group id='web'><primitive id='address' {agent}/><primitive id='server' {agent}/></group>
+        <primitive id='vm' {agent}><meta_attributes id='m'><nvpair id='m1' name='allow-migrate' value='true'/></meta_attributes></primitive>
+        <clone id='dbs'><meta_attributes id='p'><nvpair id='p1' name='promotable' value='true'/></meta_attributes>
+          <primitive id='db' {agent}/></clone>
+        </resources><constraints>
+        <rsc_location id='l1' rsc='cache' node='n1' score='1'/><rsc_location id='l2' rsc='web' node='n2' score='1'/>
+        <rsc_location id='l3' rsc='vm' node='n2' score='1'/>{constraints}
+        </constraints></configuration><status/></cib>",
+        node(1), node(2), node(3)
+    );
+    let cib = Document::parse(text.as_bytes(), &Limits::default()).unwrap();
+    Baseline::new(cib, NOW, DrillConditions::default()).unwrap().cib().clone()
+}
+
+fn lose(cib: &Document, node: &str) -> Document {
+    let mut baseline = Baseline::unsettled(cib.clone(), NOW, DrillConditions::default()).unwrap();
+    baseline.sandbox.lose(node);
+    baseline.cib().clone()
+}
+
+fn unfenced(node: &str) -> DrillConditions {
+    let failed_fencings = [(node.to_owned(), "board: no answer".to_owned())].into();
+    DrillConditions { failed_fencings, ..DrillConditions::default() }
+}
+
+fn lines(preview: &Preview) -> Vec<String> {
+    let line = |effect: &Consequence| {
+        let remark = effect.remark.replace(effect.outage.as_deref().unwrap_or("-"), "away");
+        format!("{}: {} ({remark})", effect.subject, effect.what)
+    };
+    preview.effects.iter().map(line).collect()
+}
+
+fn of(operation: &Operation, cib: &Document, conditions: &DrillConditions) -> Vec<String> {
+    let (steps, mut begun) = (operation.steps(cib, NOW).unwrap(), cib.clone());
+    steps.first().apply(&mut begun, NOW).unwrap();
+    lines(&preview_steps([cib, &begun], &steps, NOW, conditions).unwrap())
+}
+
+fn move_to(resource: &str, node: &str) -> Operation {
+    Operation::Move { relocation: Relocation::new(resource, Some(node)), force: false }
+}
+
+#[test]
+fn a_move_restarts_or_migrates() {
+    let (cib, mut conditions) = (settled(""), DrillConditions::default());
+    assert_eq!(
+        of(&move_to("server", "n1"), &cib, &conditions),
+        ["group web: restarts, n2 → n1 (away)"]
+    );
+    assert_eq!(of(&move_to("vm", "n1"), &cib, &conditions), ["vm: migrates live, n2 → n1 ()"]);
+    conditions.operations_ms.insert("vm_migrate_to_0".into(), 12_000);
+    assert_eq!(
+        of(&move_to("vm", "n1"), &cib, &conditions),
+        ["vm: migrates live, n2 → n1 (in about 12 s)"]
+    );
+}
+
+#[test]
+fn a_service_that_is_moved_stays_down_until_a_lost_machine_is_fenced() {
+    let (cib, conditions) = (lose(&settled(""), "n3"), unfenced("n3"));
+    let told = of(&move_to("web", "n1"), &cib, &conditions);
+    assert_eq!(told, ["group web: stops on n2 (stays down until n3 is fenced)"]);
+}
+
+#[test]
+fn a_confirmation_releases_what_has_waited_for_the_fencing() {
+    let before = lose(&settled(""), "n3");
+    let mut after = before.clone();
+    status::node_left(&mut after, "3", "n3", true);
+    let told = lines(&preview([&before, &after], None, NOW, &unfenced("n3")).unwrap());
+    assert_eq!(told, ["db: promoted on n2 ()"]);
+}
+
+#[test]
+fn a_deletion_first_stops_what_depends_on_the_resource() {
+    let cib = settled("<rsc_order id='o' first='cache' then='web'/>");
+    let told = of(&Operation::Delete("cache".into()), &cib, &DrillConditions::default());
+    assert_eq!(told, ["cache: stops on n1 (stays down)", "group web: restarts on n2 (away)"]);
+}
+
+#[test]
+fn what_would_happen_anyway_is_marked() {
+    let mut cib = settled("");
+    attributes::set_permanent(&mut cib, "n1", "standby", Some("on"));
+    let told = of(&Operation::Stop("server".into()), &cib, &DrillConditions::default());
+    assert_eq!(told[0], "server: stops on n2 (stays down)");
+    assert!(told[1..].iter().all(|line| line.ends_with("also without this change)")), "{told:?}");
+    assert!(told.iter().any(|line| line.starts_with("cache: restarts, n1 → ")), "{told:?}");
+}
+
+#[test]
+fn a_refresh_finds_the_services_where_they_are() {
+    let refresh = Operation::CleanUp(Cleanup { everything: true, ..Cleanup::default() });
+    assert_eq!(of(&refresh, &settled(""), &DrillConditions::default()), [""; 0]);
+}
+
+#[test]
+fn each_turn_of_a_rolling_restart_begins_where_the_one_before_has_ended() {
+    let sticky =
+        |id| format!("<rsc_location id='{id}-n3' rsc='{id}' node='n3' score='-INFINITY'/>");
+    let mut cib = settled(&["cache", "web", "vm", "dbs"].map(sticky).concat());
+    lockstep_model::edit::defaults::set(&mut cib, "resource-stickiness", "100");
+    let (all, conditions) = (["n1", "n2"].map(String::from).to_vec(), DrillConditions::default());
+    let progress = RestartProgress::default();
+    let turns = rollout::preview(cib, all, &progress, NOW, conditions).unwrap();
+    let [first, second] = &turns[..] else { panic!("{turns:?}") };
+    assert_eq!(first.warning.as_deref(), Some("without n1, db has no working replica"));
+    assert!(lines(&first.leaving).contains(&"cache: restarts, n1 → n2 (away)".into()), "{turns:?}");
+    let back = "cache and group web: restart, n2 → n1 (away)";
+    assert!(lines(&second.leaving).contains(&back.into()), "{turns:?}");
+}
+
+#[test]
+fn a_lost_primary_is_down_and_the_drill_of_its_machine_is_hidden() {
+    let before = settled("");
+    let mut drilled =
+        Drilled::play(before.clone(), NOW, DrillConditions::default()).unwrap().unwrap();
+    (drilled.reserve.outdated, drilled.reserve.machines[0].survived) = (true, false);
+    let cib = lose(&before, "n3");
+    let (target, action, detail) = ("n3".into(), "reboot".into(), "board: no answer".into());
+    let failed = FencingRecord { at: 0, target, action, by: None, succeeded: false, detail };
+    let past = Past::told([(failed, String::new())].into_iter(), NOW.seconds);
+    let placement = Assessment::of_cib(&cib, NOW).placement;
+    let known = Knowledge { drilled: Some(drilled), ..Knowledge::of_cib(cib, NOW, past) };
+    let Assessment { placement, reserve, .. } = known.assess(placement);
+    let down = placement.resources.iter().filter(|one| one.down && !one.is_fence_device());
+    assert_eq!(Vec::from_iter(down.map(|one| one.id.as_str())), ["db"]);
+    assert_eq!(reserve, None);
+}

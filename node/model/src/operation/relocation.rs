@@ -1,0 +1,125 @@
+//! Decides which resource, role and node a move or a ban is about.
+
+use std::collections::BTreeSet;
+
+use lockstep_engine::parse::{Document, ElementId};
+use lockstep_engine::time::{Date, Timestamp};
+
+use super::{Impossible, Scope, Step, Whereabouts, find, find_node};
+use crate::edit::place::{Placed, Placement};
+use crate::edit::{self, constrain, meta};
+
+/// A move or a ban, as the operator has asked for it.
+#[derive(Clone, Debug)]
+pub struct Relocation {
+    pub resource: String,
+    /// By default, the node on which the resource runs or is promoted.
+    pub node: Option<String>,
+    /// Whether it concerns only the promoted role. A move of a whole promotable clone always does.
+    pub promoted: bool,
+    pub until: Option<Date>,
+    pub scope: Scope,
+}
+
+/// The contents of the constraint that a move or a ban writes.
+#[derive(Clone, Debug)]
+pub struct Place {
+    pub resource: String,
+    pub node: String,
+    pub promoted: bool,
+    pub until: Option<Date>,
+}
+
+impl Place {
+    pub(super) fn placement(&self) -> Placement<'_> {
+        let Self { resource, node, promoted, until } = self;
+        Placement { resource, node, promoted: *promoted, until: *until }
+    }
+}
+
+impl Relocation {
+    /// For all roles, and until it is cleared.
+    pub fn new(resource: &str, node: Option<&str>) -> Self {
+        let (resource, node) = (resource.to_owned(), node.map(str::to_owned));
+        Self { resource, node, promoted: false, until: None, scope: Scope::Whole }
+    }
+
+    pub(super) fn banning(&self, cib: &Document, now: Timestamp) -> Result<Step, Impossible> {
+        let named = find(cib, &self.resource)?;
+        let whole = constrain::with_instances(cib, named).filter(|_| self.scope == Scope::Whole);
+        let resource = whole.unwrap_or(named);
+        Ok(Step::Ban(self.place(cib, resource, self.promoted, now)?))
+    }
+
+    pub(super) fn moving(
+        &self,
+        cib: &Document,
+        force: bool,
+        now: Timestamp,
+    ) -> Result<Step, Impossible> {
+        let (named, is_whole) = (find(cib, &self.resource)?, self.scope == Scope::Whole);
+        let resource = if is_whole { moves_with(cib, named) } else { named };
+        let promoted = self.promoted || is_whole && edit::is_promotable(cib, resource);
+        let place = self.place(cib, resource, promoted, now)?;
+        if self.node.is_none() {
+            return Ok(Step::Ban(place));
+        }
+        let found = Whereabouts::of(cib, resource, now);
+        let has_primary = promoted || !found.promoted.is_empty();
+        let present = only(if has_primary { &found.promoted } else { &found.active });
+        let is_there = present == Some(&place.node);
+        if is_there && !force && !(is_whole && is_sent_away(cib, resource, &place.node)) {
+            return Ok(Step::Stay(place));
+        }
+        let leave = present.filter(|_| force && !is_there).cloned();
+        Ok(Step::Prefer { place, leave, scope: self.scope })
+    }
+
+    fn place(
+        &self,
+        cib: &Document,
+        resource: ElementId,
+        promoted: bool,
+        now: Timestamp,
+    ) -> Result<Place, Impossible> {
+        let id = cib.id(resource).unwrap_or_default().to_owned();
+        if promoted && !edit::is_promotable(cib, resource) {
+            return Err(Impossible::NotPromotable(id));
+        }
+        let node = match &self.node {
+            Some(node) => find_node(cib, node)?,
+            None => present_node(&id, Whereabouts::of(cib, resource, now))?,
+        };
+        Ok(Place { resource: id, node, promoted, until: self.until })
+    }
+}
+
+/// The clone, bundle or group that has to move for a resource to move.
+fn moves_with(cib: &Document, resource: ElementId) -> ElementId {
+    let is_colocated =
+        |group: &ElementId| meta::get(cib, *group, "colocated").is_none_or(edit::is_true);
+    let group = edit::parent(cib, resource).filter(is_colocated);
+    constrain::with_instances(cib, resource).or(group).unwrap_or(resource)
+}
+
+/// Whether an earlier move or ban of a resource, or of a member, takes it away from a node.
+fn is_sent_away(cib: &Document, resource: ElementId, node: &str) -> bool {
+    let inside: BTreeSet<&str> = cib.subtree(resource).filter_map(|e| cib.id(e)).collect();
+    constrain::all(cib).filter_map(|e| Placed::read(cib, e)).any(|placed| {
+        inside.contains(placed.resource) && placed.is_ban == placed.node.eq_ignore_ascii_case(node)
+    })
+}
+
+fn only(nodes: &BTreeSet<String>) -> Option<&String> {
+    nodes.first().filter(|_| nodes.len() == 1)
+}
+
+/// The only node on which a resource runs, or the only one where it is promoted.
+fn present_node(resource: &str, found: Whereabouts) -> Result<String, Impossible> {
+    let resource = resource.to_owned();
+    match only(&found.active).or_else(|| only(&found.promoted)) {
+        Some(node) => Ok(node.clone()),
+        None if found.active.is_empty() => Err(Impossible::RunsNowhere(resource)),
+        None => Err(Impossible::RunsOnSeveral { resource, nodes: Vec::from_iter(found.active) }),
+    }
+}
