@@ -33,6 +33,7 @@ const PARTS: &[(&str, &str, &str)] = &[
     ("/remedies.js", SCRIPT, include_str!("page/remedies.js")),
     ("/restart.js", SCRIPT, include_str!("page/restart.js")),
     ("/story.js", SCRIPT, include_str!("page/story.js")),
+    ("/table.js", SCRIPT, include_str!("page/table.js")),
     ("/words.js", SCRIPT, include_str!("page/words.js")),
 ];
 const SCRIPT: &str = "text/javascript; charset=utf-8";

@@ -1,5 +1,7 @@
 // What the page shows of a cluster, made from the controller's status.
 
+import { listed } from "./words.js";
+
 /** Whether a resource is active somewhere. */
 export const runs = ({ active }) => active.some(({ role }) => role !== "stopped");
 
@@ -48,5 +50,16 @@ export const isBusy = ({ plan, wanted }) => plan?.state === "running" || Boolean
 /** The resources with a name: one service, or all members of a group or clone. */
 export const membersOf = (services, name) =>
   services.filter(({ id, parents }) => id === name || parents.some((parent) => parent.id === name));
+
+/** Where resources run: `n1 as primary; n2 and n3`. `lost` has the machines that are lost. */
+export function placeOf(resources, lost = []) {
+  const active = resources.flatMap((resource) => resource.active);
+  const on = (wanted) => {
+    const nodes = [...new Set(active.filter(({ role }) => role === wanted).map(({ node }) => node))];
+    return listed(nodes.map((node) => (lost.includes(node) ? `${node} (lost)` : node)), 12);
+  };
+  const [primary, others] = [on("promoted"), on("started")];
+  return primary ? `${primary} as primary${others && `; ${others}`}` : others;
+}
 
 export const isDevice = ({ agent }) => agent.startsWith("stonith:");

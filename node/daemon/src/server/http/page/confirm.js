@@ -2,7 +2,6 @@
 
 import { at, made, show } from "./dom.js";
 import { OPERATIONS, tryOut } from "./operations.js";
-import { consequences } from "./preview.js";
 
 /** The operation that waits for a confirmation. */
 let pending = null;
@@ -15,7 +14,7 @@ export function forget() {
 
 /** Asks about an operation; `to` has its further parameters. */
 export async function confirm(operation, target, to = {}) {
-  const { label, question, command, words, lasting, risk = false, make } = OPERATIONS[operation];
+  const { label, question, command, lasting, risk = false, make } = OPERATIONS[operation];
   const asked = pending = { operation, target, to, trial: null };
   const name = question ? label : `${label} ${target}`;
   at("question").textContent = question?.(target, to) ?? `${name}?`;
@@ -24,17 +23,17 @@ export async function confirm(operation, target, to = {}) {
   at("command").textContent = command?.(target, to) ?? "";
   at("copy").dataset.copy = command?.(target, to) ?? "";
   Object.assign(at("do"), { textContent: name, hidden: !make, disabled: true, className: risk ? "risk" : "main" });
-  show(at("consequences"), [made("li", {}, words ?? "Trying it out …")]);
+  show(at("consequences"), [made("li", {}, "Trying it out …")]);
   at("lasting").textContent = lasting ? `Afterwards, ${lasting(target, to)}.` : "";
   at("result").hidden = true;
   at("confirm").hidden = false;
   at("question").focus();
   at("confirm").scrollIntoView({ block: "nearest" });
   try {
-    const trial = await tryOut(operation, target, to);
+    const { then, lines } = await tryOut(operation, target, to);
     if (pending !== asked) return;
-    asked.trial = trial?.then;
-    if (trial) show(at("consequences"), consequences(trial, operation === "restart"));
+    asked.trial = then;
+    show(at("consequences"), lines);
     at("do").disabled = false;
   } catch (error) {
     if (pending === asked) show(at("consequences"), [made("li", { className: "error" }, error.message)]);
@@ -63,8 +62,9 @@ async function carryOut() {
     if (pending === asked) showResult(asked);
   } catch (error) {
     // Somebody else has changed the configuration: the preview may be wrong now.
-    if (error.code === 409 && pending === asked) await confirm(asked.operation, asked.target, asked.to);
-    tell(error.code === 409 ? "The configuration has just changed. Look again." : error.message);
+    const isOutdated = error.code === 409 && asked.trial?.config;
+    if (isOutdated && pending === asked) await confirm(asked.operation, asked.target, asked.to);
+    tell(isOutdated ? "The configuration has just changed. Look again." : error.message);
   }
 }
 

@@ -39,23 +39,29 @@ export async function readVersions({ epoch, plan }) {
   versions = await askEngine("/v1/config/history", {}).catch(() => versions);
 }
 
-/** The story, in which the recorded changes stand for their events. */
+/** The story, in which the recorded changes stand for their events. The latest edit can be undone. */
 function withVersions() {
   const told = new Map(story.entries.map((one) => [one.index, one]));
-  const changes = versions.map(({ index, at: seconds, author, changes: sentences }) =>
-    ({ ...told.get(index), at: seconds, is: "change", by: author ?? told.get(index)?.by, text: listed(sentences, 4) }));
+  const latest = versions.findLast(({ by_agent: byAgent, passing }) => !byAgent && !passing);
+  const changes = versions.map((version) => {
+    const { index, at: seconds, author, previous, changes: sentences } = version;
+    const revert = version === latest && author ? previous : null;
+    return { ...told.get(index), at: seconds, is: "change", by: author ?? told.get(index)?.by, text: listed(sentences, 4), revert };
+  });
   const recorded = new Set(versions.map(({ index }) => index));
-  return [...changes.filter(({ by }) => by), ...story.entries.filter(({ isMinor, index }) => !isMinor && !recorded.has(index))];
+  // An operation in several steps has one recorded change.
+  const isStep = ({ kind, index }) => kind === "configured" && index > versions[0]?.index;
+  return [...changes.filter(({ by }) => by), ...story.entries.filter((one) => !one.isMinor && !recorded.has(one.index) && !isStep(one))];
 }
 
 export const idleSince = () => story.idleSince;
 
-/** `n2 was rebooted by power, requested by n1` */
-function fencing({ at: seconds, target, action, by, succeeded, detail }) {
+/** `n2 was rebooted by power from n1, because it was lost` */
+function fencing({ at: seconds, target, action, by, succeeded, detail, cause }) {
   const done = { reboot: "rebooted", off: "switched off", on: "switched on" }[action] ?? action;
   // The detail is `power`, or `reboot of n2 by power`.
   const device = detail.replace(/^.* by /, "");
-  const text = succeeded ? `${target} was ${done} by ${device}${by ? `, requested by ${by}` : ""}`
+  const text = succeeded ? `${target} was ${done} by ${device}${by ? ` from ${by}` : ""}${cause ? `, because ${cause}` : ""}`
     : `${target} could not be ${done}: ${detail}`;
   return { at: seconds, is: succeeded ? "fence" : "bad", node: target, text };
 }
@@ -79,8 +85,9 @@ export function showHistory({ fencing: fencings = [] }) {
   showEach(at("events"), latest, entry);
 }
 
-function entry({ at: seconds, is, text, by, count, plan }) {
-  const what = made("span", { className: "what" }, by ? made("b", {}, `${by}: `) : null, text, count ? ` (${count} times)` : "");
+function entry({ at: seconds, is, text, by, count, plan, revert }) {
+  const undo = revert ? made("button", { type: "button", ariaLabel: `Undo: ${text}`, data: { revert, text } }, "Undo …") : null;
+  const what = made("span", { className: "what" }, by ? made("b", {}, `${by}: `) : null, text, count ? ` (${count} times)` : "", undo);
   const time = made("time", { dateTime: new Date(seconds * 1000).toISOString() }, dated(seconds));
   return made("li", { className: is }, time, what,
     plan ? made("button", { type: "button", title: "What was done, and why", ariaLabel: `Why: ${text}`, data: { plan } }, "Why?") : null);

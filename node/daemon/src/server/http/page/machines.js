@@ -55,7 +55,7 @@ function showAbsent(absent) {
 
 /** A fence device, as a mark on the machine that watches it. */
 const mark = ({ id, failed }) => made("button",
-  { type: "button", className: `label device${failed ? " failed" : ""}`, data: { resource: id } }, `fence device ${id}`);
+  { type: "button", className: `label device${failed ? " failed" : ""}`, data: { resource: id } }, `watches device ${id}`);
 
 function card({ name, condition, services: all, isFolded, canFold }) {
   const services = all.filter((one) => !isDevice(one));
@@ -107,4 +107,3 @@ function chip({ id, agent, role, failed, unmanaged, parents }) {
 export function fold(name, isFolded) {
   folded.set(name, isFolded);
 }
-

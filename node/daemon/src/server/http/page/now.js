@@ -2,7 +2,7 @@
 
 import { ask } from "./api.js";
 import { at } from "./dom.js";
-import { isStep, lanesOf, showLanes } from "./plan.js";
+import { lanesOf, showLanes, stepsOf } from "./plan.js";
 import { clock, counted, sentence, worded } from "./words.js";
 
 /** The plan that is shown, with its reason and lanes. */
@@ -26,7 +26,7 @@ export function showNow({ plan, wanted, no_quorum: lost }, idleSince) {
     at("activity").textContent = wanted ? "Planning …" : plan?.state === "running" ? "Checking the services …" : idle;
     return;
   }
-  const states = new Map(plan.actions.filter(isStep).map(({ order, progress, since }) =>
+  const states = new Map(stepsOf(plan.actions).map(({ order, progress, since }) =>
     [Number(order.split(":")[1]), since ? "under-way" : progress]));
   const ended = [...states.values()].filter((state) => ["done", "failed"].includes(state)).length;
   at("activity").textContent = `${ended} of ${counted(states.size, "step")} done · ${sentence(worded(shown.reason))}`;

@@ -1,10 +1,25 @@
 // What can be done with a service or a machine: its name, the command that does the same, and how the page does it.
 
 import { applyTrial, ask, askEngine } from "./api.js";
+import { consequences, turns } from "./preview.js";
 import { restart } from "./restart.js";
 
-const attribute = (node, name, value) =>
-  ask("/v1/attribute", { change: { node, name, value, lifetime: "forever" } });
+/** An operation that puts a machine into a state. The trial names the attributes that have to change. */
+const switched = (state) => ({
+  trial: (node) => ({ [state]: node }),
+  command: (node) => `lockstep node ${state} ${node}`,
+  make: async (_, { attributes }) => {
+    for (const change of attributes) await ask("/v1/attribute", { change });
+  },
+});
+
+/** A rolling restart. */
+const rolled = (reboot) => ({
+  risk: true, command: () => `lockstep cluster restart${reboot ? " --reboot" : ""}`,
+  lasting: () => "the cluster takes one machine after the other, even if this page is closed",
+  lines: async () => turns(await askEngine("/v1/restart/preview", {})),
+  make: () => ask("/v1/restart", { change: { reboot } }),
+});
 
 /** An operation that changes the configuration for a resource, with the trial's parameters. */
 const operated = (operation) => ({
@@ -30,22 +45,30 @@ export const OPERATIONS = {
   clear: { ...operated("clear"), label: "Let the cluster choose the machine for", command: (name) => `lockstep resource clear ${name}` },
   manage: { ...operated("manage"), label: "Manage", command: (name) => `lockstep resource manage ${name}` },
   cleanup: {
-    label: "Clean up", command: (name) => `lockstep resource cleanup ${name}`,
-    words: "Its failures are forgotten, and the cluster tries again, also where it has failed.",
+    ...operated("cleanup"), label: "Clean up", command: (name) => `lockstep resource cleanup ${name}`,
+    lasting: (name) => `the failures of ${name} are forgotten, and the cluster tries again`,
     make: (resource) => ask("/v1/cleanup", { change: { resource } }),
   },
   standby: {
-    label: "Put into standby", risk: true, command: (name) => `lockstep node standby ${name}`,
-    question: (name) => `Put ${name} into standby?`, lasting: (name) => `${name} is in standby`, undo: ["online", "End standby"],
-    trial: (node) => ({ standby: node }), make: (node) => attribute(node, "standby", "on"),
+    ...switched("standby"), label: "Put into standby", risk: true, undo: ["online", "End standby"],
+    question: (name) => `Put ${name} into standby?`, lasting: (name) => `${name} is in standby`,
   },
-  online: {
-    label: "End standby of", command: (name) => `lockstep node online ${name}`,
-    trial: (node) => ({ online: node }), make: (node) => attribute(node, "standby", null),
+  online: { ...switched("online"), label: "End standby of" },
+  maintenance: {
+    ...switched("maintenance"), label: "Put into maintenance", risk: true, undo: ["ready", "End maintenance"],
+    question: (name) => `Put ${name} into maintenance?`, lasting: (name) => `nothing is started, stopped or watched on ${name}`,
   },
-  ready: {
-    label: "End maintenance of", command: (name) => `lockstep node ready ${name}`,
-    words: "The cluster manages its services again.", make: (node) => attribute(node, "maintenance", null),
+  ready: { ...switched("ready"), label: "End maintenance of" },
+  revert: {
+    label: "Undo", risk: true, question: (_, { text }) => `Undo “${text}”?`, command: (version) => `lockstep config revert ${version}`,
+    trial: (revert) => ({ revert }), make: (_, trial) => applyTrial(trial),
+  },
+  roll: { ...rolled(false), label: "Restart Lockstep everywhere", question: () => "Restart Lockstep on all machines, one after the other?" },
+  reboot: { ...rolled(true), label: "Reboot all machines", question: () => "Reboot all machines, one after the other?" },
+  cancel: {
+    label: "Give it up", question: () => "Give up the rolling restart?", command: () => "lockstep cluster restart --cancel",
+    lasting: () => "no further machine is restarted. A machine in standby stays so until you end that",
+    lines: () => [], make: () => ask("/v1/restart", { change: { cancel: true } }),
   },
   unset: {
     label: "Reset option", command: (name) => `lockstep option unset ${name}`,
@@ -63,11 +86,11 @@ export const OPERATIONS = {
   off: { question: (node) => `What if ${node} failed?`, trial: (node) => ({ off: node }) },
 };
 
-/** What would happen: the cluster with the change, and without it. */
+/** What would happen, as `lines` of a list, and the cluster `then`. */
 export async function tryOut(operation, target, to) {
-  const { trial } = OPERATIONS[operation];
-  if (!trial) return null;
+  const { trial, lines } = OPERATIONS[operation];
+  if (!trial) return { lines: await lines() };
   const change = trial(target, to);
   const [then, now, preview] = await Promise.all([askEngine("/v1/what-if", change), askEngine("/v1/what-if", {}), askEngine("/v1/preview", change)]);
-  return { then, now, preview };
+  return { then, lines: consequences({ then, now, preview }, operation === "restart") };
 }

@@ -10,9 +10,10 @@ import { idleSince, readEvents, readVersions, showHistory } from "./history.js";
 import { enter, isOut } from "./login.js";
 import { fold, showMachines } from "./machines.js";
 import { readPlan, showNow } from "./now.js";
-import { addressOf, follow, operate, refresh } from "./panel.js";
+import { addressOf, follow, offerRestart, operate, refresh } from "./panel.js";
 import { showProblems } from "./problems.js";
 import { operationOf } from "./remedies.js";
+import { showTable } from "./table.js";
 
 /** How long the controller may wait for news before it answers, in milliseconds. */
 const WAIT_MS = 1_000;
@@ -35,6 +36,7 @@ function showAll() {
   showProblems(now);
   showNow(now, idleSince());
   showMachines(services, machines);
+  showTable(services, machines);
   showDrills(now);
   showHistory(now);
   refresh(services, [...now.nodes, ...(now.remote_nodes ?? [])], `${now.epoch} ${now.plan?.transition} ${now.plan?.state}`);
@@ -74,12 +76,13 @@ async function run() {
 
 document.addEventListener("click", async ({ target }) => {
   const button = target.closest("button");
-  const { resource, node, plan, drill, run: command, copy, fold: machine } = button?.dataset ?? {};
+  const { resource, node, plan, drill, run: command, copy, fold: machine, revert, text } = button?.dataset ?? {};
   if (resource) location.hash = addressOf("resource", resource);
   if (node) location.hash = addressOf("node", node);
   if (plan) location.hash = addressOf("plan", plan);
   if (drill) location.hash = addressOf("drill", drill);
   if (command) operate(operationOf(command));
+  if (revert) operate({ operation: "revert", target: revert, to: { text } });
   if (machine) {
     fold(machine, button.ariaExpanded === "true");
     showAll();
@@ -91,6 +94,8 @@ document.addEventListener("click", async ({ target }) => {
 });
 for (const field of ["filter", "search"]) at(field).addEventListener("input", () => now && showAll());
 for (const choice of ["everything", "more-problems", "older"]) at(choice).addEventListener("click", () => now && showAll());
+at("all-services").addEventListener("toggle", () => now && showAll());
+at("roll").addEventListener("click", offerRestart);
 document.addEventListener("keydown", (event) => {
   if (event.key !== "/" || event.target.closest("input, select, dialog")) return;
   event.preventDefault();

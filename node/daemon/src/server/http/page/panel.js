@@ -2,14 +2,16 @@
 // #plan=7, #drill=n2.
 
 import { ask, askEngine } from "./api.js";
-import { conditionOf, membersOf, runs } from "./cluster.js";
+import { conditionOf, membersOf, placeOf, runs } from "./cluster.js";
 import { confirm, forget } from "./confirm.js";
 import { showDetails, showReasons } from "./details.js";
 import { at, made, show } from "./dom.js";
 import { showDrill } from "./drills.js";
 import { OPERATIONS } from "./operations.js";
 import { showPast } from "./past.js";
-import { clock, described, listed, parsed } from "./words.js";
+import { clock, described, listed, parsed, worded } from "./words.js";
+
+const ROLLING = "Rolling restart";
 
 /** What the panel is about. */
 let subject = { kind: null, name: null };
@@ -49,7 +51,9 @@ function open(kind, name) {
   forget();
   for (const part of ["operations", "details", "failure", "changed", "done", "predicted", "scores"]) at(part).hidden = true;
   at("subject").textContent = name;
-  at("reasons").textContent = kind === "option" ? "" : "…";
+  at("fact").textContent = "";
+  at("why").hidden = kind === "other";
+  at("reasons").textContent = "…";
   show(at("buttons"), []);
   if (!at("panel").open) at("panel").showModal();
   const mine = subject;
@@ -60,14 +64,23 @@ function open(kind, name) {
 }
 
 /** Opens the question about an operation, beside what it is about. */
-export function operate({ operation, target }) {
+export function operate({ operation, target, to }) {
   const kind = ["standby", "online", "ready"].includes(operation) ? "node" : "resource";
-  if (operation === "unset") open("option", target);
+  const title = { unset: target, revert: "Undo", cancel: ROLLING }[operation];
+  if (title) open("other", title);
   else {
     history.pushState(null, "", addressOf(kind, target));
     follow();
   }
-  confirm(operation, target);
+  confirm(operation, target, to);
+}
+
+/** Opens the panel about rolling restarts. */
+export function offerRestart() {
+  open("other", ROLLING);
+  at("fact").textContent = "Each machine is emptied once it can be spared. The next one follows when it is back.";
+  at("move").hidden = true;
+  offer([["roll"], ["reboot"]]);
 }
 
 async function explain(kind, name, isWanted) {
@@ -82,7 +95,7 @@ async function showFailure(name, isWanted) {
   if (!isWanted() || !latest) return;
   at("failure").hidden = false;
   at("failed").textContent = `${clock(latest.at)}: could not ${described(latest.key)} on ${latest.node}`;
-  at("output").textContent = latest.output || latest.text;
+  at("output").textContent = latest.output || worded(latest.text).replace(" now says", " said");
 }
 
 /** Buttons for operations. Only changes are made to them, so the focus stays. */
@@ -103,7 +116,8 @@ function describeService(name) {
   const nodes = [...new Set(members.flatMap(({ active }) => active).filter(({ role }) => role !== "stopped").map(({ node }) => node))];
   const around = first.parents.filter(({ id }) => id !== name).map(({ id, kind }) => `${kind} ${id}`);
   const whole = first.id === name ? first.agent : `${first.parents.find(({ id }) => id === name).kind} of ${listed(members.map(({ id }) => id), 12)}`;
-  const place = nodes.length ? `Runs on ${listed(nodes, 12)}` : members.every(({ state }) => state === "disabled") ? "Stopped on purpose" : "Does not run";
+  const lost = known.nodes.filter((node) => conditionOf(node) === "lost").map((node) => node.name);
+  const place = nodes.length ? `Runs on ${placeOf(members, lost)}` : members.every(({ state }) => state === "disabled") ? "Stopped on purpose" : "Does not run";
   at("fact").textContent = [place, whole, around.length ? `part of ${listed(around)}` : ""].filter(Boolean).join(" · ");
   const isStopped = members.some(({ disabled }) => disabled);
   const isRunning = members.some(runs);
@@ -129,7 +143,7 @@ function describeMachine(name) {
   at("fact").textContent = words[condition] ?? (known.nodes.length ? "There is no machine with this name." : "…");
   at("move").hidden = true;
   if (node) offer([[condition === "standby" ? "online" : "standby", condition === "standby" ? "End standby" : "Put into standby"],
-    ...(condition === "maintenance" ? [["ready", "End maintenance"]] : []), ...(node.online ? [["off", "What if it failed?"]] : [])]);
+    node.states?.includes("maintenance") ? ["ready", "End maintenance"] : ["maintenance"], ...(node.online ? [["off", "What if it failed?"]] : [])]);
 }
 
 at("panel").addEventListener("click", ({ target }) => {

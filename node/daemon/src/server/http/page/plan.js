@@ -7,8 +7,16 @@ import { counted, described, parsed, verb } from "./words.js";
 const MOST_ALIKE = 3;
 
 /** Whether an action changes something for users, or has failed. */
-export const isStep = ({ key, is_point: isPoint, progress }) =>
+const isStep = ({ key, is_point: isPoint, progress }) =>
   !isPoint && (progress === "failed" || !/notify|monitor|cancel/.test(parsed(key).task));
+
+/** The steps among the actions of a plan. The stop that ends a live migration does not stop the service. */
+export function stepsOf(actions) {
+  const place = ({ key, node }) => `${parsed(key).resource} ${node}`;
+  const sources = new Set(actions.filter(({ key }) => parsed(key).task === "migrate_to").map(place));
+  const endsMigration = (action) => parsed(action.key).task === "stop" && action.progress !== "failed" && sources.has(place(action));
+  return actions.filter((action) => isStep(action) && !endsMigration(action));
+}
 
 /** The column of each action, to the right of everything that it waits for. Only steps take room. */
 function columnsOf(actions) {
@@ -20,10 +28,10 @@ function columnsOf(actions) {
     missing.set(action, inputs.length);
     for (const input of inputs) followers.get(input).push(action);
   }
-  const points = new Set(actions.filter((action) => !isStep(action)).map(({ action }) => action));
+  const steps = new Set(stepsOf(actions).map(({ action }) => action));
   const ready = [...missing].filter(([, count]) => !count).map(([action]) => action);
   for (const action of ready) {
-    const next = columns.get(action) + (points.has(action) ? 0 : 1);
+    const next = columns.get(action) + (steps.has(action) ? 1 : 0);
     for (const follower of followers.get(action)) {
       columns.set(follower, Math.max(columns.get(follower), next));
       missing.set(follower, missing.get(follower) - 1);
@@ -36,7 +44,7 @@ function columnsOf(actions) {
 /** The steps of a plan: for each machine a list of columns, and in each column the actions that begin together. */
 export function lanesOf({ actions }) {
   const columns = columnsOf(actions);
-  const real = actions.filter(isStep);
+  const real = stepsOf(actions);
   const used = [...new Set(real.map(({ action }) => columns.get(action)))].sort((one, other) => one - other);
   const lanes = new Map();
   for (const action of real) {

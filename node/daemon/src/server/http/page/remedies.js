@@ -6,6 +6,7 @@ const COMMANDS = [
   [/^lockstep resource enable (\S+)$/, ([, target]) => ({ operation: "start", target })],
   [/^lockstep resource disable (\S+)$/, ([, target]) => ({ operation: "stop", target })],
   [/^lockstep node (online|standby|ready) (\S+)$/, ([, operation, target]) => ({ operation, target })],
+  [/^lockstep cluster restart --cancel$/, () => ({ operation: "cancel" })],
   [/^lockstep option unset (\S+)$/, ([, target]) => ({ operation: "unset", target })],
 ];
 

@@ -115,6 +115,6 @@ export class Story {
 
   #signed({ change, user, node }) {
     const entry = this.#changes.get(change);
-    if (entry) Object.assign(entry, { by: `${user} on ${node}`, isMinor: false });
+    if (entry) Object.assign(entry, { by: `${user} on ${node}`, isMinor: user === "an agent" });
   }
 }
