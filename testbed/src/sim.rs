@@ -44,7 +44,6 @@ mod operations;
 mod overtaken;
 pub(crate) mod policy;
 mod power_status;
-#[cfg(test)]
 mod previews;
 mod runbooks;
 mod scenario;
@@ -113,8 +112,10 @@ impl Simulation {
             let (summary, situations) = (site.summary, BTreeSet::new());
             return Report { seed, summary, situations, finding, trace, cib: None, fingerprint };
         };
-        let mut world = World::new(self, setup);
-        let finding = find(|| world.run());
+        let mut world =
+            if mode == Mode::Previews { previews::world(self) } else { World::new(self, setup) };
+        let finding =
+            find(|| if mode == Mode::Previews { previews::run(&mut world) } else { world.run() });
         let cib = world.latest_cib();
         let (summary, situations, trace) = world.into_parts();
         let situations = situations.into_reached();
@@ -161,6 +162,15 @@ pub struct Summary {
     pub too_old: u64,
     /// Configurations under which the engine alone never comes to rest.
     pub restless: u64,
+    /// Previews that were compared with what happened.
+    #[doc(hidden)]
+    pub previews: u64,
+    /// Those of them that were made in the middle of a plan, or with a lost machine.
+    #[doc(hidden)]
+    pub previews_in_trouble: u64,
+    /// Those of them that did not come true, because an assumption that they had named did not hold.
+    #[doc(hidden)]
+    pub previews_excused: u64,
 }
 
 /// A rule that was broken.

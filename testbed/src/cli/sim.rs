@@ -59,6 +59,9 @@ pub(crate) struct Args {
     /// Found clusters from corosync.conf: machines start in any order, and are added under faults
     #[arg(long, conflicts_with_all = ["halves", "watchdogs", "disks", "aimed", "harmless", "huge", "until", "cib", "select"])]
     founding: bool,
+    /// Compare the previews of five operations with what happens, on clusters that are sick or in the middle of plans
+    #[arg(long, conflicts_with_all = ["mixed", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "until", "select"])]
+    previews: bool,
     /// Run the seeds in FILE
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "replay", "plants"])]
     from: Option<PathBuf>,
@@ -144,6 +147,9 @@ impl Args {
     fn mode(&self) -> Mode {
         if self.mixed {
             return Mode::Mixed;
+        }
+        if self.previews {
+            return Mode::Previews;
         }
         let Self { halves, watchdogs, disks, aimed, harmless, huge, founding, .. } = *self;
         let flags = SimSettings {
@@ -242,6 +248,16 @@ fn plant_all(args: &Args, jobs: usize) -> ExitCode {
 
 fn told(outcome: &Outcome) -> String {
     let Outcome { seeds, total, found, .. } = outcome;
+    if total.previews > 0 {
+        return format!(
+            "{seeds} seeds, {} with findings: {} previews, {} of them in the middle of a plan or with a lost machine; \
+             {} did not come true because of an assumption that they had named",
+            found.len(),
+            total.previews,
+            total.previews_in_trouble,
+            total.previews_excused,
+        );
+    }
     format!(
         "{seeds} seeds, {} with findings: {:.1} h of virtual time, {} faults, {} operations, \
          {} elections, {} log entries, {} changes acknowledged, {} plans, {} agent runs, \

@@ -117,6 +117,12 @@ pub enum Bug {
     /// Actions run as if an agent that has survived its kill had ended.
     #[doc(hidden)]
     ForgetSurvivor,
+    /// A preview takes for granted that a fencing which has failed succeeds.
+    #[doc(hidden)]
+    PreviewTrustsFencing,
+    /// A preview does not know the actions under way.
+    #[doc(hidden)]
+    PreviewIgnoresActions,
 }
 
 /// All bugs, with the names by which they are called and what they stand for.
@@ -263,6 +269,12 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
         "forget-survivor",
         "a stop succeeds while an agent that cannot be killed may still act",
     ),
+    (Bug::PreviewTrustsFencing, "preview-trusts-fencing", "a preview ignores that a fencing fails"),
+    (
+        Bug::PreviewIgnoresActions,
+        "preview-ignores-actions",
+        "a preview ignores the actions under way",
+    ),
 ];
 
 impl Bug {
@@ -278,6 +290,7 @@ impl Bug {
         };
         match self {
             Self::RetakePlace | Self::CountAbsentMembers => return Mode::Founding,
+            Self::PreviewTrustsFencing | Self::PreviewIgnoresActions => return Mode::Previews,
             Self::TakeOverUnfenced => setup.size = Size::Halves,
             Self::TrustItself => setup.fencing = Fencing::Watchdogs,
             Self::TrustUnwatched

@@ -104,5 +104,8 @@ impl Summary {
         self.upgrades += other.upgrades;
         self.too_old += other.too_old;
         self.restless += other.restless;
+        self.previews += other.previews;
+        self.previews_in_trouble += other.previews_in_trouble;
+        self.previews_excused += other.previews_excused;
     }
 }

@@ -11,6 +11,9 @@ pub enum Mode {
     Mixed,
     /// Machines that found a cluster from `corosync.conf`.
     Founding,
+    /// A cluster whose operator compares previews with what happens.
+    #[doc(hidden)]
+    Previews,
 }
 
 /// The independent choices for a simulated cluster.
@@ -75,6 +78,7 @@ impl Mode {
             Self::Cluster(setup) => Some(setup),
             Self::Mixed => Some(Setup::of_seed(seed)),
             Self::Founding => None,
+            Self::Previews => Some(Setup::default()),
         }
     }
 
@@ -84,6 +88,7 @@ impl Mode {
             Self::Cluster(setup) => setup,
             Self::Mixed => return " --mixed".to_owned(),
             Self::Founding => return " --founding".to_owned(),
+            Self::Previews => return " --previews".to_owned(),
         };
         let size = match size {
             Size::Odd => "",

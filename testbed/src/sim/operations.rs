@@ -308,7 +308,6 @@ impl World {
         self.ask(change);
     }
 
-    #[cfg(test)]
     pub(super) fn give_up_changes(&mut self) {
         self.client.changes.clear();
     }

@@ -330,6 +330,8 @@ pub(super) struct World {
     pub(super) runs: BTreeMap<RunNumber, AgentRun>,
     /// The time until which no fence device can be reached.
     pub(super) no_fencing_until: u64,
+    /// A machine that no fence device can switch, even after the end of the run.
+    pub(super) broken_plug: Option<MachineId>,
     pub(super) upgrade: Option<Upgrade>,
     pub(super) overtaking: Option<Overtaking>,
     pub(super) failed_syncs: Option<FailedSyncs>,
@@ -439,6 +441,7 @@ impl World {
             next_number: 1,
             runs: BTreeMap::new(),
             no_fencing_until: 0,
+            broken_plug: None,
             client: Client::default(),
             runbooks,
             phase: if quiet { Phase::Settling } else { Phase::Trouble },
@@ -512,12 +515,16 @@ impl World {
     }
 
     /// Lets one more event happen after the end of a run.
-    #[cfg(test)]
-    pub(super) fn step(&mut self) {
+    pub(super) fn try_step(&mut self) -> Result<(), Finding> {
         let Reverse(Scheduled { at, event }) = self.queue.pop().expect("clocks keep ticking");
         self.now = at.0;
         self.happen(*event);
-        assert_eq!(self.violation, None);
+        self.violation.take().map_or(Ok(()), |(rule, what)| Err(Finding { rule, what }))
+    }
+
+    #[cfg(test)]
+    pub(super) fn step(&mut self) {
+        assert_eq!(self.try_step(), Ok(()));
     }
 
     pub(super) fn begin_trouble(&mut self) {

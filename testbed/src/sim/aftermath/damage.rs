@@ -149,7 +149,7 @@ impl World {
     /// Whether the damage makes an operation on a machine fail.
     pub(in crate::sim) fn is_damaged(&self, machine: MachineId, operation: &Operation) -> bool {
         let (task, is_device) = (operation.task.as_str(), operation.agent.class == "stonith");
-        match self.damage() {
+        match self.broken_plug.map(Damage::Plug).or(self.damage()) {
             Some(Damage::Devices) => {
                 is_device && (matches!(task, FENCE | "start") || operation.interval_ms > 0)
             }

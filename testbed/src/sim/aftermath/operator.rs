@@ -6,7 +6,8 @@ use lockstep_engine::Severity;
 use lockstep_engine::parse::Document;
 use lockstep_node::cluster::command::{Cleanup, Command, Lifetime};
 use lockstep_node::controller::{ByHand, Input};
-use lockstep_node::edit::{self, constrain, meta, option, place};
+use lockstep_node::edit::{self, constrain, option};
+use lockstep_node::operation::{Operation, Scope};
 use lockstep_node::problems::Problem;
 
 use super::super::check::STATUS_RULE;
@@ -116,9 +117,7 @@ impl World {
             ["lockstep", "resource", "defaults", setting] => self.edit(at, |cib| {
                 setting.split_once('=').map(|(name, value)| edit::defaults::set(cib, name, value))
             }),
-            ["lockstep", "resource", "manage", id] => self.edit(at, |cib| {
-                edit::resource(cib, id).map(|resource| meta::remove(cib, resource, "is-managed"))
-            }),
+            ["lockstep", "resource", "manage", id] => self.begin(at, &Operation::Manage(id.into())),
             ["lockstep", "resource", "cleanup", "--node", node] => {
                 self.submit_soon(cleanup(None, Some(node)))
             }
@@ -131,11 +130,12 @@ impl World {
                 };
                 self.submit_soon(Command::Cleanup { what });
             }
-            ["lockstep", "resource", "enable", id] => self.edit(at, |cib| {
-                edit::resource(cib, id).map(|resource| meta::remove(cib, resource, "target-role"))
-            }),
+            ["lockstep", "resource", "enable", id] => self.begin(at, &Operation::Start(id.into())),
             ["lockstep", "resource", "clear", id] => {
-                self.edit(at, |cib| place::clear(cib, id, None))
+                self.begin(
+                    at,
+                    &Operation::Clear { resource: id.into(), node: None, scope: Scope::Whole },
+                );
             }
             ["lockstep", "constraint", "delete", id] => {
                 self.edit(at, |cib| constrain::remove(cib, id))
@@ -177,6 +177,11 @@ impl World {
         } else {
             self.submit_soon(Command::ConfirmFenced { node });
         }
+    }
+
+    fn begin(&mut self, at: MachineId, operation: &Operation) {
+        let now = self.time_at(at);
+        self.edit(at, |cib| operation.begin(cib, now));
     }
 
     /// Changes the configuration that a controller has.
