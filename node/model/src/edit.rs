@@ -9,6 +9,7 @@ pub mod create;
 pub mod defaults;
 pub mod difference;
 pub mod group;
+pub mod hold;
 #[doc(hidden)]
 pub mod id;
 pub mod keep;

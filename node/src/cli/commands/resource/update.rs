@@ -86,9 +86,6 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         update(cib, &change)?;
         set_needs(cib, id, &arguments.needs)
     })?;
-    let done = match changed.index {
-        Some(_) => format!("{id} is changed"),
-        None => format!("nothing to change: {id} has these settings"),
-    };
-    finish(&live, then, &done, &changed, goal)
+    let done = if changed.index.is_some() { "is changed" } else { "has these settings" };
+    finish(&live, then, &format!("{id} {done}"), &changed, goal)
 }
