@@ -206,6 +206,19 @@ def test_a_cib_can_be_edited_while_it_is_planned_for() -> None:
     assert digests == [expected] * 4
 
 
+@pytest.mark.parametrize(("strategy", "placed"), [("balanced", 2), ("fit", 3)])
+def test_fit_finds_room_for_the_large_resource(strategy: str, placed: int) -> None:
+    cib = Cib()
+    cib.set_option("stonith-enabled", False)
+    cib.set_option("placement-strategy", strategy)
+    for node in "anna", "bert":
+        cib.add_node(node, utilization={"cpu": 4})
+    for name, cpu in ("a", 2), ("b", 2), ("large", 4):
+        cib.add_resource(name, "ocf:pacemaker:Dummy", utilization={"cpu": cpu})
+    cib.inject(node_up=["anna", "bert"])
+    assert sum(node is not None for node in plan(cib).placement.values()) == placed
+
+
 def test_names_of_the_package_are_those_that_it_lists() -> None:
     assert all(hasattr(lockstep_engine, name) for name in lockstep_engine.__all__)
     assert str(copy.copy(Error("no", 1, 2, "do"))) == "line 1, column 2: no (do)"
