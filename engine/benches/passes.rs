@@ -5,6 +5,7 @@
 //!
 //! `large` is a cloud of 1,000 hosts and 10,000 machines: while it starts, at rest, and after the
 //! loss of a host. Also one of 1,000 machines that are probed on every host before they start.
+//! Each is planned with the strategies `balanced` and `fit`.
 //!
 //! It prints the fastest of several runs in milliseconds. To compare whole processes with
 //! Pacemaker's, use the testbed's `bench engine`.
@@ -60,7 +61,9 @@ fn main() {
     if let Some(only) = only.as_ref().filter(|name| name.starts_with("large")) {
         let wanted = LARGE.iter().filter(|(name, ..)| name.contains(only.as_str()));
         for &(name, moment, machines) in wanted {
-            show(name, machines, &families::cloud(HOSTS, machines, moment));
+            let cloud = families::cloud(HOSTS, machines, moment);
+            show(name, machines, &cloud);
+            show("… with fit", machines, &cloud.replace(r#""balanced""#, r#""fit""#));
         }
         return;
     }
