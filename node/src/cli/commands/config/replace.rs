@@ -55,8 +55,7 @@ pub(super) fn run(arguments: &Args) -> Outcome {
             Ok(admitted) => {
                 let mut caused = Proposal::new_notes(&admitted, cib);
                 let after = with_configuration(cib, &admitted.for_level(VERSION));
-                // The first configuration ends the presets, even if it is equal to them.
-                if is_in_force(cib, &after) && live.brief_status()?.configured {
+                if changes_nothing(&live, cib, &after)? {
                     return Ok(Report::default());
                 }
                 caused.extend(proposal.agent_notes(Some(cib), &mut Catalog::lenient()));
@@ -84,6 +83,14 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         changed.result.print()?;
     }
     changed.result.finish(&live, changed.index, then, *json)
+}
+
+/// `after` is a copy of the cluster that was given the new configuration.
+fn changes_nothing(live: &Live, before: &Document, after: &Document) -> Result<bool, Failure> {
+    // A copy that has refused the configuration is unchanged, too.
+    let was_taken = status::epoch(after) > status::epoch(before);
+    // The first configuration ends the presets, even if it is equal to them.
+    Ok(was_taken && is_in_force(before, after) && live.brief_status()?.configured)
 }
 
 /// The configuration that a file leads to.
