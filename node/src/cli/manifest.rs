@@ -24,7 +24,7 @@ use lockstep_engine::parse::{Document, ElementId, Position};
 use lockstep_engine::spelling::nearest;
 
 pub(super) use export::{Export, export};
-pub(super) use merge::{Merged, Unnamed, merge};
+pub(super) use merge::merge;
 pub(super) use schema::schema;
 
 /// A file, as the elements that it asks for.
@@ -44,6 +44,28 @@ pub(super) struct Manifest {
 pub(super) enum Source {
     Variable(String),
     File(String),
+}
+
+/// What becomes of the resources, constraints and settings that a manifest does not name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Unnamed {
+    Keep,
+    Prune,
+}
+
+/// A CIB with a manifest in it.
+pub(super) struct Merged {
+    pub(super) cib: Document,
+    /// The elements that the manifest names, with their positions in it.
+    pub(super) named: BTreeMap<ElementId, Position>,
+    /// New primitives that are to get the operations which their agents recommend.
+    pub(super) without_operations: Vec<ElementId>,
+    /// What pruning would have deleted.
+    pub(super) kept: Vec<String>,
+    /// The interventions and the state in the manifest that differ from the cluster's.
+    pub(super) left_alone: Vec<String>,
+    /// The sources that had no value, so that the cluster keeps its own.
+    pub(super) unset: Vec<String>,
 }
 
 /// Why a file cannot be applied.

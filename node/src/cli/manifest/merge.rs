@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::nvset::BOOTSTRAP_OPTIONS;
-use lockstep_engine::parse::{Document, ElementId, Position};
+use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
 use lockstep_engine::value::interval_ms;
 use lockstep_model::cluster::status;
@@ -13,29 +13,7 @@ use lockstep_model::edit::operation::default_interval;
 use lockstep_model::edit::{self, option};
 
 use super::treatment::{Treatment, is_plain_set, is_set, label};
-use super::{Manifest, Mistake, did_you_mean, sweep};
-
-/// What becomes of the resources, constraints and settings that a manifest does not name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Unnamed {
-    Keep,
-    Prune,
-}
-
-/// A CIB with a manifest in it.
-pub(crate) struct Merged {
-    pub(crate) cib: Document,
-    /// The elements that the manifest names, with their positions in it.
-    pub(crate) named: BTreeMap<ElementId, Position>,
-    /// New primitives that are to get the operations which their agents recommend.
-    pub(crate) without_operations: Vec<ElementId>,
-    /// What pruning would have deleted.
-    pub(crate) kept: Vec<String>,
-    /// The interventions and the state in the manifest that differ from the cluster's.
-    pub(crate) left_alone: Vec<String>,
-    /// The sources that had no value, so that the cluster keeps its own.
-    pub(crate) unset: Vec<String>,
-}
+use super::{Manifest, Merged, Mistake, Unnamed, did_you_mean, sweep};
 
 pub(crate) fn merge(
     cib: &Document,

@@ -5,9 +5,8 @@ use std::collections::BTreeSet;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_model::edit::{self, constrain};
 
-use super::merge::{Merged, Unnamed};
 use super::treatment::{Treatment, is_plain_set, is_set, label};
-use super::{Mistake, tree};
+use super::{Merged, Mistake, Unnamed, tree};
 
 /// Elements with the index `first_new` or a higher one are new.
 pub(super) fn sweep(
