@@ -139,6 +139,9 @@ fn the_policy_to_refuse_lets_one_machine_go_but_not_the_majority() {
     let cluster = shop();
     cluster.ok("lockstep option set drill-policy=refuse && lockstep node maintenance n1 && lockstep node ready n1");
     cluster.ok("lockstep node shutdown n3 --wait");
+    for command in ["lockstep cluster restart --dry-run", "lockstep cluster restart"] {
+        cluster.ends(command, 108, "n3 is offline");
+    }
     for command in ["shutdown", "fence"] {
         let command = format!("lockstep node {command} n2");
         cluster.ends(&format!("{command} --dry-run"), 107, "group shop: stops on n1 (stays down)");

@@ -6,10 +6,11 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::{Score, duration_ms};
 use lockstep_model::cluster::command::{Lifetime, RolloutStep};
 use lockstep_model::cluster::nodes::rollout::{Rollout, Stage};
-use lockstep_model::cluster::{attributes, view};
+use lockstep_model::cluster::{attributes, status, view};
 use lockstep_model::edit;
 use lockstep_model::operation::{NodeState, Step};
 
+use super::drill::reserve::DrillPolicy;
 use super::drill::{DrillError, rehearse};
 use super::problems::rollout::doing;
 use crate::api::types::{
@@ -187,6 +188,26 @@ pub fn last_replica(resources: &[ResourceStatus], cib: &Document, node: &str) ->
     let verb = if alone.len() == 1 { "has" } else { "have" };
     (!alone.is_empty())
         .then(|| format!("without {node}, {} {verb} no working replica", some_of(&alone)))
+}
+
+/// Says why a restart of these machines cannot begin or continue.
+pub(crate) fn check_beginning(cib: &Document, nodes: &[String]) -> Result<(), String> {
+    if DrillPolicy::of(cib) == DrillPolicy::Off {
+        return Err("drills tell when a machine can be spared: `lockstep option unset drill-policy` turns them on".into());
+    }
+    match nodes.iter().find(|node| status::member_since(cib, node).is_none()) {
+        Some(node) => Err(format!("{node} is offline: start Lockstep there, or remove the node")),
+        None => Ok(()),
+    }
+}
+
+/// The same before a preview, which is also possible while a machine is away for its restart.
+pub fn check_preview(
+    cib: &Document,
+    nodes: &[String],
+    progress: &RestartProgress,
+) -> Result<(), String> {
+    if progress.is_under_way() { Ok(()) } else { check_beginning(cib, nodes) }
 }
 
 /// Why the standby of a machine cannot be ended.

@@ -212,7 +212,7 @@ fn switch(nodes: &[String], state: NodeState, consent: Consent, then: &StateChan
 /// Refuses to end the standby that a rolling restart needs. A file has none, and ACLs may hide it.
 fn refuse_held(live: &Live, requests: &[AttributeRequest]) -> Outcome {
     let progress = live.ask(Client::restart_progress).ok();
-    let progress = progress.filter(|progress| progress.keeps_standby && progress.stopped.is_none());
+    let progress = progress.filter(|progress| progress.keeps_standby && progress.is_under_way());
     match progress.and_then(|progress| progress.current) {
         Some(node) if requests.iter().any(|request| request.node == node) => {
             Err(Failure::new(Exit::NotSafe, is_held(&node)))

@@ -3,7 +3,7 @@
 
 mod reserve;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use lockstep_base::exit::Exit;
@@ -295,18 +295,23 @@ impl Change<'_> {
     }
 }
 
-/// A sentence about the services that would stay down, unless the operator has asked for that by naming them.
+/// Sentences about the services that would stay down, unless the operator has asked for that by naming them.
 fn side_effect(preview: &Preview, named: &BTreeSet<String>) -> Option<String> {
-    let down = || preview.effects.iter().filter(|effect| effect.stays_down && !effect.anyway);
-    if let Some(until) = down().find_map(|effect| effect.until.as_ref()) {
-        let waiting = down().filter(|effect| effect.until.is_some());
-        let waiting = Vec::from_iter(waiting.flat_map(|effect| effect.services.clone()));
-        return Some(format!("{} will stay down until {until}", some_of(&waiting)));
+    let mut by_end: BTreeMap<Option<&String>, Vec<String>> = BTreeMap::new();
+    for Consequence { services, until, .. } in
+        preview.effects.iter().filter(|effect| effect.stays_down && !effect.anyway)
+    {
+        for service in
+            services.iter().filter(|service| until.is_some() || !named.contains(*service))
+        {
+            by_end.entry(until.as_ref()).or_default().push(service.clone());
+        }
     }
-    let services = down().flat_map(|effect| &effect.services);
-    let others = Vec::from_iter(services.filter(|service| !named.contains(*service)).cloned());
-    (!others.is_empty())
-        .then(|| format!("{} will stay down because of this change", some_of(&others)))
+    let sentences = by_end.into_iter().map(|(until, services)| match until {
+        Some(until) => format!("{} will stay down until {until}", some_of(&services)),
+        None => format!("{} will stay down because of this change", some_of(&services)),
+    });
+    sentences.reduce(|all, next| format!("{all}\n{next}"))
 }
 
 /// Prints the result of a dry run.
@@ -339,5 +344,39 @@ pub(crate) fn effects(preview: &Preview) -> String {
     match preview.effects.as_slice() {
         [] => "No service would be interrupted or moved.".to_owned(),
         effects => effects.iter().map(line).collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn down(service: &str, until: Option<&str>, anyway: bool) -> Consequence {
+        let [what, subject, remark] = Default::default();
+        let (services, until) = (vec![service.to_owned()], until.map(str::to_owned));
+        Consequence {
+            services,
+            what,
+            outage: None,
+            stays_down: true,
+            subject,
+            remark,
+            until,
+            anyway,
+        }
+    }
+
+    #[test]
+    fn the_operator_is_asked_about_a_named_service_only_if_it_waits_for_a_fencing() {
+        let named = BTreeSet::from(["web".to_owned()]);
+        let asked = |effects| side_effect(&Preview { effects, ..Preview::default() }, &named);
+        assert_eq!(asked(vec![down("web", None, false), down("mail", None, true)]), None);
+        assert_eq!(
+            asked(vec![down("web", Some("n3 is fenced"), false), down("mail", None, false)])
+                .as_deref(),
+            Some(
+                "mail will stay down because of this change\nweb will stay down until n3 is fenced"
+            )
+        );
     }
 }

@@ -109,6 +109,13 @@ pub struct RestartProgress {
     pub keeps_standby: bool,
 }
 
+impl RestartProgress {
+    #[doc(hidden)]
+    pub fn is_under_way(&self) -> bool {
+        !self.left.is_empty() && self.stopped.is_none()
+    }
+}
+
 /// `GET /v1/restart/preview`: what would happen to one machine of a rolling restart.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -16,7 +16,6 @@ use super::guard::Guarded;
 use super::server::{problem, stopping};
 use super::trial::with_engine;
 use super::unknown::Unknown;
-use crate::analysis::drill::reserve::DrillPolicy;
 use crate::analysis::rollout::{self, Next, missing_hook};
 use crate::api::types::{AppliedAnswer, EventText, RestartProgress, RestartRequest, RestartTurn};
 use crate::server::driver::CoreHandle;
@@ -93,12 +92,7 @@ fn command(request: RestartRequest, cluster: &Cluster) -> Result<Option<Command>
     if rollout.is_under_way() {
         return Ok(None);
     }
-    if DrillPolicy::of(cib) == DrillPolicy::Off {
-        return Err("drills tell when a machine can be spared: `lockstep option unset drill-policy` turns them on".into());
-    }
-    if let Some(node) = nodes.iter().find(|node| status::member_since(cib, node).is_none()) {
-        return Err(format!("{node} is offline: start Lockstep there, or remove the node"));
-    }
+    rollout::check_beginning(cib, &nodes)?;
     Ok(Some(Command::Rollout { version, step: RolloutStep::Begin { job, nodes } }))
 }
 
@@ -134,6 +128,9 @@ pub(super) async fn restart_preview(State(core): State<CoreHandle>) -> Response 
     else {
         return stopping();
     };
+    if let Err(why) = rollout::check_preview(&cib, &all, &progress) {
+        return problem(StatusCode::CONFLICT, why, None);
+    }
     with_engine(move || {
         let turns = rollout::preview(cib, all, &progress, now, conditions);
         turns.map(|turns| Json(turns).into_response()).map_err(|error| error.to_string())

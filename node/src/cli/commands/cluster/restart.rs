@@ -63,7 +63,7 @@ pub(super) fn run(Args { reboot, hook, cancel, changing }: Args) -> Outcome {
         return preview(&live, all, &progress);
     }
     let nodes = if progress.left.is_empty() { all } else { progress.left.clone() };
-    if progress.left.is_empty() || progress.stopped.is_some() {
+    if !progress.is_under_way() {
         let danger = announcement(&status, &live.cib()?, &nodes, &progress, reboot);
         live.confirm(&danger, false, Unattended::Proceeds)?;
     }
@@ -119,8 +119,9 @@ fn announcement(
 }
 
 fn preview(live: &Live, all: Vec<String>, progress: &RestartProgress) -> Outcome {
-    let conditions = live.ask(Client::drill_conditions)?;
-    let turns = rollout::preview(live.cib()?, all, progress, Live::now(), conditions)?;
+    let (cib, conditions) = (live.cib()?, live.ask(Client::drill_conditions)?);
+    rollout::check_preview(&cib, &all, progress).map_err(|why| Failure::new(Exit::Exists, why))?;
+    let turns = rollout::preview(cib, all, progress, Live::now(), conditions)?;
     let mut assumptions = BTreeSet::new();
     for (number, RestartTurn { node, leaving, returning, warning }) in (1..).zip(turns) {
         let mut lines = review::effects(&leaving).trim_end().to_owned();
