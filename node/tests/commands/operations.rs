@@ -1,4 +1,4 @@
-//! An operation is the same whoever asks for it, has one entry in the history, and leaves nothing behind.
+//! An operation is the same for each client, has one entry in the history, and leaves nothing behind.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
