@@ -106,7 +106,7 @@ impl Difference {
         let [(old, old_rest), (new, new_rest)] = self.sides().map(split_holds);
         // Of several new holds, the first one is that of the outermost resource.
         let added = new.into_iter().find(|(xml, ..)| old.iter().all(|(known, ..)| known != xml));
-        (old_rest == new_rest).then(|| match added {
+        (old_rest == new_rest).then_some(match added {
             Some((_, purpose, resource)) => HoldChange::Set(purpose, resource),
             None => HoldChange::Released,
         })
