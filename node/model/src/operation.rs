@@ -6,6 +6,7 @@
 
 mod goal;
 mod relocation;
+mod retirement;
 mod step;
 #[cfg(test)]
 mod tests;
@@ -19,6 +20,7 @@ use lockstep_engine::time::{Date, Timestamp};
 
 pub use self::goal::{Goal, Promoted};
 pub use self::relocation::{Place, Relocation};
+pub use self::retirement::Retirement;
 pub use self::step::{Hold, NodeState, Setting, Step, is_plain_stop};
 use crate::cluster::command::Cleanup;
 use crate::cluster::{Refusal, status, view};

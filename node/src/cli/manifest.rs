@@ -8,6 +8,7 @@ pub(super) mod claim;
 mod export;
 mod keys;
 mod merge;
+mod modes;
 mod print;
 mod read;
 mod schema;
@@ -35,6 +36,8 @@ pub(super) struct Manifest {
     places: BTreeMap<ElementId, Position>,
     /// The elements that have no value yet, because it is outside of the file.
     secrets: BTreeMap<ElementId, Source>,
+    /// The elements that have got their value from there.
+    fetched: BTreeSet<ElementId>,
     /// The primitives about whose operations the file says nothing.
     without_operations: BTreeSet<ElementId>,
 }
@@ -66,6 +69,8 @@ pub(super) struct Merged {
     pub(super) left_alone: Vec<String>,
     /// The sources that had no value, so that the cluster keeps its own.
     pub(super) unset: Vec<String>,
+    /// The elements whose values are outside of the file.
+    pub(super) secrets: Vec<ElementId>,
 }
 
 /// Why a file cannot be applied.
@@ -95,6 +100,7 @@ impl Manifest {
             }
             self.elements.set_attr(e, "value", &value);
             self.secrets.remove(&e);
+            self.fetched.insert(e);
         }
         Ok(())
     }

@@ -27,6 +27,8 @@ use lockstep_engine::places;
 use lockstep_engine::time::Timestamp;
 
 pub use preview::preview;
+#[doc(hidden)]
+pub use preview::preview_retirement;
 pub use preview::preview_steps;
 pub(crate) use preview::rehearse;
 pub use scenario::Scenario;

@@ -117,6 +117,13 @@ pub(crate) fn read(cib: &Document, e: ElementId) -> Option<(Purpose, &str)> {
     }
 }
 
+/// Whether an element is a hold, or its option.
+pub fn is_part_of_hold(cib: &Document, e: ElementId) -> bool {
+    let is_role = cib.name(e) == "nvpair" && cib.attr(e, "name") == Some(ROLE);
+    let set = cib.parent(e).filter(|_| is_role);
+    [e].into_iter().chain(set).any(|e| read(cib, e).is_some())
+}
+
 /// Whether XML may contain a hold. This is much quicker than parsing it.
 pub(crate) fn may_be_in(xml: &str) -> bool {
     Purpose::ALL.iter().any(|purpose| xml.contains(purpose.mark()))

@@ -6,6 +6,7 @@ mod edit;
 mod export;
 mod replace;
 mod report;
+mod retire;
 mod versions;
 
 use std::path::{Path, PathBuf};
@@ -26,6 +27,7 @@ use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::gate::{Catalog, Proposal};
 use crate::cli::shared::live::{Live, parse_cib};
 use crate::cli::shared::notes::not_admitted;
+use crate::cli::shared::operate::Wait;
 use crate::cli::shared::review::Changing;
 use crate::cli::shared::wait::Waiting;
 use crate::cli::shared::{cib_file, notes, output};
@@ -148,6 +150,10 @@ impl ReplaceArgs {
 
     fn consent(&self) -> Consent {
         Consent::to_all(self.force)
+    }
+
+    fn wait(&self, quiet: bool) -> Wait<'_> {
+        Wait { patience: &self.waiting.patience, quiet }
     }
 
     fn finish(&self, live: &Live, version: &str, index: u64) -> Outcome {

@@ -11,7 +11,7 @@ use lockstep_model::orders::{AgentName, SECRET};
 use super::keys::{self, CONSTRAINTS};
 use super::merge::is_implied;
 use super::print;
-use super::treatment::{Treatment, is_plain_set, is_set, label};
+use super::treatment::{Treatment, disables, is_plain_set, is_set, label};
 use super::tree::{Item, Value};
 
 /// A manifest, ready to be printed.
@@ -19,6 +19,8 @@ pub(crate) struct Export {
     sections: Vec<Item>,
     /// The interventions of operators that it contains.
     pub(crate) interventions: Vec<String>,
+    /// The options that keep resources stopped.
+    pub(crate) stops: Vec<String>,
     /// Options that the cluster does not know, and that it therefore lacks.
     pub(crate) omitted: Vec<String>,
 }
@@ -65,7 +67,13 @@ pub(crate) fn export(cib: &Document) -> Export {
     sections.retain(|section| section.key == "resources" || has_entries(section));
     let interventions =
         configured(cib).filter(|e| Treatment::of(cib, *e) == Treatment::Intervention);
-    Export { sections, interventions: interventions.map(|e| label(cib, e)).collect(), omitted }
+    let stops = configured(cib).filter(|e| disables(cib, *e)).map(|e| label(cib, e)).collect();
+    Export {
+        sections,
+        stops,
+        interventions: interventions.map(|e| label(cib, e)).collect(),
+        omitted,
+    }
 }
 
 fn configured(cib: &Document) -> impl Iterator<Item = ElementId> {
@@ -183,7 +191,13 @@ impl<'c> Writer<'c> {
         let cib = self.cib;
         let value = cib.attr(e, "value").filter(|value| !value.is_empty() && *value != SECRET)?;
         let name = cib.attr(e, "name").unwrap_or_default();
-        if !matches!(cib.name(e), "nvpair" | "recipient") || without_secret(name, value) == value {
+        let is_secret = match cib.name(e) {
+            // The address of a webhook is its password.
+            "recipient" if value.contains("://") => true,
+            "nvpair" | "recipient" => without_secret(name, value) != value,
+            _ => false,
+        };
+        if !is_secret {
             return None;
         }
         let owner =

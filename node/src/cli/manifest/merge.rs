@@ -13,7 +13,7 @@ use lockstep_model::edit::operation::default_interval;
 use lockstep_model::edit::{self, option};
 
 use super::treatment::{Treatment, is_plain_set, is_set, label};
-use super::{Manifest, Merged, Mistake, Unnamed, did_you_mean, sweep};
+use super::{Manifest, Merged, Mistake, Unnamed, did_you_mean, modes, sweep};
 
 pub(crate) fn merge(
     cib: &Document,
@@ -36,6 +36,7 @@ pub(crate) fn merge(
             kept: Vec::new(),
             left_alone: Vec::new(),
             unset: Vec::new(),
+            secrets: Vec::new(),
         },
     };
     for section in wanted.children(wanted.root()).filter(|e| wanted.first_child(*e).is_some()) {
@@ -46,6 +47,7 @@ pub(crate) fn merge(
     let Merge { mut merged, without_ids, first_new, .. } = merge;
     sweep::sweep(&mut merged, unnamed, first_new)?;
     give_ids(&mut merged.cib, &without_ids);
+    modes::carry_over(cib, &mut merged.cib);
     Ok(merged)
 }
 
@@ -98,6 +100,9 @@ impl Merge<'_> {
                 return Err(self.manifest.mistake(w, text));
             }
             self.merged.unset.push(source.to_string());
+        }
+        if source.is_some() || self.manifest.fetched.contains(&w) {
+            self.merged.secrets.push(e);
         }
         let stays = |name: &str| match name {
             "value" => source.is_some(),

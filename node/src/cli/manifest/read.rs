@@ -26,6 +26,7 @@ impl Manifest {
             elements: Document::new("configuration"),
             places: BTreeMap::new(),
             secrets: BTreeMap::new(),
+            fetched: BTreeSet::new(),
             without_operations: BTreeSet::new(),
         };
         if let Some(sections) = file.get("xml") {

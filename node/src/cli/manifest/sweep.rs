@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_model::edit::{self, constrain};
 
-use super::treatment::{Treatment, is_plain_set, is_set, label};
+use super::treatment::{Treatment, disables, is_plain_set, is_set, label};
 use super::{Merged, Mistake, Unnamed, tree};
 
 /// Elements with the index `first_new` or a higher one are new.
@@ -70,6 +70,8 @@ impl Sweep<'_> {
             cib.children(e).try_for_each(|child| self.visit(child, part_of(cib, child)))?;
         } else if is_list {
             self.visit_list(e)?;
+        } else if disables(cib, e) {
+            self.merged.left_alone.push(label(cib, e));
         } else if Treatment::of(cib, e) != Treatment::Managed {
             // The manifest has no say in it.
         } else if self.unnamed == Unnamed::Prune || part == Part::Integral || self.is_superseded(e)

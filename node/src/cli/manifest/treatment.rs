@@ -1,8 +1,10 @@
 //! Decides which parts of a configuration a manifest controls.
 
-use lockstep_engine::config::option_names;
+use lockstep_engine::config::{Role, option_names};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_model::cluster::levels::versions::HOLD;
+use lockstep_model::edit::hold::is_part_of_hold;
+use lockstep_model::edit::nvpairs;
 use lockstep_model::edit::runtime::{NODE_MODES, belongs_to_agent};
 
 /// What an export and an application do with an element.
@@ -16,16 +18,16 @@ pub(super) enum Treatment {
     Intervention,
     /// An option that a program keeps. It is written if the file has it, but neither exported nor pruned.
     Bookkeeping,
-    /// The state of an agent or a node. It is never exported, written or pruned.
+    /// The state of an agent, a node or a restart. It is never exported, written or pruned.
     Foreign,
 }
 
 impl Treatment {
     pub(super) fn of(cib: &Document, e: ElementId) -> Self {
-        const MOVES: [&str; 3] = ["cli-prefer-", "cli-ban-", "cli-restart-"];
+        const MOVES: [&str; 2] = ["cli-prefer-", "cli-ban-"];
         let is_move = |id: &str| MOVES.iter().any(|prefix| id.starts_with(prefix));
         match cib.name(e) {
-            _ if belongs_to_agent(cib, e) => Self::Foreign,
+            _ if belongs_to_agent(cib, e) || is_part_of_hold(cib, e) => Self::Foreign,
             "rsc_location" if cib.id(e).is_some_and(is_move) => Self::Intervention,
             "node" => Self::Lasting,
             "nvpair" => Self::of_pair(cib, e).unwrap_or(Self::Managed),
@@ -55,6 +57,13 @@ impl Treatment {
     }
 }
 
+/// Whether an element is the option with which an operator has disabled a resource.
+pub(super) fn disables(cib: &Document, e: ElementId) -> bool {
+    let role = nvpairs::name_and_value(cib, e).filter(|(name, _)| *name == "target-role");
+    role.is_some_and(|(_, role)| Role::parse(role) == Some(Role::Stopped))
+        && !is_part_of_hold(cib, e)
+}
+
 /// Whether an element is a set of names and values.
 pub(super) fn is_set(cib: &Document, e: ElementId) -> bool {
     matches!(
@@ -66,6 +75,7 @@ pub(super) fn is_set(cib: &Document, e: ElementId) -> bool {
 /// Whether an element is a set without a rule, a score or a reference. Several of these mean the same as one.
 pub(super) fn is_plain_set(cib: &Document, e: ElementId) -> bool {
     is_set(cib, e)
+        && !is_part_of_hold(cib, e)
         && cib.attrs(e).all(|(name, _)| name == "id")
         && cib
             .children(e)

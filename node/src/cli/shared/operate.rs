@@ -123,7 +123,7 @@ fn apply_to_stopped(live: &Live, step: &Step, cib: &mut Document) -> Result<Vec<
 }
 
 /// Releases a hold, with retries for a limited time.
-fn release(live: &Live, hold: &Hold) -> Result<Changed<Vec<String>>, Failure> {
+pub(crate) fn release(live: &Live, hold: &Hold) -> Result<Changed<Vec<String>>, Failure> {
     let (step, clock) = (Step::Release(hold.clone()), Clock::start());
     loop {
         let failure = match live.change(|cib| apply(&step, cib)) {

@@ -11,14 +11,16 @@ use lockstep_base::text::some_of;
 use lockstep_daemon::analysis::changes;
 use lockstep_daemon::analysis::drill::impact::Impact;
 use lockstep_daemon::analysis::drill::reserve::DrillPolicy;
-use lockstep_daemon::analysis::drill::{preview, preview_steps, with_configuration};
+use lockstep_daemon::analysis::drill::{
+    preview, preview_retirement, preview_steps, with_configuration,
+};
 use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{Consequence, DrillConditions, Preview};
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::attributes::{self, SHUTDOWN};
 use lockstep_model::cluster::command::Command;
 use lockstep_model::cluster::sandbox;
-use lockstep_model::operation::{Step, Steps};
+use lockstep_model::operation::{Retirement, Step, Steps};
 use lockstep_model::policy::{self, Engine};
 
 use super::arguments::Target;
@@ -97,6 +99,8 @@ struct Change<'c> {
 enum Way<'w> {
     AtOnce,
     InSteps(&'w Steps),
+    /// As a whole configuration, with these words, and after some resources have stopped.
+    Whole(&'w [String], Option<&'w Retirement>),
     /// This node is fenced. In the CIB after the change, it shuts down.
     ByFencing(&'w str),
 }
@@ -129,6 +133,17 @@ pub(crate) fn configuration(
         // The controller reports that.
         Err(_) => Ok(()),
     }
+}
+
+/// Reviews a configuration that was admitted, and whose changes are already in words.
+pub(crate) fn whole(
+    live: &Live,
+    [before, after]: [&Document; 2],
+    changes: &[String],
+    retirement: Option<&Retirement>,
+    consent: Consent,
+) -> Outcome {
+    Change { before, after, way: Way::Whole(changes, retirement) }.review(live, consent)
 }
 
 /// Reviews changes of attributes or tickets.
@@ -211,6 +226,16 @@ pub(crate) fn predict(
     with_conditions(live, |conditions| Ok(preview(cibs, fenced, Live::now(), conditions)?))
 }
 
+/// The same for a whole configuration.
+pub(crate) fn predict_whole(
+    live: &Live,
+    [before, after]: [&Document; 2],
+    retirement: Option<&Retirement>,
+) -> Result<Preview, Failure> {
+    let Some(retirement) = retirement else { return predict(live, [before, after], None) };
+    with_conditions(live, |known| Ok(preview_retirement(before, retirement, Live::now(), known)?))
+}
+
 /// Makes a preview with what the controller has measured, if this user may know that.
 fn with_conditions(
     live: &Live,
@@ -253,6 +278,7 @@ impl Change<'_> {
         let Self { before, after, way } = *self;
         match way {
             Way::AtOnce => predict(live, [before, after], None),
+            Way::Whole(_, retirement) => predict_whole(live, [before, after], retirement),
             Way::ByFencing(node) => predict(live, [before, before], Some(node)),
             Way::InSteps(steps) => with_conditions(live, |conditions| {
                 let (mut begun, now) = (before.clone(), Live::now());
@@ -274,11 +300,11 @@ impl Change<'_> {
         let reserve = impact.as_ref().map(Impact::all);
         let enforced = reserve::enforce(before, &impact.unwrap_or_default().unexpected, consent);
         if live.is_dry_run() {
-            show(
-                live,
-                &changes::between(before, after).sentences,
-                &Preview { reserve, ..predict()? },
-            )?;
+            let sentences = match self.way {
+                Way::Whole(sentences, _) => sentences.to_vec(),
+                _ => changes::between(before, after).sentences,
+            };
+            show(live, &sentences, &Preview { reserve, ..predict()? })?;
             return enforced.and(Err(Failure::new(Exit::Ok, "")));
         }
         if let Some(warning) = enforced? {

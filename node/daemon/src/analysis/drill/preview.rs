@@ -14,7 +14,7 @@ use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::plans::running::{Running, record_success};
 use lockstep_model::cluster::status;
-use lockstep_model::operation::{Step, Steps};
+use lockstep_model::operation::{Retirement, Step, Steps};
 
 use self::fate::Fate;
 use super::play::{Aftermath, Play};
@@ -57,6 +57,31 @@ pub fn preview_steps(
         }
         play.assume(format!("{} does not stop, so the operation is given up", hold.resource));
         play.take(&Step::Release(hold.clone()));
+        Ok(())
+    })?)
+}
+
+/// The same for a configuration that deletes running resources.
+pub fn preview_retirement(
+    before: &Document,
+    retirement: &Retirement,
+    now: Timestamp,
+    conditions: &DrillConditions,
+) -> Result<Preview, DrillError> {
+    let (present, mut begun) = (Present::of(before, now, conditions)?, before.clone());
+    retirement.begin(&mut begun, now);
+    present.compare(&present.play(&begun, |play| {
+        play.settle()?;
+        match retirement.remaining(play.cib(), now) {
+            None => play.configure(|cib| retirement.finish(cib, now).is_ok()),
+            Some(id) => {
+                play.assume(format!("{id} does not stop, so nothing is applied"));
+                play.configure(|cib| {
+                    retirement.give_up(cib, now);
+                    true
+                });
+            }
+        }
         Ok(())
     })?)
 }

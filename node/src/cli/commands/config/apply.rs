@@ -10,19 +10,20 @@ use lockstep_base::exit::Exit;
 use lockstep_base::text::some_of;
 use lockstep_daemon::analysis::changes;
 use lockstep_daemon::analysis::drill::with_configuration;
-use lockstep_engine::parse::Document;
+use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::schema::{self, Version};
 use lockstep_model::cluster::is_in_force;
 use lockstep_model::edit::create::{New, Place, add_operations};
 use lockstep_model::edit::update;
+use lockstep_model::operation::Retirement;
 
 use super::report::{NOTHING_TO_CHANGE, Report, confirm_deletions};
-use super::{ReplaceArgs, unreadable};
+use super::{ReplaceArgs, retire, unreadable};
 use crate::cli::manifest::{Manifest, Merged, Mistake, Source, Unnamed, merge};
 use crate::cli::shared::consent::Review;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::gate::{Catalog, Proposal};
-use crate::cli::shared::live::{Live, epoch, without_status};
+use crate::cli::shared::live::{Changed, Live, epoch};
 use crate::cli::shared::{cib_file, notes, output, review};
 
 /// The exit code of `--check` if the cluster differs from the file. No error has it.
@@ -30,8 +31,9 @@ const DRIFT: Exit = Exit::Critical;
 
 /// Apply a manifest: a short description of the cluster in TOML or JSON
 ///
-/// The changes and their preview are shown, and applied as one version. Standby, maintenance, moves and what agents
-/// have written stay as they are. `config export --format toml` writes such a file.
+/// The changes and their preview are shown, and applied as one version. Running resources that it deletes are
+/// stopped first. Standby, maintenance, moves and what agents have written stay as they are.
+/// `config export --format toml` writes such a file.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \
     lockstep config apply cluster.toml --wait\n  \
@@ -74,8 +76,21 @@ pub(super) fn run(arguments: &Args) -> Outcome {
     if *check {
         return application.check();
     }
-    let changed = live.change(|cib| application.edit(cib))?;
-    changed.result.finish(&live, changed.index, then, *json)
+    let Changed { result: (report, retirement), mut index, .. } =
+        live.change(|cib| application.edit(cib))?;
+    if let Some(retirement) = retirement {
+        index = retire::carry_out(&live, &retirement, then.wait(*json || !then.waiting.wait))?;
+    }
+    report.finish(&live, index, then, *json)
+}
+
+/// A manifest that was merged into a CIB, and checked.
+struct Prepared {
+    new: Document,
+    /// The CIB that the cluster would make of it.
+    after: Document,
+    retirement: Option<Retirement>,
+    report: Report,
 }
 
 struct Application<'a> {
@@ -93,7 +108,7 @@ impl Application<'_> {
             self.live.catch_up()?;
         }
         let cib = self.live.cib()?;
-        let report = self.prepare(&cib)?.map(|(_, report)| report);
+        let report = self.prepare(&cib)?.map(|prepared| prepared.report);
         match &report {
             Some(report) if self.arguments.json => report.print_json(true, &epoch(&cib))?,
             None if self.arguments.json => Report::default().print_json(false, &epoch(&cib))?,
@@ -103,20 +118,25 @@ impl Application<'_> {
         report.map_or(Ok(()), |_| Err(Failure::new(DRIFT, "")))
     }
 
-    fn edit(&mut self, cib: &mut Document) -> Result<Report, Failure> {
+    /// Makes the change, unless resources have to stop first.
+    fn edit(&mut self, cib: &mut Document) -> Result<(Report, Option<Retirement>), Failure> {
         let Self { live, arguments: Args { json, then, .. }, .. } = *self;
-        let Some((new, report)) = self.prepare(cib)? else { return Ok(Report::default()) };
+        let Some(Prepared { new, after, retirement, report }) = self.prepare(cib)? else {
+            return Ok((Report::default(), None));
+        };
         if !json && !live.is_dry_run() {
             report.print()?;
         }
-        review::configuration(live, cib, without_status(&new).as_bytes(), then.consent())?;
+        review::whole(live, [cib, &after], &report.changes, retirement.as_ref(), then.consent())?;
         confirm_deletions(live, [cib, &new], then.force)?;
-        *cib = new;
-        Ok(report)
+        if retirement.is_none() {
+            *cib = new;
+        }
+        Ok((report, retirement))
     }
 
     /// The checked CIB that the manifest leads to; `None` if the cluster already has it.
-    fn prepare(&mut self, present: &Document) -> Result<Option<(Document, Report)>, Failure> {
+    fn prepare(&mut self, present: &Document) -> Result<Option<Prepared>, Failure> {
         let mut before = present.clone();
         // If the present CIB is not valid, the result may still be. That is checked below.
         let own_schema = schema::upgrade(&mut before).ok().and_then(|upgrade| upgrade.from);
@@ -128,7 +148,7 @@ impl Application<'_> {
         if is_in_force(&before, &merged.cib) {
             return Ok(None);
         }
-        let Merged { mut cib, named, .. } = merged;
+        let Merged { mut cib, named, secrets, .. } = merged;
         let origin = |e| {
             std::iter::successors(Some(e), |e| cib.parent(*e)).find_map(|e| named.get(&e).copied())
         };
@@ -147,11 +167,12 @@ impl Application<'_> {
         notes::remark_in(self.name, &Vec::from_iter(caused.into_iter().map(Into::into)));
 
         let after = with_configuration(&before, &admitted.cib);
-        // There is no preview if the controller is older, or if ACLs hide a part of the cluster.
-        let preview = review::predict(self.live, [&before, &after], None).ok();
-        let report = Report { changes: changes::between(&before, &cib).sentences, preview };
+        let changes = in_words([&before, &cib], &secrets);
         own_schema.into_iter().for_each(|own| name_oldest_schema(&mut cib, own));
-        Ok(Some((cib, report)))
+        let retirement = retire::needed(self.live, [present, &cib])?;
+        // There is no preview if the controller is older, or if ACLs hide a part of the cluster.
+        let preview = review::predict_whole(self.live, [present, &after], retirement.as_ref()).ok();
+        Ok(Some(Prepared { new: cib, after, retirement, report: Report { changes, preview } }))
     }
 
     /// Gives new resources without `op` the operations of `resource create`.
@@ -170,6 +191,23 @@ impl Application<'_> {
             );
         }
     }
+}
+
+/// The changes, without the values that the manifest takes from outside.
+fn in_words([before, after]: [&Document; 2], secrets: &[ElementId]) -> Vec<String> {
+    let (mut old, mut new) = (before.clone(), after.clone());
+    for &e in secrets {
+        let was = (e.index() < before.element_count()).then(|| before.attr(e, "value"));
+        if was == Some(after.attr(e, "value")) {
+            new.set_attr(e, "value", "(secret)");
+        } else {
+            new.set_attr(e, "value", "(new secret)");
+        }
+        if was.is_some() {
+            old.set_attr(e, "value", "(secret)");
+        }
+    }
+    changes::between(&old, &new).sentences
 }
 
 /// Keeps a CIB in its own schema, or in the oldest one after it that fits. The operator's tools may know no newer one.

@@ -102,6 +102,10 @@ fn as_manifest(cib: &Document) -> manifest::Export {
             some_of(&export.omitted)
         ));
     }
+    if !export.stops.is_empty() {
+        let all = some_of(&export.stops);
+        output::remark(&format!("included, so the file keeps resources stopped: {all}"));
+    }
     if !export.interventions.is_empty() {
         let all = some_of(&export.interventions);
         output::remark(&format!("included, but only applied to resources that are created: {all}"));

@@ -1,16 +1,17 @@
 //! `lockstep config history` and `config revert`.
 
 use lockstep_base::clock;
+use lockstep_base::exit::Exit;
 use lockstep_daemon::analysis::changes;
 use lockstep_daemon::analysis::drill::with_configuration;
 use lockstep_daemon::api::types::{ConfigText, ConfigVersion};
 
-use super::ReplaceArgs;
+use super::{ReplaceArgs, retire};
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::confirm::{Unattended, has_terminal};
 use crate::cli::shared::consent::Consent;
-use crate::cli::shared::failure::Outcome;
-use crate::cli::shared::live::{Live, parse_cib};
+use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::live::{Live, epoch, parse_cib};
 use crate::cli::shared::status_text::look::Look;
 use crate::cli::shared::versions::author;
 use crate::cli::shared::{date, output, review};
@@ -69,23 +70,31 @@ pub(super) fn revert(version: Option<&str>, then: &ReplaceArgs) -> Outcome {
     live.catch_up()?;
     let ConfigText { cib, expected } = live.ask(|client| client.reverted_config(version))?;
     let before = live.cib()?;
-    let after = with_configuration(&before, &parse_cib(&cib)?);
+    if epoch(&before) != expected {
+        return Err(Failure::new(Exit::Exists, "the configuration has just changed: try again"));
+    }
+    let wanted = parse_cib(&cib)?;
+    let after = with_configuration(&before, &wanted);
     let changes = changes::between(&before, &after).sentences;
     if changes.is_empty() {
         return output::print("there is nothing to undo\n");
     }
-    review::configuration(
-        &live,
-        &before,
-        cib.as_bytes(),
-        Consent { outages: true, ..then.consent() },
-    )?;
-    output::print(&review::text(&changes, &review::predict(&live, [&before, &after], None)?))?;
+    let (cibs, retirement) = ([&before, &after], retire::needed(&live, [&before, &wanted])?);
+    let consent = Consent { outages: true, ..then.consent() };
+    review::whole(&live, cibs, &changes, retirement.as_ref(), consent)?;
+    output::print(&review::text(
+        &changes,
+        &review::predict_whole(&live, cibs, retirement.as_ref())?,
+    ))?;
     live.confirm(
         &format!("this replaces configuration {expected}"),
         then.force || !has_terminal(),
         Unattended::Proceeds,
     )?;
+    if let Some(retirement) = retirement {
+        let index = retire::carry_out(&live, &retirement, then.wait(!then.waiting.wait))?;
+        return then.finish(&live, &live.brief_status()?.epoch, index.unwrap_or(0));
+    }
     let answer = live.connection()?.replace(Some(&expected), cib.into_bytes())?;
     then.finish(&live, &answer.epoch, answer.index)
 }

@@ -78,8 +78,17 @@ impl<'b> Play<'b> {
 
     /// Takes a step that changes the configuration.
     pub(in crate::analysis::drill) fn take(&mut self, step: &Step) {
+        let now = self.now();
+        self.configure(|cib| step.apply(cib, now).is_ok());
+    }
+
+    /// Changes the configuration. `edit` returns whether it has succeeded.
+    pub(in crate::analysis::drill) fn configure(
+        &mut self,
+        edit: impl FnOnce(&mut Document) -> bool,
+    ) {
         let mut cib = self.cib().clone();
-        if step.apply(&mut cib, self.now()).is_ok() {
+        if edit(&mut cib) {
             self.sandbox.configure(&cib);
         }
     }
