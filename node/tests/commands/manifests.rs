@@ -61,6 +61,55 @@ fn a_manifest_is_applied_once_and_its_check_tells_drift_from_errors() {
 }
 
 #[test]
+fn what_a_file_or_a_revert_deletes_is_first_stopped_as_it_was_configured() {
+    let cluster = TestCluster::new(&["n1"], &[], &dummy("base", ""));
+    let base = cluster.ok("lockstep config export --format toml");
+    let store = |slow: &str| {
+        let state = cluster.path("slow.state");
+        format!(
+            "{base}\n[resources]\nstore.members = ['disk', '{slow}']\ndisk.agent = 'ocf:lockstep:Dummy'\n\
+             {slow} = {{ agent = 'ocf:lockstep:Dummy', parameters = {{ state = {state:?}, op_sleep = 1 }} }}"
+        )
+    };
+    let in_order = |command: &str, events: &[&str]| {
+        let printed = cluster.ok(&format!("lockstep config {command} --wait 2>&1"));
+        let places = Vec::from_iter(events.iter().map(|event| printed.find(event)));
+        assert!(places[0].is_some() && places.is_sorted(), "{printed}");
+    };
+    cluster.write("base.toml", &base);
+    cluster.write("db.toml", &store("db"));
+    cluster.write("renamed.toml", &store("db2"));
+    cluster.ok("lockstep config apply db.toml --wait");
+    in_order("apply renamed.toml --prune", &["stopped db ", "started db2 "]);
+    assert!(cluster.path("slow.state").exists());
+    in_order("revert", &["stopped db2 ", "started db "]);
+
+    cluster.ok("lockstep node maintenance n1");
+    cluster.prints("lockstep config apply base.toml --prune --dry-run", "store does not stop");
+    cluster.ends("lockstep config apply base.toml --prune", 1, "nothing was applied");
+    cluster.ok("lockstep node ready n1 --wait && lockstep config apply db.toml --prune --check");
+    assert!(cluster.path("slow.state").exists());
+    in_order("apply base.toml --prune", &["stopped db ", "stopped disk "]);
+    cluster.ok("lockstep config revert --wait && lockstep config apply db.toml --prune --check");
+    assert!(cluster.path("slow.state").exists());
+}
+
+#[test]
+fn members_stay_disabled_or_in_maintenance_if_their_group_is_renamed() {
+    let cluster = TestCluster::shop();
+    let renamed = cluster.ok("lockstep config export --format toml").replace("shop", "store");
+    cluster.write("store.toml", &renamed);
+    for option in ["maintenance=true", "is-managed=false", "target-role=Stopped"] {
+        cluster.ok(&format!(
+            "lockstep config show > copy.xml && export CIB_file=copy.xml && \
+             lockstep resource update shop --option {option} && lockstep config apply store.toml --prune"
+        ));
+        let (name, _) = option.split_once('=').unwrap();
+        cluster.ok(&format!("grep 'db-meta_attributes-{name}' copy.xml"));
+    }
+}
+
+#[test]
 fn a_mistake_in_a_manifest_is_refused_with_its_place_and_the_likely_word() {
     let cluster = TestCluster::shop();
     let before = cluster.version();
@@ -99,6 +148,11 @@ fn a_password_comes_from_a_file_or_a_variable_and_is_never_printed() {
     cluster.omits("WORD=hunter2 lockstep config apply a.toml 2>&1", "hunter2");
     cluster.ends("lockstep config apply a.toml", 0, "keeps its value: the variable WORD");
     assert_eq!(stored(), "hunter2\n");
+
+    cluster.write("b.toml", "nodes.n1.attributes.plain.env = 'WORD'");
+    cluster.omits("WORD=hunter4 lockstep config apply b.toml 2>&1", "hunter");
+    cluster.omits("WORD=hunter5 lockstep config apply b.toml --dry-run 2>&1", "hunter");
+    cluster.prints("WORD=hunter5 lockstep config apply b.toml", "plain");
 
     std::fs::create_dir(cluster.path("git")).unwrap();
     cluster.write("git/a.toml", &file("file = 'word'"));

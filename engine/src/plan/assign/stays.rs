@@ -53,6 +53,11 @@ impl Assigner<'_> {
         }
     }
 
+    /// Whether the migration of a primitive from a node has failed.
+    pub(super) fn has_to_stay(&self, resource: ResourceId, node: NodeId) -> bool {
+        staying_on(self.world.state, node).any(|name| name == self.configured(resource).id)
+    }
+
     /// The clones that these primitives must run with. Their instances may have stopped already, and can come back.
     fn clones_needed_by(&self, primitives: &[ResourceId]) -> IdSet<ResourceId> {
         let tops: IdSet<ResourceId> = primitives.iter().map(|&id| self.top_of(id)).collect();

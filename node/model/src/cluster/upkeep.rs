@@ -85,6 +85,7 @@ impl Cluster {
             let remains = new_way && !failed && !configured.contains(base);
             let forget = history && (what.everything || failed) && !remains;
             if forget {
+                self.doubt_guests(&node, std::slice::from_ref(&resource));
                 cleaned.append(&mut migrations::forget_targets(&mut self.cib, &node, &resource));
                 if new_way {
                     unasked::forget(&mut self.cib, &node, &resource, self.versions.level())

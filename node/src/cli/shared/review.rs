@@ -315,6 +315,11 @@ impl Change<'_> {
         match preview
             .and_then(|preview| side_effect(&preview, &changes::between(before, after).subjects))
         {
+            // Nobody restarts a service to take it down.
+            Some(danger) if self.is_restart() && !has_terminal() => {
+                let message = format!("{danger}\nNothing was changed. Confirm it with --yes.");
+                Err(Failure::new(Exit::NotSafe, message))
+            }
             Some(danger) => live.confirm(&danger, false, Unattended::Proceeds),
             None => Ok(()),
         }

@@ -37,7 +37,7 @@ impl<'p> Board<'p> {
             let Some(home) = board.nodes[id].filter(|_| unit.mobility != Mobility::Fixed) else {
                 continue;
             };
-            if board.conflicts(id, home).any(|relation| relation.is_dependent) {
+            if board.conflicts(id, home).any(|relation| problem.gives_way(unit, relation)) {
                 board.lift(id);
             }
         }
@@ -165,11 +165,21 @@ impl<'p> Board<'p> {
     pub(super) fn schedule(&self) -> Option<IdSet<UnitId>> {
         let (mut unhindered, mut spare) = self.order_between_hosts()?;
         for (id, node) in self.nodes.enumerate().filter(|(id, _)| self.source(*id).is_some()) {
-            if !unhindered.contains(id) && node.is_some_and(|to| self.claim(id, to, &mut spare)) {
+            let is_free = |to| !self.has_rival_on(id, to) && self.claim(id, to, &mut spare);
+            if !unhindered.contains(id) && node.is_some_and(is_free) {
                 unhindered.insert(id);
             }
         }
         Some(unhindered)
+    }
+
+    /// Whether a node still runs a unit that must not run with this one.
+    fn has_rival_on(&self, unit: UnitId, node: NodeId) -> bool {
+        let units = &self.problem.units;
+        units[unit]
+            .relations
+            .iter()
+            .any(|it| it.bond == Bond::Apart && units[it.other].home == Some(node))
     }
 
     /// Plays the migrations between hosts. Returns those that have to begin before their target is

@@ -47,6 +47,8 @@ pub(super) struct Unit {
     /// The part of its score at home that is due to running there.
     pub(super) stickiness: Score,
     pub(super) mobility: Mobility,
+    /// Whether its migration has failed.
+    pub(super) is_stuck: bool,
     pub(super) relations: Vec<Relation>,
 }
 
@@ -119,6 +121,19 @@ impl Problem {
             (self.rooms[home].is_host || unit.mobility == Mobility::Fixed)
                 && unit.score(home).is_some()
         })
+    }
+
+    /// Whether a running unit has to leave if it breaks a colocation. That is the dependent, unless only the other one
+    /// can migrate.
+    pub(super) fn gives_way(&self, unit: &Unit, relation: &Relation) -> bool {
+        let relieves = |one: &Unit, stuck: &Unit| {
+            relation.bond == Bond::Apart
+                && stuck.is_stuck
+                && !one.is_stuck
+                && one.mobility >= Mobility::Migrates
+        };
+        let other = &self.units[relation.other];
+        relieves(unit, other) || relation.is_dependent && !relieves(other, unit)
     }
 
     /// An amount as a share of the mean host.

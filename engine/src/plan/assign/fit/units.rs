@@ -240,6 +240,7 @@ impl Assigner<'_> {
             home,
             stickiness: stickiness.fold(Score::ZERO, |sum, one| sum + Score::from(one)),
             mobility: Mobility::Restarts,
+            is_stuck: home.is_some_and(|home| members.iter().any(|&it| self.has_to_stay(it, home))),
             relations: Vec::new(),
             members,
         };

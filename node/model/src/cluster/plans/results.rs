@@ -133,15 +133,26 @@ impl Cluster {
     /// Whether the plan is going to start a resource whose history this action has erased. Its agent has changed, and
     /// a probe has to come first: a start by a misspelt agent would ban the resource from its node.
     fn would_start_unprobed(&self, action: &GraphAction) -> bool {
+        self.judges_by_kind() && Kind::of(action) == Kind::Delete && self.would_start(action)
+    }
+
+    /// Asks for a plan with the probes of an inquiry. The present one may continue if it does not start the resource.
+    fn probe_before_start(&mut self, stop: &GraphAction, news: &mut Vec<What>) {
+        let reason = format!("{} may run elsewhere", resource(stop).unwrap_or_default());
+        self.wanted.get_or_insert_with(|| reason.clone());
+        if self.would_start(stop) {
+            self.interrupt(&reason, news);
+        }
+    }
+
+    /// Whether the plan has a start of an action's resource.
+    fn would_start(&self, action: &GraphAction) -> bool {
         let starts = |other: &GraphAction| {
             Kind::of(other) == Kind::Start && resource(other) == resource(action)
         };
-        self.judges_by_kind()
-            && Kind::of(action) == Kind::Delete
-            && self
-                .transition
-                .as_ref()
-                .is_some_and(|plan| plan.graph.synapses.iter().any(|at| starts(&at.action)))
+        self.transition
+            .as_ref()
+            .is_some_and(|plan| plan.graph.synapses.iter().any(|at| starts(&at.action)))
     }
 
     /// Writes a result to the status. Returns whether it is the expected one. A fencing that proves too little becomes
@@ -236,6 +247,7 @@ impl Cluster {
                     restart_for: outcome.restart_for.clone(),
                     node: node.to_owned(),
                 };
+                let is_doubted = success && task == Task::Stop && self.doubt_stop(node, resource);
                 self.track_arrival(node, action, outcome.code);
                 let recorded = self.as_recorded(node, resource, action, outcome);
                 self.policy.record(&mut self.cib, &recorded, &result);
@@ -261,6 +273,9 @@ impl Cluster {
                     failures::count(&mut self.cib, failure, attributes);
                 }
                 self.follow_whereabouts(node, action, outcome, success);
+                if is_doubted {
+                    self.probe_before_start(action, news);
+                }
             }
             _ => {}
         }

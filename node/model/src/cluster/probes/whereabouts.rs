@@ -1,7 +1,7 @@
 //! Finds out where a resource that can migrate really runs, before the engine recovers it.
 //!
 //! After a failed migration, such a resource usually still runs. If it has gone from its node, an operator may have
-//! migrated it. The engine would restart it in the first case, and start it a second time in the other.
+//! migrated it. The same holds if it was stopped: a stop also succeeds where nothing runs. The engine would restart it in the first case, and start it a second time in the other.
 //!
 //! So an *inquiry* probes it on all nodes. The probes join the next plan like actions of an earlier one, which withholds
 //! the engine's recovery. The history keeps the failure meanwhile, so every other rule assumes the worst. If exactly one
@@ -40,6 +40,8 @@ pub(in crate::cluster) struct Inquiry {
     /// Only the probes of later plans count.
     after: u64,
     round: u8,
+    /// Whether a failed probe counts on a node that had no part in the doubt. It may get that node fenced.
+    insists: bool,
     answers: BTreeMap<String, Answer>,
 }
 
@@ -56,6 +58,8 @@ enum Doubt {
     },
     /// It runs nowhere according to the histories, which need no correction.
     Down,
+    /// The same after a stop. Nothing suggests that it had left its node.
+    Stopped,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -70,7 +74,7 @@ impl Doubt {
     fn origin(&self) -> Option<&str> {
         match self {
             Self::Gone { node } | Self::FailedMigration { source: node, .. } => Some(node),
-            Self::Down => None,
+            Self::Down | Self::Stopped => None,
         }
     }
 
@@ -98,7 +102,13 @@ impl Cluster {
     }
 
     fn open_inquiry(&mut self, resource: &str, doubt: Doubt) {
-        let inquiry = Inquiry { doubt, after: self.planned, round: 1, answers: BTreeMap::new() };
+        let inquiry = Inquiry {
+            doubt,
+            after: self.planned,
+            round: 1,
+            insists: false,
+            answers: BTreeMap::new(),
+        };
         self.inquiries.insert(resource.to_owned(), inquiry);
     }
 
@@ -114,6 +124,29 @@ impl Cluster {
         }
     }
 
+    /// Before the success of a stop is recorded: doubts that it has ended a resource that seemed healthy. Returns whether
+    /// that has opened an inquiry.
+    pub(in crate::cluster) fn doubt_stop(&mut self, node: &str, name: &str) -> bool {
+        if !self.inquires() || !self.policy.migratable(&self.cib).contains(name) {
+            return false;
+        }
+        let (cib, level) = (&self.cib, self.versions.level());
+        let running_on = |node: &str| {
+            let history = status::resource_history(cib, node, name);
+            history.filter(|history| status::role_in(cib, *history, level) != Role::Stopped)
+        };
+        let Some(history) = running_on(node) else { return false };
+        let latest = status::entries(cib, history).max_by_key(|it| (it.call(), it.has_failed()));
+        // It was looked for after its failure.
+        let has_failed = latest.is_some_and(|entry| entry.has_failed());
+        let runs_elsewhere = self.nodes.keys().any(|it| it != node && running_on(it).is_some());
+        let is_doubted = !has_failed && !runs_elsewhere && !self.inquiries.contains_key(name);
+        if is_doubted {
+            self.open_inquiry(name, Doubt::Stopped);
+        }
+        is_doubted
+    }
+
     /// Takes in the recorded result of an action.
     pub(in crate::cluster) fn follow_whereabouts(
         &mut self,
@@ -127,7 +160,11 @@ impl Cluster {
         };
         match Kind::of(action) {
             Kind::Monitor if !success => self.doubt_if_gone(node, name, outcome),
-            Kind::Stop if self.inquiries.contains_key(name) => self.open_inquiry(name, Doubt::Down),
+            Kind::Stop => {
+                if self.inquiries.get(name).is_some_and(|open| open.doubt != Doubt::Stopped) {
+                    self.open_inquiry(name, Doubt::Down);
+                }
+            }
             Kind::MigrateTo | Kind::MigrateFrom if !success => {
                 self.inquiries.remove(name);
                 self.doubt_migration(name, action, outcome);
@@ -160,24 +197,31 @@ impl Cluster {
     /// Before the history of a node is deleted: doubts that its resources have ended with it. Returns whether there
     /// are any.
     pub(in crate::cluster) fn doubt_guests_of(&mut self, node: &str) -> bool {
-        if !self.inquires() {
+        self.inquiries.values_mut().for_each(|inquiry| _ = inquiry.answers.remove(node));
+        let state = status::find_state(&self.cib, node).into_iter();
+        let histories = state.flat_map(|state| status::histories(&self.cib, state));
+        let names = Vec::from_iter(histories.map(|(name, _)| name.to_owned()));
+        self.doubt_guests(node, &names)
+    }
+
+    /// The same for the histories of some resources.
+    pub(in crate::cluster) fn doubt_guests(&mut self, node: &str, names: &[String]) -> bool {
+        if !self.inquires() || names.is_empty() {
             return false;
         }
-        self.inquiries.values_mut().for_each(|inquiry| _ = inquiry.answers.remove(node));
         let (cib, level) = (&self.cib, self.versions.level());
         let migratable = self.policy.migratable(cib);
-        let state = status::find_state(cib, node).into_iter();
-        let guests =
-            state.flat_map(|state| status::histories(cib, state)).filter(|(name, history)| {
-                let inquiry = self.inquiries.get(*name);
-                inquiry.is_some_and(|inquiry| inquiry.doubt.origin() == Some(node))
-                    || migratable.contains(*name)
-                        && status::role_in(cib, *history, level) != Role::Stopped
-            });
-        let guests = Vec::from_iter(guests.map(|(name, _)| name.to_owned()));
+        let guests = names.iter().filter(|name| {
+            let inquiry = self.inquiries.get(*name);
+            inquiry.is_some_and(|inquiry| inquiry.doubt.origin() == Some(node))
+                || migratable.contains(*name)
+                    && status::resource_history(cib, node, name)
+                        .is_some_and(|it| status::role_in(cib, it, level) != Role::Stopped)
+        });
+        let guests = Vec::from_iter(guests);
         for name in &guests {
             // The source of a migration may still have the resource.
-            let origin = self.inquiries.get(name).and_then(|inquiry| inquiry.doubt.origin());
+            let origin = self.inquiries.get(*name).and_then(|inquiry| inquiry.doubt.origin());
             if origin.is_none_or(|origin| origin == node) {
                 self.open_inquiry(name, Doubt::Down);
             }
@@ -214,7 +258,9 @@ impl Cluster {
             let is_stopped =
                 status::role_in(&self.cib, history, self.versions.level()) == Role::Stopped;
             let known = if is_stopped { Answer::Absent } else { Answer::Running };
-            inquiry.doubt.concerns(node) || inquiry.answers.get(node) == Some(&known)
+            inquiry.doubt.concerns(node)
+                || inquiry.answers.get(node) == Some(&known)
+                || is_stopped && inquiry.overlooks(node)
         })
     }
 
@@ -237,6 +283,9 @@ impl Cluster {
             if inquiry.is_worth_another_round(&probes) && under_way.is_empty() {
                 (inquiry.round, inquiry.after) = (inquiry.round + 1, self.planned - 1);
                 inquiry.answers.clear();
+            } else if inquiry.has_to_insist(&probes) && under_way.is_empty() {
+                (inquiry.insists, inquiry.after) = (true, self.planned - 1);
+                inquiry.answers.retain(|_, answer| *answer == Answer::Absent);
             }
             let open = probes.iter().filter(|(node, _)| !inquiry.answers.contains_key(*node));
             let is_complete = open.clone().next().is_none();
@@ -308,6 +357,23 @@ impl Cluster {
 type Probes = BTreeMap<String, GraphAction>;
 
 impl Inquiry {
+    /// Whether the probe of a node has failed, and that is no reason yet to think that it has the resource.
+    fn overlooks(&self, node: &str) -> bool {
+        !self.insists
+            && !self.doubt.concerns(node)
+            && self.answers.get(node) == Some(&Answer::Unclear)
+    }
+
+    /// Whether the resource has gone, and can only be on a node whose probe has failed.
+    fn has_to_insist(&self, probes: &Probes) -> bool {
+        let others = self.answers.iter().filter(|(_, answer)| **answer != Answer::Absent);
+        let mut others = others.map(|(node, _)| node).peekable();
+        self.doubt != Doubt::Stopped
+            && probes.keys().all(|node| self.answers.contains_key(node))
+            && others.peek().is_some()
+            && others.all(|node| self.overlooks(node))
+    }
+
     fn is_worth_another_round(&self, probes: &Probes) -> bool {
         let Doubt::FailedMigration { source, target } = &self.doubt else {
             return false;

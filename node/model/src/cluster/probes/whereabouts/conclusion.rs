@@ -32,7 +32,7 @@ impl Cluster {
         }
     }
 
-    /// The node that runs the resource, if all others have said that they do not.
+    /// The node that runs the resource, if no other one may have it.
     fn only_place<'a>(&self, inquiry: &'a Inquiry, probes: &Probes) -> Option<&'a str> {
         let is_asked = |node: &str| probes.contains_key(node);
         // A lost node is fenced before anything is started in its place.
@@ -43,9 +43,12 @@ impl Cluster {
             Doubt::FailedMigration { source, target } => {
                 is_asked(source) && is_accounted_for(target)
             }
-            Doubt::Down => false,
+            Doubt::Down | Doubt::Stopped => false,
         };
-        let mut places = inquiry.answers.iter().filter(|(_, answer)| **answer != Answer::Absent);
+        let mut places = inquiry
+            .answers
+            .iter()
+            .filter(|(node, answer)| **answer != Answer::Absent && !inquiry.overlooks(node));
         match (places.next(), places.next()) {
             (Some((node, Answer::Running)), None) if are_ends_known && is_asked(node) => Some(node),
             _ => None,

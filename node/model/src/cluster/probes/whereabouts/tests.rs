@@ -8,7 +8,7 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use super::marks;
 use crate::cluster::Cluster;
 use crate::cluster::command::{Cleanup, Command, Entry, Lifetime, VERSION};
-use crate::cluster::plans::action::{interval_ms, meta};
+use crate::cluster::plans::action::{interval_ms, is_probe, meta};
 use crate::cluster::probes::duplicates;
 use crate::cluster::testing::{next_plan, node_up, with_tenure};
 use crate::orders::{OrderKey, Outcome, Report, ResultCode, Status};
@@ -32,6 +32,8 @@ struct Hosts {
     /// Each guest with each of its hosts.
     guests: BTreeSet<(String, String)>,
     migration: Migration,
+    /// The hosts on which probes fail.
+    deaf: Vec<&'static str>,
     /// The calls that change a guest, like `start db n1`.
     calls: Vec<String>,
     monitors: BTreeMap<(String, String), OrderKey>,
@@ -45,6 +47,7 @@ impl Hosts {
             sequences: BTreeMap::new(),
             guests: ["db", "app"].map(|guest| (guest.to_owned(), "n1".to_owned())).into(),
             migration: Migration::Works,
+            deaf: Vec::new(),
             calls: Vec::new(),
             monitors: BTreeMap::new(),
         };
@@ -144,6 +147,9 @@ impl Hosts {
             self.monitors.insert(here, key);
         } else if action.task != "monitor" {
             self.calls.push(format!("{} {guest} {node}", action.task));
+        }
+        if is_probe(action) && self.deaf.contains(&node.as_str()) {
+            return self.report(&node, &guest, key, false, 1);
         }
         let failure = if action.task == "monitor" { 7 } else { 1 };
         self.report(&node, &guest, key, false, if works { 0 } else { failure });
@@ -317,4 +323,55 @@ fn a_change_of_mind_at_any_moment_of_a_migration_boots_no_guest() {
         assert!(calls.iter().all(|call| !call.starts_with("start")), "{steps}: {calls:?}");
         assert_eq!(hosts.places("db"), ["n1"]);
     }
+}
+
+#[test]
+fn a_guest_that_was_migrated_by_hand_is_found_after_a_stop_or_a_refresh_on_its_old_host() {
+    let disable = Command::Disable { resource: "db".into() };
+    let refresh = Cleanup { node: Some("n1".into()), everything: true, ..Cleanup::default() };
+    for (command, places) in [(disable, &[][..]), (Command::Cleanup { what: refresh }, &["n3"])] {
+        let mut hosts = Hosts::new();
+        hosts.take_away(&["n3"]);
+        hosts.apply(command);
+        assert_eq!((boots(&hosts.settle()), hosts.places("db")), (0, places.to_vec()));
+    }
+
+    let mut restarted = Hosts::new();
+    restarted.take_away(&["n3"]);
+    let cib = restarted.cluster.cib().to_xml().replacen(
+        "<operations>",
+        r#"<instance_attributes id="p"><nvpair id="x" name="x" value="1"/></instance_attributes><operations>"#,
+        1,
+    );
+    restarted.apply(Command::ReplaceConfig { expected: None, cib: cib.into() });
+    let calls = restarted.settle();
+    assert!(calls.contains(&"stop db n1".into()), "{calls:?}");
+    assert_eq!(restarted.places("db"), ["n3"], "{calls:?}");
+}
+
+#[test]
+fn a_failed_probe_on_another_host_only_counts_if_the_guest_has_gone_and_is_found_nowhere() {
+    let on_n3 = |event: fn(&mut Hosts)| {
+        let mut hosts = Hosts::new();
+        hosts.deaf.push("n3");
+        event(&mut hosts);
+        let calls = hosts.settle();
+        (boots(&calls), calls.contains(&"stop db n3".into()))
+    };
+    let failed_migration = |hosts: &mut Hosts| {
+        hosts.migration = Migration::Fails([true, false]);
+        hosts.configure("n2");
+    };
+    assert_eq!(on_n3(failed_migration), (0, false));
+    assert_eq!(on_n3(|hosts| hosts.apply(Command::Disable { resource: "db".into() })), (0, false));
+    let found = |hosts: &mut Hosts| {
+        hosts.take_away(&["n2"]);
+        hosts.miss_db();
+    };
+    assert_eq!(on_n3(found), (0, false));
+    let hidden = |hosts: &mut Hosts| {
+        hosts.take_away(&["n3"]);
+        hosts.miss_db();
+    };
+    assert_eq!(on_n3(hidden), (1, true));
 }
