@@ -41,6 +41,7 @@ macro_rules! dense_id {
         }
     };
 }
+pub(crate) use dense_id;
 
 dense_id!(
     /// A cluster, remote, guest or bundle node, in order of creation. For the order of names see

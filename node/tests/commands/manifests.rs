@@ -245,7 +245,8 @@ fn an_equal_change_makes_no_version_whichever_tool_sends_it() {
     let before = cluster.version();
     cluster.ok(&lines.join(" && "));
     cluster.ok("cibadmin --replace --scope constraints --xml-file b.xml");
-    cluster.prints(lines[3], "nothing to change");
+    cluster.prints("lockstep node online n2 --json --wait", "\"changed\": false");
+    cluster.prints(lines[3], "has these settings already");
     cluster.prints("lockstep config replace a.xml", "nothing to change");
     cluster.prints("lockstep config replace a.xml --json", "\"changed\": false");
     cluster.prints("lockstep config diff a.xml --words", "and a.xml are equal");

@@ -27,7 +27,7 @@ use crate::base::value::Score;
 use crate::plan::config::Variant;
 use crate::plan::score::Cause;
 use board::Board;
-use problem::{Bond, Problem};
+use problem::{Bond, Mobility, Problem};
 
 /// The state of the strategy during assignment, and its decisions afterwards.
 #[derive(Clone, Debug)]
@@ -40,6 +40,8 @@ pub(super) struct Fit {
     packed: IdSet<ResourceId>,
     /// The primitives that migrate to a node with enough room before anything has left it.
     unhindered: IdSet<ResourceId>,
+    /// The primitives that can migrate, and must not share a node with some other one.
+    rivals: IdSet<ResourceId>,
     /// The primitives that have to share a node, each with the first of them.
     companions: BTreeMap<ResourceId, ResourceId>,
     reasons: BTreeMap<ResourceId, Reason>,
@@ -65,6 +67,7 @@ impl Fit {
             covered: IdSet::new(),
             packed: IdSet::new(),
             unhindered: IdSet::new(),
+            rivals: IdSet::new(),
             companions: BTreeMap::new(),
             reasons: BTreeMap::new(),
         }
@@ -139,6 +142,10 @@ impl Assigner<'_> {
             let members = unit.members.iter().copied();
             fit.packed.extend(members.clone().filter(|_| board.node_of(id).is_some()));
             fit.unhindered.extend(members.clone().filter(|_| unhindered.contains(id)));
+            let has_rival = unit.relations.iter().any(|relation| relation.bond == Bond::Apart);
+            if has_rival && unit.mobility >= Mobility::Migrates {
+                fit.rivals.extend(members.clone());
+            }
             if let [first, _, ..] = unit.members[..] {
                 fit.companions.extend(members.clone().map(|member| (member, first)));
             }
@@ -221,6 +228,11 @@ impl Placement {
     /// Whether a primitive can migrate before anything has left its target.
     pub(crate) fn migrates_unhindered(&self, resource: ResourceId) -> bool {
         self.fit.as_ref().is_some_and(|fit| fit.unhindered.contains(resource))
+    }
+
+    /// Whether the migration of a primitive has an order with those of others, even if it has no needs.
+    pub(crate) fn has_rival(&self, resource: ResourceId) -> bool {
+        self.fit.as_ref().is_some_and(|fit| fit.rivals.contains(resource))
     }
 
     pub(crate) fn packing_reason(&self, resource: ResourceId) -> Option<Reason> {

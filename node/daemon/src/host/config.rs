@@ -278,14 +278,11 @@ impl Config {
                  election_ms {election_ms} at least three times heartbeat_ms"
             ));
         }
-        if silence_ms < 50 {
-            return Some("`timers.silence_ms` must be at least 50".into());
-        }
-        self.timer_in_seconds()
+        (silence_ms < 50).then(|| "`timers.silence_ms` must be at least 50".into())
     }
 
     /// A timeout that is so short that it must have been meant in seconds.
-    fn timer_in_seconds(&self) -> Option<String> {
+    pub(crate) fn timer_in_seconds(&self) -> Option<String> {
         const SHORTEST_MS: u64 = 100;
         let Timers { node_lost_ms, quorum_lost_ms, join_wait_ms, patience_ms, stop_ms, .. } =
             self.timers;
@@ -297,9 +294,7 @@ impl Config {
             ("stop_ms", stop_ms),
         ];
         let (name, ms) = timeouts.into_iter().find(|(_, ms)| (1..SHORTEST_MS).contains(ms))?;
-        Some(format!(
-            "`timers.{name}` is in milliseconds, and must be at least {SHORTEST_MS}: for {ms} s, write {ms}000"
-        ))
+        Some(format!("`timers.{name}` is in milliseconds: for {ms} s, write {ms}000"))
     }
 
     /// This node's controller, if it has one.

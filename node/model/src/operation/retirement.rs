@@ -85,7 +85,7 @@ impl Retirement {
 
     fn apply_to_all(&self, step: fn(Hold) -> Step, cib: &mut Document, now: Timestamp) {
         for hold in &self.holds {
-            // It only fails for a resource that somebody else has deleted.
+            // It only fails for a resource that another user has deleted.
             _ = step(hold.clone()).apply(cib, now);
         }
     }

@@ -22,8 +22,8 @@ use lockstep_model::operation::{Done, NodeState, Operation};
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::consent::{Consent, Force};
 use crate::cli::shared::failure::{Failure, Outcome};
-use crate::cli::shared::live::Live;
-use crate::cli::shared::then::StateChangeArgs;
+use crate::cli::shared::live::{Changed, Live};
+use crate::cli::shared::then::{ChangeArgs, StateChangeArgs};
 use crate::cli::shared::{operate, output};
 
 #[derive(Debug, clap::Args)]
@@ -82,7 +82,7 @@ enum Command {
         #[command(flatten)]
         force: Force,
         #[command(flatten)]
-        then: StateChangeArgs,
+        then: ChangeArgs,
     },
     /// End standby
     #[command(after_help = "Example: lockstep node online n2")]
@@ -90,7 +90,7 @@ enum Command {
         #[arg(required = true)]
         node: Vec<String>,
         #[command(flatten)]
-        then: StateChangeArgs,
+        then: ChangeArgs,
     },
     /// Leave the resources on a node alone, whatever happens to them
     #[command(after_help = "Example: lockstep node maintenance n2")]
@@ -98,7 +98,7 @@ enum Command {
         #[arg(required = true)]
         node: Vec<String>,
         #[command(flatten)]
-        then: StateChangeArgs,
+        then: ChangeArgs,
     },
     /// End maintenance
     ///
@@ -111,7 +111,7 @@ enum Command {
         #[arg(long)]
         force: bool,
         #[command(flatten)]
-        then: StateChangeArgs,
+        then: ChangeArgs,
     },
     /// Shut a node down in order: move its resources elsewhere, then stop Lockstep there
     ///
@@ -201,8 +201,8 @@ pub(crate) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
 }
 
 /// Puts nodes into a state.
-fn switch(nodes: &[String], state: NodeState, consent: Consent, then: &StateChangeArgs) -> Outcome {
-    let live = then.changing.cluster_or_file()?;
+fn switch(nodes: &[String], state: NodeState, consent: Consent, then: &ChangeArgs) -> Outcome {
+    let live = then.cluster_or_file()?;
     let operation = Operation::Switch { nodes: nodes.to_vec(), state };
     let step = operate::steps(&operation, &live.cib()?)?.last;
     let requests = Vec::from_iter(step.settings().into_iter().map(AttributeRequest::from));
@@ -211,6 +211,9 @@ fn switch(nodes: &[String], state: NodeState, consent: Consent, then: &StateChan
     }
     let index = live.revise_attributes(&requests, consent)?;
     let done = Done { step, ids: Vec::new() };
+    if then.json {
+        return operate::report(&live, then, Changed { result: done, index, notes: Vec::new() });
+    }
     let already = if index.is_none() { " already" } else { "" };
     done.words().iter().try_for_each(|line| output::print(&format!("{line}{already}\n")))?;
     then.waiting.follow(&live, index, done.step.goal())

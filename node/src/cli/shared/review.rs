@@ -315,7 +315,7 @@ impl Change<'_> {
         match preview
             .and_then(|preview| side_effect(&preview, &changes::between(before, after).subjects))
         {
-            // Nobody restarts a service to take it down.
+            // A restart is never meant to take a service down.
             Some(danger) if self.is_restart() && !has_terminal() => {
                 let message = format!("{danger}\nNothing was changed. Confirm it with --yes.");
                 Err(Failure::new(Exit::NotSafe, message))

@@ -7,7 +7,7 @@ use super::review::Changing;
 use super::wait::Waiting;
 use super::{notes, output};
 
-// The arguments of commands that change the configuration.
+// The arguments of commands that change the configuration, or the mode of a node.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ChangeArgs {
     #[command(flatten)]

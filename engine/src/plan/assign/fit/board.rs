@@ -165,8 +165,7 @@ impl<'p> Board<'p> {
     pub(super) fn schedule(&self) -> Option<IdSet<UnitId>> {
         let (mut unhindered, mut spare) = self.order_between_hosts()?;
         for (id, node) in self.nodes.enumerate().filter(|(id, _)| self.source(*id).is_some()) {
-            let is_free = |to| !self.has_rival_on(id, to) && self.claim(id, to, &mut spare);
-            if !unhindered.contains(id) && node.is_some_and(is_free) {
+            if !unhindered.contains(id) && node.is_some_and(|to| self.claim(id, to, &mut spare)) {
                 unhindered.insert(id);
             }
         }
@@ -204,11 +203,11 @@ impl<'p> Board<'p> {
         Some((unhindered, spare))
     }
 
-    /// Takes the needs of a unit from a node's spare room, if that is enough.
+    /// Takes the needs of a unit from a node's spare room, if it can arrive before anything has left.
     fn claim(&self, unit: UnitId, node: NodeId, spare: &mut Spare) -> bool {
         let spare = spare.entry(node).or_insert_with(|| self.problem.rooms[node].spare.clone());
         let needs = &self.problem.units[unit].needs;
-        let is_enough = fits(needs, spare);
+        let is_enough = fits(needs, spare) && !self.has_rival_on(unit, node);
         if is_enough {
             subtract(spare, needs);
         }

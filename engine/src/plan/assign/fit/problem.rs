@@ -1,8 +1,7 @@
 //! The input of a packing: units, and the nodes that can take them.
 
-use crate::base::id::{NodeId, ResourceId, Table};
+use crate::base::id::{NodeId, ResourceId, Table, dense_id};
 use crate::base::value::Score;
-use crate::dense_id;
 use crate::plan::score::ScoreTable;
 
 dense_id!(

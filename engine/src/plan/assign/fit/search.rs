@@ -192,7 +192,7 @@ impl Search<'_, '_> {
         ranked.into_iter().map(|(.., host)| host).collect()
     }
 
-    /// The ways to make room for a unit with at most so many migrations, those that move least first.
+    /// The ways to make room for a unit with a limited number of migrations, those that move least first.
     fn clearances(&mut self, unit: UnitId, migrations: usize) -> Vec<Clearance> {
         let (board, problem) = (&*self.board, self.board.problem);
         let needs = &problem.units[unit].needs;

@@ -68,6 +68,7 @@ impl Implied<'_, '_> {
         let strategy = self.world.config.options.placement_strategy;
         if strategy != PlacementStrategy::Default
             && !self.state().resources[resource].utilization.is_empty()
+            || self.placement.has_rival(resource)
         {
             self.utilization(resource);
         }

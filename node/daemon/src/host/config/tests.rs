@@ -22,6 +22,13 @@ fn read(text: &str) -> Result<Config, ConfigError> {
 }
 
 #[test]
+fn a_timer_that_was_meant_in_seconds_is_accepted_and_reported() {
+    let said = |timer| read(&format!("{GOOD}[timers]\n{timer}\n")).unwrap().timer_in_seconds();
+    assert!(said("node_lost_ms = 3").is_some_and(|text| text.ends_with("for 3 s, write 3000")));
+    assert_eq!(said("node_lost_ms = 3000"), None);
+}
+
+#[test]
 fn a_short_file_is_enough_and_paths_are_relative_to_it() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("lockstep.toml");
@@ -54,8 +61,6 @@ fn each_mistake_is_named_with_its_place_and_the_right_code() {
         (format!("api = \"0.0.0.0:1\"\n{GOOD}"), "127.0.0.1"),
         (format!("page_key = \"key\"\n{GOOD}"), "page_certificate"),
         (format!("{GOOD}[timers]\nelection_ms = 10\n"), "election_ms"),
-        (format!("{GOOD}[timers]\nnode_lost_ms = 3\n"), "for 3 s, write 3000"),
-        (format!("{GOOD}[timers]\nstop_ms = 60\n"), "for 60 s, write 60000"),
         (format!("{GOOD}[timers]\nstop_ms = \"9s\"\n"), "milliseconds, without quotes: 9000"),
         (GOOD.replace("id = 1", "id = \"1\""), "Write a number, without quotes."),
         (GOOD.replace("[[controllers]]", "[[controllers"), "line 5"),

@@ -27,6 +27,7 @@ pub(super) struct Follower {
     /// The controller's first address.
     address: SocketAddr,
     cib_file: CibFile,
+    short_timer: Option<Remark>,
     /// Whether the sysconfig files are meant for this controller.
     has_sysconfig: bool,
     /// The name that `corosync.conf` gave the cluster when the controller started.
@@ -48,6 +49,10 @@ impl Follower {
             config: path.to_owned(),
             address,
             cib_file: CibFile::new(Path::new(CIB), &config.data_dir),
+            short_timer: config.timer_in_seconds().map(|reason| {
+                let advice = format!("correct {}, and restart Lockstep there", path.display());
+                Remark::warning("A timer is too short", reason, &advice)
+            }),
             has_sysconfig: is_machine && config.executor,
             cluster_name: config.cluster.clone(),
             applied: None,
@@ -82,7 +87,7 @@ impl Follower {
     }
 
     fn update(&mut self, members: &[String]) -> Vec<Remark> {
-        let mut remarks = Vec::new();
+        let mut remarks = Vec::from_iter(self.short_timer.clone());
         match (self.apply(), &self.applied) {
             (Err(error), _) => remarks.push(Remark::warning(
                 "corosync.conf cannot be applied",

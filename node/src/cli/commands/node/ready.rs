@@ -6,7 +6,7 @@ use lockstep_model::cluster::status;
 use lockstep_model::operation::NodeState;
 
 use super::shutdown::{is_online, running_on};
-use super::{StateChangeArgs, switch};
+use super::{ChangeArgs, switch};
 use crate::cli::shared::consent::Consent;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::{Live, POLL, node_name};
@@ -14,7 +14,7 @@ use crate::cli::shared::live::{Live, POLL, node_name};
 /// Time for a node to return after Lockstep was restarted there, in milliseconds.
 const BACK_MS: u64 = 60_000;
 
-pub(super) fn run(nodes: &[String], force: bool, then: &StateChangeArgs) -> Outcome {
+pub(super) fn run(nodes: &[String], force: bool, then: &ChangeArgs) -> Outcome {
     let live = then.changing.cluster_or_file()?;
     if !force && !live.is_file() && !live.is_dry_run() {
         nodes.iter().try_for_each(|node| until_back(&live, node))?;
