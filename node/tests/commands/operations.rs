@@ -6,7 +6,7 @@ use std::process::{Child, Command, Output};
 
 use lockstep_daemon::analysis::changes;
 use lockstep_daemon::analysis::remedies::take_measure;
-use lockstep_daemon::api::types::Supposed;
+use lockstep_daemon::api::types::{Preview, Supposed};
 use lockstep_engine::explain::Measure;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::simulate::Injections;
@@ -35,16 +35,28 @@ fn parse(xml: &str) -> Document {
     Document::parse(xml.as_bytes(), &Limits::default()).unwrap()
 }
 
-/// The CIB after the change that the page would send for a question to `/v1/what-if`.
-fn by_page(cluster: &TestCluster, before: &str, query: &str) -> Document {
+/// A bundle with a service. No node runs or probes it, so the test needs no containers.
+const BUNDLE: &str = r##"
+resources.bundle.xml = """<bundle id="bundle"><podman image="none"/><network control-port="3121"/>
+    <primitive id="service" class="ocf" provider="lockstep" type="Dummy"/></bundle>"""
+constraints.nowhere.xml = """<rsc_location id="nowhere" rsc="bundle" resource-discovery="never">
+    <rule id="all" score="-INFINITY"><expression id="named" attribute="#uname" operation="defined"/></rule>
+    </rsc_location>"""
+"##;
+
+fn get<T: serde::de::DeserializeOwned>(cluster: &TestCluster, path: &str) -> T {
     let api = cluster.local.controllers[0].api;
     let mut stream = TcpStream::connect(api).unwrap();
-    write!(stream, "GET /v1/what-if?{query} HTTP/1.0\r\nHost: {api}\r\n\r\n").unwrap();
+    write!(stream, "GET {path} HTTP/1.0\r\nHost: {api}\r\n\r\n").unwrap();
     let mut answer = String::new();
     stream.read_to_string(&mut answer).unwrap();
     let body = answer.split_once("\r\n\r\n").unwrap().1;
-    let supposed: Supposed =
-        serde_json::from_str(body).unwrap_or_else(|_| panic!("{query}: {body}"));
+    serde_json::from_str(body).unwrap_or_else(|_| panic!("{path}: {body}"))
+}
+
+/// The CIB after the change that the page would send for a question to `/v1/what-if`.
+fn by_page(cluster: &TestCluster, before: &str, query: &str) -> Document {
+    let supposed: Supposed = get(cluster, &format!("/v1/what-if?{query}"));
     let mut cib = parse(supposed.config.as_ref().map_or(before, |config| &config.cib));
     for request in supposed.attributes {
         attributes::set_permanent(&mut cib, &request.node, &request.name, request.value.as_deref());
@@ -91,8 +103,20 @@ fn the_command_the_page_and_the_remedy_make_the_same_change() {
     let cluster = TestCluster::new(&["n1"], &["n2"], &shapes());
     cluster.ok("for node in n1 n2; do lockstep node attribute set $node master-db 5; done");
     cluster.ok("lockstep option set drill-policy=off && lockstep resource wait primaries");
-    let before = cluster.ok("lockstep config show");
+    // The steps of a restart cannot be taken in a file. Their previews play them.
     for id in NAMES {
+        let said = cluster.ok(&format!("lockstep resource restart {id} --dry-run"));
+        let preview: Preview =
+            get(&cluster, &format!("/v1/preview?resource={id}&operation=restart"));
+        let lines = preview.effects.iter().map(|it| format!("{}: {}", it.subject, it.what));
+        let lines = Vec::from_iter(lines);
+        assert!(!lines.is_empty() && lines.iter().all(|it| said.contains(it)), "{lines:?}: {said}");
+    }
+    std::fs::write(cluster.path("bundle.toml"), BUNDLE).unwrap();
+    cluster.ok("lockstep config apply bundle.toml --unchecked && lockstep resource wait primaries");
+    let names = [&NAMES[..], &["bundle", "service"]].concat();
+    let before = cluster.ok("lockstep config show");
+    for &id in &names {
         let same = |verb: &str, operation: &str| {
             let command = format!("resource {}", verb.replace("ID", id));
             compare(
@@ -106,7 +130,7 @@ fn the_command_the_page_and_the_remedy_make_the_same_change() {
         assert!(same("disable ID", "stop"));
         assert!(same("move ID n1", "move&node=n1") | same("move ID n2", "move&node=n2"));
         assert!(
-            ["clone", "instance", "groups", "inner", "deep"].contains(&id)
+            ["clone", "instance", "groups", "inner", "deep", "bundle", "service"].contains(&id)
                 || same("move ID", "move")
         );
     }
@@ -124,10 +148,10 @@ fn the_command_the_page_and_the_remedy_make_the_same_change() {
         "lockstep config show >all.xml && for id in {}; do for verb in disable unmanage; do \
          CIB_file=all.xml lockstep resource $verb $id; done; CIB_file=all.xml lockstep resource ban $id n1; done && \
          lockstep config replace all.xml && lockstep node standby n2 && lockstep node maintenance n2",
-        NAMES.join(" ")
+        names.join(" ")
     ));
     let before = cluster.ok("lockstep config show");
-    for id in NAMES {
+    for id in names {
         let resource = || id.to_owned();
         for (verb, operation, measure) in [
             ("enable", "start", Measure::Enable { resource: resource() }),

@@ -544,12 +544,11 @@ fn followed(because: &[Why]) -> String {
     }
 }
 
-/// `is on a`, `runs nowhere`: to follow "which".
+/// `is assigned to a`, `runs nowhere`: to follow "which". An assigned resource may still be unable to start.
 fn place(on: &[String]) -> String {
     match on {
         [] => "runs nowhere".to_owned(),
-        [only] => format!("is on {only}"),
-        _ => format!("is on {}", on.join(", ")),
+        _ => format!("is assigned to {}", on.join(", ")),
     }
 }
 
