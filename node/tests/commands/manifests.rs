@@ -212,6 +212,9 @@ fn xml_gets_the_checks_of_the_commands() {
         "warning: timeout of stop of 'db': '1,5min' is read as 20 s",
     );
     assert_eq!(cluster.version(), before);
+    let undeclared = "<instance_attributes id='p'><nvpair id='q' name='colour' value='x'/></instance_attributes>";
+    cluster.write("a.xml", &with(undeclared));
+    cluster.ends("lockstep config replace a.xml", 0, "colour");
     cluster.ends("lockstep resource update db --op stop.timeout=1.5min", 0, "is read as 60 s");
 }
 

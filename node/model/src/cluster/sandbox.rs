@@ -106,6 +106,11 @@ impl Sandbox {
         &self.0.cib
     }
 
+    /// Asks for another plan if the last one has left work. That costs a plan, so it only happens on request.
+    pub fn follow_up(&mut self) {
+        self.0.follow_up_once_more();
+    }
+
     /// Puts a plan in force.
     pub fn begin(&mut self, graph: Graph, now: Timestamp) {
         let Self(cluster) = self;

@@ -123,7 +123,7 @@ pub(crate) struct Catalog {
 }
 
 impl Catalog {
-    /// For commands that have always taken agents which only other machines have.
+    /// For commands that have always taken agents which only other machines have, and undeclared parameters.
     pub(crate) fn lenient() -> Self {
         Self { absent: Severity::Notice, described: BTreeMap::new() }
     }
@@ -160,7 +160,15 @@ impl Catalog {
             .iter()
             .filter(|name| former.is_none_or(|former| !former.parameters.contains(*name)));
         let mut found = Vec::from_iter(new.filter_map(|name| {
-            Some(error(Some(name.clone()), check.known([name.as_str()]).err()?))
+            let finding = error(Some(name.clone()), check.known([name.as_str()]).err()?);
+            // Some agents read parameters that they do not declare.
+            let declared = metadata.parameters.iter().map(|parameter| &*parameter.name);
+            let is_wrong = absent == Severity::Error || misspelt(name, declared, 1).is_some();
+            Some(if is_wrong {
+                finding
+            } else {
+                Finding { severity: Severity::Warning, ..finding }
+            })
         }));
         let mut missing = check.missing(|name| parameters.contains(name));
         if let Some(former) = former {

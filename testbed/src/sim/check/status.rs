@@ -126,7 +126,9 @@ impl World {
             }
         }
         if status.headline.severity == "ok" {
-            let missing = self.missing_services(status).filter(|id| !self.is_at_work(asked, id));
+            let missing = self.missing_services(status);
+            let missing =
+                missing.filter(|id| !self.is_at_work(asked, id) && !is_unwatched(status, id));
             found.extend(missing.map(|missing| Untruth::AllIsWell { missing }));
         }
         found
@@ -175,6 +177,17 @@ impl World {
     fn runs_on(&self, machine: MachineId, resource: &str) -> bool {
         self.machines[machine].services.keys().any(|name| name.split(':').next() == Some(resource))
     }
+}
+
+/// Whether a service is shown on a node in maintenance. The status says that no monitor runs there.
+fn is_unwatched(status: &Assessment, id: &str) -> bool {
+    let resources = status.placement.resources.iter().filter(|one| one.id == id);
+    let mut hosts = resources.flat_map(|one| &one.active).map(|active| &active.node);
+    hosts.any(|host| {
+        status.placement.nodes.iter().any(|node| {
+            node.name == *host && node.states.iter().any(|state| state == "maintenance")
+        })
+    })
 }
 
 /// Whether no agent runs for a resource: it is a fence device, or a connection.

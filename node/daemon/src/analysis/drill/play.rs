@@ -253,6 +253,9 @@ impl<'b> Play<'b> {
             self.unfenced.clear();
             self.sandbox.begin(graph, now);
             self.execute();
+            if self.kind == Kind::Preview && self.obstacle.is_none() {
+                self.sandbox.follow_up();
+            }
         }
         self.assumptions.insert(format!(
             "the cluster ends as after {MAX_PLANS} plans, although it is not at rest then"

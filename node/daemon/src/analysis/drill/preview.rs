@@ -170,6 +170,10 @@ impl<'p> Present<'p> {
         let (fates, anyway) =
             (Fate::all(&self.services, with), Fate::all(&self.services, &without));
         let anyway: BTreeMap<&str, Fate> = anyway.into_iter().collect();
+        // These may get their nodes before the change is in force, or between its steps.
+        let starting = anyway.keys().filter(|name| !without.nodes_of(name, "start").is_empty());
+        let timing = Some(listed(starting)).filter(|names| !names.is_empty());
+        let timing = timing.map(|names| format!("timing does not change the nodes of {names}"));
         let mut alike: BTreeMap<(bool, Fate), Vec<String>> = BTreeMap::new();
         for (service, fate) in fates {
             let is_anyway = anyway.get(service) == Some(&fate);
@@ -183,7 +187,7 @@ impl<'p> Present<'p> {
         Ok(Preview {
             effects: effects.collect(),
             reserve: None,
-            assumptions: self.assumptions(with),
+            assumptions: self.assumptions(with).into_iter().chain(timing).collect(),
         })
     }
 

@@ -57,11 +57,16 @@ impl Cluster {
 
     /// Asks for another plan if the completed one has left work, and that work has an end.
     pub(super) fn follow_up(&mut self) {
+        // Real agents may not do what the look ahead assumes.
+        if self.history.records().rev().take(FOLLOW_UPS).any(|plan| plan.head.reason != REASON) {
+            self.follow_up_once_more();
+        }
+    }
+
+    /// The same, however many follow-ups there have been.
+    pub(in crate::cluster) fn follow_up_once_more(&mut self) {
         let level = self.versions.level();
-        let may_follow = Feature::FollowsUp.is_in(level)
-            && self.wanted.is_none()
-            // Real agents may not do what the look ahead assumes.
-            && self.history.records().rev().take(FOLLOW_UPS).any(|plan| plan.head.reason != REASON);
+        let may_follow = Feature::FollowsUp.is_in(level) && self.wanted.is_none();
         let completed = self.transition.as_ref().filter(|_| may_follow);
         let Some(now) = completed.filter(|it| changes_placement(&it.graph)).map(|it| it.now) else {
             return;

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lockstep_engine::action::Task;
 use lockstep_engine::parse::Document;
+use lockstep_model::cluster::base_name;
 use lockstep_model::operation::Step;
 
 use super::{Kind, Play};
@@ -60,7 +62,16 @@ impl<'b> Play<'b> {
             ends_ms: 0,
             failed: false,
         });
-        Self { kind: Kind::Preview, steps: steps.collect(), ..Self::new(baseline) }
+        let mut play = Self { kind: Kind::Preview, steps: steps.collect(), ..Self::new(baseline) };
+        for action in &baseline.conditions.running {
+            let Some((resource, task, _)) = parts_of(&action.key) else { continue };
+            let Some(task) = [Task::Start, Task::Stop].into_iter().find(|it| it.name() == task)
+            else {
+                continue;
+            };
+            play.update_score(task, &(action.node.clone(), base_name(resource).to_owned()));
+        }
+        play
     }
 
     pub(in crate::analysis::drill) fn cib(&self) -> &Document {
