@@ -160,11 +160,10 @@ impl Cluster {
         };
         match Kind::of(action) {
             Kind::Monitor if !success => self.doubt_if_gone(node, name, outcome),
-            Kind::Stop => {
-                if self.inquiries.get(name).is_some_and(|open| open.doubt != Doubt::Stopped) {
-                    self.open_inquiry(name, Doubt::Down);
-                }
-            }
+            Kind::Stop => match self.inquiries.get(name).map(|open| &open.doubt) {
+                None | Some(Doubt::Stopped) => {}
+                Some(_) => self.open_inquiry(name, Doubt::Down),
+            },
             Kind::MigrateTo | Kind::MigrateFrom if !success => {
                 self.inquiries.remove(name);
                 self.doubt_migration(name, action, outcome);
