@@ -27,8 +27,8 @@ use crate::cluster::plans::kind::{Effect, Kind};
 use crate::cluster::{Cluster, attributes, status};
 use crate::orders::{OrderKey, Outcome, ResultCode, Status};
 
-/// The number of times that the nodes are asked if both ends of a migration have the resource. A hypervisor needs a
-/// moment to discard the unfinished copy.
+/// The number of times that the nodes are asked if both ends of a migration may have the resource. A hypervisor needs
+/// a moment to discard the unfinished copy, and a probe can fail meanwhile.
 const ROUNDS: u8 = 4;
 
 /// The open inquiries, by resource.
@@ -377,8 +377,11 @@ impl Inquiry {
         let Doubt::FailedMigration { source, target } = &self.doubt else {
             return false;
         };
+        let ends =
+            [source, target].map(|end| self.answers.get(end).copied().unwrap_or(Answer::Absent));
         self.round < ROUNDS
             && probes.keys().all(|node| self.answers.contains_key(node))
-            && [source, target].iter().all(|end| self.answers.get(*end) == Some(&Answer::Running))
+            && ends.contains(&Answer::Running)
+            && !ends.contains(&Answer::Absent)
     }
 }

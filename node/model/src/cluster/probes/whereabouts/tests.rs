@@ -32,7 +32,7 @@ struct Hosts {
     /// Each guest with each of its hosts.
     guests: BTreeSet<(String, String)>,
     migration: Migration,
-    /// The hosts on which probes fail.
+    /// The hosts on which a probe fails, each as often as it is listed.
     deaf: Vec<&'static str>,
     /// The calls that change a guest, like `start db n1`.
     calls: Vec<String>,
@@ -148,7 +148,8 @@ impl Hosts {
         } else if action.task != "monitor" {
             self.calls.push(format!("{} {guest} {node}", action.task));
         }
-        if is_probe(action) && self.deaf.contains(&node.as_str()) {
+        if let Some(at) = self.deaf.iter().position(|it| *it == node && is_probe(action)) {
+            self.deaf.remove(at);
             return self.report(&node, &guest, key, false, 1);
         }
         let failure = if action.task == "monitor" { 7 } else { 1 };
@@ -353,7 +354,7 @@ fn a_guest_that_was_migrated_by_hand_is_found_after_a_stop_or_a_refresh_on_its_o
 fn a_failed_probe_on_another_host_only_counts_if_the_guest_has_gone_and_is_found_nowhere() {
     let on_n3 = |event: fn(&mut Hosts)| {
         let mut hosts = Hosts::new();
-        hosts.deaf.push("n3");
+        hosts.deaf = vec!["n3"; 9];
         event(&mut hosts);
         let calls = hosts.settle();
         (boots(&calls), calls.contains(&"stop db n3".into()))
@@ -374,4 +375,12 @@ fn a_failed_probe_on_another_host_only_counts_if_the_guest_has_gone_and_is_found
         hosts.miss_db();
     };
     assert_eq!(on_n3(hidden), (1, true));
+}
+
+#[test]
+fn the_target_of_a_failed_migration_is_asked_again_if_its_probe_fails() {
+    let mut hosts = Hosts::new();
+    (hosts.migration, hosts.deaf) = (Migration::Fails([true, false]), vec!["n2"; 2]);
+    hosts.configure("n2");
+    assert_eq!(hosts.settle(), ["migrate_to db n1"]);
 }
