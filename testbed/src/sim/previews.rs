@@ -113,21 +113,11 @@ fn broken_assumption<'p>(
     };
     let other_primaries = &primaries(promised) ^ &primaries(end);
     let names = |text: &str, service: &str| text.split([' ', ',']).any(|word| word == service);
-    let without_nodes = |places: &Places| {
-        let mut roles = Vec::from_iter(places.iter().map(|((id, _), role)| (id.clone(), *role)));
-        roles.sort();
-        roles
-    };
-    let elsewhere = &BTreeSet::from_iter(promised.keys()) ^ &BTreeSet::from_iter(end.keys());
-    let only_nodes_differ = !elsewhere.is_empty() && without_nodes(promised) == without_nodes(end);
     preview.assumptions.iter().find(|text| {
         // The engine goes round in a circle. Only the timing of agents decides where it gets out.
         text.contains("not at rest")
             || text.contains("promotion score")
                 && other_primaries.iter().any(|(id, _)| names(text, id))
-            || text.starts_with("timing")
-                && only_nodes_differ
-                && elsewhere.iter().all(|(id, _)| names(text, id))
             || text.starts_with("probes find")
                 && real.keys().any(|place| !shown.contains_key(place) && names(text, &place.0))
     })
