@@ -155,6 +155,27 @@ impl Cluster {
             .is_some_and(|plan| plan.graph.synapses.iter().any(|at| starts(&at.action)))
     }
 
+    /// The result of an action that no agent has reported, as if it had just ended with the expected code.
+    pub(in crate::cluster) fn assumed_success(
+        &self,
+        node: &str,
+        order: OrderKey,
+        rc: i32,
+    ) -> ActionResult {
+        ActionResult {
+            rc,
+            op_status: 0,
+            expected_rc: rc,
+            exit_reason: String::new(),
+            transition_key: self.transition_key(order, rc),
+            last_rc_change: self.clock,
+            exec_ms: 0,
+            queue_ms: 0,
+            restart_for: None,
+            node: node.to_owned(),
+        }
+    }
+
     /// Writes a result to the status. Returns whether it is the expected one. A fencing that proves too little becomes
     /// a failure.
     pub(in crate::cluster) fn record(

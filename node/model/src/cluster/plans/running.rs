@@ -6,7 +6,6 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
 
 use super::action::expected_code;
-use super::policy::ActionResult;
 use crate::cluster::{Cluster, status};
 
 /// An action under way.
@@ -32,18 +31,7 @@ impl Cluster {
         let running = synapses.into_iter().filter_map(|synapse| {
             let (action, order) = (plan.action(synapse), plan.order_of(synapse));
             let (node, rc) = (action.node.as_ref()?.name.clone(), expected_code(action));
-            let result = ActionResult {
-                rc,
-                op_status: 0,
-                expected_rc: rc,
-                exit_reason: String::new(),
-                transition_key: self.transition_key(order, rc),
-                last_rc_change: self.clock,
-                exec_ms: 0,
-                queue_ms: 0,
-                restart_for: None,
-                node: node.clone(),
-            };
+            let result = self.assumed_success(&node, order, rc);
             self.policy.record(&mut cib, action, &result);
             let success = history_with(&cib, &node, &result.transition_key)?;
             Some(Running { order: order.to_string(), key: action.key.clone(), node, success })

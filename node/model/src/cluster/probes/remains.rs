@@ -135,18 +135,7 @@ impl Cluster {
             status::forget_resource(cib, node, resource);
         }
         let key = OrderKey { transition: self.planned(), action: 0 };
-        let result = ActionResult {
-            rc: ResultCode::OK.0,
-            op_status: 0,
-            expected_rc: ResultCode::OK.0,
-            exit_reason: String::new(),
-            transition_key: self.transition_key(key, ResultCode::OK.0),
-            last_rc_change: self.clock,
-            exec_ms: 0,
-            queue_ms: 0,
-            restart_for: None,
-            node: node.to_owned(),
-        };
+        let result = self.assumed_success(node, key, ResultCode::OK.0);
         let remains = Remains { task: task.to_owned(), ..remains.clone() };
         let uuid = status::node_id(cib, node).unwrap_or_default();
         let on = NodeRef { name: node.to_owned(), uuid };

@@ -142,15 +142,8 @@ impl Cluster {
         let key = OrderKey { transition: self.planned(), action: 0 };
         let result = ActionResult {
             rc: ResultCode::UNKNOWN_ERROR.0,
-            op_status: 0,
-            expected_rc: ResultCode::OK.0,
             exit_reason: "it was removed before it was probed".to_owned(),
-            transition_key: self.transition_key(key, ResultCode::OK.0),
-            last_rc_change: self.clock,
-            exec_ms: 0,
-            queue_ms: 0,
-            restart_for: None,
-            node: node.to_owned(),
+            ..self.assumed_success(node, key, ResultCode::OK.0)
         };
         self.record_remaining(node, resource, remains, key, &result);
     }

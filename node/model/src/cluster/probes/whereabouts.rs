@@ -356,7 +356,7 @@ impl Cluster {
 type Probes = BTreeMap<String, GraphAction>;
 
 impl Inquiry {
-    /// Whether the probe of a node has failed, and that is no reason yet to think that it has the resource.
+    /// Whether the probe of a node has failed, and the node still counts as empty.
     fn overlooks(&self, node: &str) -> bool {
         !self.insists
             && !self.doubt.concerns(node)

@@ -5,7 +5,6 @@ use lockstep_engine::config::Role;
 use lockstep_engine::graph::GraphAction;
 
 use super::{Answer, Doubt, Inquiry, Probes, marks};
-use crate::cluster::plans::policy::ActionResult;
 use crate::cluster::{Cluster, failures, status};
 use crate::orders::{OrderKey, ResultCode};
 
@@ -91,18 +90,7 @@ impl Cluster {
                 [("CRM_meta_migrate_source", source.1), ("CRM_meta_migrate_target", target.1)];
             half.attributes.extend(ends.map(|(end, node)| (end.to_owned(), node.to_owned())));
             half.attributes.sort();
-            let result = ActionResult {
-                rc: ResultCode::OK.0,
-                op_status: 0,
-                expected_rc: ResultCode::OK.0,
-                exit_reason: String::new(),
-                transition_key: self.transition_key(key, ResultCode::OK.0),
-                last_rc_change: self.clock,
-                exec_ms: 0,
-                queue_ms: 0,
-                restart_for: None,
-                node: node.to_owned(),
-            };
+            let result = self.assumed_success(node, key, ResultCode::OK.0);
             self.policy.record(&mut self.cib, &half, &result);
             if task == Task::MigrateFrom {
                 self.track_arrival(node, &half, ResultCode::OK);
