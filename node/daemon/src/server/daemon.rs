@@ -423,6 +423,7 @@ impl Running {
         tasks.spawn(core.clone().watch_delays(!executor.inherit_stdin));
         tasks.spawn(core.clone().watch_disk(config.data_dir.clone(), !executor.inherit_stdin));
         tasks.spawn(core.clone().watch_paths(forwarder.clone()));
+        tasks.spawn(core.clone().watch_links());
         let source = report::wire::Source {
             config: config.clone(),
             core: core.clone(),

@@ -36,7 +36,8 @@ const BREAKS: usize = 3;
 const BREAKS_WITHIN_MS: u64 = 60_000;
 /// A gap of this length between two ticks is a pause of the controller itself, in milliseconds.
 const GAP_MS: u64 = 400;
-/// Time in which executors connect again after a controller has paused or had no quorum, in milliseconds.
+/// Time in which executors connect again after a controller has paused, had no quorum or lost a link, in
+/// milliseconds.
 const RECOVERY_MS: u64 = 2_000;
 /// Time for which a trouble that has passed is remembered, in milliseconds.
 const MEMORY_MS: u64 = 300_000;
@@ -77,6 +78,8 @@ pub enum Measured {
         node: String,
         is_narrow: bool,
     },
+    /// A link to another controller has just failed, and a second one works. Connections move to that one.
+    LinkLost,
 }
 
 /// A controller's report about its machine and its paths. Controllers send it to each other as JSON.
@@ -185,6 +188,16 @@ impl Observations {
         }
     }
 
+    /// Takes back the latest connections, and excuses the next ones: the network has caused them, and no machine.
+    fn excuse_connections(&mut self, now: Moment) {
+        self.troubled_ms = now.monotonic_ms;
+        for Breaks { reconnected_ms, .. } in self.breaks.values_mut() {
+            if reconnected_ms[0].is_some_and(|at_ms| is_within(RECOVERY_MS, at_ms, now)) {
+                *reconnected_ms = [reconnected_ms[1], None];
+            }
+        }
+    }
+
     /// Counts a break for each node that was missed, and whose controller and executor are both heard again.
     fn count_breaks(&mut self, latest: &Health, now: Moment) {
         for node in self.own.unheard().difference(&latest.unheard()) {
@@ -236,6 +249,7 @@ impl Controller {
             Measured::Executor(last_words) => own.executor = last_words,
             Measured::Path { node, is_narrow: true } => drop(own.narrow.insert(node)),
             Measured::Path { node, is_narrow: false } => drop(own.narrow.remove(&node)),
+            Measured::LinkLost => return self.observations.excuse_connections(now),
         }
         if *own != before {
             // A controller whose disk has failed has no further tick.

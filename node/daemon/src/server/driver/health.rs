@@ -1,6 +1,6 @@
 //! Tries this machine's disk and its paths, again and again. An idle cluster would not notice that either has broken.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::OpenOptions;
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
@@ -28,6 +28,9 @@ const PATH_AGAIN: Duration = Duration::from_millis(500);
 const LARGE: usize = 10 << 10;
 /// Number of large messages in a row that have to be lost. A path that loses packets at random lets some through.
 const LOSSES: u32 = 4;
+
+/// Pause between two looks at the links. A link is lost if both find it down.
+const LINK_PAUSE: Duration = Duration::from_millis(300);
 
 impl CoreHandle {
     /// Tells the core a measurement. Returns `false` if it has ended.
@@ -64,6 +67,27 @@ impl CoreHandle {
             }
             sleep(DISK_PAUSE).await;
         }
+    }
+
+    /// Reports each link that fails while another one to the same controller works, until the core ends.
+    pub(crate) async fn watch_links(self) {
+        let (mut down, mut lost) = (BTreeSet::new(), BTreeSet::new());
+        loop {
+            sleep(LINK_PAUSE).await;
+            let before = std::mem::replace(&mut down, self.bypassed_links());
+            let reported = std::mem::replace(&mut lost, &before & &down);
+            if !lost.is_subset(&reported) && !self.measured(Measured::LinkLost).await {
+                return;
+            }
+        }
+    }
+
+    /// The addresses that are down, of the controllers that answer at another one.
+    fn bypassed_links(&self) -> BTreeSet<String> {
+        let all = self.link_states().into_iter().map(|controller| controller.links);
+        let reachable = all.filter(|links| links.iter().any(|link| link.connected == Some(true)));
+        let down = reachable.flatten().filter(|link| link.connected == Some(false));
+        down.map(|link| link.address).collect()
     }
 
     /// Sends large messages to the other controllers until the core ends.

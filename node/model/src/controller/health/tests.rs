@@ -128,6 +128,10 @@ fn a_node_is_only_blamed_for_breaks_that_most_others_see() {
         all.controllers[2].settings.incarnation += 1;
         connect(all, 1);
     };
+    let other_link = |all: &mut Machines| {
+        connect(all, 1);
+        (0..3).for_each(|at| all.step(at, Input::Measured(Measured::LinkLost)));
+    };
     let only_controllers = |_: &mut Machines| {};
     for (breaks, meanwhile, blamed) in [
         (&[[0, 2], [1, 2]][..], same_executor, &[2][..]),
@@ -135,6 +139,7 @@ fn a_node_is_only_blamed_for_breaks_that_most_others_see() {
         (&[[0, 1], [0, 2], [1, 2]], same_executor, &[]),
         (&[[0, 2], [1, 2]], new_executor, &[]),
         (&[[0, 2], [1, 2]], new_controller, &[]),
+        (&[[0, 2], [1, 2]], other_link, &[]),
         (&[[0, 2], [1, 2]], only_controllers, &[]),
     ] {
         let mut all = Machines::new(3);
