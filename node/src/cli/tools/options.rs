@@ -13,6 +13,9 @@ use lockstep_engine::parse::escape_attribute;
 use super::answer::{Answer, PACEMAKER};
 use crate::cli::shared::failure::{Failure, Outcome};
 
+/// The values that Pacemaker's options only have in Lockstep. Its lists leave them out, like Lockstep's own options.
+const OWN_VALUES: [(&str, &str); 1] = [("placement-strategy", "fit")];
+
 /// An entry of a list: an option, or its older name.
 #[derive(Clone, Copy, Debug)]
 struct Listed {
@@ -55,7 +58,8 @@ impl Listed {
 
     /// The possible values, if there are only a few.
     fn choices(self) -> Option<Vec<&'static str>> {
-        let words = self.option.values.words();
+        let mut words = self.option.values.words();
+        words.retain(|word| !OWN_VALUES.contains(&(self.option.name, word)));
         let is_boolean = matches!(self.option.values, OptionValues::Boolean);
         (!is_boolean && !words.is_empty()).then_some(words)
     }
