@@ -61,6 +61,7 @@ use crate::cluster::event::Event;
 use crate::cluster::plans::policy::Policy;
 use crate::cluster::snapshot::SnapshotError;
 use crate::cluster::{self, Cluster, status};
+use crate::executor::tenancy::Host;
 use crate::orders::tenure::{End, Tenant, Tenure};
 use crate::orders::{Capacity, FromExecutor, OrderKey, ToExecutor};
 use absence::Absence;
@@ -436,11 +437,11 @@ impl Controller {
         self
     }
 
-    /// Says what tells the controller's machine from a copy of its disk.
+    /// Says what tells the controller's machine from a copy of its disk, and from its earlier boots.
     #[doc(hidden)]
     #[must_use]
-    pub fn on_hardware(mut self, machine: u64) -> Self {
-        self.own.machine = Some(machine);
+    pub fn on_host(mut self, host: Host) -> Self {
+        self.own.host = Some(host);
         self
     }
 

@@ -155,7 +155,7 @@ impl World {
         let name = &self.machines[machine].name;
         let core = Controller::new(settings, self.with_decisions(machine, policy));
         let core = core.on_node(name, self.scenario.without_quorum);
-        let core = core.on_hardware(self.machines[machine].hardware);
+        let core = core.on_host(self.machines[machine].host());
         let core = self.with_version(machine, core);
         self.machines[machine].controller = Some(ControllerProcess {
             group,

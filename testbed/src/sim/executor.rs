@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 use lockstep_node::agent::Operation;
 use lockstep_node::controller::Joined;
 use lockstep_node::executor::journal::{Header, Journal, JournalError};
-use lockstep_node::executor::tenancy::{Host, Tenancy};
+use lockstep_node::executor::tenancy::Tenancy;
 use lockstep_node::executor::{
     ConnectionId, Effects, Executor, Identity, Input, Record, ToExecutor, Work,
 };
@@ -67,8 +67,7 @@ impl World {
         let unix_us = self.date(machine) as u64 * 1_000_000 + self.now % 1_000_000;
         let mut fresh = Header { cluster: CLUSTER.into(), node: name.clone(), journal: unix_us };
         let state = &self.machines[machine];
-        let (mut folder, host) =
-            (state.journal_disk.clone(), Host { machine: state.hardware, boot: state.boots });
+        let (mut folder, host) = (state.journal_disk.clone(), state.host());
         let dispensable = state.tenancy.as_ref().and_then(|it| it.dispensable_journal(host));
         fresh.journal = dispensable.unwrap_or(unix_us);
         // No crash may look like damage.

@@ -10,7 +10,7 @@ use lockstep_consensus::random::Random;
 use lockstep_node::controller::Input;
 use lockstep_node::controller::PowerQuery;
 use lockstep_node::controller::health::Health;
-use lockstep_node::executor::tenancy::Tenancy;
+use lockstep_node::executor::tenancy::{Host, Tenancy};
 
 use super::aftermath::Aftermath;
 use super::agents::{AgentRun, RunNumber};
@@ -153,6 +153,10 @@ pub(super) struct Machine {
 }
 
 impl Machine {
+    pub(super) fn host(&self) -> Host {
+        Host { machine: self.hardware, boot: self.boots }
+    }
+
     fn new(name: String, clock: MachineClock, watchdog: Timer, bug: Option<Bug>) -> Self {
         Self {
             name,

@@ -561,7 +561,7 @@ fn controller(config: &Config, id: u64, incarnation: u64, policy: Arc<dyn Policy
         patience_ms: config.timers.patience_ms,
     };
     let controller = Controller::new(settings, Arc::new(planning::Aside(policy)))
-        .on_hardware(crate::host::executor::boot::machine(false));
+        .on_host(crate::host::executor::boot::host(&config.executor_dir(), false));
     if !config.executor {
         return controller.on_machine(&config.node);
     }

@@ -239,7 +239,7 @@ impl Controller {
     /// yet cannot rule that out, because its executor follows the leader directly.
     fn may_have_open_tenure(&self, node: &str) -> bool {
         match self.cluster.life(node) {
-            Some(life) => life.phase.is_open(),
+            Some(life) => life.phase.is_open() || self.has_outlived_fencing(&life),
             None => self.own.process.is_some() && !self.cluster.is_removed(node),
         }
     }

@@ -11,8 +11,9 @@ use lockstep_base::moment::Moment;
 
 use super::{Controller, Effect, Reaction, Settings, is_report_due, propose};
 use crate::cluster::command::{Command, NodeNews};
-use crate::cluster::life::{Phase, Refusal, Spared};
+use crate::cluster::life::{Life, Phase, Refusal, Spared};
 use crate::cluster::{Cluster, attributes, status};
+use crate::executor::tenancy::Host;
 use crate::orders::tenure::{End, Relation, Services, SignOff};
 
 #[cfg(test)]
@@ -33,8 +34,8 @@ pub enum Halt {
 pub(super) struct OwnTenure {
     /// The name of this machine.
     pub(super) node: Option<String>,
-    /// What tells it from a copy, as in [`Tenure`](crate::orders::tenure::Tenure).
-    pub(super) machine: Option<u64>,
+    /// What tells it from a copy, and from its earlier boots.
+    pub(super) host: Option<Host>,
     /// When that was last proposed.
     located_ms: Option<u64>,
     /// The last process of an older executor that was to be replaced.
@@ -147,6 +148,14 @@ impl Controller {
         self.leaving.is_some() || self.own.outlived != Some(process)
     }
 
+    /// Whether this machine has lived through its fencing, and no executor has dealt with the old services since.
+    pub(super) fn has_outlived_fencing(&self, life: &Life) -> bool {
+        let last = life.tenant.tenure.map(|it| Host { machine: it.machine, boot: it.boot });
+        life.phase == Phase::Fenced
+            && self.own.process.is_none()
+            && last.is_some_and(|last| self.own.host == Some(last))
+    }
+
     /// Whether the log knows all services that this node's executor has left behind.
     pub(super) fn are_remains_known(&self, node: &str) -> bool {
         let Some(left) = self.own.sign_off.as_ref().filter(|left| !left.running.is_empty()) else {
@@ -161,7 +170,9 @@ impl Controller {
     /// Helps an executor of this machine in, if the node's life names no tenure. It names the machine, which a copy cannot
     /// do: the log does not reach a copy, so that never catches up. An executor that names none itself is replaced.
     pub(super) fn announce_machine(&mut self, now: Moment, out: &mut Vec<Effect>) {
-        let (Some(node), Some(machine)) = (&self.own.node, self.own.machine) else { return };
+        let (Some(node), Some(Host { machine, .. })) = (&self.own.node, self.own.host) else {
+            return;
+        };
         let is_current = self.cluster.has_lives() && self.own.is_caught_up;
         let Some(peer) = self.peers.get(node).filter(|_| is_current) else { return };
         let (tenant, Some(life)) = (peer.tenant(), self.cluster.life(node)) else { return };

@@ -36,7 +36,7 @@ pub(super) struct Clearing {
 }
 
 /// The machine on which an executor starts.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Host {
     pub machine: u64,
     pub boot: u64,

@@ -160,6 +160,8 @@ impl World {
                 }
             } else if !machine.left && !online {
                 return Some(format!("n{number} is not online"));
+            } else if online && !machine.has_storage && !machine.services.is_empty() {
+                return Some(format!("n{number} runs services without its storage"));
             }
             if cluster.is_fencing_requested(&machine.name) {
                 return Some(format!("the request to fence n{number} has no result"));

@@ -19,7 +19,7 @@ const NAMES: [&str; 2] = ["/etc/machine-id", "/proc/sys/kernel/hostname"];
 const NOTE: &str = "boot";
 
 /// This machine and its boot, for the executor with this folder.
-pub(super) fn host(folder: &Path, is_worker: bool) -> Host {
+pub(crate) fn host(folder: &Path, is_worker: bool) -> Host {
     // A container shares the kernel's boot id, but has a first process of its own.
     let first_process = Process::of(1).started.to_string();
     let boot = [read(BOOT_ID.as_ref()), first_process, read(&folder.join(POWER_CUTS))];
@@ -28,7 +28,7 @@ pub(super) fn host(folder: &Path, is_worker: bool) -> Host {
 
 /// What tells this machine from a copy. Only a worker is also known by its names: a copy of a controller cannot listen
 /// on the address of its original.
-pub(crate) fn machine(is_worker: bool) -> u64 {
+fn machine(is_worker: bool) -> u64 {
     let marks = NAMES.into_iter().filter(|_| is_worker).chain([PRODUCT]);
     digest(&Vec::from_iter(marks.map(|path| read(path.as_ref()))))
 }

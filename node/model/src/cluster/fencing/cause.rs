@@ -93,7 +93,12 @@ pub(in crate::cluster) fn cause(cib: &Document, node: &str) -> Option<FencingCau
     if attributes::is_fencing_asked(cib, node) {
         return Some(FencingCause::Requested);
     }
-    let histories = status::histories(cib, state);
+    failure_on(cib, node)
+}
+
+/// The failed operation that is most likely to get a node fenced.
+pub(super) fn failure_on(cib: &Document, node: &str) -> Option<FencingCause> {
+    let histories = status::histories(cib, status::find_state(cib, node)?);
     let entries = histories
         .flat_map(|(name, history)| status::entries(cib, history).map(move |entry| (name, entry)));
     let mut failed: Vec<_> = entries.filter(|(_, entry)| entry.has_failed()).collect();

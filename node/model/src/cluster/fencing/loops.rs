@@ -13,7 +13,8 @@ use super::self_fencing::is_switching_off;
 use crate::cluster::command::Cleanup;
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
-use crate::cluster::{Cluster, status};
+use crate::cluster::life::Phase;
+use crate::cluster::{Cluster, attributes, status};
 
 /// Number of fencings for one cause after which a node is held.
 const HELD_AFTER: u32 = 3;
@@ -137,9 +138,8 @@ impl Cluster {
         let synapses = self.transition.iter().flat_map(|plan| &plan.graph.synapses);
         let fencings = synapses.filter(|synapse| is_switching_off(&synapse.action));
         let targets = fencings.filter_map(|synapse| Some(&synapse.action.node.as_ref()?.name));
-        // A remote node is started by its connection, whose own failures limit the attempts.
-        let causes = targets.filter(|node| !self.is_remote(node)).filter_map(|node| {
-            let cause = earlier.get(node).cloned().or_else(|| cause::cause(&self.cib, node))?;
+        let causes = targets.filter_map(|node| {
+            let cause = earlier.get(node).cloned().or_else(|| self.counted_cause(node))?;
             Some((node.clone(), cause))
         });
         let planned = causes.collect();
@@ -148,6 +148,17 @@ impl Cluster {
         loops.streaks.retain(|node, _| status::node_id(&self.cib, node).is_some());
         loops.held.retain(|node| loops.streaks.contains_key(node));
         loops.admitted.retain(|node| self.nodes.get(node).is_some_and(|record| !record.online));
+    }
+
+    /// Why a new plan fences a node, unless that does not count. The loss of a remote node is a failure of its
+    /// connection, which has limits of its own.
+    fn counted_cause(&self, node: &str) -> Option<FencingCause> {
+        if !self.is_remote(node) {
+            return cause::cause(&self.cib, node);
+        }
+        let is_up = self.lives.get(node).is_some_and(|life| life.phase == Phase::Up);
+        let counts = is_up && !attributes::is_fencing_asked(&self.cib, node);
+        counts.then(|| cause::failure_on(&self.cib, node))?
     }
 
     /// Why the latest plan fences a node.

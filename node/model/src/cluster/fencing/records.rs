@@ -15,6 +15,8 @@ use crate::orders::fencing_device;
 
 /// Number of fencings to keep.
 const KEPT: usize = 100;
+/// The transient attribute with the time of a node's unfencing.
+const UNFENCED: &str = "#node-unfenced";
 /// Default of `fencing-max-attempts`.
 const MAX_ATTEMPTS: u32 = 10;
 
@@ -141,8 +143,15 @@ impl Cluster {
         for (name, value) in digests {
             attributes::set_transient(&mut self.cib, node, &name, value);
         }
-        attributes::set_transient(&mut self.cib, node, "#node-unfenced", Some(&at));
+        attributes::set_transient(&mut self.cib, node, UNFENCED, Some(&at));
         true
+    }
+
+    /// Has a node unfenced again after a fencing that does not count. Its device may still have taken the node's storage.
+    pub(in crate::cluster) fn doubt_unfencing(&mut self, node: &str) {
+        if self.has_lives() && attributes::set_transient(&mut self.cib, node, UNFENCED, None) {
+            self.wanted.get_or_insert_with(|| format!("{node} may have lost its storage"));
+        }
     }
 
     /// Ends an operator's request for fencing that was given up: the node keeps running, and would not be expected to be fenced

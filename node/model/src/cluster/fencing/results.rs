@@ -44,6 +44,9 @@ impl Cluster {
             *outcome = Outcome { began_at: outcome.began_at, ..Outcome::error(reason) };
             succeeded = false;
         }
+        if is_switching_off(action) && (is_late || !succeeded) {
+            self.doubt_unfencing(target);
+        }
         self.fencings.add(FencingRecord {
             at: self.clock,
             target: target.to_owned(),

@@ -135,6 +135,7 @@ impl Cluster {
         }
         let (before, life) = self.live(&node, &self.hello(&node, tenant, !services.is_empty()))?;
         let was_up = before.as_ref().is_some_and(|before| before.phase == Phase::Up);
+        let was_off = before.as_ref().is_some_and(|before| !before.phase.may_run_services());
         let is_new_process = before.as_ref().is_none_or(|it| it.tenant.process != tenant.process);
         if was_up && !is_new_process {
             // It has joined before the group knew of tenures.
@@ -157,7 +158,7 @@ impl Cluster {
                 self.give_up_on(&node, news);
             }
         } else if self.connection(&node).is_none()
-            && self.transition.as_ref().is_none_or(Transition::is_over)
+            && (was_off || self.transition.as_ref().is_none_or(Transition::is_over))
         {
             self.interrupt(&format!("node {node} came up"), news);
         }

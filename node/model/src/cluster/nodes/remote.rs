@@ -114,6 +114,17 @@ impl Cluster {
         }
     }
 
+    /// Keeps the engine from connecting to the remote nodes that are off. It counts on each connection that it starts,
+    /// so starts on all nodes would wait for probes there, until the connection has timed out on every member.
+    pub(in crate::cluster) fn leave_out_absent_remote_nodes(&mut self) {
+        let remote = self.derived.remote_nodes.iter().filter(|(_, it)| **it == Reached::Remote);
+        for (node, _) in remote {
+            if self.lives.get(node).is_some_and(|life| !life.phase.may_run_services()) {
+                attributes::set_transient(&mut self.cib, node, SHUTDOWN, Some("1"));
+            }
+        }
+    }
+
     /// Shows a service as running on the remote node to which its migration has failed. The engine only does that for
     /// targets that are members.
     pub(in crate::cluster) fn show_failed_arrivals(&mut self) {

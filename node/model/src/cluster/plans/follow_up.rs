@@ -9,6 +9,7 @@ use lockstep_engine::graph::{Graph, GraphActionKind};
 
 use super::action::is_on_connection;
 use crate::cluster::Cluster;
+use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::levels::feature::Feature;
 
 /// The highest number of follow-ups in a row.
@@ -28,6 +29,11 @@ pub(crate) fn changes_placement(graph: &Graph) -> bool {
                 Task::Start | Task::Stop | Task::Promote | Task::Demote | Task::MigrateTo
             )
     })
+}
+
+/// Whether a graph may leave the engine with other choices than it had.
+fn may_leave_work(graph: &Graph) -> bool {
+    changes_placement(graph) || graph.synapses.iter().any(|it| is_switching_off(&it.action))
 }
 
 /// The remote nodes for whose connections a graph has this task.
@@ -68,7 +74,7 @@ impl Cluster {
         let level = self.versions.level();
         let may_follow = Feature::FollowsUp.is_in(level) && self.wanted.is_none();
         let completed = self.transition.as_ref().filter(|_| may_follow);
-        let Some(now) = completed.filter(|it| changes_placement(&it.graph)).map(|it| it.now) else {
+        let Some(now) = completed.filter(|it| may_leave_work(&it.graph)).map(|it| it.now) else {
             return;
         };
         let next = self.policy.plan(&self.cib, self.planned + 1, now, level);

@@ -78,7 +78,12 @@ impl Cluster {
         let latest = self.transition.as_ref();
         let is_possible = |action: &GraphAction| {
             let record = action.node.as_ref().and_then(|node| self.nodes.get(&node.name));
-            action.kind != GraphActionKind::Resource || record.is_none_or(|record| record.online)
+            match action.kind {
+                GraphActionKind::Resource => record.is_none_or(|record| record.online),
+                // The next plan has it again. It may pause for a minute, and would withhold stops meanwhile.
+                GraphActionKind::Cluster => action.to_task() != Task::Fence,
+                GraphActionKind::Pseudo => true,
+            }
         };
         let mut carried =
             latest.map(|plan| plan.remainder(under_way, is_possible)).unwrap_or_default();
@@ -106,6 +111,7 @@ impl Cluster {
         let now = Timestamp { seconds: self.clock, offset: utc_offset };
         if self.has_lives() {
             self.settle_connections();
+            self.leave_out_absent_remote_nodes();
             self.show_failed_arrivals();
             self.show_all_parked_services();
             self.assume_unprobed_run(now);

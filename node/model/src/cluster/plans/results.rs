@@ -9,9 +9,10 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use super::action::{expected_code, interval_ms, is_on_connection, meta, resource};
 use super::kind::{Effect, Kind, Then};
 use super::policy::ActionResult;
-use super::transition::Transition;
+use super::transition::{Progress, Transition};
 use crate::cluster::event::What;
 use crate::cluster::failures::{self, Failure};
+use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::probes::{migrations, unasked};
 use crate::cluster::{Cluster, Refusal, event, recurring, status};
@@ -50,7 +51,9 @@ impl Cluster {
             let synapse = transition.find(report.key)?;
             Some((synapse, transition.action(synapse).clone()))
         };
-        if let Some((synapse, action)) = synapse_in(&self.transition) {
+        if self.repeats_unfencing(report.key) {
+            // The first executor was lost, and another one has done it.
+        } else if let Some((synapse, action)) = synapse_in(&self.transition) {
             self.result(node, synapse, &action, report.key, report.outcome, news);
         } else if let Some((_, action)) = synapse_in(&self.previous) {
             // The leader stopped waiting for it, but the result still describes the present state.
@@ -66,6 +69,19 @@ impl Cluster {
             self.interrupt(&format!("{} of {} ended late", report.task, report.resource), news);
         }
         Ok(())
+    }
+
+    /// Whether an order is an unfencing that has already succeeded.
+    fn repeats_unfencing(&self, order: OrderKey) -> bool {
+        let is_done = |plan: &Transition| {
+            plan.find(order).is_some_and(|synapse| {
+                let action = plan.action(synapse);
+                action.to_task() == Task::Fence
+                    && !is_switching_off(action)
+                    && plan.progress(synapse) == Progress::Done
+            })
+        };
+        self.has_lives() && self.transition.iter().chain(&self.previous).any(is_done)
     }
 
     /// The exit code that decides what a result means, as this group's level understands it.

@@ -11,6 +11,7 @@ use crate::cluster::event::What;
 use crate::cluster::plans::policy::Policy;
 use crate::cluster::{attributes, status};
 use crate::controller::testing::Sim;
+use crate::controller::testing::loops::cleanup;
 use crate::executor::Record;
 use crate::policy::Engine;
 
@@ -156,6 +157,42 @@ fn a_lost_remote_node_is_fenced_before_its_service_runs_elsewhere() {
     let elsewhere = sim.services.iter().any(|(on, what)| on != "n4" && what == "db");
     assert!(elsewhere && !runs(&sim, "n4", "db"), "{:?}", sim.services);
     sim.assert_equal_states();
+}
+
+#[test]
+fn no_service_is_stopped_for_a_remote_node_that_is_off() {
+    let mut sim = with_remote_node();
+    sim.power_off("n4");
+    for _ in 0..5 {
+        sim.pass_time(6_000);
+        sim.play();
+        let (node, name, value) = ("n1".into(), "a".into(), Some(sim.planned().to_string()));
+        sim.propose(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
+        sim.play();
+        assert_eq!(hosts(&sim, "db").len(), 1);
+    }
+    sim.boot("n4", 2);
+    sim.play();
+    assert_eq!(hosts(&sim, "db"), ["n4"]);
+}
+
+#[test]
+fn a_remote_node_is_held_if_a_service_keeps_getting_it_fenced() {
+    let mut sim = cluster(&cib(REMOTE, ""));
+    for incarnation in 1..4 {
+        assert!(!sim.leading().cluster().is_held("n4"));
+        sim.boot("n4", incarnation);
+        sim.play_failing(|node, operation| (node, &*operation.resource) == ("n4", "db"));
+        sim.power_off("n4");
+    }
+    assert!(sim.leading().cluster().is_held("n4"));
+    sim.boot("n4", 4);
+    sim.play();
+    assert_eq!(hosts(&sim, "db").len(), 1);
+    assert!(!runs(&sim, "n4", "db"));
+    sim.propose(cleanup(None, Some("n4")));
+    sim.play();
+    assert_eq!(hosts(&sim, "db"), ["n4"]);
 }
 
 #[test]

@@ -99,20 +99,41 @@ fn a_process_that_survives_its_fencing_never_joins_again() {
 }
 
 /// Another node would register itself with the disk, and the target would run without it.
-#[test]
-fn a_node_that_only_itself_can_unfence_is_asked_again() {
+fn with_unfencing() -> Sim {
     let cib = CIB.replace(
         "<instance_attributes",
         r#"<meta_attributes id="m"><nvpair id="p" name="provides" value="unfencing"/></meta_attributes>
         <instance_attributes"#,
     );
+    let disk = r#"<clone id="disks"><primitive id="disk" class="ocf" provider="x" type="y"/></clone></resources>"#;
     let mut sim = Sim::with(vec![Arc::new(Engine) as Arc<dyn Policy>; 3]);
     sim.elect(0);
-    sim.configure_as(&cib);
+    sim.configure_as(&cib.replace("</resources>", disk));
     sim.upgrade();
     for node in ["n1", "n2", "n3"] {
         sim.boot(node, 1);
     }
+    sim
+}
+
+#[test]
+fn a_node_that_returns_after_a_failed_fencing_is_unfenced_again() {
+    let mut sim = with_unfencing();
+    sim.play();
+    sim.disconnect(|_, node| node == "n3");
+    sim.pass_time(1_100);
+    let (by, order) = sim.fencing_of("n3").expect("it is fenced");
+    (0..3).for_each(|controller| sim.connect(controller, "n3"));
+    sim.end_with(&by, &order, Outcome::new(ResultCode(1), Status::Timeout, ""));
+    sim.pass_time(1_100);
+    sim.play();
+    let latest = sim.leading().cluster().fencings().iter().next_back().unwrap().clone();
+    assert_eq!((&*latest.target, &*latest.action, latest.succeeded), ("n3", "on", true));
+}
+
+#[test]
+fn a_node_that_only_itself_can_unfence_is_asked_again() {
+    let mut sim = with_unfencing();
     let fails = |sim: &mut Sim, outcome: Outcome| {
         while sim.play_one_but("n2") {}
         let (by, order) = sim.fencing_of("n2").expect("it is unfenced");
