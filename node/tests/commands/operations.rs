@@ -45,9 +45,19 @@ constraints.nowhere.xml = """<rsc_location id="nowhere" rsc="bundle" resource-di
 "##;
 
 fn get<T: serde::de::DeserializeOwned>(cluster: &TestCluster, path: &str) -> T {
-    let api = cluster.local.controllers[0].api;
+    ask(cluster, "GET", path, "")
+}
+
+fn ask<T: serde::de::DeserializeOwned>(
+    cluster: &TestCluster,
+    method: &str,
+    path: &str,
+    body: &str,
+) -> T {
+    let (api, length) = (cluster.local.controllers[0].api, body.len());
     let mut stream = TcpStream::connect(api).unwrap();
-    write!(stream, "GET {path} HTTP/1.0\r\nHost: {api}\r\n\r\n").unwrap();
+    let head = format!("{method} {path} HTTP/1.0\r\nHost: {api}\r\nContent-Length: {length}");
+    write!(stream, "{head}\r\n\r\n{body}").unwrap();
     let mut answer = String::new();
     stream.read_to_string(&mut answer).unwrap();
     let body = answer.split_once("\r\n\r\n").unwrap().1;
@@ -174,6 +184,41 @@ fn the_command_the_page_and_the_remedy_make_the_same_change() {
             &format!("{state}=n2"),
             Some(measure)
         ));
+    }
+}
+
+#[test]
+fn the_command_the_page_and_the_remedy_clean_up_the_same_failures() {
+    const PRIMITIVES: [&str; 6] = ["alone", "first", "member", "instance", "deep", "db"];
+    let cluster = TestCluster::new(&["n1"], &[], &shapes());
+    let count = |id: &str| format!("fail-count-{id}#monitor_10000");
+    let fail_all = || {
+        let set =
+            |id| format!("lockstep node attribute set n1 '{}' 1 --lifetime reboot", count(id));
+        cluster.ok(&PRIMITIVES.map(set).join(" && "));
+    };
+    let present = || parse(&cluster.ok("lockstep config show"));
+    let cleaned = |cib: &Document| {
+        let is_clean = |id: &&str| attributes::transient(cib, "n1", &count(id)).is_none();
+        Vec::from_iter(PRIMITIVES.into_iter().filter(is_clean))
+    };
+    for id in NAMES {
+        fail_all();
+        let (mut cib, measure) = (present(), Measure::CleanUp { resource: id.to_owned() });
+        assert!(take_measure(
+            &mut cib,
+            &measure,
+            Clock::start().local(),
+            &mut Injections::default()
+        ));
+        let by_remedy = cleaned(&cib);
+        assert!((1..=2).contains(&by_remedy.len()), "{id}: {by_remedy:?}");
+        cluster.ok(&measure.command());
+        assert_eq!(cleaned(&present()), by_remedy, "{id}");
+        fail_all();
+        let request = format!(r#"{{"resource": "{id}"}}"#);
+        ask::<serde_json::Value>(&cluster, "POST", "/v1/cleanup", &request);
+        assert_eq!(cleaned(&present()), by_remedy, "{id}");
     }
 }
 

@@ -16,13 +16,15 @@ use lockstep_node::cluster::Cluster;
 use lockstep_node::cluster::command::Command;
 use lockstep_node::http::types::Preview;
 
-use self::reading::{Places, places, promised, shown_places};
+use self::reading::{Places, failed_places, places, promised, shown_places};
 use super::cib::Configuration;
 use super::mode::Setup;
 use super::world::{ServiceRole, World, note};
 use super::{Finding, Profile, Simulation};
 
 const RULE: &str = "previews come true";
+/// How an assumption begins that names the nodes on which services end with other timing.
+const OTHER_TIMING: &str = "timing does not put ";
 /// Number of previews that a seed compares.
 const PREVIEWS: u64 = 5;
 /// Upper bound on the operations of a seed. Some are impossible, or are overtaken by another entry of the log.
@@ -69,13 +71,18 @@ fn compare(world: &mut World) -> Result<(), Finding> {
         return settle(world, &Places::new()).map(drop);
     };
     let preview = operator::preview(world, leader, &steps);
+    let failed = failed_places(world, leader);
     let (shown, real, in_trouble) =
         (shown_places(world, leader), places(world), troubles::has_any(world));
     note!(world, "PREVIEW of {steps:?}: {preview:?}");
     let Some(interrupted) = operator::carry_out(world, &steps, &shown)? else { return Ok(()) };
     world.summary.previews += 1;
     world.summary.previews_in_trouble += u64::from(in_trouble);
-    let (promised, end) = (promised(shown.clone(), &preview), places(world));
+    let (promised, mut end) = (promised(shown.clone(), &preview), places(world));
+    // A failed service that stays as it is does not work, whatever is left of it.
+    end.retain(|place, role| {
+        !failed.contains(place) || promised.contains_key(place) || real.get(place) != Some(role)
+    });
     let named =
         BTreeSet::from_iter(preview.effects.iter().flat_map(|effect| effect.services.clone()));
     if promised == end && interrupted.is_subset(&named) {
@@ -113,9 +120,19 @@ fn broken_assumption<'p>(
     };
     let other_primaries = &primaries(promised) ^ &primaries(end);
     let names = |text: &str, service: &str| text.split([' ', ',']).any(|word| word == service);
+    let is_other_timing = |(service, node): &(String, String)| {
+        let mut all = preview.assumptions.iter().filter(|text| text.starts_with(OTHER_TIMING));
+        all.any(|text| names(text, service) && names(text, node))
+    };
+    let unexpected = Vec::from_iter(end.keys().filter(|place| !promised.contains_key(*place)));
+    let has_moved = |service: &String| unexpected.iter().any(|(moved, _)| moved == service);
+    let is_by_timing = !unexpected.is_empty()
+        && unexpected.iter().all(|place| is_other_timing(place))
+        && promised.keys().all(|place| end.contains_key(place) || has_moved(&place.0));
     preview.assumptions.iter().find(|text| {
         // The engine goes round in a circle. Only the timing of agents decides where it gets out.
         text.contains("not at rest")
+            || text.starts_with(OTHER_TIMING) && is_by_timing
             || text.contains("promotion score")
                 && other_primaries.iter().any(|(id, _)| names(text, id))
             || text.starts_with("probes find")

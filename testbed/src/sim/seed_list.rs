@@ -24,9 +24,7 @@ const OPTIONS: [(&str, Set); 7] = [
 pub fn read_simulations(text: &str) -> Result<Vec<Simulation>, String> {
     let read = |line| {
         let mut simulation = Simulation::from(&read_line(line)?);
-        if is_mixed(line) {
-            simulation.mode = Mode::Mixed;
-        }
+        simulation.mode = mode_without_flag(line).unwrap_or(simulation.mode);
         Ok(simulation)
     };
     lines(text).map(read).collect()
@@ -35,10 +33,10 @@ pub fn read_simulations(text: &str) -> Result<Vec<Simulation>, String> {
 /// Reads a list as settings with flags.
 ///
 /// # Errors
-/// If a line does not begin with a seed, or is of the mixed mode, which has no flag.
+/// If a line does not begin with a seed, or is of a mode that has no flag.
 pub fn read(text: &str) -> Result<Vec<SimSettings>, String> {
-    if let Some(line) = lines(text).find(|line| is_mixed(line)) {
-        return Err(format!("'{line}' is of the mixed mode: use `read_simulations`"));
+    if let Some(line) = lines(text).find(|line| mode_without_flag(line).is_some()) {
+        return Err(format!("'{line}' is of a mode without a flag: use `read_simulations`"));
     }
     lines(text).map(read_line).collect()
 }
@@ -47,8 +45,9 @@ fn lines(text: &str) -> impl Iterator<Item = &str> {
     text.lines().filter(|line| !line.starts_with('#') && !line.trim().is_empty())
 }
 
-fn is_mixed(line: &str) -> bool {
-    line.split_whitespace().nth(1) == Some("--mixed")
+fn mode_without_flag(line: &str) -> Option<Mode> {
+    let option = line.split_whitespace().nth(1)?;
+    [Mode::Mixed, Mode::Previews].into_iter().find(|mode| mode.options().trim() == option)
 }
 
 fn read_line(line: &str) -> Result<SimSettings, String> {
@@ -77,7 +76,8 @@ mod tests {
     #[test]
     fn a_list_is_read_as_it_was_written() {
         let alone = OPTIONS.iter().map(|(name, _)| format!(" {name}"));
-        for options in alone.chain(["", " --mixed", " --halves --disks --aimed"].map(String::from))
+        for options in alone
+            .chain(["", " --mixed", " --previews", " --halves --disks --aimed"].map(String::from))
         {
             let listed = read_simulations(&format!("# a comment\n7{options}  a note\n")).unwrap();
             assert_eq!((listed[0].seed, listed[0].mode.options()), (7, options));

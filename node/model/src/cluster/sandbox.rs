@@ -3,6 +3,7 @@
 //! Losses and results go through the same code as entries of the log, so a sandbox abandons and repeats plans when the
 //! real cluster would. It saves no inputs and computes no digests.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use lockstep_engine::action::Task;
@@ -34,10 +35,28 @@ pub fn carry_out(
         clock: at,
         ..Cluster::new("sandbox", 1, policy).founded_at(VERSION)
     };
+    if matches!(command, Command::Cleanup { .. }) {
+        // It spares the histories of lost nodes.
+        let states = status::states(cib).map(|(node, state)| (node, status::is_member(cib, state)));
+        cluster.nodes = records(cib, states);
+        cluster.derive_lives();
+    }
     let mut news = Vec::new();
     cluster.carry_out(command, &mut news)?;
     *cib = cluster.cib;
     Ok(news)
+}
+
+/// The records of nodes, from each one's name and whether it is online.
+fn records<'n>(
+    cib: &Document,
+    nodes: impl Iterator<Item = (&'n str, bool)>,
+) -> BTreeMap<String, NodeRecord> {
+    let record = |(name, online): (&str, bool)| {
+        let id = status::node_id(cib, name).unwrap_or_else(|| name.to_owned());
+        (name.to_owned(), NodeRecord { id, journal: 0, incarnation: 0, applied: 0, online })
+    };
+    nodes.map(record).collect()
 }
 
 /// A cluster that exists only in memory.
@@ -51,12 +70,8 @@ impl Sandbox {
         voters: usize,
         policy: Arc<dyn Policy>,
     ) -> Self {
-        let record = |(name, online): (&str, bool)| {
-            let id = status::node_id(&cib, name).unwrap_or_else(|| name.to_owned());
-            (name.to_owned(), NodeRecord { id, journal: 0, incarnation: 0, applied: 0, online })
-        };
         let mut cluster = Cluster {
-            nodes: nodes.map(record).collect(),
+            nodes: records(&cib, nodes),
             cib,
             configured: true,
             planned: FIRST_PLAN,

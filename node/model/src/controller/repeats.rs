@@ -17,7 +17,7 @@ use crate::cluster::event::{Event, What, describe};
 use crate::cluster::plans::action::{interval_ms, is_probe, resource};
 use crate::cluster::plans::transition::{Progress, Transition};
 use crate::cluster::{Cluster, base_name};
-use crate::orders::Outcome;
+use crate::orders::{Outcome, Status};
 
 /// Number of failures of an action after which it waits.
 const FREE_FAILURES: u32 = 3;
@@ -147,9 +147,10 @@ impl Repeats {
             }
             if let What::Done { order, outcome, expected, .. } = &event.what
                 && let Some(action) = cluster.transition().and_then(|plan| plan.action_of(*order))
-                && may_wait(action)
             {
-                if *expected {
+                if !may_wait(action, outcome) {
+                    self.failures.remove(action);
+                } else if *expected {
                     self.failures.remove(action);
                     self.successes.add(action, None, now_ms);
                 } else {
@@ -224,9 +225,11 @@ fn crash<'c>(
     is_recovered.then_some((&report.resource, node, &report.outcome))
 }
 
-/// Stops and promotions wait for probes, and the next actions of a clone wait for notifications. Fencing has pauses of its own.
-fn may_wait(action: &GraphAction) -> bool {
-    action.primitive.is_some() && !is_probe(action) && action.to_task() != Task::Notify
+/// Whether a result counts towards a pause. Stops and promotions wait for probes, so only those count that give no answer.
+/// The next actions of a clone wait for notifications. Fencing has pauses of its own.
+fn may_wait(action: &GraphAction, outcome: &Outcome) -> bool {
+    let is_answer = is_probe(action) && outcome.status != Status::Timeout;
+    action.primitive.is_some() && !is_answer && action.to_task() != Task::Notify
 }
 
 /// Whether a command may have removed the cause of a loop, or asks for something that must not wait.

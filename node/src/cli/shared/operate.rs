@@ -69,19 +69,9 @@ pub(crate) fn in_steps(
         Ok(Changed { result: Done { step: steps.last.clone(), ids }, index, notes })
     };
     let Some(hold) = &steps.hold else { return last() };
-    let interrupted = live.connection()?.catch_signals()?;
-    let held = match live.change(|cib| apply(&steps.first(), cib)) {
-        // Without an answer, it is unknown whether the change took effect.
-        Err(failure) if !failure.may_pass() => return Err(failure),
-        held => held,
-    };
-    let stopped = held.and_then(|held| {
-        live.interruptible(&interrupted, |live| {
-            live.settle_for(held.index.unwrap_or(0), wait.patience, wait.quiet, Some(hold.goal()))?;
-            // A failed stop or maintenance mode also leaves the cluster with nothing to do.
-            live.check(hold.goal())
-        })
-    });
+    let holds = std::slice::from_ref(hold);
+    let stopped =
+        hold_until_stopped(live, holds, wait, |cib| apply(&steps.first(), cib).map(drop))?;
     let id = &hold.resource;
     let (what, Failure { exit, message }) = match stopped.map(|()| last()) {
         Ok(Ok(changed)) => return Ok(changed),
@@ -94,6 +84,31 @@ pub(crate) fn in_steps(
     };
     release(live, hold)?;
     Err(Failure::new(exit, format!("{what}; it was enabled again: {message}")))
+}
+
+/// Makes the change that begins these holds, and waits until their resources have stopped. After the inner failure, the
+/// holds may be in force, and have to be released.
+pub(crate) fn hold_until_stopped(
+    live: &Live,
+    holds: &[Hold],
+    wait: Wait<'_>,
+    begin: impl FnMut(&mut Document) -> Outcome,
+) -> Result<Outcome, Failure> {
+    let interrupted = live.connection()?.catch_signals()?;
+    let held = match live.change(begin) {
+        // Without an answer, it is unknown whether the change took effect.
+        Err(failure) if !failure.may_pass() => return Err(failure),
+        held => held,
+    };
+    Ok(held.and_then(|held| {
+        live.interruptible(&interrupted, |live| {
+            holds.iter().map(Hold::goal).try_for_each(|goal| {
+                live.settle_for(held.index.unwrap_or(0), wait.patience, wait.quiet, Some(goal))?;
+                // A failed stop or maintenance mode also leaves the cluster with nothing to do.
+                live.check(goal)
+            })
+        })
+    }))
 }
 
 /// How to wait between two steps.

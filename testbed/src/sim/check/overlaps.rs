@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
 use lockstep_node::agent::Operation;
+use lockstep_node::edit;
 
 use super::super::agents::RunNumber;
 use super::super::world::{MachineId, World};
@@ -128,7 +129,7 @@ fn must_wait(later: Work<'_>, earlier: Work<'_>, cib: Option<&Document>) -> bool
                 || apart == [then.service(), first.service()]);
         is_ordered || is_kept_apart && later.task == "start" && later.machine == earlier.machine
     });
-    let is_member = cib.is_some_and(|cib| cib.has_id(first.resource));
+    let is_member = cib.is_some_and(|cib| edit::resource(cib, first.resource).is_some());
     is_member && first.service() == then.service() && first.resource < then.resource
         || binding.next().is_some()
 }

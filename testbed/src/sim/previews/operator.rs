@@ -15,7 +15,7 @@ use super::{cluster, settle};
 use crate::sim::world::{MachineId, World, note};
 use crate::sim::{Bug, Finding};
 
-/// The steps of a random operation; `None` if that is impossible.
+/// The steps of a random operation; `None` if that is impossible, or if a command would have nothing to send.
 pub(super) fn choose(world: &mut World) -> Option<Steps> {
     let (leader, mut random) = (world.leader()?, world.random.fork());
     let cib = cluster(world)?.cib();
@@ -50,7 +50,10 @@ pub(super) fn choose(world: &mut World) -> Option<Steps> {
         22 => switch(NodeState::Maintenance),
         _ => switch(NodeState::Ready),
     };
-    operation.steps(cib, world.time_at(leader)).ok()
+    let (now, mut begun) = (world.time_at(leader), cib.clone());
+    let steps = operation.steps(&cluster(world)?.cib_with_pending(), now).ok()?;
+    steps.first().apply(&mut begun, now).ok()?;
+    (begun.to_xml() != cib.to_xml()).then_some(steps)
 }
 
 /// The preview that the leader gives.

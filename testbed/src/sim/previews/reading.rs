@@ -1,6 +1,6 @@
 //! Where services run: in truth, by the status, and by the words of a preview.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_node::cluster::view::{self, Role};
 use lockstep_node::http::types::Preview;
@@ -39,6 +39,18 @@ pub(super) fn shown_places(world: &World, machine: MachineId) -> Places {
         }
     }
     places
+}
+
+/// The places at which the same status shows a service as failed.
+pub(super) fn failed_places(world: &World, machine: MachineId) -> BTreeSet<(String, String)> {
+    let controller = world.machines[machine].controller.iter();
+    let resources = controller
+        .flat_map(|it| view::resources_at(it.core.cluster().cib(), world.time_at(machine)));
+    let places = resources.flat_map(|resource| {
+        let failed = resource.active.into_iter().filter(|active| active.failed);
+        failed.map(move |active| (resource.id.clone(), active.node))
+    });
+    places.collect()
 }
 
 /// Reads a preview as an operator would.

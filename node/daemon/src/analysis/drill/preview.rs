@@ -33,11 +33,13 @@ pub fn preview(
     now: Timestamp,
     conditions: &DrillConditions,
 ) -> Result<Preview, DrillError> {
-    let present = Present::of(before, now, conditions)?;
-    present.compare(&present.play(after, |play| {
+    if lost.is_none() && changes_nothing([before, after]) {
+        return Ok(Preview::default());
+    }
+    Present::of(before, now, conditions)?.predict(after, |play| {
         lost.inspect(|node| play.lose(node));
         Ok(())
-    })?)
+    })
 }
 
 /// The same for an operation. `begun` is the CIB after its first step.
@@ -47,8 +49,10 @@ pub fn preview_steps(
     now: Timestamp,
     conditions: &DrillConditions,
 ) -> Result<Preview, DrillError> {
-    let present = Present::of(before, now, conditions)?;
-    present.compare(&present.play(begun, |play| {
+    if hold.is_none() && changes_nothing([before, begun]) {
+        return Ok(Preview::default());
+    }
+    Present::of(before, now, conditions)?.predict(begun, |play| {
         let Some(hold) = hold else { return Ok(()) };
         play.settle()?;
         if !hold.is_running(play.cib(), now) {
@@ -58,7 +62,7 @@ pub fn preview_steps(
         play.assume(format!("{} does not stop, so the operation is given up", hold.resource));
         play.take(&Step::Release(hold.clone()));
         Ok(())
-    })?)
+    })
 }
 
 /// The same for a configuration that deletes running resources.
@@ -68,9 +72,9 @@ pub fn preview_retirement(
     now: Timestamp,
     conditions: &DrillConditions,
 ) -> Result<Preview, DrillError> {
-    let (present, mut begun) = (Present::of(before, now, conditions)?, before.clone());
+    let mut begun = before.clone();
     retirement.begin(&mut begun, now);
-    present.compare(&present.play(&begun, |play| {
+    Present::of(before, now, conditions)?.predict(&begun, |play| {
         play.settle()?;
         match retirement.remaining(play.cib(), now) {
             None => play.configure(|cib| retirement.finish(cib, now).is_ok()),
@@ -83,7 +87,12 @@ pub fn preview_retirement(
             }
         }
         Ok(())
-    })?)
+    })
+}
+
+/// Then the cluster makes no new plan, and carries out the present one.
+fn changes_nothing([before, after]: [&Document; 2]) -> bool {
+    before.to_xml() == after.to_xml()
 }
 
 /// Predicts one of several steps, between which the cluster settles. Afterwards, `cib` and `conditions` are those of the
@@ -145,6 +154,23 @@ impl<'p> Present<'p> {
         let mut imminent = advanced.as_ref().map_or_else(|| Ok(services.clone()), read)?;
         imminent.count_outages_since(&services);
         Ok(Self { cib, now, conditions, services, imminent })
+    }
+
+    /// The preview of another CIB, and of the `events` that follow it.
+    fn predict(
+        &self,
+        cib: &Document,
+        events: impl Fn(&mut Play<'_>) -> Result<(), DrillError>,
+    ) -> Result<Preview, DrillError> {
+        let end = self.play(cib, &events)?;
+        let mut preview = self.compare(&end)?;
+        if !self.conditions.running.is_empty() {
+            // A plan that overtakes the running actions lacks their results, and may choose other nodes.
+            let conditions = DrillConditions { running: Vec::new(), ..self.conditions.clone() };
+            let early = Present::of(self.cib, self.now, &conditions)?.play(cib, &events)?;
+            preview.assumptions.extend(fate::other_places(&end, &early));
+        }
+        Ok(preview)
     }
 
     /// Lets the cluster settle with another CIB, after `events`.

@@ -19,6 +19,7 @@ use lockstep_engine::parse::{Document, ElementId};
 use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
+use crate::cluster::life::Life;
 use crate::cluster::plans::action::{expected_code, is_on, meta};
 use crate::cluster::plans::policy::Reached;
 use crate::cluster::probes::migrations;
@@ -107,22 +108,25 @@ impl Cluster {
         for node in nodes.cloned().collect::<Vec<_>>() {
             if status::with_deleted_connection(&self.cib).any(|deleted| deleted == node) {
                 self.show_deleted_connection(&node);
-            } else if !self.is_removed(&node) {
-                // The engine would never connect to the node again.
-                attributes::set_transient(&mut self.cib, &node, SHUTDOWN, None);
+            } else if self.is_off(&node) || !self.is_removed(&node) {
+                self.allow_connection(&node);
             }
         }
     }
 
-    /// Keeps the engine from connecting to the remote nodes that are off. It counts on each connection that it starts,
-    /// so starts on all nodes would wait for probes there, until the connection has timed out on every member.
-    pub(in crate::cluster) fn leave_out_absent_remote_nodes(&mut self) {
-        let remote = self.derived.remote_nodes.iter().filter(|(_, it)| **it == Reached::Remote);
-        for (node, _) in remote {
-            if self.lives.get(node).is_some_and(|life| !life.phase.may_run_services()) {
-                attributes::set_transient(&mut self.cib, node, SHUTDOWN, Some("1"));
-            }
-        }
+    /// Whether a remote node was removed, was fenced or has left, and has not joined since. The cluster itself starts a
+    /// guest.
+    fn is_off(&self, node: &str) -> bool {
+        let is_away = |life: &Life| !life.phase.may_run_services() || self.is_removed(node);
+        self.derived.remote_nodes.get(node) == Some(&Reached::Remote)
+            && self.lives.get(node).is_some_and(is_away)
+    }
+
+    /// Lets the engine connect to a node again, unless that is off. The engine counts on each connection that it starts.
+    /// So starts on all nodes would wait for probes there, until the connection has timed out on every member.
+    fn allow_connection(&mut self, node: &str) {
+        let shutdown = self.is_off(node).then_some("1");
+        attributes::set_transient(&mut self.cib, node, SHUTDOWN, shutdown);
     }
 
     /// Shows a service as running on the remote node to which its migration has failed. The engine only does that for
@@ -178,20 +182,22 @@ impl Cluster {
         outcome.began_at = self.clock;
         let node = connection.id.clone();
         let succeeded = self.meaning(outcome.code).0 == expected_code(&action);
-        let looks_again = match action.to_task() {
-            Task::Start if succeeded => self.begin_connection(&node),
+        let reason = match action.to_task() {
+            // Before anything is started there, the next plan probes the node.
+            Task::Start if succeeded => self
+                .begin_connection(&node)
+                .then(|| format!("the connection to {node} is a new one")),
             Task::Stop if succeeded && !self.has_moved(&node, &host.name) => {
                 status::connection_ends(&mut self.cib, &node);
                 self.derived.remote_nodes = self.remote_nodes_in_force();
-                false
+                self.is_off(&node).then(|| format!("{node} is off"))
             }
-            _ => false,
+            _ => None,
         };
         let host = host.name.clone();
         self.result(&host, synapse, &action, key, outcome, news);
-        if looks_again {
-            // Before anything is started there, the next plan probes the node.
-            self.interrupt(&format!("the connection to {node} is a new one"), news);
+        if let Some(reason) = reason {
+            self.interrupt(&reason, news);
         }
         Ok(())
     }
@@ -265,6 +271,9 @@ impl Cluster {
         if self.is_remote(node) {
             status::remote_is_fenced(&mut self.cib, node, self.clock);
             self.derived.remote_nodes = self.remote_nodes_in_force();
+            if self.is_off(node) && self.connection(node).is_none() {
+                self.allow_connection(node);
+            }
         }
     }
 }

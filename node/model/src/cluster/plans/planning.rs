@@ -111,7 +111,6 @@ impl Cluster {
         let now = Timestamp { seconds: self.clock, offset: utc_offset };
         if self.has_lives() {
             self.settle_connections();
-            self.leave_out_absent_remote_nodes();
             self.show_failed_arrivals();
             self.show_all_parked_services();
             self.assume_unprobed_run(now);

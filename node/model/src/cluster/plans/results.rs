@@ -265,7 +265,7 @@ impl Cluster {
                 status::forget_resource(&mut self.cib, node, resource);
             }
             (GraphActionKind::Resource, Task::Cancel, Some(resource)) if success => {
-                recurring::forget(&mut self.cib, node, resource, &action.key);
+                self.cancelled(node, resource, &action.key, news);
             }
             (GraphActionKind::Resource, task, Some(resource)) => {
                 // The engine would recover from a failure in the history.
@@ -317,6 +317,23 @@ impl Cluster {
             _ => {}
         }
         success
+    }
+
+    /// Deletes a recurring operation with its failure. If nothing has followed that failure, the service would count as
+    /// healthy again, so it is probed.
+    fn cancelled(&mut self, node: &str, resource: &str, key: &str, news: &mut Vec<What>) {
+        let history = status::resource_history(&self.cib, node, resource).into_iter();
+        let entries = history.flat_map(|history| status::entries(&self.cib, history));
+        let latest = entries
+            .filter(|it| it.task() != "notify")
+            .max_by_key(|it| (it.call(), it.has_failed()));
+        let hides_failure =
+            latest.is_some_and(|it| it.has_failed() && it.operation_key() == Some(key));
+        recurring::forget(&mut self.cib, node, resource, key);
+        if hides_failure && self.has_lives() && !self.is_remote(resource) {
+            self.forget_for_probe(node, resource, news);
+            self.interrupt(&format!("the failed {key} on {node} was cancelled"), news);
+        }
     }
 
     /// Whether the engine would start or promote a service elsewhere after this action has failed, without a fencing.

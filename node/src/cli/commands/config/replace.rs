@@ -29,8 +29,8 @@ pub(super) struct Args {
     /// Only if this version is still in force (ADMIN.EPOCH, as shown by `status`)
     #[arg(long, value_name = "EPOCH")]
     expected: Option<String>,
-    /// Also end the standby and maintenance of nodes, and delete what the file does not mention:
-    /// attributes of nodes that it does not list, and options that only agents read
+    /// Also delete what the file does not mention: attributes of nodes that it does not list,
+    /// options that only agents read, and a standby or maintenance that began after it was saved
     #[arg(long)]
     exactly: bool,
     /// Print as JSON
@@ -105,14 +105,23 @@ impl Replacement {
     pub(super) fn new(present: &Document, mut cib: Document, exactly: bool) -> Self {
         let mut kept = Vec::new();
         keep_agents_state(present, &mut cib);
-        if !exactly {
+        if !exactly && is_earlier_copy(&cib, present) {
             let modes = keep_node_modes(present, &mut cib);
             kept.extend(modes.into_iter().map(|(node, mode)| format!("{node}: {mode}")));
+        }
+        if !exactly {
             keep_nodes(present, &mut cib);
             kept.extend(keep(present, &mut cib));
         }
         Self { cib, kept }
     }
+}
+
+/// Whether a cluster has written a file, before its latest change. Then the file cannot know of a later standby. Any other
+/// file says what its author wants for the nodes that it lists.
+fn is_earlier_copy(file: &Document, present: &Document) -> bool {
+    file.attr(file.root(), "crm_feature_set").is_some()
+        && status::epoch(file) < status::epoch(present)
 }
 
 /// A file with an empty list of nodes says nothing about them.

@@ -3,12 +3,12 @@
 use lockstep_base::exit::Exit;
 use lockstep_base::text::some_of;
 use lockstep_engine::parse::Document;
-use lockstep_model::operation::{Hold, Retirement};
+use lockstep_model::operation::Retirement;
 
 use crate::cli::shared::failure::Failure;
 use crate::cli::shared::live::Live;
 use crate::cli::shared::lookup::refusal;
-use crate::cli::shared::operate::{Wait, release};
+use crate::cli::shared::operate::{Wait, hold_until_stopped, release};
 use crate::cli::shared::output;
 
 /// What has to stop before the change from one CIB to the other. A resource that is being started counts.
@@ -39,25 +39,10 @@ pub(super) fn carry_out(
     retirement: &Retirement,
     wait: Wait<'_>,
 ) -> Result<Option<u64>, Failure> {
-    let interrupted = live.connection()?.catch_signals()?;
-    let begin = |cib: &mut Document| {
+    let stopped = hold_until_stopped(live, retirement.holds(), wait, |cib| {
         retirement.begin(cib, Live::now());
         Ok(())
-    };
-    let held = match live.change(begin) {
-        // Without an answer, it is unknown whether the change took effect.
-        Err(failure) if !failure.may_pass() => return Err(failure),
-        held => held,
-    };
-    let stopped = held.and_then(|held| {
-        live.interruptible(&interrupted, |live| {
-            retirement.holds().iter().map(Hold::goal).try_for_each(|goal| {
-                live.settle_for(held.index.unwrap_or(0), wait.patience, wait.quiet, Some(goal))?;
-                // A failed stop or maintenance mode also leaves the cluster with nothing to do.
-                live.check(goal)
-            })
-        })
-    });
+    })?;
     let finish = |cib: &mut Document| {
         retirement.finish(cib, Live::now()).map_err(|error| {
             Failure::new(Exit::Exists, format!("another change came in between: {error}"))

@@ -1,6 +1,6 @@
 //! Compares a service before and after a change, and finds the words for the difference.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::text::{self, some_of};
 use lockstep_model::cluster::view::Role;
@@ -130,6 +130,22 @@ impl Fate {
         let parts = parts.into_iter().flatten();
         parts.reduce(|all, next| format!("{all}, {next}")).unwrap_or(format!("wait{ending}"))
     }
+}
+
+/// The assumptions that no service ends on a node that it only has with `other` timing.
+pub(super) fn other_places(end: &Aftermath, other: &Aftermath) -> Vec<String> {
+    let mut alike: BTreeMap<Nodes, Vec<&String>> = BTreeMap::new();
+    for service in other.services.iter() {
+        let expected = nodes(end.services.named(&service.name), Role::Started);
+        let further = &nodes(Some(service), Role::Started) - &expected;
+        if !further.is_empty() {
+            alike.entry(further).or_default().push(&service.name);
+        }
+    }
+    let words = |(nodes, services)| {
+        format!("timing does not put {} on {}", listed(services), names(&nodes))
+    };
+    alike.into_iter().map(words).collect()
 }
 
 fn role(service: Option<&Service>) -> Role {

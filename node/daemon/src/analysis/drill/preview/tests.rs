@@ -120,6 +120,13 @@ fn what_would_happen_anyway_is_marked() {
 }
 
 #[test]
+fn an_operation_that_changes_nothing_announces_nothing() {
+    let mut cib = settled("");
+    attributes::set_permanent(&mut cib, "n1", "standby", Some("on"));
+    assert_eq!(of(&Operation::Start("server".into()), &cib, &DrillConditions::default()), [""; 0]);
+}
+
+#[test]
 fn a_refresh_finds_the_services_where_they_are() {
     let refresh = Operation::CleanUp(Cleanup { everything: true, ..Cleanup::default() });
     assert_eq!(of(&refresh, &settled(""), &DrillConditions::default()), [""; 0]);
