@@ -239,12 +239,12 @@ fn a_revert_after_a_restart_undoes_the_change_before_it() {
     cluster.prints(&format!("lockstep config show {version}"), "migration-threshold");
 }
 
-/// A service whose stop waits while the file `hangs` exists beside the agent.
+/// A service whose stop waits while the file `hangs` exists beside the agent. With `fails`, it does not start.
 const SLOW: &str = r#"#!/bin/sh
 cd "${0%/*}" || exit 5
 case "$1" in
 meta-data) echo '<resource-agent name="Slow"><version>1.1</version><parameters/><actions/></resource-agent>';;
-start) touch "runs-$LOCKSTEP_NODE";;
+start) [ ! -e fails ] && touch "runs-$LOCKSTEP_NODE";;
 stop) touch stops; while [ -e hangs ]; do sleep 0.05; done; rm -f "runs-$LOCKSTEP_NODE";;
 monitor) [ -e "runs-$LOCKSTEP_NODE" ] || exit 7;;
 *) exit 3;;
@@ -315,6 +315,26 @@ fn an_interrupted_deletion_leaves_nothing_stopped() {
     hanging.end_stops();
     cluster.prints("lockstep resource wait slows", "slow: started on n1");
     cluster.omits("lockstep config history", "stopped");
+}
+
+#[test]
+fn a_restart_leaves_no_trace_in_exports_and_fails_if_a_dependent_stays_down() {
+    let hanging = Hanging::new(&["n1"]);
+    let cluster = &hanging.cluster;
+    cluster.ok("lockstep resource create base ocf:lockstep:Dummy --wait");
+    cluster.ok("lockstep constraint order base slows --wait");
+    let restart = cluster.command("exec lockstep resource restart base").spawn().unwrap();
+    cluster.wait_until("a stop begins", || hanging.file("stops").exists());
+    cluster.prints("lockstep config show", "base-restart");
+    cluster.omits("lockstep config export; lockstep config export --format toml", "base-restart");
+    std::fs::write(hanging.file("fails"), "").unwrap();
+    hanging.end_stops();
+    let output = restart.wait_with_output().unwrap();
+    assert!(
+        !output.status.success() && text(&output).contains("slow is down"),
+        "{}",
+        text(&output)
+    );
 }
 
 #[test]

@@ -143,6 +143,7 @@ impl Knowledge {
         without_primary.retain(|name, _| !unprobed.contains(name));
         let mut all = self.own.clone();
         controllers::add(self, &mut all);
+        all.extend(waits::pauses(self, &starting));
         all.extend(waits::problems(self));
         all.extend(clocks::problems(self));
         for (node, left_s) in self.facts.iter().flat_map(|facts| &facts.awaited) {

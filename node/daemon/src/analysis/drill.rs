@@ -91,7 +91,7 @@ impl Baseline {
         }
         let mut given = Self::unsettled(cib, now, conditions)?;
         if is_cold {
-            given.services.expect_promotions();
+            given.services.expect_promotions(&Services::default());
         }
         catching(|| {
             let mut sandbox = Play::new(&given).into_settled()?;

@@ -22,6 +22,8 @@ pub use lockstep_engine::places::child_or_new;
 pub use configured::{ensure_node, interval_ms, node_id, node_names, option, recheck_interval_ms};
 pub(super) use configured::{ensure_remote_node, listed};
 pub use configured::{spelled, spelled_among};
+#[doc(hidden)]
+pub use history::failed_stops;
 pub(super) use history::{
     Entry, agent_of, entries, histories, is_role_known, is_trace, last_change_failed, leave_trace,
     remove_entries, role_in, suspect,

@@ -8,7 +8,7 @@ use lockstep_engine::time::Date;
 
 use super::id::new_id;
 use super::place::{self, Placement, RESTART_BAN};
-use super::{add_pair, constrain, is_resource, meta, new_set, nvpairs};
+use super::{add_pair, constrain, is_resource, meta, new_set, nvpairs, section};
 
 const OPTIONS: &str = "meta_attributes";
 const ROLE: &str = "target-role";
@@ -92,6 +92,15 @@ pub(crate) fn release(cib: &mut Document, resource: ElementId) {
             Some(role) if nvpairs::in_set(cib, hold).count() > 1 => cib.remove(role),
             _ => cib.remove(hold),
         }
+    }
+}
+
+/// Removes all holds. A copy of the configuration outlives the operations that they belong to.
+#[doc(hidden)]
+pub fn release_all(cib: &mut Document) {
+    let all = section(cib, "resources").into_iter().flat_map(|all| cib.children(all));
+    for resource in Vec::from_iter(all) {
+        release(cib, resource);
     }
 }
 

@@ -76,7 +76,8 @@ enum Command {
     },
     /// Replace the configuration, if the engine accepts the new one
     ///
-    /// What agents have written stays, and so do the standby and maintenance of nodes.
+    /// What agents have written stays. An older export of this cluster also ends no standby or maintenance of a node,
+    /// and no maintenance mode. Any other file does, if it lacks them.
     #[command(after_help = "Example: lockstep config replace cib.xml --expected 0.12")]
     Replace(replace::Args),
     Apply(apply::Args),

@@ -123,7 +123,7 @@ impl Live {
 
     fn judge(&self, goal: Option<Goal<'_>>, progress: &Progress) -> Outcome {
         goal.map_or(Ok(()), |goal| self.check(goal))?;
-        progress.restarted_guests().map_or(Ok(()), |why| Err(Failure::new(Exit::Error, why)))
+        progress.harm().map_or(Ok(()), |why| Err(Failure::new(Exit::Error, why)))
     }
 
     fn settle_with(

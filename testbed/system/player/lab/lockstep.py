@@ -61,9 +61,9 @@ class Lockstep:
     def configuration(self, host):
         return self.lab.run(host, "lockstep", "config", "show").text
 
-    def configure(self, host, before, after):
+    def configure(self, host, before, after, force):
         """Puts a changed configuration into force, all at once."""
-        return self.lab.run(host, "lockstep", "config", "replace", "-", input=after)
+        return self.lab.run(host, "lockstep", "config", "replace", "-", *["--force"] * force, input=after)
 
     COMMANDS: ClassVar = {
         "standby": "lockstep node standby {0}",

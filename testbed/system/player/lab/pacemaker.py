@@ -68,7 +68,7 @@ class Pacemaker:
     def configuration(self, host):
         return self.lab.run(host, "cibadmin", "--query").text
 
-    def configure(self, host, before, after):
+    def configure(self, host, before, after, force):
         """Puts a changed configuration into force, all at once."""
         lab = self.lab
         lab.put(host, "/run/before.xml", before)

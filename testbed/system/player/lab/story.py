@@ -219,7 +219,8 @@ class Player:
             for section in ("configuration/resources", "configuration/constraints"):
                 cib.find(section)[:] = self.story.cib(name).find(section)
 
-        self.edit(edit)
+        # Such a file may have a mistake on purpose.
+        self.edit(edit, force=True)
 
     def step_die(self, _, name, *on):
         """die NAME [on NODE]: a service ends by itself. Goes on when a monitor has seen it, or none has for 8 s."""
@@ -343,12 +344,12 @@ class Player:
 
         self.edit(edit)
 
-    def edit(self, edit):
+    def edit(self, edit, force=False):
         host = self.host()
         before = self.cluster.configuration(host)
         cib = ElementTree.fromstring(before)
         edit(cib)
-        result = self.cluster.configure(host, before, ElementTree.tostring(cib, encoding="unicode"))
+        result = self.cluster.configure(host, before, ElementTree.tostring(cib, encoding="unicode"), force)
         if result.code:
             self.problem("the configuration was refused", result.text.strip())
 

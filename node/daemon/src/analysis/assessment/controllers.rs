@@ -44,7 +44,6 @@ pub(super) fn add(known: &Knowledge, all: &mut Vec<Problem>) {
                 all.push(problem);
             }
         }
-        all.extend(facts.repeated.iter().map(problems::repeated));
     }
 }
 

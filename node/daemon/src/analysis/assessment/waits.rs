@@ -6,7 +6,7 @@ use lockstep_engine::explain::quoted;
 use lockstep_model::controller::HoldUp;
 
 use super::{Knowledge, Voters};
-use crate::analysis::problems::Problem;
+use crate::analysis::problems::{Problem, repeated};
 
 /// Upper bound on the running actions that get a problem each, and on the names in one problem.
 const SHOWN: usize = 3;
@@ -20,6 +20,21 @@ pub(super) fn problems(known: &Knowledge) -> Vec<Problem> {
         .map(|(node, left_s)| postponed_fencing(node, *left_s, &known.voters))
         .chain(hold_ups)
         .collect()
+}
+
+/// The actions that are repeated with pauses. The services that are about to start, and do not, wait for the first one.
+pub(super) fn pauses(known: &Knowledge, starting: &[String]) -> Vec<Problem> {
+    let mut all: Vec<Problem> = Vec::new();
+    for problem in known.facts.iter().flat_map(|facts| &facts.repeated).map(repeated) {
+        if !all.contains(&problem) {
+            all.push(problem);
+        }
+    }
+    if let Some(first) = all.first_mut() {
+        let waiting = starting.iter().filter(|name| !known.past.being_started.contains(*name));
+        first.affects = waiting.cloned().collect();
+    }
+    all
 }
 
 fn held_up(HoldUp { action, waiting, delays_recovery, left_s }: &HoldUp) -> Problem {

@@ -14,6 +14,7 @@ use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::plans::running::{Running, record_success};
 use lockstep_model::cluster::status;
+use lockstep_model::edit;
 use lockstep_model::operation::{Retirement, Step, Steps};
 
 use self::fate::Fate;
@@ -153,6 +154,9 @@ impl<'p> Present<'p> {
         let advanced = (!conditions.running.is_empty()).then(|| with_successes(cib, conditions));
         let mut imminent = advanced.as_ref().map_or_else(|| Ok(services.clone()), read)?;
         imminent.count_outages_since(&services);
+        for (node, resource) in status::failed_stops(cib) {
+            imminent.add_remains((node.to_owned(), resource.to_owned()));
+        }
         Ok(Self { cib, now, conditions, services, imminent })
     }
 
@@ -179,13 +183,20 @@ impl<'p> Present<'p> {
         cib: &Document,
         events: impl FnOnce(&mut Play<'_>) -> Result<(), DrillError>,
     ) -> Result<Aftermath, DrillError> {
+        let mut conditions = self.conditions.clone();
+        let may_be_mended =
+            !conditions.failed_fencings.is_empty() && devices(cib) != devices(self.cib);
+        let retried = may_be_mended.then(|| std::mem::take(&mut conditions.failed_fencings));
         let cib = with_successes(cib, self.conditions);
-        let mut baseline = Baseline::unsettled(cib, self.now, self.conditions.clone())?;
+        let mut baseline = Baseline::unsettled(cib, self.now, conditions)?;
         // A cleanup makes the cluster forget a service, but does not stop it.
         baseline.services.continue_from(&self.imminent);
-        baseline.services.expect_promotions();
+        baseline.services.expect_promotions(&self.services);
         catching(|| {
             let mut play = Play::for_preview(&baseline);
+            for node in retried.iter().flat_map(BTreeMap::keys) {
+                play.assume(format!("the changed fence devices can fence {node}"));
+            }
             events(&mut play)?;
             play.into_aftermath()
         })
@@ -233,6 +244,16 @@ impl<'p> Present<'p> {
         let probes = unknown.map(|names| format!("probes find no further instance of {names}"));
         end.assumptions.iter().cloned().chain(running).chain(probes).collect()
     }
+}
+
+/// The configuration of the fence devices, as XML.
+fn devices(cib: &Document) -> String {
+    let resources =
+        edit::section(cib, "resources").into_iter().flat_map(|all| cib.descendants(all));
+    let devices = resources.filter(|e| cib.attr(*e, "class") == Some("stonith"));
+    let mut xml = String::new();
+    devices.chain(edit::section(cib, "fencing-topology")).for_each(|e| cib.write_xml(e, &mut xml));
+    xml
 }
 
 /// A CIB in which the running actions have succeeded.

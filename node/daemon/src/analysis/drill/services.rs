@@ -64,7 +64,7 @@ pub(super) struct Services {
     by_resource: BTreeMap<String, usize>,
     /// The same by the names of services.
     by_name: BTreeMap<String, usize>,
-    /// The fence devices and connections that were active at the beginning.
+    /// The fence devices, connections and remains of failed services that were active at the beginning.
     helpers: BTreeSet<Instance>,
     /// Guest nodes, by the resource in which they run.
     guests: BTreeMap<String, String>,
@@ -171,11 +171,19 @@ impl Services {
             .copied()
     }
 
-    /// Lets promotable services count as down until they are promoted.
-    pub(super) fn expect_promotions(&mut self) {
+    /// Lets promotable services count as down until they are promoted, unless they have only had replicas `earlier`, too.
+    pub(super) fn expect_promotions(&mut self, earlier: &Self) {
+        let had_no_primary = |it: &Service| it.promotable && it.role() == Role::Started;
         for service in self.all.iter_mut().filter(|service| service.promotable) {
-            service.needed = Role::Promoted;
+            if !earlier.named(&service.name).is_some_and(had_no_primary) {
+                service.needed = Role::Promoted;
+            }
         }
+    }
+
+    /// Lets probes find an instance that does not count as working.
+    pub(super) fn add_remains(&mut self, instance: Instance) {
+        self.helpers.insert(instance);
     }
 
     /// An instance has reached a role, by a span of the timeline that ends now.

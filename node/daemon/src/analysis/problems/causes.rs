@@ -8,7 +8,7 @@ use lockstep_engine::explain::{OrderLoop, Remedy, ResourceFact, Why};
 
 use super::down::{self, Cause, CauseKind, Down, How, Reason};
 use super::drbd::Guard;
-use super::{Overview, Problem, Seen, capacity, listed};
+use super::{Overview, Problem, Seen, capacity, listed, nodes};
 
 /// Number of reasons that are given why nodes cannot have a resource; `explain` gives all.
 const REASONS_SHOWN: usize = 2;
@@ -18,7 +18,9 @@ const EDIT: &str = "lockstep config edit";
 
 /// Adds the problems of all resources that are down.
 pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
-    let all = down::all(seen);
+    let mut all = down::all(seen);
+    // The connection to a node that is off is a problem of that node. It starts when the node is back.
+    all.retain(|down| is_failure(&down.cause) || !nodes::is_missing_remote(seen, &down.name));
     let mut by_cause: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
     for (at, first) in first_causes(&behind(seen, &all)).into_iter().enumerate() {
         by_cause.entry(first).or_default().push(at);

@@ -107,7 +107,7 @@ fn not_unfenced(seen: &Seen<'_>, name: &str, past: &Past) -> Option<Problem> {
 }
 
 /// Whether a node is a remote machine that is not online, because its connection has failed or it was shut down.
-fn is_missing_remote(seen: &Seen<'_>, name: &str) -> bool {
+pub(super) fn is_missing_remote(seen: &Seen<'_>, name: &str) -> bool {
     let state = &seen.cluster.state;
     let has_failed =
         || seen.explainer.remembered_failures().any(|failure| failure.resource == name);

@@ -121,6 +121,7 @@ impl Cluster {
             attributes::take_back(&mut self.cib, node, false);
             self.forget_arrivals(node);
             self.remote_is_down(node);
+            self.leave_out_if_off(node, news);
         }
     }
 }

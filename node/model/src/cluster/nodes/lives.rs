@@ -133,9 +133,9 @@ impl Cluster {
         if self.is_removed(&node) || self.is_held(&node) {
             return Err(Refusal::Superseded);
         }
+        let was_off = self.is_off(&node);
         let (before, life) = self.live(&node, &self.hello(&node, tenant, !services.is_empty()))?;
         let was_up = before.as_ref().is_some_and(|before| before.phase == Phase::Up);
-        let was_off = before.as_ref().is_some_and(|before| !before.phase.may_run_services());
         let is_new_process = before.as_ref().is_none_or(|it| it.tenant.process != tenant.process);
         if was_up && !is_new_process {
             // It has joined before the group knew of tenures.
@@ -250,6 +250,7 @@ impl Cluster {
             if *reached != Reached::Guest {
                 self.connection_lost(node, news);
             }
+            self.leave_out_if_off(node, news);
             return self.give_up_on(node, news);
         }
         self.note_open_migrations(node);

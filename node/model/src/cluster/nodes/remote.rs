@@ -19,7 +19,7 @@ use lockstep_engine::parse::{Document, ElementId};
 use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
-use crate::cluster::life::Life;
+use crate::cluster::life::{Life, Phase};
 use crate::cluster::plans::action::{expected_code, is_on, meta};
 use crate::cluster::plans::policy::Reached;
 use crate::cluster::probes::migrations;
@@ -114,10 +114,15 @@ impl Cluster {
         }
     }
 
-    /// Whether a remote node was removed, was fenced or has left, and has not joined since. The cluster itself starts a
-    /// guest.
-    fn is_off(&self, node: &str) -> bool {
-        let is_away = |life: &Life| !life.phase.may_run_services() || self.is_removed(node);
+    /// Whether a remote node was removed, was fenced or has left, and has not joined since. A worker that leaves just ends
+    /// when its connection has stopped. The cluster itself starts a guest.
+    pub(super) fn is_off(&self, node: &str) -> bool {
+        let has_left = || self.connection(node).is_none() && self.is_idle(node);
+        let is_away = |life: &Life| match life.phase {
+            Phase::Down | Phase::Fenced => true,
+            Phase::Lost if has_left() => true,
+            Phase::Lost | Phase::Up | Phase::Parked(_) => self.is_removed(node),
+        };
         self.derived.remote_nodes.get(node) == Some(&Reached::Remote)
             && self.lives.get(node).is_some_and(is_away)
     }
@@ -127,6 +132,27 @@ impl Cluster {
     fn allow_connection(&mut self, node: &str) {
         let shutdown = self.is_off(node).then_some("1");
         attributes::set_transient(&mut self.cib, node, SHUTDOWN, shutdown);
+    }
+
+    /// Takes a remote node that is off out of the plans, as soon as its connection needs no recovery.
+    pub(in crate::cluster) fn leave_out_if_off(&mut self, node: &str, news: &mut Vec<What>) {
+        if !self.is_off(node) {
+            return;
+        }
+        if let Some(Connection { host, .. }) = self.connection(node) {
+            let history = status::resource_history(&self.cib, &host, node).into_iter();
+            let entries = history.flat_map(|history| status::entries(&self.cib, history));
+            if entries
+                .max_by_key(|it| (it.call(), it.has_failed()))
+                .is_some_and(|it| it.has_failed())
+            {
+                return;
+            }
+            // Nothing has failed, and no monitor would find out before its interval is over.
+            status::forget_resource(&mut self.cib, &host, node);
+        }
+        self.allow_connection(node);
+        self.interrupt(&format!("{node} is off"), news);
     }
 
     /// Shows a service as running on the remote node to which its migration has failed. The engine only does that for
@@ -271,9 +297,6 @@ impl Cluster {
         if self.is_remote(node) {
             status::remote_is_fenced(&mut self.cib, node, self.clock);
             self.derived.remote_nodes = self.remote_nodes_in_force();
-            if self.is_off(node) && self.connection(node).is_none() {
-                self.allow_connection(node);
-            }
         }
     }
 }

@@ -31,11 +31,6 @@ pub(crate) fn changes_placement(graph: &Graph) -> bool {
     })
 }
 
-/// Whether a graph may leave the engine with other choices than it had.
-fn may_leave_work(graph: &Graph) -> bool {
-    changes_placement(graph) || graph.synapses.iter().any(|it| is_switching_off(&it.action))
-}
-
 /// The remote nodes for whose connections a graph has this task.
 fn connections(graph: &Graph, task: Task) -> impl Iterator<Item = &str> {
     let actions = graph.synapses.iter().map(|synapse| &synapse.action);
@@ -61,6 +56,16 @@ impl Cluster {
         stopped.any(|node| connections(next, Task::Start).any(|other| other == node))
     }
 
+    /// Whether a completed graph may have left the engine with other choices than it had. A fencing that was given up
+    /// waits for the next event.
+    fn may_leave_work(&self, graph: &Graph) -> bool {
+        if graph.synapses.iter().any(|synapse| is_switching_off(&synapse.action)) {
+            self.fencing_failures.is_empty()
+        } else {
+            changes_placement(graph)
+        }
+    }
+
     /// Asks for another plan if the completed one has left work, and that work has an end.
     pub(super) fn follow_up(&mut self) {
         // Real agents may not do what the look ahead assumes.
@@ -74,7 +79,8 @@ impl Cluster {
         let level = self.versions.level();
         let may_follow = Feature::FollowsUp.is_in(level) && self.wanted.is_none();
         let completed = self.transition.as_ref().filter(|_| may_follow);
-        let Some(now) = completed.filter(|it| may_leave_work(&it.graph)).map(|it| it.now) else {
+        let Some(now) = completed.filter(|it| self.may_leave_work(&it.graph)).map(|it| it.now)
+        else {
             return;
         };
         let next = self.policy.plan(&self.cib, self.planned + 1, now, level);

@@ -234,3 +234,16 @@ pub(in crate::cluster) fn role_in(cib: &Document, history: ElementId, level: u16
         _ => role,
     })
 }
+
+/// The nodes and resources whose histories end with a failed stop. Those services may still run.
+#[doc(hidden)]
+pub fn failed_stops(cib: &Document) -> impl Iterator<Item = (&str, &str)> {
+    let has_failed_stop = |history| {
+        let latest = entries(cib, history).max_by_key(|entry| (entry.call(), entry.has_failed()));
+        latest.is_some_and(|entry| entry.task() == "stop" && entry.has_failed())
+    };
+    super::states(cib).flat_map(move |(node, state)| {
+        let failed = histories(cib, state).filter(move |(_, history)| has_failed_stop(*history));
+        failed.map(move |(resource, _)| (node, resource))
+    })
+}

@@ -177,6 +177,36 @@ fn no_service_is_stopped_for_a_remote_node_that_is_off() {
 }
 
 #[test]
+fn a_remote_node_that_is_fenced_on_request_is_offline_at_once() {
+    let mut sim = with_remote_node();
+    let (node, name, value) = ("n4".into(), attributes::TERMINATE.into(), Some("true".into()));
+    sim.propose(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
+    sim.play();
+    assert_eq!(sim.leading().cluster().connection("n4"), None);
+    assert!(hosts(&sim, "db").iter().any(|host| host != "n4"));
+    sim.power_off("n4");
+    sim.boot("n4", 2);
+    sim.play();
+    assert_eq!(hosts(&sim, "db"), ["n4"]);
+    assert!(!failed(&sim, "n4_monitor_5000"));
+}
+
+#[test]
+fn no_recovery_waits_for_a_remote_node_that_was_stopped_in_order() {
+    let mut sim = with_remote_node();
+    let (node, name, value) = ("n4".into(), attributes::SHUTDOWN.into(), Some("1".into()));
+    sim.propose(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
+    sim.play();
+    sim.power_off("n4");
+    sim.pass_time(1_100);
+    let (node, resource) = (hosts(&sim, "db").remove(0), "db".to_owned());
+    sim.propose(Command::Fail { node, resource });
+    sim.play();
+    assert_eq!(hosts(&sim, "db").len(), 1);
+    assert!(sim.leading().cluster().transition().unwrap().is_over());
+}
+
+#[test]
 fn a_remote_node_is_held_if_a_service_keeps_getting_it_fenced() {
     let mut sim = cluster(&cib(REMOTE, ""));
     for incarnation in 1..4 {

@@ -6,6 +6,7 @@ use lockstep_base::exit::Exit;
 use lockstep_base::text::some_of;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::schema::{self, Version, Violation};
+use lockstep_model::edit::hold;
 use lockstep_model::edit::older::{self, to_older};
 use lockstep_model::edit::runtime::remove_agents_state;
 use lockstep_model::policy::strategy;
@@ -87,6 +88,7 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         let message = format!("{name}: {error}{}", violation.unwrap_or_default());
         Failure::new(Exit::Config, message)
     })?;
+    hold::release_all(&mut cib);
     match arguments.format {
         Format::Xml => print_xml(cib, &name, arguments),
         Format::Toml => output::print(&as_manifest(&cib).to_toml()),

@@ -12,6 +12,7 @@ use lockstep_model::cluster::command::{Epoch, VERSION};
 use lockstep_model::cluster::{Refusal, is_in_force, status};
 use lockstep_model::edit::keep::{dropped, keep};
 use lockstep_model::edit::runtime::{keep_agents_state, keep_node_modes};
+use lockstep_model::edit::{is_true, option};
 use lockstep_model::policy::NotAdmitted;
 
 use super::report::{Report, confirm_deletions};
@@ -108,6 +109,7 @@ impl Replacement {
         if !exactly && is_earlier_copy(&cib, present) {
             let modes = keep_node_modes(present, &mut cib);
             kept.extend(modes.into_iter().map(|(node, mode)| format!("{node}: {mode}")));
+            kept.extend(keep_maintenance_mode(present, &mut cib));
         }
         if !exactly {
             keep_nodes(present, &mut cib);
@@ -122,6 +124,15 @@ impl Replacement {
 fn is_earlier_copy(file: &Document, present: &Document) -> bool {
     file.attr(file.root(), "crm_feature_set").is_some()
         && status::epoch(file) < status::epoch(present)
+}
+
+fn keep_maintenance_mode(present: &Document, cib: &mut Document) -> Option<String> {
+    const NAME: &str = "maintenance-mode";
+    let is_on = |cib: &Document| option::get(cib, NAME).is_some_and(is_true);
+    (is_on(present) && !is_on(cib)).then(|| {
+        option::set(cib, NAME, "true");
+        format!("option {NAME}=true")
+    })
 }
 
 /// A file with an empty list of nodes says nothing about them.

@@ -148,7 +148,7 @@ fn too_few_without(
 }
 
 pub(super) fn is_online(status: &Status, node: &str) -> bool {
-    status.nodes.iter().any(|known| known.name == node && known.online)
+    status.all_nodes().any(|known| known.name == node && known.online)
 }
 
 pub(super) fn running_on(status: &Status, node: &str) -> usize {

@@ -1,6 +1,8 @@
 //! `resource restart`: restarts a resource with everything that depends on it.
 
 use lockstep_base::exit::Exit;
+use lockstep_engine::parse::Document;
+use lockstep_model::cluster::view::{self, Role};
 use lockstep_model::operation::{Goal, Operation};
 
 use super::whereabouts;
@@ -46,6 +48,7 @@ pub(crate) fn restart(
     // Without a quorum, it would stay unknown whether the resource is left stopped.
     live.catch_up()?;
     let cib = live.cib()?;
+    let working = working(&cib);
     let restart = |limit_s| {
         let (resource, node) = (id.to_owned(), node.map(str::to_owned));
         let steps = operate::steps(&Operation::Restart { resource, node, limit_s }, &cib)?;
@@ -67,5 +70,15 @@ pub(crate) fn restart(
         let message = format!("{id} had {before} active instances, and now has {}", after.len());
         return Err(Failure::new(Exit::Error, message));
     }
-    output::print(&format!("{} on {}\n", released.result.words().concat(), after.join(", ")))
+    // What depends on it was stopped, too.
+    live.check(Goal::NotDown(&Vec::from_iter(working.iter().map(String::as_str))))?;
+    let nodes = node.map_or_else(|| after.join(", "), str::to_owned);
+    output::print(&format!("{} on {nodes}\n", released.result.words().concat()))
+}
+
+/// The primitives that run, and have not failed.
+fn working(cib: &Document) -> Vec<String> {
+    let works = |on: &view::Activity| on.role != Role::Stopped && !on.failed;
+    let all = view::resources_at(cib, Live::now()).into_iter();
+    all.filter(|one| one.active.iter().any(works)).map(|one| one.id).collect()
 }

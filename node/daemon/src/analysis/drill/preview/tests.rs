@@ -94,6 +94,30 @@ fn a_service_that_is_moved_stays_down_until_a_lost_machine_is_fenced() {
 }
 
 #[test]
+fn a_changed_fence_device_is_tried_again() {
+    let before = lose(&settled(""), "n3");
+    let after = before.to_xml().replace("fence_test", "fence_other");
+    let after = Document::parse(after.as_bytes(), &Limits::default()).unwrap();
+    let preview = preview([&before, &after], None, NOW, &unfenced("n3")).unwrap();
+    assert!(lines(&preview).contains(&"db: promoted on n2 ()".into()), "{preview:?}");
+    assert!(preview.assumptions.contains(&"the changed fence devices can fence n3".into()));
+}
+
+#[test]
+fn replicas_without_a_score_get_no_primary() {
+    let ban = "<rsc_location id='b' rsc='dbs' role='Promoted' score='-INFINITY' node='n3'/>";
+    let bans = ["n1", "n2", "n3"]
+        .map(|node| ban.replace("n3", node).replace("'b'", &format!("'b{node}'")));
+    let mut cib = settled(&bans.concat());
+    for node in ["n1", "n2", "n3"] {
+        edit::constrain::remove(&mut cib, &format!("b{node}"));
+        attributes::set_permanent(&mut cib, node, "master-db", None);
+    }
+    let told = of(&Operation::Stop("cache".into()), &cib, &DrillConditions::default());
+    assert_eq!(told, ["cache: stops on n1 (stays down)"]);
+}
+
+#[test]
 fn a_confirmation_releases_what_has_waited_for_the_fencing() {
     let before = lose(&settled(""), "n3");
     let mut after = before.clone();
