@@ -162,9 +162,15 @@ impl World {
         });
     }
 
+    /// Whether a machine has given itself up.
+    pub(super) fn awaits_reset(&self, machine: MachineId) -> bool {
+        self.machines[machine].controller.as_ref().is_some_and(|own| own.self_fencing.is_let_go())
+    }
+
     /// Tells a controller's self-fencing how recent its state is, and asks the group for the current decisions.
     pub(super) fn keep_in_touch(&mut self, machine: MachineId) {
-        if self.has_fence_devices() || self.stands_still(machine, Part::Controller) {
+        let is_needed = !self.has_fence_devices() || self.awaits_reset(machine);
+        if !is_needed || self.stands_still(machine, Part::Controller) {
             return;
         }
         let (at, now_ms) = (self.agreed_date(machine), self.monotonic_us(machine) / 1_000);

@@ -5,8 +5,8 @@
 mod watchdog;
 
 use super::{Controller, DiskAct, DiskGuard, Guard, Promise, WithoutQuorum};
-use crate::cluster::Cluster;
-use crate::cluster::command::Command;
+use crate::cluster::command::{Command, Lifetime};
+use crate::cluster::{Cluster, attributes};
 use crate::sbd::{Mailbox, Poll, Reading, Trouble};
 
 pub use watchdog::{Device, Watchdog};
@@ -96,7 +96,7 @@ impl<W: Device, D: Disks> SelfFencing<W, D> {
         controller: &Controller,
         asked_ms: u64,
     ) -> Result<Vec<Command>, String> {
-        let mut commands = Vec::new();
+        let mut commands = Vec::from_iter(self.is_let_go().then(|| standby(controller)).flatten());
         if self.source != Source::Default && !self.is_for_disks() && !controller.has_stopped() {
             self.watchdog.guard.set_node_lost_ms(controller.node_lost_ms());
             commands.extend(self.watchdog.in_touch(controller.cluster(), asked_ms)?);
@@ -159,6 +159,14 @@ impl<W: Device, D: Disks> SelfFencing<W, D> {
         }
         Ok(commands)
     }
+}
+
+/// Keeps services off a node that has got its quorum back, and will still be reset. The reset ends that standby.
+fn standby(controller: &Controller) -> Option<Command> {
+    let node = controller.own_node.clone().filter(|node| controller.has_joined(node))?;
+    let (name, value) = ("standby".to_owned(), Some("true".to_owned()));
+    let is_set = attributes::transient(controller.cluster().cib(), &node, &name).is_some();
+    (!is_set).then_some(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient })
 }
 
 fn arm_for_disks(

@@ -163,6 +163,9 @@ impl World {
             } else if online && !machine.has_storage && !machine.services.is_empty() {
                 return Some(format!("n{number} runs services without its storage"));
             }
+            if self.awaits_reset(number - 1) {
+                return Some(format!("n{number} waits for its reset"));
+            }
             if cluster.is_fencing_requested(&machine.name) {
                 return Some(format!("the request to fence n{number} has no result"));
             }
