@@ -329,9 +329,16 @@ impl Configuration {
             self.fence_device(&mut xml, device);
         }
         if let Some(id) = self.remote.as_ref().filter(|node| !self.removed.contains(*node)) {
+            let pause = if self.nodes.len().is_multiple_of(2) {
+                format!(
+                    r#"<instance_attributes id="{id}-p"><nvpair id="{id}-r" name="reconnect_interval" value="10s"/></instance_attributes>"#
+                )
+            } else {
+                String::new()
+            };
             let _ = write!(
                 xml,
-                r#"<primitive id="{id}" class="ocf" provider="pacemaker" type="remote"><operations><op id="{id}-m" name="monitor" interval="3s" timeout="3s"/><op id="{id}-s" name="start" interval="0" timeout="20s"/></operations><meta_attributes id="{id}-meta"><nvpair id="{id}-f" name="failure-timeout" value="20s"/></meta_attributes></primitive>"#
+                r#"<primitive id="{id}" class="ocf" provider="pacemaker" type="remote">{pause}<operations><op id="{id}-m" name="monitor" interval="3s" timeout="3s"/><op id="{id}-s" name="start" interval="0" timeout="20s"/></operations><meta_attributes id="{id}-meta"><nvpair id="{id}-f" name="failure-timeout" value="20s"/></meta_attributes></primitive>"#
             );
         }
         for resource in &self.resources {

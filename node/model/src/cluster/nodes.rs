@@ -2,6 +2,7 @@
 
 pub mod hidden_attributes;
 pub(super) mod lives;
+mod locks;
 pub(super) mod membership;
 pub(super) mod parked;
 pub mod remote;

@@ -190,7 +190,9 @@ impl Cluster {
     fn begin_tenure(&mut self, node: &str, services: &Services, news: &mut Vec<What>) {
         self.count_restart(node);
         self.before_forgetting(node, news);
+        let locks = self.locks_on(node);
         status::forget_node(&mut self.cib, node);
+        self.restore_locks(node, locks);
         for (resource, service) in services {
             status::suspect(&mut self.cib, node, resource, &service.agent);
         }

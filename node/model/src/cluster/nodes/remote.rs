@@ -20,11 +20,12 @@ use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::{Life, Phase};
-use crate::cluster::plans::action::{expected_code, is_on, meta};
+use crate::cluster::plans::action::{expected_code, is_on, meta, resource};
 use crate::cluster::plans::policy::Reached;
 use crate::cluster::probes::migrations;
 use crate::cluster::probes::unasked::may_run;
 use crate::cluster::{Cluster, Refusal, status};
+use crate::edit;
 use crate::orders::{AgentName, OrderKey, Outcome, Remains, Report, ResultCode, Status};
 
 /// The host of a connection, and the connection's recurring monitor.
@@ -104,14 +105,23 @@ impl Cluster {
     /// Settles what was left open for remote nodes whose connections have ended without a stop, with their hosts for
     /// example.
     pub(in crate::cluster) fn settle_connections(&mut self) {
-        let nodes = self.derived.remote_nodes.keys().filter(|node| self.connection(node).is_none());
-        for node in nodes.cloned().collect::<Vec<_>>() {
-            if status::with_deleted_connection(&self.cib).any(|deleted| deleted == node) {
+        for node in Vec::from_iter(self.derived.remote_nodes.keys().cloned()) {
+            if self.connection(&node).is_some() {
+                // Its connection has failed, and is yet to be stopped.
+                if self.is_off(&node) && !self.is_removed(&node) {
+                    attributes::set_transient(&mut self.cib, &node, SHUTDOWN, None);
+                }
+            } else if status::with_deleted_connection(&self.cib).any(|deleted| deleted == node) {
                 self.show_deleted_connection(&node);
             } else if self.is_off(&node) || !self.is_removed(&node) {
                 self.allow_connection(&node);
             }
         }
+    }
+
+    /// Whether an action starts the connection to a node that is off.
+    pub(in crate::cluster) fn connects_in_vain(&self, action: &GraphAction) -> bool {
+        action.to_task() == Task::Start && resource(action).is_some_and(|node| self.is_off(node))
     }
 
     /// Whether a remote node was removed, was fenced or has left, and has not joined since. A worker that leaves just ends
@@ -130,8 +140,22 @@ impl Cluster {
     /// Lets the engine connect to a node again, unless that is off. The engine counts on each connection that it starts.
     /// So starts on all nodes would wait for probes there, until the connection has timed out on every member.
     fn allow_connection(&mut self, node: &str) {
-        let shutdown = self.is_off(node).then_some("1");
+        let shutdown = (self.is_off(node) && !self.may_await_reconnect(node)).then_some("1");
         attributes::set_transient(&mut self.cib, node, SHUTDOWN, shutdown);
+    }
+
+    /// Whether `reconnect_interval` may keep a connection failed after its stop. The engine does not start it then. If its
+    /// node were shutting down as well, each plan would fence that node again.
+    fn may_await_reconnect(&self, node: &str) -> bool {
+        let cib = &self.cib;
+        let histories =
+            status::states(cib).filter_map(|(host, _)| status::resource_history(cib, host, node));
+        let mut entries = histories.flat_map(|history| status::entries(cib, history));
+        // A connection may have it from a template, or by reference.
+        let mut settings =
+            edit::section(cib, "resources").into_iter().flat_map(|all| cib.descendants(all));
+        entries.any(|entry| entry.has_failed())
+            && settings.any(|pair| cib.attr(pair, "name") == Some("reconnect_interval"))
     }
 
     /// Takes a remote node that is off out of the plans, as soon as its connection needs no recovery.
@@ -139,8 +163,9 @@ impl Cluster {
         if !self.is_off(node) {
             return;
         }
-        if let Some(Connection { host, .. }) = self.connection(node) {
-            let history = status::resource_history(&self.cib, &host, node).into_iter();
+        let connection = self.connection(node);
+        if let Some(Connection { host, .. }) = &connection {
+            let history = status::resource_history(&self.cib, host, node).into_iter();
             let entries = history.flat_map(|history| status::entries(&self.cib, history));
             if entries
                 .max_by_key(|it| (it.call(), it.has_failed()))
@@ -149,10 +174,15 @@ impl Cluster {
                 return;
             }
             // Nothing has failed, and no monitor would find out before its interval is over.
-            status::forget_resource(&mut self.cib, &host, node);
+            status::forget_resource(&mut self.cib, host, node);
         }
         self.allow_connection(node);
-        self.interrupt(&format!("{node} is off"), news);
+        let is_awaited = self.transition.as_ref().is_some_and(|plan| {
+            plan.graph.synapses.iter().any(|synapse| self.connects_in_vain(&synapse.action))
+        });
+        if connection.is_some() || is_awaited {
+            self.interrupt(&format!("{node} is off"), news);
+        }
     }
 
     /// Shows a service as running on the remote node to which its migration has failed. The engine only does that for
@@ -208,22 +238,22 @@ impl Cluster {
         outcome.began_at = self.clock;
         let node = connection.id.clone();
         let succeeded = self.meaning(outcome.code).0 == expected_code(&action);
-        let reason = match action.to_task() {
-            // Before anything is started there, the next plan probes the node.
-            Task::Start if succeeded => self
-                .begin_connection(&node)
-                .then(|| format!("the connection to {node} is a new one")),
+        let is_new = match action.to_task() {
+            Task::Start if succeeded => self.begin_connection(&node),
             Task::Stop if succeeded && !self.has_moved(&node, &host.name) => {
                 status::connection_ends(&mut self.cib, &node);
                 self.derived.remote_nodes = self.remote_nodes_in_force();
-                self.is_off(&node).then(|| format!("{node} is off"))
+                false
             }
-            _ => None,
+            _ => false,
         };
         let host = host.name.clone();
         self.result(&host, synapse, &action, key, outcome, news);
-        if let Some(reason) = reason {
-            self.interrupt(&reason, news);
+        if is_new {
+            // Before anything is started there, the next plan probes the node.
+            self.interrupt(&format!("the connection to {node} is a new one"), news);
+        } else if action.to_task() == Task::Stop {
+            self.leave_out_if_off(&node, news);
         }
         Ok(())
     }

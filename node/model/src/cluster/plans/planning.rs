@@ -79,7 +79,9 @@ impl Cluster {
         let is_possible = |action: &GraphAction| {
             let record = action.node.as_ref().and_then(|node| self.nodes.get(&node.name));
             match action.kind {
-                GraphActionKind::Resource => record.is_none_or(|record| record.online),
+                GraphActionKind::Resource => {
+                    record.is_none_or(|record| record.online) && !self.connects_in_vain(action)
+                }
                 // The next plan has it again. It may pause for a minute, and would withhold stops meanwhile.
                 GraphActionKind::Cluster => action.to_task() != Task::Fence,
                 GraphActionKind::Pseudo => true,

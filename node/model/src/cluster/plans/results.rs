@@ -288,6 +288,7 @@ impl Cluster {
                 self.track_arrival(node, action, outcome.code);
                 let recorded = self.as_recorded(node, resource, action, outcome);
                 self.policy.record(&mut self.cib, &recorded, &result);
+                self.record_lock(node, resource, action, outcome);
                 if task == Task::MigrateTo {
                     migrations::forget_earlier_arrivals(&mut self.cib, node, resource);
                 }

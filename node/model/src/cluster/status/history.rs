@@ -112,7 +112,11 @@ pub(in crate::cluster) fn is_trace(cib: &Document, history: ElementId) -> bool {
     cib.children(history).next().is_none()
 }
 
-fn history_or_trace(cib: &Document, node: &str, resource: &str) -> Option<ElementId> {
+pub(in crate::cluster) fn history_or_trace(
+    cib: &Document,
+    node: &str,
+    resource: &str,
+) -> Option<ElementId> {
     let mut all = histories(cib, find_state(cib, node)?);
     let found = all.find(|(name, _)| *name == resource);
     found.map(|(_, history)| history)

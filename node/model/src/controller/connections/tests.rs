@@ -177,6 +177,27 @@ fn no_service_is_stopped_for_a_remote_node_that_is_off() {
 }
 
 #[test]
+fn a_lost_remote_node_is_fenced_once_whatever_its_connection_does_after_a_failure() {
+    let interval = r#"<instance_attributes id="i"><nvpair id="r" name="reconnect_interval" value="30s"/>
+        </instance_attributes><operations>"#;
+    let on_fail = |what| REMOTE.replace("interval=", &format!(r#"on-fail="{what}" interval="#));
+    let others = ["restart", "stop", "fence"].map(on_fail);
+    for remote in [REMOTE.replace("<operations>", interval)].into_iter().chain(others) {
+        let mut sim = cluster(&cib(&remote, ""));
+        sim.boot("n4", 1);
+        sim.play();
+        sim.power_off("n4");
+        for _ in 0..20 {
+            sim.pass_time(6_000);
+            (0..50).for_each(|_| _ = sim.play_one());
+        }
+        let fencings = sim.leading().cluster().fencings().iter().filter(|it| it.target == "n4");
+        assert!(fencings.count() <= 1, "{remote}");
+        assert_eq!(hosts(&sim, "db").len(), 1, "{remote}");
+    }
+}
+
+#[test]
 fn a_remote_node_that_is_fenced_on_request_is_offline_at_once() {
     let mut sim = with_remote_node();
     let (node, name, value) = ("n4".into(), attributes::TERMINATE.into(), Some("true".into()));
