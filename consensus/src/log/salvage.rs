@@ -28,3 +28,11 @@ pub(super) fn read<F: Folder>(folder: &F, salt: u32) -> Option<Replay> {
     }
     replay.finish().ok().filter(|replay| has_end && replay.is_complete())
 }
+
+/// Whether any record is sound with this member's salt. That proves whose folder it is.
+pub(super) fn has_own_record<F: Folder>(folder: &F, salt: u32) -> bool {
+    segments(folder).unwrap_or_default().into_iter().any(|number| {
+        let bytes = folder.read(&segment_name(number)).unwrap_or_default();
+        !sound_records(salt, &bytes).is_empty()
+    })
+}

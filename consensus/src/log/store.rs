@@ -93,13 +93,18 @@ impl<F: Folder> LogStore<F> {
         if !error.may_be_damage() {
             return Err(error);
         }
-        let log = salvage::read(&self.folder, self.identity.salt());
+        let salt = self.identity.salt();
+        let log = salvage::read(&self.folder, salt);
+        let has_lost_identity = || {
+            matches!(error, StoreError::NotOurs { .. })
+                && salvage::has_own_record(&self.folder, salt)
+        };
         match log.and_then(|log| Content::with_snapshot(&self.folder, log).ok()) {
             Some(content) => {
                 self.rewrite(content)?;
                 Ok(Damage::Repaired(error.finding()))
             }
-            None if error.is_damage() => {
+            None if error.is_damage() || has_lost_identity() => {
                 self.content.log.hard_state = HardState::LOST;
                 Ok(Damage::Lost(error.finding()))
             }

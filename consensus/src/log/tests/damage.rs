@@ -35,6 +35,17 @@ fn all_damage(folder: &MemoryFolder) -> Vec<(String, Option<Vec<u8>>)> {
 }
 
 #[test]
+fn a_damaged_log_that_loses_its_identity_as_well_comes_from_the_leader() {
+    let folder = folder_with(&aged());
+    for name in folder.list_now() {
+        if name == "identity" || name.starts_with("snapshot-") {
+            folder.restart().remove(&name).expect("it is there");
+        }
+    }
+    assert!(matches!(mend(&folder).2, Some(Damage::Lost(_))));
+}
+
+#[test]
 fn no_damage_goes_unnoticed() {
     let (batches, mut counts) = (aged(), [0; 3]);
     let sound = reopen(&folder_with(&batches));
