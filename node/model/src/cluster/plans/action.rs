@@ -88,7 +88,7 @@ pub(crate) fn fencing(cib: &Document, node: &str) -> GraphAction {
     }
 }
 
-/// Carries out an action that needs no agent. Returns whether it erased a fail count or a history.
+/// Carries out an action that needs no agent. Returns whether it erased a failure or a history.
 pub(in crate::cluster) fn carry_out_here(cib: &mut Document, action: &GraphAction) -> bool {
     let (Some(node), Some(primitive)) = (&action.node, &action.primitive) else {
         return false;
@@ -97,10 +97,16 @@ pub(in crate::cluster) fn carry_out_here(cib: &mut Document, action: &GraphActio
         Task::ClearFailCount => {
             let operation = meta(action, "operation");
             let operation = operation.map(|task| (task, interval_ms(action)));
-            let had_failed = failures::clear(cib, &node.name, &primitive.id, operation);
+            let entries = |cib: &Document| {
+                let history = status::resource_history(cib, &node.name, &primitive.id);
+                history.map(|history| cib.children(history).count())
+            };
+            let (before, had_count) =
+                (entries(cib), failures::clear(cib, &node.name, &primitive.id, operation));
             // Otherwise the engine would count it as a failure that has to be cleared, forever.
             failures::forget_last(cib, &node.name, &primitive.id, operation);
-            had_failed
+            // A failed probe has no count, and may still have banned its resource.
+            had_count || entries(cib) != before
         }
         Task::LrmDelete => {
             let was_known = status::resource_history(cib, &node.name, &primitive.id).is_some();
