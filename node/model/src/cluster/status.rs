@@ -25,7 +25,7 @@ pub use configured::{spelled, spelled_among};
 #[doc(hidden)]
 pub use history::failed_stops;
 pub(super) use history::{
-    Entry, agent_of, entries, histories, history_or_trace, is_role_known, is_trace,
+    Entry, agent_of, entries, final_failure, histories, history_or_trace, is_role_known, is_trace,
     last_change_failed, leave_trace, remove_entries, role_in, suspect,
 };
 pub use history::{forget_resource, has_result, resource_history};

@@ -9,6 +9,8 @@
 //! The state of its services is known as long as its executor lives and the connection is not
 //! stopped. After that, they are probed.
 
+mod absence;
+
 use std::collections::BTreeMap;
 
 use lockstep_engine::action::Task;
@@ -19,13 +21,11 @@ use lockstep_engine::parse::{Document, ElementId};
 use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
-use crate::cluster::life::{Life, Phase};
-use crate::cluster::plans::action::{expected_code, is_on, meta, resource};
+use crate::cluster::plans::action::{expected_code, is_on, meta};
 use crate::cluster::plans::policy::Reached;
 use crate::cluster::probes::migrations;
 use crate::cluster::probes::unasked::may_run;
 use crate::cluster::{Cluster, Refusal, status};
-use crate::edit;
 use crate::orders::{AgentName, OrderKey, Outcome, Remains, Report, ResultCode, Status};
 
 /// The host of a connection, and the connection's recurring monitor.
@@ -116,72 +116,6 @@ impl Cluster {
             } else if self.is_off(&node) || !self.is_removed(&node) {
                 self.allow_connection(&node);
             }
-        }
-    }
-
-    /// Whether an action starts the connection to a node that is off.
-    pub(in crate::cluster) fn connects_in_vain(&self, action: &GraphAction) -> bool {
-        action.to_task() == Task::Start && resource(action).is_some_and(|node| self.is_off(node))
-    }
-
-    /// Whether a remote node was removed, was fenced or has left, and has not joined since. A worker that leaves just ends
-    /// when its connection has stopped. The cluster itself starts a guest.
-    pub(super) fn is_off(&self, node: &str) -> bool {
-        let has_left = || self.connection(node).is_none() && self.is_idle(node);
-        let is_away = |life: &Life| match life.phase {
-            Phase::Down | Phase::Fenced => true,
-            Phase::Lost if has_left() => true,
-            Phase::Lost | Phase::Up | Phase::Parked(_) => self.is_removed(node),
-        };
-        self.derived.remote_nodes.get(node) == Some(&Reached::Remote)
-            && self.lives.get(node).is_some_and(is_away)
-    }
-
-    /// Lets the engine connect to a node again, unless that is off. The engine counts on each connection that it starts.
-    /// So starts on all nodes would wait for probes there, until the connection has timed out on every member.
-    fn allow_connection(&mut self, node: &str) {
-        let shutdown = (self.is_off(node) && !self.may_await_reconnect(node)).then_some("1");
-        attributes::set_transient(&mut self.cib, node, SHUTDOWN, shutdown);
-    }
-
-    /// Whether `reconnect_interval` may keep a connection failed after its stop. The engine does not start it then. If its
-    /// node were shutting down as well, each plan would fence that node again.
-    fn may_await_reconnect(&self, node: &str) -> bool {
-        let cib = &self.cib;
-        let histories =
-            status::states(cib).filter_map(|(host, _)| status::resource_history(cib, host, node));
-        let mut entries = histories.flat_map(|history| status::entries(cib, history));
-        // A connection may have it from a template, or by reference.
-        let mut settings =
-            edit::section(cib, "resources").into_iter().flat_map(|all| cib.descendants(all));
-        entries.any(|entry| entry.has_failed())
-            && settings.any(|pair| cib.attr(pair, "name") == Some("reconnect_interval"))
-    }
-
-    /// Takes a remote node that is off out of the plans, as soon as its connection needs no recovery.
-    pub(in crate::cluster) fn leave_out_if_off(&mut self, node: &str, news: &mut Vec<What>) {
-        if !self.is_off(node) {
-            return;
-        }
-        let connection = self.connection(node);
-        if let Some(Connection { host, .. }) = &connection {
-            let history = status::resource_history(&self.cib, host, node).into_iter();
-            let entries = history.flat_map(|history| status::entries(&self.cib, history));
-            if entries
-                .max_by_key(|it| (it.call(), it.has_failed()))
-                .is_some_and(|it| it.has_failed())
-            {
-                return;
-            }
-            // Nothing has failed, and no monitor would find out before its interval is over.
-            status::forget_resource(&mut self.cib, host, node);
-        }
-        self.allow_connection(node);
-        let is_awaited = self.transition.as_ref().is_some_and(|plan| {
-            plan.graph.synapses.iter().any(|synapse| self.connects_in_vain(&synapse.action))
-        });
-        if connection.is_some() || is_awaited {
-            self.interrupt(&format!("{node} is off"), news);
         }
     }
 

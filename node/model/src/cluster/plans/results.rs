@@ -323,13 +323,9 @@ impl Cluster {
     /// Deletes a recurring operation with its failure. If nothing has followed that failure, the service would count as
     /// healthy again, so it is probed.
     fn cancelled(&mut self, node: &str, resource: &str, key: &str, news: &mut Vec<What>) {
-        let history = status::resource_history(&self.cib, node, resource).into_iter();
-        let entries = history.flat_map(|history| status::entries(&self.cib, history));
-        let latest = entries
-            .filter(|it| it.task() != "notify")
-            .max_by_key(|it| (it.call(), it.has_failed()));
-        let hides_failure =
-            latest.is_some_and(|it| it.has_failed() && it.operation_key() == Some(key));
+        let history = status::resource_history(&self.cib, node, resource);
+        let failure = history.and_then(|history| status::final_failure(&self.cib, history));
+        let hides_failure = failure.is_some_and(|it| it.operation_key() == Some(key));
         recurring::forget(&mut self.cib, node, resource, key);
         if hides_failure && self.has_lives() && !self.is_remote(resource) {
             self.forget_for_probe(node, resource, news);

@@ -136,9 +136,8 @@ impl Cluster {
             history.filter(|history| status::role_in(cib, *history, level) != Role::Stopped)
         };
         let Some(history) = running_on(node) else { return false };
-        let latest = status::entries(cib, history).max_by_key(|it| (it.call(), it.has_failed()));
         // It was looked for after its failure.
-        let has_failed = latest.is_some_and(|entry| entry.has_failed());
+        let has_failed = status::final_failure(cib, history).is_some();
         let runs_elsewhere = self.nodes.keys().any(|it| it != node && running_on(it).is_some());
         let is_doubted = !has_failed && !runs_elsewhere && !self.inquiries.contains_key(name);
         if is_doubted {

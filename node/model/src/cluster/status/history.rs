@@ -239,13 +239,17 @@ pub(in crate::cluster) fn role_in(cib: &Document, history: ElementId, level: u16
     })
 }
 
+/// The latest entry of a history, apart from notifications, if that is a failure.
+pub(in crate::cluster) fn final_failure(cib: &Document, history: ElementId) -> Option<Entry<'_>> {
+    let all = entries(cib, history).filter(|entry| entry.task() != "notify");
+    all.max_by_key(|entry| (entry.call(), entry.has_failed())).filter(|entry| entry.has_failed())
+}
+
 /// The nodes and resources whose histories end with a failed stop. Those services may still run.
 #[doc(hidden)]
 pub fn failed_stops(cib: &Document) -> impl Iterator<Item = (&str, &str)> {
-    let has_failed_stop = |history| {
-        let latest = entries(cib, history).max_by_key(|entry| (entry.call(), entry.has_failed()));
-        latest.is_some_and(|entry| entry.task() == "stop" && entry.has_failed())
-    };
+    let has_failed_stop =
+        |history| final_failure(cib, history).is_some_and(|it| it.task() == "stop");
     super::states(cib).flat_map(move |(node, state)| {
         let failed = histories(cib, state).filter(move |(_, history)| has_failed_stop(*history));
         failed.map(move |(resource, _)| (node, resource))

@@ -122,8 +122,10 @@ impl Replacement {
 /// Whether a cluster has written a file, before its latest change. Then the file cannot know of a later standby. Any other
 /// file says what its author wants for the nodes that it lists.
 fn is_earlier_copy(file: &Document, present: &Document) -> bool {
-    file.attr(file.root(), "crm_feature_set").is_some()
-        && status::epoch(file) < status::epoch(present)
+    let saved = status::epoch(file);
+    // Only a cluster counts on from the numbers with which people begin a CIB.
+    let has_counted = saved.epoch > 1 || status::number(file, "num_updates") > 0;
+    has_counted && saved < status::epoch(present)
 }
 
 fn keep_maintenance_mode(present: &Document, cib: &mut Document) -> Option<String> {

@@ -2,6 +2,7 @@
 
 use lockstep_base::exit::Exit;
 use lockstep_engine::parse::Document;
+use lockstep_model::cluster::status;
 use lockstep_model::cluster::view::{self, Role};
 use lockstep_model::operation::{Goal, Operation};
 
@@ -72,7 +73,7 @@ pub(crate) fn restart(
     }
     // What depends on it was stopped, too.
     live.check(Goal::NotDown(&Vec::from_iter(working.iter().map(String::as_str))))?;
-    let nodes = node.map_or_else(|| after.join(", "), str::to_owned);
+    let nodes = node.map_or_else(|| after.join(", "), |node| status::spelled(&now, node));
     output::print(&format!("{} on {nodes}\n", released.result.words().concat()))
 }
 
