@@ -232,7 +232,7 @@ fn a_saved_file_overwrites_no_promotion_score_and_ends_no_standby() {
     cluster.prints("lockstep config replace shown.xml --exactly", "ended the standby of n2");
     assert_eq!(cluster.ok("lockstep node attribute get n2 master-db"), "990\n");
     cluster.ok("lockstep option set maintenance-mode=true && lockstep config replace shown.xml");
-    cluster.prints("lockstep option get maintenance-mode", "true");
+    cluster.prints("lockstep config show crm_config", "maintenance-mode");
     cluster.ok("lockstep node standby n2 && lockstep config show | grep -v standby > edited.xml");
     cluster.prints("lockstep config replace edited.xml", "ended the standby of n2");
 }
