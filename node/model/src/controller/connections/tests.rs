@@ -54,6 +54,22 @@ fn with_remote_node() -> Sim {
     sim
 }
 
+/// n4 has left in order.
+fn with_stopped_remote_node() -> Sim {
+    let mut sim = with_remote_node();
+    set(&mut sim, "n4", attributes::SHUTDOWN, "1");
+    sim.power_off("n4");
+    sim.pass_time(1_100);
+    sim
+}
+
+/// Sets a transient attribute, and plays what follows.
+fn set(sim: &mut Sim, node: &str, name: &str, value: &str) {
+    let (node, name, value) = (node.into(), name.into(), Some(value.into()));
+    sim.propose(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
+    sim.play();
+}
+
 fn runs(sim: &Sim, node: &str, resource: &str) -> bool {
     sim.services.contains(&(node.into(), resource.into()))
 }
@@ -82,12 +98,7 @@ fn the_connection_to_a_node_that_may_run_a_service_cannot_be_deleted() {
 
 #[test]
 fn a_remote_node_that_was_stopped_in_order_is_connected_when_it_returns() {
-    let mut sim = with_remote_node();
-    let (node, name, value) = ("n4".into(), attributes::SHUTDOWN.into(), Some("1".into()));
-    sim.propose(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
-    sim.play();
-    sim.power_off("n4");
-    sim.pass_time(1_100);
+    let mut sim = with_stopped_remote_node();
     assert_eq!(sim.leading().cluster().connection("n4"), None);
     sim.boot("n4", 2);
     sim.play();
@@ -166,9 +177,8 @@ fn no_service_is_stopped_for_a_remote_node_that_is_off() {
     for _ in 0..5 {
         sim.pass_time(6_000);
         sim.play();
-        let (node, name, value) = ("n1".into(), "a".into(), Some(sim.planned().to_string()));
-        sim.propose(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
-        sim.play();
+        let value = sim.planned().to_string();
+        set(&mut sim, "n1", "a", &value);
         assert_eq!(hosts(&sim, "db").len(), 1);
     }
     sim.boot("n4", 2);
@@ -200,9 +210,7 @@ fn a_lost_remote_node_is_fenced_once_whatever_its_connection_does_after_a_failur
 #[test]
 fn a_remote_node_that_is_fenced_on_request_is_offline_at_once() {
     let mut sim = with_remote_node();
-    let (node, name, value) = ("n4".into(), attributes::TERMINATE.into(), Some("true".into()));
-    sim.propose(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
-    sim.play();
+    set(&mut sim, "n4", attributes::TERMINATE, "true");
     assert_eq!(sim.leading().cluster().connection("n4"), None);
     assert!(hosts(&sim, "db").iter().any(|host| host != "n4"));
     sim.power_off("n4");
@@ -214,12 +222,7 @@ fn a_remote_node_that_is_fenced_on_request_is_offline_at_once() {
 
 #[test]
 fn no_recovery_waits_for_a_remote_node_that_was_stopped_in_order() {
-    let mut sim = with_remote_node();
-    let (node, name, value) = ("n4".into(), attributes::SHUTDOWN.into(), Some("1".into()));
-    sim.propose(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
-    sim.play();
-    sim.power_off("n4");
-    sim.pass_time(1_100);
+    let mut sim = with_stopped_remote_node();
     let (node, resource) = (hosts(&sim, "db").remove(0), "db".to_owned());
     sim.propose(Command::Fail { node, resource });
     sim.play();
