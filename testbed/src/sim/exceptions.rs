@@ -64,12 +64,6 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "fences",
     ),
     (
-        "A device whose agent was killed takes a node's storage before its next unfencing, or never.",
-        Unknowable,
-        "storage_fencing.rs",
-        "drop_late_fencings",
-    ),
-    (
         "A node that signs off while its watchdog is to fence it need not be reset. What runs there is checked.",
         Unknowable,
         "check/commands.rs",

@@ -3,7 +3,6 @@
 //! The machine keeps running, and so do its services. They do no harm until the machine is unfenced.
 
 use lockstep_consensus::random::Random;
-use lockstep_node::orders::TARGET;
 
 use super::mode::{Faults, Fencing, Setup, Size};
 use super::world::{MachineId, World, note};
@@ -29,12 +28,6 @@ impl World {
         state.executors_since_boot.clear();
     }
 
-    /// A device whose agent was killed acts before the next unfencing, or never.
-    fn drop_late_fencings(&mut self, machine: MachineId) {
-        let target = Some(self.machines[machine].name.as_str());
-        self.runs.retain(|_, run| !(run.over && run.operation.parameter(TARGET) == target));
-    }
-
     /// Unfences a machine. A machine that is fenced itself has no say about others.
     pub(super) fn give_storage(&mut self, by: MachineId, machine: MachineId) {
         if by != machine && !self.machines[by].has_storage {
@@ -42,7 +35,6 @@ impl World {
         }
         note!(self, "n{} gets its storage", machine + 1);
         self.machines[machine].has_storage = true;
-        self.drop_late_fencings(machine);
         for service in self.machines[machine].services.keys().cloned().collect::<Vec<_>>() {
             self.check_active_once(&service);
         }
