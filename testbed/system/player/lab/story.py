@@ -319,6 +319,9 @@ class Player:
 
         def edit(cib):
             configuration = cib.find("configuration")
+            # A new cluster may come with defaults. Both managers have to get the same configuration.
+            for defaults in configuration.findall("rsc_defaults"):
+                configuration.remove(defaults)
             for section in wanted:
                 there = configuration.find(section.tag)
                 if there is None:
