@@ -14,7 +14,7 @@ use lockstep_base::moment::Moment;
 use self::arrivals::Arrivals;
 use self::migrations::{Expectation, Migrations};
 use self::planning::Proposed;
-use super::connections::Pending;
+use super::connections::{Leaving, Pending};
 use super::delays::Delays;
 use super::fencing::last_vote::Postponed;
 use super::fencing::resets::Reset;
@@ -95,6 +95,7 @@ pub(super) struct Leading {
     pub(super) open_orders: BTreeMap<OrderKey, OpenOrder>,
     /// Actions on connections to remote nodes that are under way.
     pub(super) connections: BTreeMap<OrderKey, Pending>,
+    pub(super) leaving: Leaving,
     /// Nodes without a fence device that are expected to reset themselves.
     pub(super) resets: BTreeMap<OrderKey, Reset>,
     /// Nodes from which resources were migrated before the transition with this number, and that
@@ -170,6 +171,7 @@ impl Leading {
             nodes: BTreeMap::new(),
             open_orders: BTreeMap::new(),
             connections: BTreeMap::new(),
+            leaving: Leaving::default(),
             resets: BTreeMap::new(),
             origins: None,
             planned_at_ms: now_ms,

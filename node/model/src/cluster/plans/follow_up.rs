@@ -7,7 +7,6 @@
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphActionKind};
 
-use super::action::is_on_connection;
 use crate::cluster::Cluster;
 use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::levels::feature::Feature;
@@ -31,13 +30,6 @@ pub(crate) fn changes_placement(graph: &Graph) -> bool {
     })
 }
 
-/// The remote nodes for whose connections a graph has this task.
-fn connections(graph: &Graph, task: Task) -> impl Iterator<Item = &str> {
-    let actions = graph.synapses.iter().map(|synapse| &synapse.action);
-    let found = actions.filter(move |action| is_on_connection(action) && action.to_task() == task);
-    found.filter_map(|action| Some(action.primitive.as_ref()?.id.as_str()))
-}
-
 impl Cluster {
     /// Whether the latest plans have only followed each other, and the engine will never be content. Then they only end if
     /// one of them waits for all actions.
@@ -46,14 +38,6 @@ impl Cluster {
         let plan = self.transition.as_ref().filter(|plan| plan.aborted.is_none());
         latest.all(|plan| plan.head.reason == EARLIER_ENDED)
             && plan.is_some_and(|plan| !self.policy.comes_to_rest(&self.cib, plan.now))
-    }
-
-    /// Whether a graph would connect again to a remote node whose connection the last plan has stopped. That node is
-    /// leaving, and its return causes a plan.
-    fn reconnects(&self, next: &Graph) -> bool {
-        let mut stopped =
-            self.transition.iter().flat_map(|plan| connections(&plan.graph, Task::Stop));
-        stopped.any(|node| connections(next, Task::Start).any(|other| other == node))
     }
 
     /// Whether a completed graph may have left the engine with other choices than it had. A fencing that was given up
@@ -84,7 +68,7 @@ impl Cluster {
             return;
         };
         let next = self.policy.plan(&self.cib, self.planned + 1, now, level);
-        if next.is_ok_and(|next| changes_placement(&next.graph) && !self.reconnects(&next.graph))
+        if next.is_ok_and(|next| changes_placement(&next.graph))
             && self.policy.comes_to_rest(&self.cib, now)
         {
             self.wanted = Some(REASON.to_owned());

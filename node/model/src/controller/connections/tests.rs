@@ -105,6 +105,17 @@ fn a_remote_node_that_was_stopped_in_order_is_connected_when_it_returns() {
     assert!(runs(&sim, "n4", "db"));
 }
 
+#[test]
+fn a_worker_gets_time_to_end_after_its_shutdown_and_is_connected_again_if_it_stays() {
+    let mut sim = with_remote_node();
+    set(&mut sim, "n4", attributes::SHUTDOWN, "1");
+    set(&mut sim, "n2", "unrelated", "1");
+    sim.pass_time(1_000);
+    assert_eq!(sim.leading().cluster().connection("n4"), None);
+    sim.play_but("");
+    assert!(runs(&sim, "n4", "db"));
+}
+
 /// Until there is a configuration, every machine that connects is taken for a member.
 #[test]
 fn a_machine_may_join_before_the_configuration_says_that_it_is_a_remote_node() {
