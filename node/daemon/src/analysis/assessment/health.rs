@@ -37,6 +37,7 @@ pub(super) fn add(known: &Knowledge, all: &mut Vec<Problem>) {
         .into_iter()
         .chain(broken(&health.broken))
         .chain(narrow(&health.narrow))
+        .chain(flapping(&health.flapping))
         .chain(dropping.into_iter().map(|node| dropping_out(known, node)))
         .chain(stopped(&health.stopped).filter(|_| known.no_quorum.is_none()));
     for problem in found {
@@ -101,6 +102,16 @@ fn narrow(paths: &BTreeSet<Path>) -> Option<Problem> {
         problem
             .because("small ones arrive, so the machines seem well, but cannot confirm each other's entries")
             .advised("repair the network: give interfaces, switches and tunnels the same MTU. This shows the addresses:"),
+    )
+}
+
+fn flapping(paths: &BTreeSet<Path>) -> Option<Problem> {
+    Some(
+        of_paths(paths, "The network keeps dropping out")?
+            .because(
+                "connections broke three times within a minute, and no single machine is the cause",
+            )
+            .advised("repair the network: look for lost packets. This shows the addresses:"),
     )
 }
 

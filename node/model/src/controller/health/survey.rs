@@ -39,6 +39,8 @@ pub struct Survey {
     pub narrow: BTreeSet<Path>,
     /// The nodes that keep dropping out.
     pub unsteady: BTreeSet<String>,
+    /// The paths that keep dropping out, although neither end is to blame.
+    pub flapping: BTreeSet<Path>,
     /// The nodes that have stopped services for lack of a quorum within the last minutes.
     pub stopped: BTreeSet<String>,
     /// The clocks that differ from the agreed date, each with the seconds by which it is ahead.
@@ -76,6 +78,9 @@ impl Survey {
         let silent = report.silent.iter().filter(|(_, for_ms)| **for_ms >= BROKEN_AFTER_MS);
         self.broken.extend(silent.map(|(other, _)| other).filter(|it| runs(it)).map(path));
         self.narrow.extend(report.narrow.iter().filter(|it| runs(it)).map(path));
+        let is_blameless = |end: &String| !self.unsteady.contains(end);
+        let flapping = report.unsteady.iter().filter(|it| *it != node && is_blameless(it));
+        self.flapping.extend(flapping.filter(|_| is_blameless(node)).map(path));
     }
 }
 

@@ -126,6 +126,7 @@ fn a_node_is_only_blamed_for_breaks_that_most_others_see() {
     let new_executor = |all: &mut Machines| connect(all, all.now_ms);
     let new_controller = |all: &mut Machines| {
         all.controllers[2].settings.incarnation += 1;
+        all.controllers[2].observations.breaks.clear();
         connect(all, 1);
     };
     let other_link = |all: &mut Machines| {
@@ -133,22 +134,25 @@ fn a_node_is_only_blamed_for_breaks_that_most_others_see() {
         (0..3).for_each(|at| all.step(at, Input::Measured(Measured::LinkLost)));
     };
     let only_controllers = |_: &mut Machines| {};
-    for (breaks, meanwhile, blamed) in [
-        (&[[0, 2], [1, 2]][..], same_executor, &[2][..]),
-        (&[[0, 2]], same_executor, &[]),
-        (&[[0, 1], [0, 2], [1, 2]], same_executor, &[]),
-        (&[[0, 2], [1, 2]], new_executor, &[]),
-        (&[[0, 2], [1, 2]], new_controller, &[]),
-        (&[[0, 2], [1, 2]], other_link, &[]),
-        (&[[0, 2], [1, 2]], only_controllers, &[]),
+    for (breaks, meanwhile, blamed, is_network) in [
+        (&[[0, 2], [1, 2]][..], same_executor, &[2][..], false),
+        (&[[0, 2]], same_executor, &[], true),
+        (&[[0, 1], [0, 2], [1, 2]], same_executor, &[], true),
+        (&[[0, 2], [1, 2]], new_executor, &[], false),
+        (&[[0, 2], [1, 2]], new_controller, &[], false),
+        (&[[0, 2], [1, 2]], other_link, &[], false),
+        (&[[0, 2], [1, 2]], only_controllers, &[], false),
     ] {
         let mut all = Machines::new(3);
         connect(&mut all, 1);
         all.flap(breaks, meanwhile);
         let blamed: BTreeSet<String> = blamed.iter().copied().map(name).collect();
         assert!(all.surveys().iter().all(|survey| survey.unsteady == blamed), "{breaks:?}");
+        let paths = breaks.iter().filter(|_| is_network).map(|[a, b]| (name(*a), name(*b)));
+        let paths: BTreeSet<Path> = paths.collect();
+        assert!(all.surveys().iter().all(|survey| survey.flapping == paths), "{breaks:?}");
         all.run(60);
-        assert!(all.surveys()[0].unsteady.is_empty());
+        assert!(all.surveys().iter().all(|it| it.unsteady.is_empty() && it.flapping.is_empty()));
     }
 }
 
