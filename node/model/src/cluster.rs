@@ -45,6 +45,7 @@ use crate::orders::tenure::{Services, Tenant};
 use command::{Command, ControllerId, Entry, Epoch};
 use event::{Event, What};
 use fencing::records::{FencingRecord, Fencings};
+use fencing::senders::Senders;
 use levels::additions::Additions;
 use levels::versions::{Earlier, Versions};
 use life::Life;
@@ -170,6 +171,7 @@ pub struct Cluster {
     lives: BTreeMap<String, Life>,
     rotation: Rotation,
     inquiries: Inquiries,
+    senders: Senders,
     derived: Derived,
     policy: Arc<dyn Policy>,
 }
@@ -225,6 +227,7 @@ impl Cluster {
             lives: BTreeMap::new(),
             rotation: Rotation::default(),
             inquiries: Inquiries::new(),
+            senders: Senders::new(),
             additions: Additions::default(),
             derived: Derived::new(name),
             policy,

@@ -6,6 +6,7 @@
 
 mod capacity;
 pub mod device;
+pub(crate) mod fence_agents;
 mod fencing;
 mod message;
 mod operation;

@@ -6,4 +6,5 @@ pub mod records;
 pub mod requests;
 mod results;
 pub mod self_fencing;
+pub(super) mod senders;
 pub(super) mod shared_disks;

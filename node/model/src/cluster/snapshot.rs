@@ -22,6 +22,7 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 
 use super::fencing::records::Fencings;
+use super::fencing::senders::Senders;
 use super::levels::additions::Additions;
 use super::levels::versions::{Earlier, Versions};
 use super::life::Life;
@@ -67,9 +68,11 @@ struct Snapshot {
     joined_after: BTreeMap<String, u64>,
 }
 
-/// Layout 8. Layouts that are still written for older members are shorter: layout 7 lacks the last four parts, layout 5
-/// also the third, and layout 4 also the second.
-type Newest = (Snapshot, Earlier, Additions, BTreeMap<String, Life>, Carrying, Rotation, Inquiries);
+/// Layout 8. Layouts that are still written for older members are shorter: layout 7 lacks the last part, layout 5 also
+/// the third, and layout 4 also the second.
+type Newest = (Snapshot, Earlier, Additions, OfLevel6);
+
+type OfLevel6 = (BTreeMap<String, Life>, Carrying, Rotation, Inquiries, Senders);
 
 /// The actions that the latest plan and the one before it have taken along.
 type Carrying = [Vec<Carried>; 2];
@@ -126,10 +129,7 @@ impl Frozen {
     }
 
     fn write(&self, to: impl Write) -> io::Result<()> {
-        let Self {
-            layout,
-            parts: (snapshot, earlier, additions, lives, carried, rotation, inquiries),
-        } = self;
+        let Self { layout, parts: (snapshot, earlier, additions, of_level_6) } = self;
         let mut to = BufWriter::new(to);
         to.write_all(&layout.to_le_bytes())?;
         codec::write(snapshot, &mut to)?;
@@ -142,7 +142,7 @@ impl Frozen {
             debug_assert_eq!(*additions, Additions::default(), "lost in layout {layout}");
         }
         if *layout >= 8 {
-            codec::write(&(lives, carried, rotation, inquiries), &mut to)?;
+            codec::write(of_level_6, &mut to)?;
         }
         to.flush()
     }
@@ -200,10 +200,7 @@ fn decode(bytes: &[u8]) -> Result<Newest, SnapshotError> {
         lacking.extend(codec::encode(&Additions::default()));
     }
     if layout < 8 {
-        lacking.extend(codec::encode(&BTreeMap::<String, Life>::new()));
-        lacking.extend(codec::encode(&Carrying::default()));
-        lacking.extend(codec::encode(&Rotation::default()));
-        lacking.extend(codec::encode(&Inquiries::new()));
+        lacking.extend(codec::encode(&OfLevel6::default()));
     }
     codec::read(plain.chain(lacking.as_slice())).map_err(malformed)
 }
@@ -251,6 +248,7 @@ impl Cluster {
             lives,
             rotation,
             inquiries,
+            senders,
             derived: _,
             policy: _,
         } = self;
@@ -283,15 +281,9 @@ impl Cluster {
         };
         let carried = [transition, previous]
             .map(|plan| plan.as_ref().map(Transition::carried).unwrap_or_default().to_vec());
-        let parts = (
-            snapshot,
-            earlier.clone(),
-            additions.clone(),
-            lives.clone(),
-            carried,
-            rotation.clone(),
-            inquiries.clone(),
-        );
+        let of_level_6 =
+            (lives.clone(), carried, rotation.clone(), inquiries.clone(), senders.clone());
+        let parts = (snapshot, earlier.clone(), additions.clone(), of_level_6);
         Frozen { layout: versions.layout(), parts }
     }
 
@@ -301,8 +293,8 @@ impl Cluster {
         bytes: &[u8],
         policy: Arc<dyn Policy>,
     ) -> Result<Self, SnapshotError> {
-        let (snapshot, earlier, additions, lives, [carried, carried_before], rotation, inquiries) =
-            decode(bytes)?;
+        let (snapshot, earlier, additions, of_level_6) = decode(bytes)?;
+        let (lives, [carried, carried_before], rotation, inquiries, senders) = of_level_6;
         if snapshot.name != name {
             return Err(SnapshotError::OfAnother(snapshot.name));
         }
@@ -328,6 +320,7 @@ impl Cluster {
             lives,
             rotation,
             inquiries,
+            senders,
             earlier,
             additions,
             derived: Derived::new(name),

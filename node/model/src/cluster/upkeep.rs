@@ -14,7 +14,7 @@ use super::event::What;
 use super::failures::Failure;
 use super::fencing::records::FencingRecord;
 use super::levels::feature::Feature;
-use super::life::{Phase, Proof, Target};
+use super::life::{Phase, Target};
 use super::plans::action::is_on;
 use super::plans::policy::ActionResult;
 use super::probes::{migrations, unasked};
@@ -213,8 +213,7 @@ impl Cluster {
         let last = self.nodes.get(&node).map_or(0, |record| record.incarnation);
         if self.has_lives() {
             let target = Target::Process(process.unwrap_or(last));
-            self.fence(&node, target, Proof::Operator, news)
-                .map_err(|_| Refusal::IsOnline(node.clone()))?;
+            self.fence(&node, target, None, news).map_err(|_| Refusal::IsOnline(node.clone()))?;
         } else {
             self.is_fenced(&node, "off", news);
         }

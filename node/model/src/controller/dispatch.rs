@@ -76,6 +76,9 @@ pub enum Wait {
     /// The target of a fencing still answers, and the cluster has no quorum without it.
     #[doc(hidden)]
     Quorum { node: String, left_s: Option<u64> },
+    /// This node was fenced but not switched off, and may still migrate the resource to another place.
+    #[doc(hidden)]
+    Sender { node: String, resource: String },
 }
 
 impl std::fmt::Display for Wait {
@@ -99,6 +102,7 @@ impl std::fmt::Display for Wait {
             Self::Vote { node } => write!(f, "the controller of {node} gives up its vote first"),
             Self::Target { node } => write!(f, "{node} has yet to record the migration"),
             Self::Quorum { node, .. } => write!(f, "the cluster has no quorum without {node}"),
+            Self::Sender { node, .. } => write!(f, "{node} may still complete a migration"),
         }
     }
 }
@@ -135,6 +139,10 @@ impl Dispatch<'_> {
         }
         if forgets_too_early(transition, synapse) {
             return Next::Wait(Wait::Stop);
+        }
+        if let Some((node, resource)) = cluster.sender_against(action).zip(resource(action)) {
+            let (node, resource) = (node.to_owned(), resource.to_owned());
+            return Next::Wait(Wait::Sender { node, resource });
         }
         if let Some(node) = leading.unaware_target(action, self.peers) {
             return Next::Wait(Wait::Target { node: node.to_owned() });
@@ -209,6 +217,7 @@ impl Dispatch<'_> {
         let node = action.node.as_ref().map_or("", |node| node.name.as_str());
         let under_way = self.limits.under_way(&leading.open_orders);
         !leading.retries.is_pausing(node, now.monotonic_ms)
+            && !leading.retries.may_be_undone(action, now.monotonic_ms)
             && !fencing::has_to_wait(action, self.cluster, under_way)
     }
 }

@@ -6,7 +6,6 @@
 //! the first success; where it ended is the action's result. After failures the next executor
 //! tries.
 
-pub(super) mod agents;
 mod devices;
 pub(super) mod disks;
 pub mod halves;

@@ -3,8 +3,9 @@
 use lockstep_engine::graph::GraphAction;
 
 use super::assignment::Assignment;
+pub use super::fencing::possible_calls;
 use super::fencing::{self, resets};
-pub use super::fencing::{agents::controls_access, possible_calls};
+pub use crate::orders::fence_agents::controls_access;
 use lockstep_base::text::listed;
 
 use crate::checks;

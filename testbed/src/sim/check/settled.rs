@@ -158,7 +158,7 @@ impl World {
                 {
                     return Some(format!("n{number} was removed, and runs {service}"));
                 }
-            } else if !machine.left && !online {
+            } else if !online {
                 return Some(format!("n{number} is not online"));
             } else if online && !machine.has_storage && !machine.services.is_empty() {
                 return Some(format!("n{number} runs services without its storage"));

@@ -38,6 +38,9 @@ pub struct OwnFacts {
     /// The nodes whose fencing waits, because the cluster needs their votes; each with the seconds that are left.
     #[doc(hidden)]
     pub spared: Vec<(String, Option<u64>)>,
+    /// The resources that wait, each with the fenced node that may still migrate it.
+    #[doc(hidden)]
+    pub senders: BTreeMap<String, String>,
     /// The state of its links to the other controllers.
     pub links: Vec<ControllerLinks>,
     pub link_numbers: LinkNumbers,
@@ -53,8 +56,13 @@ impl OwnFacts {
             Wait::Quorum { node, left_s } => Some((node.clone(), *left_s)),
             _ => None,
         });
+        let senders = waiting.values().filter_map(|wait| match wait {
+            Wait::Sender { node, resource } => Some((resource.clone(), node.clone())),
+            _ => None,
+        });
         Self {
             node: node.to_owned(),
+            senders: senders.collect(),
             awaited: controller.awaited_nodes(now),
             unconnected: controller.unconnected_nodes(now),
             hold_ups: controller.hold_ups(now),

@@ -13,11 +13,13 @@ const SHOWN: usize = 3;
 
 pub(super) fn problems(known: &Knowledge) -> Vec<Problem> {
     let spared = known.facts.iter().flat_map(|facts| &facts.spared);
+    let senders = known.facts.iter().flat_map(|facts| &facts.senders);
     let mut hold_ups: Vec<_> = known.facts.iter().flat_map(|facts| &facts.hold_ups).collect();
     hold_ups.sort_by_key(|hold_up| !hold_up.delays_recovery);
     let hold_ups = hold_ups.into_iter().take(SHOWN).map(held_up);
     spared
         .map(|(node, left_s)| postponed_fencing(node, *left_s, &known.voters))
+        .chain(senders.map(|(resource, node)| unfinished_migration(resource, node)))
         .chain(hold_ups)
         .collect()
 }
@@ -65,4 +67,13 @@ fn postponed_fencing(node: &str, left_s: Option<u64>, voters: &Voters) -> Proble
         .at(node)
         .advised(format!("start Lockstep on {missing}; or, to accept that all services stop until {node} is back:"))
         .helped_by(format!("lockstep node fence {}", quoted(node)))
+}
+
+fn unfinished_migration(resource: &str, node: &str) -> Problem {
+    let problem = Problem::new(Severity::Error, format!("{resource} waits until {node} is back or off"))
+        .because(&format!("{node} was fenced during a migration of {resource}, and has only lost its storage. It may still complete that migration"))
+        .at(node)
+        .advised(format!("reboot {node}; or switch it off, and confirm that:"))
+        .helped_by(format!("lockstep node confirm-down {}", quoted(node)));
+    Problem { affects: vec![resource.to_owned()], ..problem }
 }

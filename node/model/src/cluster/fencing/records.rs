@@ -115,8 +115,7 @@ impl Cluster {
         });
         self.fencing_failures.remove(&node);
         let is_proved = if self.has_lives() {
-            let proof = self.proof_of(&node, &fencing.detail);
-            self.fence(&node, Target::Process(incarnation), proof, news).is_ok()
+            self.fence(&node, Target::Process(incarnation), Some(&fencing.detail), news).is_ok()
         } else {
             self.is_fenced(&node, &fencing.action, news);
             true

@@ -80,10 +80,9 @@ impl Cluster {
             return Ok(());
         }
         if self.has_lives() {
-            let proof = self.proof_of(target, report);
             let had_failure =
                 matches!(self.planned_fencing(target), Some(FencingCause::Failed { .. }));
-            self.fence(target, Target::OfPlan(order.transition), proof, news)?;
+            self.fence(target, Target::OfPlan(order.transition), Some(report), news)?;
             if had_failure {
                 // Its failed services may have kept the engine from planning their starts elsewhere.
                 self.wanted.get_or_insert_with(|| format!("{target} was fenced"));

@@ -280,20 +280,27 @@ impl Cluster {
         self.show_parked_services(node);
     }
 
-    /// Applies a successful fencing. An error says why it does not prove that nothing runs there.
+    /// Applies a successful fencing, by its report; an operator's confirmation has none. An error says why it does not
+    /// prove that nothing runs there.
     pub(in crate::cluster) fn fence(
         &mut self,
         node: &str,
         target: Target,
-        proof: Proof,
+        report: Option<&str>,
         news: &mut Vec<What>,
     ) -> Result<(), NotFenced> {
+        let proof = report.map_or(Proof::Operator, |report| self.proof_of(node, report));
         let phase = match self.live(node, &Event::Fenced { target, proof }) {
             Ok((_, life)) => life.phase,
             Err(_) if !self.lives.contains_key(node) => Phase::Fenced,
             Err(life::Refusal::IsUp) => return Err(NotFenced::IsUp),
             Err(_) => return Err(NotFenced::Late),
         };
+        if proof == Proof::Device && report.is_some_and(|report| self.may_outlive(node, report)) {
+            self.note_sender(node);
+        } else if self.forget_sender(node, news) {
+            self.interrupt(&format!("{node} is off, and sends no more services"), news);
+        }
         self.is_fenced(node, "off", news);
         let Phase::Parked(services) = phase else {
             return Ok(());

@@ -113,6 +113,7 @@ impl Cluster {
         let now = Timestamp { seconds: self.clock, offset: utc_offset };
         if self.has_lives() {
             self.settle_connections();
+            self.settle_senders(news);
             self.show_failed_arrivals();
             self.show_all_parked_services();
             self.assume_unprobed_run(now);

@@ -16,6 +16,7 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
 
+use super::survivors::has_survivor;
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::action;
@@ -90,6 +91,24 @@ impl Cluster {
         let any = has_guests || !forgotten.is_empty();
         news.extend(forgotten);
         any
+    }
+
+    /// The resources that a node may still be sending, each with its target: the agent has no result, or has survived
+    /// its kill.
+    pub(in crate::cluster) fn unfinished_migrations(&self, node: &str) -> Vec<(String, String)> {
+        let cib = &self.cib;
+        let state = status::find_state(cib, node).into_iter();
+        let mut found = Vec::new();
+        for (resource, history) in state.flat_map(|state| status::histories(cib, state)) {
+            let has_survivor = has_survivor(cib, history);
+            let sent = entries(cib, history).filter(|entry| has_survivor || !entry.has_ended());
+            // A cleanup deletes the entry, and leaves the arrival.
+            let expected = self.additions.arrivals.keys();
+            let expected = expected.filter(|(_, sent)| has_survivor && sent == resource);
+            let targets = sent.filter_map(Entry::sent_to).chain(expected.map(|(to, _)| &**to));
+            found.extend(targets.map(|target| (resource.to_owned(), target.to_owned())));
+        }
+        found
     }
 
     /// Asks for another plan if the completed one has probed the target of an unfinished migration. The engine recovers

@@ -63,6 +63,7 @@ impl Cluster {
         if let Some(primitive) = action.primitive.as_ref().filter(|_| is_settled)
             && self.sent_as(node, &primitive.id).is_some()
             && !self.has_survivor(&primitive.id)
+            && !self.may_be_sent(&primitive.id)
         {
             self.additions.arrivals.remove(&(node.to_owned(), primitive.id.clone()));
         }

@@ -3,10 +3,17 @@
 //! Such an agent may have completed a migration after the service was stopped on the target.
 
 use lockstep_engine::config::Role;
+use lockstep_engine::parse::{Document, ElementId};
 
 use crate::cluster::event::What;
 use crate::cluster::{Cluster, status};
 use crate::orders::UNKILLABLE;
+
+/// Whether the latest action in a history has left a process behind.
+pub(super) fn has_survivor(cib: &Document, history: ElementId) -> bool {
+    let latest = status::entries(cib, history).max_by_key(|entry| entry.call());
+    latest.is_some_and(|entry| entry.code() == Some(UNKILLABLE.0))
+}
 
 impl Cluster {
     /// Whether the latest action of a resource on some node has left a process behind.
@@ -14,11 +21,7 @@ impl Cluster {
         let cib = &self.cib;
         let mut histories =
             self.nodes.keys().filter_map(|node| status::resource_history(cib, node, resource));
-        self.has_lives()
-            && histories.any(|history| {
-                let latest = status::entries(cib, history).max_by_key(|entry| entry.call());
-                latest.is_some_and(|entry| entry.code() == Some(UNKILLABLE.0))
-            })
+        self.has_lives() && histories.any(|history| has_survivor(cib, history))
     }
 
     /// If an agent of a resource has survived its kill on `node`: has the resource probed where it counts as stopped.

@@ -65,10 +65,9 @@ fn snapshots_in_all_layouts_of_releases_are_read() {
     let mut rig = Rig::ready(&policy);
     rig.plan();
     let good = rig.cluster().snapshot();
-    let (_, earlier, additions, lives, carried, rotation, inquiries): Newest =
-        codec::decode(&good[2..]).unwrap();
+    let (_, earlier, additions, of_level_6): Newest = codec::decode(&good[2..]).unwrap();
     let (earlier, additions) = (codec::encode(&earlier).len(), codec::encode(&additions).len());
-    let lives = codec::encode(&(lives, carried, rotation, inquiries)).len();
+    let lives = codec::encode(&of_level_6).len();
     let cuts =
         [(OLDEST, earlier + additions + lives), (5, additions + lives), (7, lives), (NEWEST, 0)];
     for (layout, later) in cuts {

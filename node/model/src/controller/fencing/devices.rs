@@ -11,9 +11,8 @@ use lockstep_engine::state::{State, unpack as state_of};
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::{Score, boolean};
 
-use super::agents;
 use crate::cluster::plans::policy;
-use crate::orders::{AgentName, CUTS_POWER, Device, EXACT_STATUS, WATCHDOG_AGENT};
+use crate::orders::{AgentName, CUTS_POWER, Device, EXACT_STATUS, WATCHDOG_AGENT, fence_agents};
 use crate::sbd;
 
 /// A fence device as it is configured.
@@ -130,8 +129,9 @@ fn read_devices(cib: &Document, now: Timestamp) -> Option<Vec<Configured>> {
         let provides = resource.meta_text.get("provides");
         let is_unfencing = provides.is_some_and(|what| what.eq_ignore_ascii_case("unfencing"));
         let said = |name| resource.meta_text.get(name).and_then(|text| boolean(text));
-        let cuts_power = said(CUTS_POWER)
-            .unwrap_or_else(|| !is_unfencing && agents::cuts_power(&agent.agent, &parameters));
+        let cuts_power = said(CUTS_POWER).unwrap_or_else(|| {
+            !is_unfencing && fence_agents::cuts_power(&agent.agent, &parameters)
+        });
         devices.push(Configured {
             id: resource.config_id.clone(),
             agent: AgentName {
@@ -142,10 +142,10 @@ fn read_devices(cib: &Document, now: Timestamp) -> Option<Vec<Configured>> {
             cuts_power,
             has_exact_status: match resource.meta_text.get(EXACT_STATUS) {
                 Some(_) => said(EXACT_STATUS) == Some(true),
-                None => cuts_power && agents::has_exact_status(&agent.agent),
+                None => cuts_power && fence_agents::has_exact_status(&agent.agent),
             },
             parameters,
-            unfences: is_unfencing || agents::controls_access(&agent.agent),
+            unfences: is_unfencing || fence_agents::controls_access(&agent.agent),
             nodes: nodes_for(&state, &constraints, id, resource),
         });
     }

@@ -26,6 +26,8 @@ pub(in crate::controller) struct Retries {
     without_device: BTreeSet<String>,
     /// Nodes among them that only they themselves can unfence: another node refused to.
     unfence_themselves: BTreeSet<String>,
+    /// The time until which a device may still act on an attempt to fence each node.
+    may_act_until_ms: BTreeMap<String, u64>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -48,11 +50,16 @@ impl Retries {
         self.failed.retain(|node, _| present.contains_key(node));
         self.without_device.retain(|node| present.contains_key(node));
         self.unfence_themselves.retain(|node| present.contains_key(node));
+        self.may_act_until_ms.retain(|_, until_ms| now_ms < *until_ms);
         let mut is_refused = None;
         if let Command::Report { node, report, .. } = command
             && report.task == FENCE
             && let Some((target, is_unfencing)) = target_of(report.key, cluster)
         {
+            if !is_unfencing {
+                let until_ms = self.may_act_until_ms.entry(target.to_owned()).or_default();
+                *until_ms = (*until_ms).max(now_ms.saturating_add(report.outcome.exec_ms));
+            }
             match report.outcome.status {
                 Status::NoFenceDevice if !is_unfencing => {
                     self.without_device.insert(target.to_owned());
@@ -97,6 +104,13 @@ impl Retries {
     pub(in crate::controller) fn is_pausing(&self, node: &str, now_ms: u64) -> bool {
         let failed = self.failed.get(node);
         failed.is_some_and(|failed| now_ms < failed.again_at_ms)
+    }
+
+    /// Whether an action is an unfencing that an earlier fencing may still undo. A device can act after its agent's
+    /// timeout, even if the next one has succeeded since. So it gets as much time again as the fencing has taken.
+    pub(in crate::controller) fn may_be_undone(&self, action: &GraphAction, now_ms: u64) -> bool {
+        let until_ms = action.node.as_ref().and_then(|node| self.may_act_until_ms.get(&node.name));
+        is_unfencing(action) && until_ms.is_some_and(|until_ms| now_ms < *until_ms)
     }
 
     /// Whether all devices that may fence a node were asked, and said that they cannot.

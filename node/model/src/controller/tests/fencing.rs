@@ -132,6 +132,21 @@ fn a_node_that_returns_after_a_failed_fencing_is_unfenced_again() {
 }
 
 #[test]
+fn an_unfencing_waits_while_a_slow_device_may_still_act() {
+    let mut sim = with_unfencing();
+    sim.play();
+    sim.power_off("n3");
+    sim.pass_time(9_000);
+    sim.play();
+    sim.boot("n3", 2);
+    while sim.play_one_but("n3") {}
+    sim.pass_time(5_000);
+    assert_eq!(sim.fencing_of("n3"), None);
+    sim.pass_time(5_000);
+    assert!(sim.fencing_of("n3").is_some());
+}
+
+#[test]
 fn a_node_that_only_itself_can_unfence_is_asked_again() {
     let mut sim = with_unfencing();
     let fails = |sim: &mut Sim, outcome: Outcome| {

@@ -138,12 +138,12 @@ const EXACT_AGENTS: &[&str] = &[
 ];
 
 /// Whether "off" from an agent proves that nothing runs on its target, provided that the agent [`cuts_power`].
-pub(super) fn has_exact_status(kind: &str) -> bool {
+pub(crate) fn has_exact_status(kind: &str) -> bool {
     EXACT_AGENTS.contains(&kind)
 }
 
 /// Whether an agent with these parameters ends everything that runs on its target.
-pub(super) fn cuts_power(kind: &str, parameters: &[(String, String)]) -> bool {
+pub(crate) fn cuts_power(kind: &str, parameters: &[(String, String)]) -> bool {
     // `fence_azure_arm` succeeds as soon as the network is cut, and cuts the power later.
     let cuts_network = parameters.iter().any(|(name, value)| {
         ["network_fencing", "network-fencing"].contains(&name.as_str())

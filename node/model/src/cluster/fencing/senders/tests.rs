@@ -1,0 +1,102 @@
+//! Tests the recovery of a guest whose host is fenced during its migration, with the real engine.
+
+use std::sync::Arc;
+
+use crate::cluster::plans::policy::Policy;
+use crate::controller::testing::Sim;
+use crate::controller::testing::loops::runs_on;
+use crate::orders::Outcome;
+use crate::policy::Engine;
+
+const STORAGE: &str = r#"type="fence_scsi">
+    <meta_attributes id="d"><nvpair id="p" name="provides" value="unfencing"/></meta_attributes>"#;
+const POWER: &str = r#"type="fence_ipmilan">"#;
+
+fn cib(device: &str, preferred: &str) -> String {
+    format!(
+        r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes/><resources>
+          <primitive id="device" class="stonith" {device}
+            <instance_attributes id="i"><nvpair id="h" name="pcmk_host_list" value="n1 n2 n3"/></instance_attributes>
+          </primitive>
+          <primitive id="vm" class="ocf" provider="lockstep" type="Dummy">
+            <meta_attributes id="m"><nvpair id="a" name="allow-migrate" value="true"/></meta_attributes>
+          </primitive></resources>
+        <constraints><rsc_location id="l" rsc="vm" node="{preferred}" score="100"/></constraints>
+        </configuration><status/></cib>"#
+    )
+}
+
+/// n2 is sending the guest to n3.
+fn migrating(device: &str) -> Sim {
+    let mut sim = Sim::with(vec![Arc::new(Engine) as Arc<dyn Policy>; 3]);
+    sim.elect(0);
+    sim.upgrade();
+    for node in ["n1", "n2", "n3"] {
+        sim.boot(node, 1);
+    }
+    sim.configure_as(&cib(device, "n2"));
+    sim.play_but("");
+    sim.configure_as(&cib(device, "n3"));
+    sim.play_but("migrate_to vm");
+    assert!(sim.runs("migrate_to"));
+    sim
+}
+
+/// n2 is fenced meanwhile, and then the guest belongs on this node.
+fn with_lost_source(device: &str, preferred: &str) -> Sim {
+    let mut sim = migrating(device);
+    sim.configure_as(&cib(device, preferred));
+    sim.power_off("n2");
+    sim.play_but("");
+    sim
+}
+
+fn assert_waits(sim: &Sim) {
+    assert_eq!(runs_on(sim, "vm"), [""; 0]);
+    assert!(sim.reasons_to_wait().contains("n2 may still complete a migration"));
+}
+
+#[test]
+fn a_guest_starts_anywhere_once_its_host_is_off() {
+    assert_eq!(runs_on(&with_lost_source(POWER, "n1"), "vm"), ["n1"]);
+}
+
+#[test]
+fn a_guest_starts_on_its_target_although_its_host_has_only_lost_its_storage() {
+    assert_eq!(runs_on(&with_lost_source(STORAGE, "n3"), "vm"), ["n3"]);
+}
+
+#[test]
+fn elsewhere_it_waits_until_its_host_is_back() {
+    let mut sim = with_lost_source(STORAGE, "n1");
+    assert_waits(&sim);
+    sim.boot("n2", 2);
+    sim.play_but("");
+    assert_eq!(runs_on(&sim, "vm"), ["n1"]);
+}
+
+#[test]
+fn a_guest_that_has_arrived_meanwhile_is_found_after_a_confirmation() {
+    let mut sim = with_lost_source(STORAGE, "n1");
+    sim.services.insert(("n3".into(), "vm".into()));
+    sim.propose(sim.leading().cluster().confirmation("n2".into()));
+    // A second start would panic.
+    sim.play_but("migrate_to vm");
+    assert_eq!(runs_on(&sim, "vm"), ["n3"]);
+    assert!(sim.runs("migrate_to"), "it is on its way to n1");
+}
+
+#[test]
+fn it_also_waits_for_an_agent_that_cannot_be_killed() {
+    let mut sim = migrating(STORAGE);
+    sim.configure_as(&cib(STORAGE, "n1"));
+    let is_stuck = |node: &str, resource: &str| node == "n2" && resource == "vm";
+    for _ in 0..100 {
+        if let Some((node, order, it)) = sim.find_agent(|node, it| is_stuck(node, &it.resource)) {
+            sim.end_with(&node, &order, Outcome::unkillable(&it.task, 1));
+        } else if !sim.play_one() {
+            sim.pass_time(100);
+        }
+    }
+    assert_waits(&sim);
+}
