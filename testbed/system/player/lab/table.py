@@ -80,6 +80,8 @@ class Row(NamedTuple):
             if self.kind in ("promote", "demote"):
                 return "stuck-roles"
             return f"{self.outcome}-notify" if self.kind.startswith("notify") else self.outcome
+        if (self.kind, self.outcome) == ("promote", "timeout"):
+            return "promote-timeout"  # other rows would abandon its recovery in Pacemaker, which waits for the timeout
         if (self.kind, self.outcome) == ("notify-before", "missing"):
             return "stop"  # its stop fails, after which the other notifications would be repeated
         if (self.kind, self.outcome) == ("migrate-from", "190"):
