@@ -42,14 +42,18 @@ const TEXTS: [&str; 3] = ["value", "exit-reason", "description"];
 /// Assignments such as `password=…`, `"token": …` and `--passwd …` in commands and logs.
 static ASSIGNMENT: LazyLock<Regex> = LazyLock::new(|| {
     let words = SECRET_WORDS.map(|word| format!(r"_{word}\b")).join("|");
-    let names = format!("{}|{words}", SECRET_NAMES.join("|"));
+    let names = format!(r"{}|{words}|\bpass\b", SECRET_NAMES.join("|"));
     let value = r#""[^"]*"|'[^']*'|[^\s,;&<>"']+"#;
     pattern(&format!(
         r#"((?:[\w.-]*(?:{names}|_key)[\w.-]*["']?\s*[=:]|--?[\w-]*(?:{names}|_key)[\w-]*\s)\s*)(?:{value})"#
     ))
 });
-/// The password in a URL.
-static IN_URL: LazyLock<Regex> = LazyLock::new(|| pattern(r"(://[^\s/:@]*:)([^\s/]+)@"));
+/// The password in a URL. It may have a `/` that should have been escaped, unless it then looks like a port and a path.
+static IN_URL: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"(://[^\s/:@\[]*:)([^\s/]+|(?:\d*[^\s/\d]|/)[^\s@]*(?:@[^\s/]*)?)@"));
+/// The credentials in a header of HTTP.
+static AUTHORIZATION: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r#"(authorization["']?:\s*["']?(?:bearer|basic)\s+)[^\s"']+"#));
 /// Private keys in PEM format, and join tokens.
 static KEYS: LazyLock<[Regex; 2]> = LazyLock::new(|| {
     [
@@ -192,7 +196,12 @@ impl Secrets {
         // Line by line, because the pattern is slow and few lines need it.
         let lines = text.split_inclusive('\n').map(|line| {
             let small = line.to_ascii_lowercase();
-            let may_have = SECRET_NAMES.iter().any(|name| small.contains(name));
+            let line = if small.contains("authorization") {
+                &replaced(&AUTHORIZATION, line, &format!("${{1}}{TAKEN_OUT}"))
+            } else {
+                line
+            };
+            let may_have = SECRET_NAMES.iter().chain(&["pass"]).any(|name| small.contains(name));
             if may_have || SECRET_WORDS.iter().any(|word| small.contains(&format!("_{word}"))) {
                 replaced(&ASSIGNMENT, line, &format!("${{1}}{TAKEN_OUT}"))
             } else {
@@ -333,6 +342,13 @@ mod tests {
                 "x\n-----BEGIN EC PRIVATE KEY-----\nMIGH\nAgEA\n-----END EC PRIVATE KEY-----\ny",
                 "x\n(taken out)\ny",
             ),
+            ("-o username=bob,pass=x1,rw", "-o username=bob,pass=(taken out),rw"),
+            ("Pass 1: Checking inodes", "Pass 1: Checking inodes"),
+            ("-H 'Authorization: Bearer a.b' x", "-H 'Authorization: Bearer (taken out)' x"),
+            ("pg://app:a/b+c@db/x", "pg://app:(taken out)@db/x"),
+            ("pg://app:/a@b@db/x", "pg://app:(taken out)@db/x"),
+            ("http://host:8080/users/a@b", "http://host:8080/users/a@b"),
+            ("http://[fd00::1]/users/a@b", "http://[fd00::1]/users/a@b"),
             ("the monitor of db failed", "the monitor of db failed"),
         ] {
             assert_eq!(secrets.take_out(text), without);
