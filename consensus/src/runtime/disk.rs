@@ -5,6 +5,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::Duration;
 
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::time::Instant;
 
 use crate::group::Persist;
 use crate::log::{Batch, Damage, Store, StoreError};
@@ -14,10 +15,12 @@ const MAX_WRITE_BYTES: usize = 32 << 20;
 /// Pause between two attempts to write to a full disk.
 const RETRY: Duration = Duration::from_millis(200);
 
-/// The files are read back after this many writes and idle seconds together, and when the member stops.
-const SCRUB_AFTER: u32 = 600;
-/// That waits for an idle second, up to this many of them.
-const SCRUB_BY: u32 = 100 * SCRUB_AFTER;
+/// The least and the greatest pause before the files are read back again. That also happens when the member stops.
+const SCRUB_PAUSE: (Duration, Duration) = (Duration::from_secs(30), Duration::from_secs(600));
+/// Within these bounds, the pause is this many times as long as the last reading took.
+const PAUSE_PER_READING: u32 = 500;
+/// A reading that is due waits for an idle second, but no longer than this.
+const SCRUB_WITHIN: Duration = Duration::from_secs(3_600);
 const IDLE: Duration = Duration::from_secs(1);
 
 /// News from the disk thread.
@@ -66,21 +69,22 @@ impl Disk {
 }
 
 fn write_all(mut store: impl Store, work: &Receiver<Persist>, events: &UnboundedSender<DiskEvent>) {
-    let (mut next, mut rounds) = (None, 0);
+    let (mut next, mut scrub_at) = (None, Instant::now() + SCRUB_PAUSE.0);
     loop {
         let first = next.take().map_or_else(|| work.recv_timeout(IDLE), Ok);
-        rounds += 1;
-        let due = match first {
-            Ok(_) => SCRUB_BY,
-            Err(RecvTimeoutError::Timeout) => SCRUB_AFTER,
-            Err(RecvTimeoutError::Disconnected) => 0,
+        let now = Instant::now();
+        let is_due = match first {
+            Ok(_) => now >= scrub_at + SCRUB_WITHIN,
+            Err(RecvTimeoutError::Timeout) => now >= scrub_at,
+            Err(RecvTimeoutError::Disconnected) => true,
         };
-        if rounds >= due {
-            rounds = 0;
+        if is_due {
             if let Err(error) = scrub(&mut store, events) {
                 let _ = events.send(DiskEvent::Failed(error));
                 return;
             }
+            let pause = now.elapsed().saturating_mul(PAUSE_PER_READING);
+            scrub_at = Instant::now() + pause.clamp(SCRUB_PAUSE.0, SCRUB_PAUSE.1);
         }
         let first = match first {
             Ok(first) => first,

@@ -95,6 +95,20 @@ fn a_controller_repairs_its_log_from_memory_before_it_stops() {
 }
 
 #[test]
+fn a_running_controller_repairs_its_log() {
+    let machines = Machines::running(&Setup::new(&["n1"], "n1"));
+    delete(&log_of(&machines, "n1"));
+    machines.until("lockstep status | grep 'A damaged log was repaired'");
+}
+
+#[test]
+fn the_status_names_a_controller_that_has_lost_all_its_keys() {
+    let machines = Machines::running(&Setup::new(&["n1"], "n1"));
+    fs::remove_dir_all(machines.path("n1/tls")).unwrap();
+    machines.until("lockstep status | grep 'n1 has lost its keys'");
+}
+
+#[test]
 fn without_a_sound_majority_the_status_names_the_command_that_helps() {
     let mut machines = Machines::running(&Setup::new(&NODES, "n1"));
     machines.ok("lockstep node attribute set n1 before-the-damage 1");

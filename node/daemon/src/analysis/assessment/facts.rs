@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::path::Path;
 
 use lockstep_base::moment::Moment;
 use lockstep_consensus::log::Damage;
@@ -188,6 +189,17 @@ impl Remark {
             weight: Weight::Notice,
             ..Self::warning("A damaged log was repaired", finding, advice)
         })
+    }
+
+    /// An error about a running controller whose keys are gone, together with their spare.
+    pub(crate) fn of_lost_keys(node: &str, missing: &Path) -> Self {
+        let reason =
+            format!("there is no {}, so Lockstep cannot start there again", missing.display());
+        let advice = "put that folder back; or remove the node, and let it join again";
+        Self {
+            weight: Weight::Error,
+            ..Self::warning(format!("{node} has lost its keys"), reason, advice)
+        }
     }
 
     pub(crate) fn with_command(self, command: impl Into<String>) -> Self {

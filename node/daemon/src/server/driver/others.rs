@@ -15,6 +15,7 @@ use super::proposer::Forwarder;
 use crate::analysis::assessment::{OwnFacts, Remark, Weight};
 use crate::host::fabric::Answer;
 use crate::host::fabric::peer_request::PeerRequest;
+use crate::host::security::SecurityError;
 use crate::host::security::files::Files;
 use crate::host::security::renew::check_clock;
 
@@ -58,9 +59,15 @@ impl CoreHandle {
         let read = move || {
             let space = free_space(&config.data_dir);
             let space = space.map(|bytes| (config.data_dir.display().to_string(), bytes));
-            (Files::of_config(&config).good_until().ok(), space)
+            (Some(Files::of_config(&config).good_until()), space)
         };
-        let (until, free_space) = tokio::task::spawn_blocking(read).await.unwrap_or_default();
+        let (keys, free_space) = tokio::task::spawn_blocking(read).await.unwrap_or_default();
+        let (until, lost_keys) = match keys {
+            Some(Err(SecurityError::NoNode { path })) => {
+                (None, Some(Remark::of_lost_keys(&of_core.node, &path)))
+            }
+            keys => (keys.and_then(Result::ok), None),
+        };
         let until = until.filter(|until| *until > 0);
         let Findings { remarks, link_numbers, blocked, late, expired, .. } =
             self.board.borrow().clone();
@@ -74,6 +81,7 @@ impl CoreHandle {
             link_numbers,
             remarks: blocked
                 .into_iter()
+                .chain(lost_keys)
                 .chain(clock)
                 .chain(late)
                 .chain(self.freshness.group.damage().and_then(Remark::of_damage))

@@ -6,10 +6,11 @@ use lockstep_engine::config::FEATURE_SET;
 use super::Leading;
 use crate::cluster::command::{Command, Running};
 use crate::cluster::levels::feature::Feature;
+use crate::cluster::life::Phase;
 use crate::cluster::plans::transition::Transition;
 use crate::cluster::{Cluster, status};
 use crate::controller::open_orders::Span;
-use crate::controller::{Controller, Effect, propose};
+use crate::controller::{Controller, Effect, Peer, propose};
 use crate::orders::OrderKey;
 
 /// The next plan waits for actions that are all younger than this, in milliseconds. Most actions end sooner, and one
@@ -19,6 +20,9 @@ const BRIEF_ACTION_MS: u64 = 50;
 /// A plan stays in force for a millisecond for each this many synapses, unless it is over. So a large cluster spends
 /// most of its time on actions, and not on plans.
 const SYNAPSES_PER_MS: u64 = 10;
+
+/// Time for which a plan waits until a node has joined, in milliseconds.
+const JOINS_WITHIN_MS: u64 = 1_000;
 
 /// The kinds of proposed plans.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,6 +57,9 @@ impl Leading {
 impl Controller {
     /// Proposes the next plan if one is due.
     pub(super) fn plan_if_due(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        if self.awaits_return(now) {
+            return;
+        }
         let leading = self.leading.as_ref().filter(|leading| self.is_plan_due(leading, now));
         let command = leading.and_then(|leading| self.next_plan(leading, now));
         if let (Some(leading), Some(command)) = (&mut self.leading, command) {
@@ -64,6 +71,24 @@ impl Controller {
                 Some(if overtakes { Proposed::Overtaking } else { Proposed::AfterAll });
             out.push(propose(now, command));
         }
+    }
+
+    /// Whether a lost node that nothing will fence is about to join. A plan without it would start its services a second
+    /// time. An executor that has lost its journal is only let in after that loss.
+    fn awaits_return(&mut self, now: Moment) -> bool {
+        let cluster = &self.cluster;
+        let is_returning = |(node, peer): (&String, &Peer)| {
+            cluster.life(node).is_some_and(|life| life.phase == Phase::Lost)
+                && !cluster.is_guarded(node)
+                && cluster.refusal_of(node, peer.tenant(), false).is_none()
+        };
+        let Some(leading) = &mut self.leading else { return false };
+        let is_awaited = cluster.wanted().is_some()
+            && cluster.has_lives()
+            && self.peers.iter().any(is_returning);
+        let since_ms = leading.awaits_return_ms.unwrap_or(now.monotonic_ms);
+        leading.awaits_return_ms = is_awaited.then_some(since_ms);
+        is_awaited && now.monotonic_ms.saturating_sub(since_ms) < JOINS_WITHIN_MS
     }
 
     fn is_plan_due(&self, leading: &Leading, now: Moment) -> bool {

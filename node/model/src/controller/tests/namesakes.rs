@@ -62,3 +62,18 @@ fn the_machine_that_the_log_knows_is_the_node_wherever_it_comes_second() {
     sim.end("n1", "1:1", 0);
     assert!(sim.leading().cluster().transition().unwrap().is_over());
 }
+
+#[test]
+fn without_fencing_a_node_that_has_lost_its_journal_is_probed_before_any_recovery() {
+    use crate::controller::testing::loops::{CIB, runs_on, started};
+    let mut sim = started(&CIB.replace("start-failure-is-fatal", "fencing-enabled"));
+    sim.upgrade();
+    sim.play_but("");
+    sim.wipe("n3");
+    sim.boot("n3", 2);
+    sim.services.insert(("n3".into(), "web".into()));
+    // A second start would panic.
+    sim.play_but("");
+    assert_eq!(runs_on(&sim, "web"), ["n3"]);
+    assert!(sim.leading().cluster().nodes()["n3"].online);
+}
