@@ -68,6 +68,7 @@ use absence::Absence;
 use announcements::Soundings;
 use boot_grace::FollowedTerms;
 use departure::Leaving;
+use fencing::late_effects::LateEffects;
 use health::{Health, Measured, Observations};
 use leading::Leading;
 use namesakes::Namesake;
@@ -379,6 +380,7 @@ pub struct Controller {
     /// The nodes whose controllers vote, if the shell has named them.
     voting_nodes: BTreeSet<String>,
     observations: Observations,
+    late_effects: LateEffects,
     inspections: u64,
 }
 
@@ -417,6 +419,7 @@ impl Controller {
             switched_off: Vec::new(),
             voting_nodes: BTreeSet::new(),
             observations: Observations::default(),
+            late_effects: LateEffects::default(),
             inspections: 0,
         }
     }
@@ -613,7 +616,7 @@ impl Controller {
     ) -> Result<Cause, ControllerError> {
         let entry = Entry::decode(data)?;
         self.understands(entry.command.since())?;
-        let request = entry.request;
+        let (at, request) = (entry.at, entry.request);
         let command = entry.command.clone();
         let planned = self.cluster.planned();
         let applied = self.cluster.apply(index, entry);
@@ -622,6 +625,7 @@ impl Controller {
             self.version_reported_ms = None;
         }
         self.followed.applied(&command);
+        self.late_effects.applied(&command, at, &self.cluster, now);
         self.own.applied(&command, &self.settings);
         if let Some(leading) = &mut self.leading {
             leading.repeats.applied(&command, &applied.events, &self.cluster, now.monotonic_ms);

@@ -145,7 +145,7 @@ impl Knowledge {
         let mut all = self.own.clone();
         controllers::add(self, &mut all);
         all.extend(waits::pauses(self, &starting));
-        all.extend(waits::problems(self));
+        all.extend(waits::problems(self, &starting));
         all.extend(clocks::problems(self));
         for (node, left_s) in self.facts.iter().flat_map(|facts| &facts.awaited) {
             placement.mark_unknown(node);

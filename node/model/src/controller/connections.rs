@@ -10,30 +10,18 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 
 use super::{Controller, Effect, propose, tell};
-use crate::cluster::Cluster;
-use crate::cluster::attributes::{self, SHUTDOWN};
-use crate::cluster::command::Command;
+use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::levels::feature::Feature;
-use crate::cluster::nodes::remote::outcome_of;
+use crate::cluster::nodes::remote::{LEAVING, outcome_of};
 use crate::cluster::plans::action::{interval_ms, is_on_connection, meta};
+use crate::cluster::{Cluster, attributes};
 use crate::orders::{OrderKey, Outcome, ResultCode, Status, ToExecutor};
 
 #[cfg(test)]
 mod tests;
 
-/// Time in which a worker ends after it has asked to leave, and its connection has stopped, in milliseconds.
+/// Time in which a worker ends once its connection was stopped for its shutdown, in milliseconds.
 const LEAVES_WITHIN_MS: u64 = 3_000;
-
-/// The remote nodes whose connections were just stopped because they shut down. Such a worker has to find itself offline
-/// before it ends. One that stays is connected again.
-#[derive(Debug, Default)]
-pub(super) struct Leaving(BTreeMap<String, Left>);
-
-#[derive(Debug)]
-struct Left {
-    incarnation: u64,
-    at_ms: u64,
-}
 
 /// An action on a connection whose result is not in the log yet.
 #[derive(Clone, Copy, Debug)]
@@ -68,7 +56,7 @@ impl Controller {
         };
         let known = |key| leading.connections.get(&key).copied();
         let mut connections = BTreeMap::new();
-        let (mut asked, mut leaving) = (Vec::new(), Vec::new());
+        let mut asked = Vec::new();
         for (key, action, node) in self.actions_on_connections() {
             let mut pending = known(key).unwrap_or(Pending::since(now.monotonic_ms));
             if !pending.asked
@@ -84,7 +72,6 @@ impl Controller {
             {
                 pending.proposed = true;
                 out.push(propose(now, Command::Connection { key, outcome }));
-                leaving.extend(self.leaves_by(action, node, now).map(|it| (node.to_owned(), it)));
             }
             connections.insert(key, pending);
         }
@@ -101,26 +88,28 @@ impl Controller {
         }
         if let Some(leading) = &mut self.leading {
             leading.connections = connections;
-            let is_recent = |left: &Left| now.monotonic_ms < left.at_ms + LEAVES_WITHIN_MS;
-            leading.leaving.0.retain(|_, left| is_recent(left));
-            leading.leaving.0.extend(leaving);
             for node in asked {
                 leading.awaits_standing(&node);
             }
         }
     }
 
-    /// The executor that may end once this action has stopped its connection.
-    fn leaves_by(&self, action: &GraphAction, node: &str, now: Moment) -> Option<Left> {
-        let shuts_down = attributes::transient(self.cluster.cib(), node, SHUTDOWN).is_some();
-        let peer = self.peers.get(node).filter(|_| action.to_task() == Task::Stop && shuts_down)?;
-        Some(Left { incarnation: peer.executor.incarnation, at_ms: now.monotonic_ms })
-    }
-
-    fn is_about_to_leave(&self, node: &str) -> bool {
-        let left = self.leading.as_ref().and_then(|leading| leading.leaving.0.get(node));
-        left.zip(self.peers.get(node))
-            .is_some_and(|(left, peer)| left.incarnation == peer.executor.incarnation)
+    /// Lets the plans connect again to workers that stay after their shutdown.
+    pub(super) fn watch_leaving(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let (Some(leading), cluster) = (&mut self.leading, &self.cluster) else { return };
+        let is_marked =
+            |node: &&String| attributes::transient(cluster.cib(), node, LEAVING).is_some();
+        let earlier = std::mem::take(&mut leading.leaving_ms);
+        for node in cluster.remote_names().filter(is_marked) {
+            let mut since_ms = earlier.get(node).copied().unwrap_or(now.monotonic_ms);
+            if now.monotonic_ms.saturating_sub(since_ms) >= LEAVES_WITHIN_MS {
+                since_ms = now.monotonic_ms;
+                let (node, name, lifetime) =
+                    (node.clone(), LEAVING.to_owned(), Lifetime::Transient);
+                out.push(propose(now, Command::SetAttribute { node, name, value: None, lifetime }));
+            }
+            leading.leaving_ms.insert(node.clone(), since_ms);
+        }
     }
 
     /// Ready actions on connections: order, action, and the remote node.
@@ -148,7 +137,6 @@ impl Controller {
         let in_time = limit_ms.is_none_or(|limit_ms: u64| waited_ms < limit_ms);
         let is_there = self.has_answered(node);
         match action.to_task() {
-            Task::Start if in_time && self.is_about_to_leave(node) => None,
             Task::Start | Task::MigrateFrom if is_there => Some(outcome_of(true)),
             Task::Start | Task::MigrateFrom if in_time => None,
             Task::Start | Task::MigrateFrom => {

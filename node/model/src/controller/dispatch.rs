@@ -12,6 +12,7 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use super::assignment::{self, Assignment};
 use super::fencing::{
     self, last_vote,
+    late_effects::LateEffects,
     resets::{self, Reset},
 };
 use super::leading::Leading;
@@ -21,7 +22,7 @@ use super::round::Round;
 use super::{Controller, Effect, Peer, connections, propose, tell};
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
-use crate::cluster::plans::action::{is_own, resource, waits_for_probes};
+use crate::cluster::plans::action::{is_own, meta, resource, waits_for_probes};
 use crate::cluster::plans::transition::Transition;
 use crate::orders::{ConnectionId, Order, OrderKey, ToExecutor, Work};
 
@@ -66,7 +67,7 @@ pub enum Wait {
     Disconnected { node: String },
     /// Earlier plans contained it, too, and did not get further.
     Repeated,
-    /// The target of a fencing is about to join.
+    /// The target of a fencing or of a migration is about to join.
     Arrival { node: String },
     /// The target of a fencing is one of two voters, and is about to lose its vote.
     Vote { node: String },
@@ -79,6 +80,9 @@ pub enum Wait {
     /// This node was fenced but not switched off, and may still migrate the resource to another place.
     #[doc(hidden)]
     Sender { node: String, resource: String },
+    /// A device may still act on the last fencing of this node, and undo its unfencing.
+    #[doc(hidden)]
+    LateEffect { node: String },
 }
 
 impl std::fmt::Display for Wait {
@@ -103,6 +107,12 @@ impl std::fmt::Display for Wait {
             Self::Target { node } => write!(f, "{node} has yet to record the migration"),
             Self::Quorum { node, .. } => write!(f, "the cluster has no quorum without {node}"),
             Self::Sender { node, .. } => write!(f, "{node} may still complete a migration"),
+            Self::LateEffect { node } => {
+                write!(
+                    f,
+                    "the fencing of {node} was slow, so its device gets that time again to act"
+                )
+            }
         }
     }
 }
@@ -113,6 +123,7 @@ struct Dispatch<'a> {
     peers: &'a BTreeMap<String, Peer>,
     voting_nodes: &'a BTreeSet<String>,
     answering: &'a BTreeSet<String>,
+    late_effects: &'a LateEffects,
     limits: Limits<'a>,
 }
 
@@ -144,6 +155,13 @@ impl Dispatch<'_> {
             let (node, resource) = (node.to_owned(), resource.to_owned());
             return Next::Wait(Wait::Sender { node, resource });
         }
+        // The engine does not order this after the start of that connection. Without one, no plan would fence the target.
+        let target = meta(action, "migrate_target").filter(|_| action.to_task() == Task::MigrateTo);
+        if let Some(node) =
+            target.filter(|it| cluster.is_remote(it) && cluster.connection(it).is_none())
+        {
+            return Next::Wait(Wait::Arrival { node: node.to_owned() });
+        }
         if let Some(node) = leading.unaware_target(action, self.peers) {
             return Next::Wait(Wait::Target { node: node.to_owned() });
         }
@@ -161,6 +179,9 @@ impl Dispatch<'_> {
                 && let left_s @ (None | Some(1..)) = leading.postponed.left_s(action, now)
             {
                 return Next::Wait(Wait::Quorum { node: node.name.clone(), left_s });
+            }
+            if self.late_effects.may_undo(action, now) {
+                return Next::Wait(Wait::LateEffect { node: node.name.clone() });
             }
             if !self.may_fence(action, leading, now) {
                 return Next::Wait(Wait::FenceDevice);
@@ -217,7 +238,6 @@ impl Dispatch<'_> {
         let node = action.node.as_ref().map_or("", |node| node.name.as_str());
         let under_way = self.limits.under_way(&leading.open_orders);
         !leading.retries.is_pausing(node, now.monotonic_ms)
-            && !leading.retries.may_be_undone(action, now.monotonic_ms)
             && !fencing::has_to_wait(action, self.cluster, under_way)
     }
 }
@@ -259,6 +279,7 @@ impl Controller {
             peers: &self.peers,
             voting_nodes: &self.voting_nodes,
             answering: &self.answering,
+            late_effects: &self.late_effects,
             limits,
         };
         while let Some(synapse) =
@@ -312,6 +333,7 @@ impl Controller {
             peers: &self.peers,
             voting_nodes: &self.voting_nodes,
             answering: &self.answering,
+            late_effects: &self.late_effects,
             limits,
         };
         let jobs = limits.jobs(&leading.open_orders);

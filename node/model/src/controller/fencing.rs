@@ -10,6 +10,7 @@ mod devices;
 pub(super) mod disks;
 pub mod halves;
 pub(super) mod last_vote;
+pub(super) mod late_effects;
 pub(super) mod resets;
 pub(super) mod retry;
 mod switches;
@@ -208,10 +209,14 @@ fn operator(
     let mut able: Vec<(&str, Vec<Vec<Attempt>>)> = online
         .map(|(name, _)| name.as_str())
         .filter(|name| available(name) && (*name != target || action == "on"))
-        .filter(|name| !cluster.is_remote(name))
+        .filter(|name| !cluster.is_remote(name) || *name == target)
         .map(|name| (name, usable(name)))
         .filter(|(_, levels)| !levels.is_empty())
         .collect();
+    // A remote node only unfences itself if no member can.
+    if able.len() > 1 {
+        able.retain(|(name, _)| !cluster.is_remote(name));
+    }
     able.sort_by_key(|(name, levels)| {
         let most_levels = Reverse(levels.len());
         (*name != target, !is_started(name), most_levels)

@@ -14,7 +14,7 @@ use lockstep_base::moment::Moment;
 use self::arrivals::Arrivals;
 use self::migrations::{Expectation, Migrations};
 use self::planning::Proposed;
-use super::connections::{Leaving, Pending};
+use super::connections::Pending;
 use super::delays::Delays;
 use super::fencing::last_vote::Postponed;
 use super::fencing::resets::Reset;
@@ -95,7 +95,8 @@ pub(super) struct Leading {
     pub(super) open_orders: BTreeMap<OrderKey, OpenOrder>,
     /// Actions on connections to remote nodes that are under way.
     pub(super) connections: BTreeMap<OrderKey, Pending>,
-    pub(super) leaving: Leaving,
+    /// Since when the workers of these remote nodes are expected to end.
+    pub(super) leaving_ms: BTreeMap<String, u64>,
     /// Nodes without a fence device that are expected to reset themselves.
     pub(super) resets: BTreeMap<OrderKey, Reset>,
     /// Nodes from which resources were migrated before the transition with this number, and that
@@ -111,6 +112,8 @@ pub(super) struct Leading {
     pub(super) repeats: Repeats,
     pub(super) cures: Cures,
     pub(super) arrivals: Arrivals,
+    /// Since when the next plan has been waiting for a node that is about to join.
+    awaits_return_ms: Option<u64>,
     migrations: Migrations,
     pub(super) delays: Delays,
     /// Set while a plan is being carried out.
@@ -171,7 +174,7 @@ impl Leading {
             nodes: BTreeMap::new(),
             open_orders: BTreeMap::new(),
             connections: BTreeMap::new(),
-            leaving: Leaving::default(),
+            leaving_ms: BTreeMap::new(),
             resets: BTreeMap::new(),
             origins: None,
             planned_at_ms: now_ms,
@@ -181,6 +184,7 @@ impl Leading {
             repeats: Repeats::default(),
             cures: Cures::default(),
             arrivals: Arrivals::default(),
+            awaits_return_ms: None,
             migrations: Migrations::default(),
             delays: Delays::default(),
             round: None,
@@ -478,6 +482,7 @@ impl Controller {
         self.watch_connections(now, out);
         self.watch_resets(now, out);
         self.watch_delays(now, out);
+        self.watch_leaving(now, out);
         self.watch_migrations(out);
         self.dispatch_all(now, out);
         self.plan_if_due(now, out);
@@ -530,7 +535,9 @@ impl Controller {
                 return leading.arrivals.lost_at_ms(node, patience_ms);
             }
             Some(match self.absences.get(node) {
-                Some(absence) if absence.is_off() => absence.since_ms,
+                Some(absence) if absence.is_off() || self.cluster.is_leaving(node) => {
+                    absence.since_ms
+                }
                 Some(absence) => absence.lost_at_ms(patience_ms).max(reconnects_until_ms),
                 None => appears_until_ms.max(reconnects_until_ms),
             })

@@ -163,6 +163,9 @@ impl World {
             } else if online && !machine.has_storage && !machine.services.is_empty() {
                 return Some(format!("n{number} runs services without its storage"));
             }
+            if cluster.is_leaving(&machine.name) {
+                return Some(format!("n{number} is leaving"));
+            }
             if self.awaits_reset(number - 1) {
                 return Some(format!("n{number} waits for its reset"));
             }

@@ -11,7 +11,7 @@ use crate::analysis::problems::{Problem, repeated};
 /// Upper bound on the running actions that get a problem each, and on the names in one problem.
 const SHOWN: usize = 3;
 
-pub(super) fn problems(known: &Knowledge) -> Vec<Problem> {
+pub(super) fn problems(known: &Knowledge, starting: &[String]) -> Vec<Problem> {
     let spared = known.facts.iter().flat_map(|facts| &facts.spared);
     let senders = known.facts.iter().flat_map(|facts| &facts.senders);
     let mut hold_ups: Vec<_> = known.facts.iter().flat_map(|facts| &facts.hold_ups).collect();
@@ -19,7 +19,7 @@ pub(super) fn problems(known: &Knowledge) -> Vec<Problem> {
     let hold_ups = hold_ups.into_iter().take(SHOWN).map(held_up);
     spared
         .map(|(node, left_s)| postponed_fencing(node, *left_s, &known.voters))
-        .chain(senders.map(|(resource, node)| unfinished_migration(resource, node)))
+        .chain(senders.map(|(resource, node)| unfinished_migration(resource, node, starting)))
         .chain(hold_ups)
         .collect()
 }
@@ -69,11 +69,14 @@ fn postponed_fencing(node: &str, left_s: Option<u64>, voters: &Voters) -> Proble
         .helped_by(format!("lockstep node fence {}", quoted(node)))
 }
 
-fn unfinished_migration(resource: &str, node: &str) -> Problem {
+fn unfinished_migration(resource: &str, node: &str, starting: &[String]) -> Problem {
     let problem = Problem::new(Severity::Error, format!("{resource} waits until {node} is back or off"))
         .because(&format!("{node} was fenced during a migration of {resource}, and has only lost its storage. It may still complete that migration"))
         .at(node)
         .advised(format!("reboot {node}; or switch it off, and confirm that:"))
         .helped_by(format!("lockstep node confirm-down {}", quoted(node)));
-    Problem { affects: vec![resource.to_owned()], ..problem }
+    Problem {
+        affects: starting.iter().filter(|name| *name == resource).cloned().collect(),
+        ..problem
+    }
 }

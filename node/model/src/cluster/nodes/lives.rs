@@ -252,6 +252,7 @@ impl Cluster {
             if *reached != Reached::Guest {
                 self.connection_lost(node, news);
             }
+            self.end_leaving(node, news);
             self.leave_out_if_off(node, news);
             return self.give_up_on(node, news);
         }

@@ -11,6 +11,8 @@
 
 mod absence;
 
+pub(crate) use absence::LEAVING;
+
 use std::collections::BTreeMap;
 
 use lockstep_engine::action::Task;
@@ -41,6 +43,11 @@ impl Cluster {
     /// Whether a node is reached through a connection that the cluster starts and stops.
     pub fn is_remote(&self, node: &str) -> bool {
         self.derived.remote_nodes.contains_key(node)
+    }
+
+    /// The remote nodes and guests.
+    pub(crate) fn remote_names(&self) -> impl Iterator<Item = &String> {
+        self.derived.remote_nodes.keys()
     }
 
     /// The connection to a remote node or guest, if it is started.
@@ -175,8 +182,7 @@ impl Cluster {
         let is_new = match action.to_task() {
             Task::Start if succeeded => self.begin_connection(&node),
             Task::Stop if succeeded && !self.has_moved(&node, &host.name) => {
-                status::connection_ends(&mut self.cib, &node);
-                self.derived.remote_nodes = self.remote_nodes_in_force();
+                self.end_connection(&node);
                 false
             }
             _ => false,

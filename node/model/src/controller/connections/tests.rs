@@ -13,6 +13,7 @@ use crate::cluster::{attributes, status};
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::cleanup;
 use crate::executor::Record;
+use crate::orders::Outcome;
 use crate::policy::Engine;
 
 /// A service that prefers `n4`, and how `n4` is reached.
@@ -113,6 +114,63 @@ fn a_worker_gets_time_to_end_after_its_shutdown_and_is_connected_again_if_it_sta
     sim.pass_time(1_000);
     assert_eq!(sim.leading().cluster().connection("n4"), None);
     sim.play_but("");
+    assert!(runs(&sim, "n4", "db"));
+}
+
+#[test]
+fn no_plan_waits_for_a_worker_that_ends_after_its_shutdown() {
+    let mut sim = with_remote_node();
+    set(&mut sim, "n4", attributes::SHUTDOWN, "1");
+    sim.power_off("n4");
+    sim.pass_time(100);
+    assert_eq!(sim.leading().awaited_nodes(sim.now()).len(), 0);
+    assert_eq!(sim.leading().cluster().wanted(), None);
+}
+
+/// The migration and the start of the connection are in one plan, which does not order them.
+#[test]
+fn nothing_migrates_to_a_remote_node_before_its_connection_has_started() {
+    let with_network = |role: &str| {
+        let network = format!(
+            r#"{REMOTE}<primitive id="network" class="ocf" provider="lockstep" type="Dummy">
+              <meta_attributes id="n"><nvpair id="r" name="target-role" value="{role}"/></meta_attributes></primitive>"#
+        );
+        let monitor = r#"<operations><op id="db-monitor""#;
+        let migrates = r#"<meta_attributes id="m"><nvpair id="a" name="allow-migrate" value="true"/></meta_attributes>"#;
+        cib(&network, "").replace(monitor, &format!("{migrates}{monitor}")).replace(
+            "</constraints>",
+            r#"<rsc_order id="o" first="network" then="n4"/>
+                <rsc_location id="b" rsc="network" node="n4" score="-INFINITY" resource-discovery="never"/></constraints>"#,
+        )
+    };
+    let mut sim = cluster(&with_network("Started"));
+    sim.boot("n4", 1);
+    sim.play_but("");
+    sim.configure_as(
+        &with_network("Stopped").replace(r#"rsc="db" node="n4""#, r#"rsc="db" node="n2""#),
+    );
+    sim.play_but("");
+    sim.configure_as(&with_network("Started"));
+    sim.play_but("start network");
+    assert!(sim.reasons_to_wait().contains("n4 is about to join"));
+    assert!(!sim.runs("migrate_to"));
+}
+
+#[test]
+fn a_remote_node_unfences_itself_if_members_cannot() {
+    let disk = r#"type="fence_scsi">
+        <meta_attributes id="m"><nvpair id="p" name="provides" value="unfencing"/></meta_attributes></primitive>"#;
+    let mut sim = cluster(&cib(&REMOTE.replace(r#"type="fence_story"/>"#, disk), ""));
+    sim.boot("n4", 1);
+    for _ in 0..100 {
+        match sim.fencing_of("n4") {
+            Some((by, order)) if by != "n4" => {
+                sim.end_with(&by, &order, Outcome::not_supported("only n4 itself can do 'on'"));
+            }
+            _ if sim.play_one() => {}
+            _ => drop(sim.pass_time(100)),
+        }
+    }
     assert!(runs(&sim, "n4", "db"));
 }
 

@@ -26,8 +26,6 @@ pub(in crate::controller) struct Retries {
     without_device: BTreeSet<String>,
     /// Nodes among them that only they themselves can unfence: another node refused to.
     unfence_themselves: BTreeSet<String>,
-    /// The time until which a device may still act on an attempt to fence each node.
-    may_act_until_ms: BTreeMap<String, u64>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -50,16 +48,11 @@ impl Retries {
         self.failed.retain(|node, _| present.contains_key(node));
         self.without_device.retain(|node| present.contains_key(node));
         self.unfence_themselves.retain(|node| present.contains_key(node));
-        self.may_act_until_ms.retain(|_, until_ms| now_ms < *until_ms);
         let mut is_refused = None;
         if let Command::Report { node, report, .. } = command
             && report.task == FENCE
             && let Some((target, is_unfencing)) = target_of(report.key, cluster)
         {
-            if !is_unfencing {
-                let until_ms = self.may_act_until_ms.entry(target.to_owned()).or_default();
-                *until_ms = (*until_ms).max(now_ms.saturating_add(report.outcome.exec_ms));
-            }
             match report.outcome.status {
                 Status::NoFenceDevice if !is_unfencing => {
                     self.without_device.insert(target.to_owned());
@@ -106,13 +99,6 @@ impl Retries {
         failed.is_some_and(|failed| now_ms < failed.again_at_ms)
     }
 
-    /// Whether an action is an unfencing that an earlier fencing may still undo. A device can act after its agent's
-    /// timeout, even if the next one has succeeded since. So it gets as much time again as the fencing has taken.
-    pub(in crate::controller) fn may_be_undone(&self, action: &GraphAction, now_ms: u64) -> bool {
-        let until_ms = action.node.as_ref().and_then(|node| self.may_act_until_ms.get(&node.name));
-        is_unfencing(action) && until_ms.is_some_and(|until_ms| now_ms < *until_ms)
-    }
-
     /// Whether all devices that may fence a node were asked, and said that they cannot.
     pub(in crate::controller) fn lacks_device(&self, node: &str) -> bool {
         self.without_device.contains(node)
@@ -127,11 +113,11 @@ impl Retries {
 }
 
 /// The target of the fencing with this order, and whether it is unfencing.
-fn target_of(order: OrderKey, cluster: &Cluster) -> Option<(&str, bool)> {
+pub(super) fn target_of(order: OrderKey, cluster: &Cluster) -> Option<(&str, bool)> {
     let action = cluster.transition()?.action_of(order)?;
     Some((action.node.as_ref()?.name.as_str(), is_unfencing(action)))
 }
 
-fn is_unfencing(action: &GraphAction) -> bool {
+pub(super) fn is_unfencing(action: &GraphAction) -> bool {
     action.to_task() == Task::Fence && !is_switching_off(action)
 }

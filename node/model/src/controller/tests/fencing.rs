@@ -140,6 +140,7 @@ fn an_unfencing_waits_while_a_slow_device_may_still_act() {
     sim.play();
     sim.boot("n3", 2);
     while sim.play_one_but("n3") {}
+    sim.elect(1);
     sim.pass_time(5_000);
     assert_eq!(sim.fencing_of("n3"), None);
     sim.pass_time(5_000);

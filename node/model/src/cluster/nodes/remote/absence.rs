@@ -3,6 +3,8 @@
 //! The engine counts on each connection that it starts. So starts on all nodes would wait for probes on a node that is
 //! off, until its connection has timed out on every member. But the engine does not connect to a node with the attribute
 //! `shutdown`. Nothing is lost by that: a worker connects by itself, and a plan follows when it has joined.
+//!
+//! The same holds for a node that is leaving. Its worker only ends once it finds its connection stopped.
 
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
@@ -16,7 +18,44 @@ use crate::cluster::plans::policy::Reached;
 use crate::cluster::{Cluster, status};
 use crate::edit;
 
+/// The transient attribute with the process of a worker whose connection was stopped for its shutdown. The leader removes
+/// it if that worker stays.
+pub(crate) const LEAVING: &str = "#leaving";
+
 impl Cluster {
+    /// Whether the worker of a remote node or guest is expected to end.
+    #[doc(hidden)]
+    pub fn is_leaving(&self, node: &str) -> bool {
+        let process =
+            attributes::transient(&self.cib, node, LEAVING).and_then(|it| it.parse().ok());
+        process.is_some() && process == self.running_process(node)
+    }
+
+    fn running_process(&self, node: &str) -> Option<u64> {
+        let life = self.lives.get(node).filter(|life| life.phase == Phase::Up);
+        life.map(|life| life.tenant.process)
+    }
+
+    /// Shows a connection as stopped.
+    pub(super) fn end_connection(&mut self, node: &str) {
+        let shuts_down = attributes::shutdown_asked(&self.cib, node).is_some();
+        status::connection_ends(&mut self.cib, node);
+        self.derived.remote_nodes = self.remote_nodes_in_force();
+        if let Some(process) =
+            self.running_process(node).filter(|_| shuts_down && self.is_remote(node))
+        {
+            attributes::set_transient(&mut self.cib, node, LEAVING, Some(&process.to_string()));
+            self.allow_connection(node);
+        }
+    }
+
+    /// Ends the wait for a worker that has gone. The next plan may start a guest again.
+    pub(in crate::cluster) fn end_leaving(&mut self, node: &str, news: &mut Vec<What>) {
+        if attributes::set_transient(&mut self.cib, node, LEAVING, None) {
+            self.interrupt(&format!("node {node} left"), news);
+        }
+    }
+
     /// Whether an action starts the connection to a node that is off.
     pub(in crate::cluster) fn connects_in_vain(&self, action: &GraphAction) -> bool {
         action.to_task() == Task::Start && resource(action).is_some_and(|node| self.is_off(node))
@@ -39,9 +78,10 @@ impl Cluster {
             && self.lives.get(node).is_some_and(is_away)
     }
 
-    /// Lets the engine connect to a node again, unless that is off.
+    /// Lets the engine connect to a node again, unless that is off or leaving.
     pub(super) fn allow_connection(&mut self, node: &str) {
-        let shutdown = (self.is_off(node) && !self.may_await_reconnect(node)).then_some("1");
+        let is_away = self.is_off(node) || self.is_leaving(node);
+        let shutdown = (is_away && !self.may_await_reconnect(node)).then_some("1");
         attributes::set_transient(&mut self.cib, node, SHUTDOWN, shutdown);
     }
 
