@@ -88,6 +88,9 @@ impl Cluster {
             forgotten.extend(self.doubt_target(node, &resource));
             forgotten.append(&mut self.doubt_stops_elsewhere(node, &resource));
         }
+        if self.has_lives() {
+            forget_settled_arrivals(&mut self.cib, node);
+        }
         let any = has_guests || !forgotten.is_empty();
         news.extend(forgotten);
         any
@@ -286,6 +289,22 @@ pub(in crate::cluster) fn forget_earlier_arrivals(cib: &mut Document, node: &str
     let earlier: Vec<ElementId> = earlier.map(|entry| entry.element).collect();
     for arrival in earlier {
         cib.remove(arrival);
+    }
+}
+
+/// Deletes the failed arrivals from a node that a later action has made up for, before that node's history goes. Without
+/// it, only the clocks of two machines would tell the engine that the resource is not on its source any more.
+fn forget_settled_arrivals(cib: &mut Document, source: &str) {
+    let mut settled = Vec::new();
+    for (_, history) in status::states(cib).flat_map(|(_, state)| status::histories(cib, state)) {
+        let changes = entries(cib, history).filter(|entry| entry.task() != "monitor");
+        let latest = changes.filter_map(Entry::call).max();
+        let failed = entries(cib, history)
+            .filter(|entry| entry.came_from() == Some(source) && entry.has_failed());
+        settled.extend(failed.filter(|entry| entry.call() < latest).map(|entry| entry.element));
+    }
+    for entry in settled {
+        cib.remove(entry);
     }
 }
 
