@@ -80,7 +80,7 @@ impl Sim {
     }
 
     /// The node, order and operation of the first running agent that matches.
-    pub fn find_agent(
+    pub(crate) fn find_agent(
         &self,
         is_wanted: impl Fn(&str, &Operation) -> bool,
     ) -> Option<(String, String, Operation)> {
