@@ -26,6 +26,9 @@ const SHARE: u64 = 300;
 /// Least and greatest time from the loss of a machine to the verdict, in microseconds.
 const RECOVERY_US: (u64, u64) = (15_000_000, 60_000_000);
 
+/// Seconds within which a date may fall into the time of the damage.
+const NEAR_S: i64 = 40;
+
 /// The state of an aftermath. It has dice of its own, so that a seed's run up to here does not depend on it.
 pub(super) struct Aftermath {
     random: Random,
@@ -35,6 +38,10 @@ pub(super) struct Aftermath {
 }
 
 enum Stage {
+    /// A date is about to change the plan, for example the expiry of a failure. The damage would be blamed for that.
+    Waiting {
+        until_us: u64,
+    },
     /// The cluster has time to notice the damage. It may have promised something before.
     Damaged {
         until_us: u64,
@@ -73,6 +80,23 @@ impl World {
             return;
         }
         self.phase = Phase::Aftermath;
+        if self.awaits_date() {
+            return self
+                .enter(Stage::Waiting { until_us: self.now + 2 * NEAR_S as u64 * 1_000_000 });
+        }
+        self.begin_damage();
+    }
+
+    fn awaits_date(&self) -> bool {
+        self.leader().is_some_and(|leader| {
+            let controller = self.machines[leader].controller.as_ref();
+            let plan = controller.and_then(|it| it.core.cluster().transition());
+            let date = plan.and_then(|plan| plan.graph.attributes.recheck_by);
+            date.is_some_and(|date| date < self.time_at(leader).seconds + NEAR_S)
+        })
+    }
+
+    fn begin_damage(&mut self) {
         let was_promised =
             self.bug == Some(Bug::StaleReserve) && self.promise_of_survival().is_some();
         let until_us = self.now + self.do_damage();
@@ -82,6 +106,9 @@ impl World {
     pub(super) fn follow_aftermath(&mut self) {
         let Some(aftermath) = &self.aftermath else { return };
         match &aftermath.stage {
+            Stage::Waiting { until_us }
+                if self.now < *until_us && (self.awaits_date() || self.unsettled().is_some()) => {}
+            Stage::Waiting { .. } => self.begin_damage(),
             Stage::Damaged { until_us, .. } if self.now < *until_us => {}
             &Stage::Damaged { was_promised, .. } if self.has_unchecked_machine() => {
                 self.check_machines();

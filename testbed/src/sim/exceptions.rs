@@ -168,7 +168,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "skips_probes",
     ),
     (
-        "Below the new level, no executor restarts where nothing may move.",
+        "Where nothing may move, an executor only restarts with the new program, and at the new level.",
         OlderVersion,
         "faults.rs",
         "may_move",

@@ -147,8 +147,6 @@ pub(super) struct Client {
     changes: BTreeMap<u64, Change>,
     acknowledged: BTreeSet<RequestId>,
     refused: BTreeSet<RequestId>,
-    /// The change that must get through once nothing goes wrong any more.
-    last: Option<u64>,
 }
 
 impl World {
@@ -167,14 +165,12 @@ impl World {
         let cib = self.configuration.to_xml().into_bytes();
         let command = Command::ReplaceConfig { expected: None, cib };
         let change = self.want(command, true);
-        self.client.last = Some(change);
         self.after(500_000, Event::ClientAgain(change));
     }
 
-    /// Whether the last change waits to be acknowledged.
-    pub(super) fn waits_for_last(&self) -> bool {
-        let last = self.client.last;
-        last.is_some_and(|last| self.client.changes.contains_key(&last))
+    /// Whether an operator still insists on a change.
+    pub(super) fn waits_for_change(&self) -> bool {
+        self.client.changes.values().any(|change| change.insists)
     }
 
     /// Starts one operation, and schedules the next one.

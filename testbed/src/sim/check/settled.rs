@@ -71,7 +71,7 @@ impl World {
     /// Of two changes that an operator makes, the first may come last.
     fn end_late_maintenance(&mut self) {
         let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
-        if !self.waits_for_last()
+        if !self.waits_for_change()
             && leader.is_some_and(|leader| is_maintained(leader.core.cluster().cib()))
         {
             self.configure_last();
@@ -108,9 +108,9 @@ impl World {
     }
 
     /// The first thing that is not well yet, if any.
-    fn unsettled(&self) -> Option<String> {
-        if self.waits_for_last() {
-            return Some("the last change is not acknowledged".into());
+    pub(in crate::sim) fn unsettled(&self) -> Option<String> {
+        if self.waits_for_change() {
+            return Some("a change is not acknowledged".into());
         }
         if self.has_disk_fault() {
             return Some("a fault of a shared disk or a watchdog has not ended".into());
