@@ -49,11 +49,16 @@ static ASSIGNMENT: LazyLock<Regex> = LazyLock::new(|| {
     ))
 });
 /// The password in a URL. It may have a `/` that should have been escaped, unless it then looks like a port and a path.
-static IN_URL: LazyLock<Regex> =
-    LazyLock::new(|| pattern(r"(://[^\s/:@\[]*:)([^\s/]+|(?:\d*[^\s/\d]|/)[^\s@]*(?:@[^\s/]*)?)@"));
+static IN_URL: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(r"(://(?:[^\s/:@\[][^\s/:@]*)?:)([^\s/]+|(?:\d*[^\s/\d]|/)[^\s@]*(?:@[^\s/]*)?)@")
+});
 /// The credentials in a header of HTTP.
 static AUTHORIZATION: LazyLock<Regex> =
     LazyLock::new(|| pattern(r#"(authorization["']?:\s*["']?(?:bearer|basic)\s+)[^\s"']+"#));
+/// The password behind a user's name in a command: `-U name%…` for Samba, and `-u name:…` for curl.
+static LOGIN: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(r#"(\s(?:-u\s*|--user(?:name)?[\s=]+)["']?[a-z][^\s"'%:]*[%:])[^\s"']+"#)
+});
 /// Private keys in PEM format, and join tokens.
 static KEYS: LazyLock<[Regex; 2]> = LazyLock::new(|| {
     [
@@ -193,20 +198,20 @@ impl Secrets {
         if text.contains("://") {
             text = replaced(&IN_URL, &text, &format!("${{1}}{TAKEN_OUT}@"));
         }
-        // Line by line, because the pattern is slow and few lines need it.
+        // Line by line, because the patterns are slow and few lines need them.
         let lines = text.split_inclusive('\n').map(|line| {
             let small = line.to_ascii_lowercase();
-            let line = if small.contains("authorization") {
-                &replaced(&AUTHORIZATION, line, &format!("${{1}}{TAKEN_OUT}"))
-            } else {
-                line
-            };
-            let may_have = SECRET_NAMES.iter().chain(&["pass"]).any(|name| small.contains(name));
-            if may_have || SECRET_WORDS.iter().any(|word| small.contains(&format!("_{word}"))) {
-                replaced(&ASSIGNMENT, line, &format!("${{1}}{TAKEN_OUT}"))
-            } else {
-                line.to_owned()
-            }
+            let may_assign = SECRET_NAMES.iter().chain(&["pass"]).any(|name| small.contains(name))
+                || SECRET_WORDS.iter().any(|word| small.contains(&format!("_{word}")));
+            let patterns = [
+                (small.contains("authorization"), &AUTHORIZATION),
+                (small.contains("-u"), &LOGIN),
+                (may_assign, &ASSIGNMENT),
+            ];
+            let needed = patterns.into_iter().filter(|(may_match, _)| *may_match);
+            needed.fold(line.to_owned(), |line, (_, pattern)| {
+                replaced(pattern, &line, &format!("${{1}}{TAKEN_OUT}"))
+            })
         });
         lines.collect()
     }
@@ -343,10 +348,15 @@ mod tests {
                 "x\n(taken out)\ny",
             ),
             ("-o username=bob,pass=x1,rw", "-o username=bob,pass=(taken out),rw"),
+            ("+ smbclient -U 'bob%x1'", "+ smbclient -U 'bob%(taken out)'"),
+            ("+ net ads join --user=bob%x1 -k", "+ net ads join --user=bob%(taken out) -k"),
+            ("+ curl -u bob:x1 -s", "+ curl -u bob:(taken out) -s"),
+            ("+ date -u +%s; podman run -u 1:1", "+ date -u +%s; podman run -u 1:1"),
             ("Pass 1: Checking inodes", "Pass 1: Checking inodes"),
             ("-H 'Authorization: Bearer a.b' x", "-H 'Authorization: Bearer (taken out)' x"),
             ("pg://app:a/b+c@db/x", "pg://app:(taken out)@db/x"),
             ("pg://app:/a@b@db/x", "pg://app:(taken out)@db/x"),
+            ("pg://app[1]:abc@db/x", "pg://app[1]:(taken out)@db/x"),
             ("http://host:8080/users/a@b", "http://host:8080/users/a@b"),
             ("http://[fd00::1]/users/a@b", "http://[fd00::1]/users/a@b"),
             ("the monitor of db failed", "the monitor of db failed"),
