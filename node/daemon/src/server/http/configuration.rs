@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 use lockstep_base::clock;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
-use lockstep_model::cluster::command::{Command, Epoch, VERSION};
+use lockstep_model::cluster::command::{Command, Epoch};
 use lockstep_model::cluster::levels::feature::Feature;
 use lockstep_model::cluster::levels::versions::{HOLD, is_held};
 use lockstep_model::cluster::{Refusal, as_patch, is_in_force, status};
@@ -90,7 +90,7 @@ async fn replaced(
     let notes = std::mem::take(&mut admitted.notes).into_iter().filter(|_| !hides);
     let notes = notes.map(Into::into).collect();
     let mut cib = admitted.for_level(level);
-    if level < VERSION && status::option(&cib, HOLD).is_none() {
+    if status::option(&cib, HOLD).is_none() {
         refuse_to_drop_hold(core).await?;
     }
     refuse_unknown_strategy(&cib, level)?;
@@ -190,11 +190,10 @@ async fn refuse_to_drop_hold(core: &CoreHandle) -> Result<(), ApiError> {
     if !core.ask(|view| is_held(view.cluster().cib())).await.ok_or_else(stopping)? {
         return Ok(());
     }
-    let text = format!(
-        "without the option {HOLD}, the level would rise, and the upgrade could not be taken back"
-    );
+    let text =
+        format!("without the option {HOLD}, an upgrade raises the level, and cannot be taken back");
     let hint = format!(
-        "Nothing was changed. Keep {HOLD}=true, or finish the upgrade: `lockstep option set {HOLD}=false`."
+        "Nothing was changed. Keep {HOLD}=true, or end the hold: `lockstep option set {HOLD}=false`."
     );
     Err(ApiError::from(problem(StatusCode::UNPROCESSABLE_ENTITY, text, Some(&hint))))
 }
