@@ -102,6 +102,14 @@ fn a_running_controller_repairs_its_log() {
 }
 
 #[test]
+fn a_running_executor_repairs_what_agents_need_to_ask() {
+    let machines = Machines::running(&Setup::new(&["n1"], "n1"));
+    machines.ok("rm -r n1/executor/tools n1/executor/agents.sock");
+    machines.until("LOCKSTEP_SOCKET=n1/executor/agents.sock n1/executor/tools/crm_node --list");
+    machines.ok("test -S n1/executor/agents.sock");
+}
+
+#[test]
 fn the_status_names_a_controller_that_has_lost_all_its_keys() {
     let machines = Machines::running(&Setup::new(&["n1"], "n1"));
     fs::remove_dir_all(machines.path("n1/tls")).unwrap();

@@ -6,7 +6,8 @@
 //! first on their path.
 
 use std::os::unix::fs::{PermissionsExt, symlink};
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use axum::Router;
 use axum::body::Bytes;
@@ -26,10 +27,12 @@ use crate::host::fabric::Asked;
 
 /// Greatest length of anything that an agent gives, in bytes: it must fit one log entry.
 const MAX_BODY: usize = 15 << 20;
+/// Time without a question after which the executor looks whether agents can still ask.
+const QUIET: Duration = Duration::from_secs(5);
 
 /// Answers agents until it is ended. Without that, agents that ask nothing still work.
 pub(super) fn serve(site: &Site, keeper: Keeper) -> Option<AbortHandle> {
-    let Callbacks { tools, socket, logs } = site.callbacks.as_ref()?;
+    let callbacks @ Callbacks { tools, socket, logs } = site.callbacks.as_ref()?;
     // For resources that may not exist any more. A long file is started from scratch.
     let _ = std::fs::remove_dir_all(logs);
     if let Err(error) = link_tools(tools, &site.program) {
@@ -38,6 +41,8 @@ pub(super) fn serve(site: &Site, keeper: Keeper) -> Option<AbortHandle> {
     }
     match listen(socket) {
         Ok(listener) => {
+            let listener =
+                Trusted { listener, callbacks: callbacks.clone(), program: site.program.clone() };
             let telling = keeper.clone().tell();
             let routes = Router::new()
                 .fallback(answer)
@@ -45,7 +50,7 @@ pub(super) fn serve(site: &Site, keeper: Keeper) -> Option<AbortHandle> {
                 .layer(DefaultBodyLimit::max(MAX_BODY));
             let serving = tokio::spawn(async move {
                 let serving = connections::serve(
-                    Trusted(listener),
+                    listener,
                     MAX_CONNECTIONS,
                     tokio::runtime::Handle::current(),
                     routes,
@@ -93,7 +98,26 @@ fn listen(socket: &Path) -> std::io::Result<UnixListener> {
 }
 
 /// Takes connections of root and of this executor's user only.
-struct Trusted(UnixListener);
+struct Trusted {
+    listener: UnixListener,
+    callbacks: Callbacks,
+    program: PathBuf,
+}
+
+impl Trusted {
+    /// Makes the tools and the socket again if they were deleted, but not the executor's folder.
+    fn repair(&mut self) -> std::io::Result<()> {
+        let Callbacks { tools, socket, .. } = &self.callbacks;
+        if !socket.parent().is_some_and(Path::exists) {
+            return Ok(());
+        }
+        if !socket.try_exists()? {
+            tracing::warn!(socket = %socket.display(), "the agents' socket was deleted");
+            self.listener = listen(socket)?;
+        }
+        link_tools(tools, &self.program)
+    }
+}
 
 impl Listener for Trusted {
     type Io = UnixStream;
@@ -102,7 +126,13 @@ impl Listener for Trusted {
     async fn accept(&mut self) -> (UnixStream, SocketAddr) {
         loop {
             // Waits after an error that would only come again.
-            let (stream, address) = Listener::accept(&mut self.0).await;
+            let accepted = tokio::time::timeout(QUIET, Listener::accept(&mut self.listener)).await;
+            let Ok((stream, address)) = accepted else {
+                if let Err(error) = self.repair() {
+                    tracing::error!(%error, "agents cannot ask the cluster");
+                }
+                continue;
+            };
             match stream.peer_cred() {
                 Ok(peer) if is_trusted(peer.uid()) => return (stream, address),
                 Ok(peer) => tracing::warn!(uid = peer.uid(), "refused: not an agent's user"),
@@ -112,7 +142,7 @@ impl Listener for Trusted {
     }
 
     fn local_addr(&self) -> std::io::Result<SocketAddr> {
-        self.0.local_addr()
+        self.listener.local_addr()
     }
 }
 
