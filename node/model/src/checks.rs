@@ -244,12 +244,12 @@ pub fn reports(cib: &Document) -> BTreeMap<&str, Report> {
     };
     let is_on_another_host = |finding: &Finding| {
         let Subject::Device { device, target } = &finding.subject else { return false };
-        let agent = edit::resource(cib, device).and_then(|e| cib.attr(e, "type"));
+        let agent = edit::update::agent_of(cib, device);
         let is_on = |other: &Finding| {
             other.verdict == Verdict::Works
                 && matches!(&other.subject, Subject::Device { device: by, target: same } if same == target && by != device)
         };
-        agent.is_some_and(|agent| ONE_HOST_AGENTS.contains(&agent))
+        agent.is_some_and(|agent| ONE_HOST_AGENTS.contains(&agent.kind.as_str()))
             && sent.values().flat_map(|report| &report.findings).any(is_on)
     };
     let mut weighed = sent.clone();

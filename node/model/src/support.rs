@@ -19,6 +19,7 @@ use lockstep_engine::config::{
 use lockstep_engine::parse::{Document, ElementId, Position};
 use lockstep_engine::value::{boolean, interval};
 
+use crate::edit::update::is_fence_device;
 use crate::{acl, watching};
 
 /// How Lockstep treats an option, an element or an agent.
@@ -172,7 +173,7 @@ impl Search<'_> {
         };
         let owner = cib.parent(pair).and_then(|set| cib.parent(set));
         let owner_name = owner.map_or("", |owner| cib.name(owner));
-        let is_device = || owner.is_some_and(|owner| cib.attr(owner, "class") == Some("stonith"));
+        let is_device = || owner.is_some_and(|owner| is_fence_device(cib, owner));
         let value = cib.attr(pair, "value").unwrap_or_default();
         // A fence agent reads one parameter from each line.
         if set == "instance_attributes"

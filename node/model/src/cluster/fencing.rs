@@ -1,6 +1,7 @@
-//! The replicated state's part in fencing: requests, results, causes and loops.
+//! The replicated state's part in fencing: devices, requests, results, causes and loops.
 
 pub mod cause;
+pub(crate) mod devices;
 pub mod loops;
 pub mod records;
 pub mod requests;

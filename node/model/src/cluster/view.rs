@@ -200,13 +200,7 @@ fn activities(state: &State) -> Activities {
 
 /// The agent of a primitive, which may come from its template.
 fn agent(cib: &Document, primitive: ElementId) -> String {
-    let template = cib.attr(primitive, "template");
-    let template = template.and_then(|id| {
-        let resources = cib.child(cib.child(cib.root(), "configuration")?, "resources")?;
-        let mut templates = cib.children_named(resources, "template");
-        templates.find(|e| cib.id(*e) == Some(id))
-    });
-    let described = template.unwrap_or(primitive);
+    let described = edit::update::template(cib, primitive).unwrap_or(primitive);
     let parts = ["class", "provider", "type"];
     let parts = parts.iter().filter_map(|part| cib.attr(described, part));
     parts.collect::<Vec<_>>().join(":")

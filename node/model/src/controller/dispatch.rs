@@ -22,7 +22,7 @@ use super::round::Round;
 use super::{Controller, Effect, Peer, connections, propose, tell};
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
-use crate::cluster::plans::action::{is_own, meta, resource, waits_for_probes};
+use crate::cluster::plans::action::{is_own, migration_target, resource, waits_for_probes};
 use crate::cluster::plans::transition::Transition;
 use crate::orders::{ConnectionId, Order, OrderKey, ToExecutor, Work};
 
@@ -156,9 +156,8 @@ impl Dispatch<'_> {
             return Next::Wait(Wait::Sender { node, resource });
         }
         // The engine does not order this after the start of that connection. Without one, no plan would fence the target.
-        let target = meta(action, "migrate_target").filter(|_| action.to_task() == Task::MigrateTo);
-        if let Some(node) =
-            target.filter(|it| cluster.is_remote(it) && cluster.connection(it).is_none())
+        if let Some(node) = migration_target(action)
+            .filter(|it| cluster.is_remote(it) && cluster.connection(it).is_none())
         {
             return Next::Wait(Wait::Arrival { node: node.to_owned() });
         }

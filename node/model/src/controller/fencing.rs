@@ -6,7 +6,6 @@
 //! the first success; where it ended is the action's result. After failures the next executor
 //! tries.
 
-mod devices;
 pub(super) mod disks;
 pub mod halves;
 pub(super) mod last_vote;
@@ -23,16 +22,15 @@ use std::collections::BTreeMap;
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::{Document, ElementId};
-use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::{boolean, duration_ms};
 use regex::Regex;
 
 use super::assignment::Assignment;
+use crate::cluster::fencing::devices::{Configured, share_a_plug};
 use crate::cluster::plans::action::parameter;
 use crate::cluster::{Cluster, attributes, status};
-use crate::orders::{Attempt, Device, FENCE, Fencing, Operation, Reach, TARGET, Work};
+use crate::orders::{Attempt, Device, FENCE, Fencing, Operation, TARGET, Work};
 use crate::{edit, sbd};
-use devices::{Configured, devices, share_a_plug};
 pub(crate) use switches::{Switches, TargetSwitches};
 
 /// Time limit for one device unless the configuration has another, in milliseconds.
@@ -47,7 +45,7 @@ pub fn assign(
     cluster: &Cluster,
     available: impl Fn(&str) -> bool,
 ) -> Assignment {
-    let devices = devices(cluster.cib(), planned_for(cluster));
+    let devices = cluster.fence_devices();
     assign_with(&devices, action, cluster, available, |_| true)
 }
 
@@ -61,7 +59,7 @@ pub fn possible_calls(
     if is_disabled(cluster.cib()) {
         return Vec::new();
     }
-    let devices = devices(cluster.cib(), planned_for(cluster));
+    let devices = cluster.fence_devices();
     let mut calls = Vec::new();
     for target in targets {
         let fencing = crate::cluster::plans::action::fencing(cluster.cib(), target);
@@ -95,7 +93,7 @@ pub(super) fn switch_off(
     if is_disabled(cluster.cib()) {
         return Err("fencing is disabled".to_owned());
     }
-    let devices = devices(cluster.cib(), planned_for(cluster));
+    let devices = cluster.fence_devices();
     let voters = cluster.voter_count();
     let is_enough =
         |level: &[Attempt]| level.iter().any(|attempt| ends_processes(&devices, attempt, voters));
@@ -164,12 +162,6 @@ fn assign_with(
     Assignment::Executor { node, work }
 }
 
-/// Rules mean what they meant when the plan in force was made.
-fn planned_for(cluster: &Cluster) -> Timestamp {
-    let planned = cluster.transition().map(|transition| transition.now);
-    planned.unwrap_or(Timestamp::utc(0))
-}
-
 /// Whether a node's fencing has to wait for that of others, which is under way.
 pub fn has_to_wait<'a>(
     action: &GraphAction,
@@ -182,7 +174,7 @@ pub fn has_to_wait<'a>(
     let Some(own) = action.node.as_ref().filter(|_| !others.is_empty()) else {
         return false;
     };
-    let devices = devices(cluster.cib(), planned_for(cluster));
+    let devices = cluster.fence_devices();
     let mut others = others.into_iter();
     others.any(|other| share_a_plug(&devices, &own.name, other))
 }
@@ -272,11 +264,6 @@ fn levels(cib: &Document, devices: &[Configured], target: &str, action: &str) ->
     levels.filter(|level| !level.is_empty()).collect()
 }
 
-/// Whether a device may be able to fence a node.
-fn can_fence(device: &Configured, target: &str) -> bool {
-    Device::new(&device.parameters).reach(target) != Reach::No
-}
-
 /// The devices of each level for a node, by number: those for its name, or else for the first
 /// pattern that its name matches, or else for the first attribute that it has.
 fn topology<'c>(cib: &'c Document, target: &str) -> Option<BTreeMap<u32, Vec<&'c str>>> {
@@ -312,7 +299,7 @@ fn topology<'c>(cib: &'c Document, target: &str) -> Option<BTreeMap<u32, Vec<&'c
 
 /// The part of a device in an action; `None` if it cannot do it to that node.
 fn attempt(cib: &Document, device: &Configured, target: &str, action: &str) -> Option<Attempt> {
-    if device.is_watchdog() || !can_fence(device, target) {
+    if device.is_watchdog() || !device.can_fence(target) {
         return None;
     }
     let mut parameters = device.parameters.clone();

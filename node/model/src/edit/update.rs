@@ -130,7 +130,7 @@ fn set_parameters(
 }
 
 /// The template of a primitive, if it has one.
-fn template(cib: &Document, primitive: ElementId) -> Option<ElementId> {
+pub(crate) fn template(cib: &Document, primitive: ElementId) -> Option<ElementId> {
     let id = cib.attr(primitive, "template")?;
     let resources = super::section(cib, "resources")?;
     cib.children_named(resources, "template").find(|e| cib.id(*e) == Some(id))
@@ -142,6 +142,13 @@ pub fn agent(cib: &Document, primitive: ElementId) -> Option<AgentName> {
     let from = template(cib, primitive).unwrap_or(primitive);
     let part = |name| cib.attr(from, name).map(str::to_owned);
     Some(AgentName { class: part("class")?, provider: part("provider"), kind: part("type")? })
+}
+
+/// Whether an element is a fence device, or a template for some.
+#[doc(hidden)]
+#[must_use]
+pub fn is_fence_device(cib: &Document, e: ElementId) -> bool {
+    cib.attr(template(cib, e).unwrap_or(e), "class") == Some("stonith")
 }
 
 /// The agent of the only primitive in a resource.

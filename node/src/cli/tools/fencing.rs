@@ -250,7 +250,7 @@ fn registered(arguments: &Args, node: Option<&str>) -> Result<Vec<String>, Failu
     let resources = edit::section(&cib, "resources");
     let all = resources.into_iter().flat_map(|e| cib.descendants(e).collect::<Vec<_>>());
     let devices =
-        all.filter(|e| cib.name(*e) == "primitive" && cib.attr(*e, "class") == Some("stonith"));
+        all.filter(|e| cib.name(*e) == "primitive" && edit::update::is_fence_device(&cib, *e));
     let enabled = devices.filter(|e| {
         let role = edit::meta::get(&cib, *e, "target-role");
         !role.is_some_and(|role| role.eq_ignore_ascii_case("stopped"))

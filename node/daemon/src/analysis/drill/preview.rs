@@ -250,7 +250,7 @@ impl<'p> Present<'p> {
 fn devices(cib: &Document) -> String {
     let resources =
         edit::section(cib, "resources").into_iter().flat_map(|all| cib.descendants(all));
-    let devices = resources.filter(|e| cib.attr(*e, "class") == Some("stonith"));
+    let devices = resources.filter(|e| edit::update::is_fence_device(cib, *e));
     let mut xml = String::new();
     devices.chain(edit::section(cib, "fencing-topology")).for_each(|e| cib.write_xml(e, &mut xml));
     xml

@@ -108,7 +108,7 @@ fn is_device_of_last_node(seen: &Seen<'_>, down: &Down) -> bool {
     let parameters: Vec<_> = parameters.map(|(name, value)| (name.into(), value.into())).collect();
     let device = Device::new(&parameters);
     let mut all = seen.cluster.state.nodes.iter();
-    seen.cib.attr(resource, "class") == Some("stonith")
+    edit::update::is_fence_device(seen.cib, resource)
         && all.all(|node| (device.reach(&node.name) == Reach::No) != (node.name == *last))
 }
 

@@ -13,7 +13,7 @@ use lockstep_engine::value::{boolean, duration_ms};
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Proof;
-use crate::cluster::plans::action::{is_on, parameter};
+use crate::cluster::plans::action::parameter;
 use crate::cluster::{Cluster, Refusal, attributes, base_name, status};
 use crate::orders::{OrderKey, Outcome, ResultCode, Status, WATCHDOG_AGENT, fencing_device};
 use crate::{edit, sbd};
@@ -60,11 +60,11 @@ impl Cluster {
 
     /// What a successful fencing with this report proves. A pill on a shared disk also relies on the target's watchdog.
     pub(in crate::cluster) fn proof_of(&self, target: &str, report: &str) -> Proof {
-        let device =
-            fencing_device(report, target).and_then(|id| edit::resource(&self.cib, base_name(id)));
-        let agent = device.and_then(|device| self.cib.attr(device, "type"));
-        let uses_disks =
-            agent.map_or_else(|| self.disk_announcement(target).is_some(), sbd::is_agent);
+        let device = fencing_device(report, target).map(base_name);
+        let uses_disks = match device.and_then(|id| edit::update::agent_of(&self.cib, id)) {
+            Some(agent) => sbd::is_agent(&agent.kind),
+            None => self.disk_announcement(target).is_some(),
+        };
         if report == reset_report(target) || uses_disks { Proof::Watchdog } else { Proof::Device }
     }
 
@@ -76,9 +76,15 @@ impl Cluster {
 
     /// Whether the latest plan has a node fenced, and that is not done.
     pub fn is_to_be_fenced(&self, node: &str) -> bool {
-        let is_wanted_off = |action: &GraphAction| is_switching_off(action) && is_on(action, node);
-        let mut open = self.transition.iter().flat_map(|plan| plan.open_actions());
-        open.any(|(_, action)| is_wanted_off(action))
+        self.to_be_fenced().any(|target| target == node)
+    }
+
+    /// The nodes that [are to be fenced](Self::is_to_be_fenced).
+    #[doc(hidden)]
+    pub fn to_be_fenced(&self) -> impl Iterator<Item = &str> {
+        let open = self.transition.iter().flat_map(|plan| plan.open_actions());
+        let fencings = open.map(|(_, action)| action).filter(|action| is_switching_off(action));
+        fencings.filter_map(|action| Some(action.node.as_ref()?.name.as_str()))
     }
 
     /// Whether an event lets a node disarm its watchdog: the node has left in order, and no plan waits for its reset.

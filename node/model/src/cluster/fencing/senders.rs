@@ -7,18 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bincode::{Decode, Encode};
 use lockstep_engine::action::Task;
-use lockstep_engine::config::Role;
 use lockstep_engine::graph::GraphAction;
-use lockstep_engine::parse::{Document, ElementId};
-use lockstep_engine::value::boolean;
 
 use crate::cluster::event::What;
 use crate::cluster::life::Phase;
-use crate::cluster::plans::action::{meta, resource};
-use crate::cluster::{Cluster, base_name, status};
-use crate::edit;
-use crate::orders::fence_agents::controls_access;
-use crate::orders::{CUTS_POWER, fencing_device};
+use crate::cluster::plans::action::{migration_target, resource};
+use crate::cluster::{Cluster, base_name};
+use crate::orders::fencing_device;
 
 #[cfg(test)]
 mod tests;
@@ -37,8 +32,7 @@ impl Cluster {
     pub(crate) fn sender_against(&self, action: &GraphAction) -> Option<&str> {
         let place = match action.to_task() {
             Task::Start => &action.node.as_ref()?.name,
-            Task::MigrateTo => meta(action, "migrate_target")?,
-            _ => return None,
+            _ => migration_target(action)?,
         };
         let name = resource(action)?;
         let conflicts = |it: &Migration| it.resource == name && it.target != place;
@@ -51,21 +45,39 @@ impl Cluster {
         self.senders.values().flatten().any(|migration| migration.resource == resource)
     }
 
-    /// Whether a node may still run after the fencing with this report. If it names no device, any may have done it.
-    pub(in crate::cluster) fn may_outlive(&self, target: &str, report: &str) -> bool {
-        let cib = &self.cib;
-        let named = fencing_device(report, target).map(base_name);
-        let all = edit::section(cib, "resources").into_iter().flat_map(|it| cib.descendants(it));
-        all.filter(|device| named.is_none() || cib.attr(*device, "id") == named)
-            .any(|device| only_takes_access(cib, device))
+    /// Notes what a node may still send after its fencing, before its history is deleted. `report` is that of a fence
+    /// device. Returns whether migrations have ended that were noted before.
+    pub(in crate::cluster) fn note_sender(
+        &mut self,
+        node: &str,
+        report: Option<&str>,
+        news: &mut Vec<What>,
+    ) -> bool {
+        self.note_open_migrations(node);
+        let unfinished = self.unfinished_migrations(node);
+        // Reading the devices takes long in a large cluster.
+        if unfinished.is_empty() && !self.senders.contains_key(node) {
+            return false;
+        }
+        if !report.is_some_and(|report| self.may_outlive(node, report)) {
+            return self.forget_sender(node, news);
+        }
+        let migrations =
+            unfinished.into_iter().map(|(resource, target)| Migration { resource, target });
+        self.senders.entry(node.to_owned()).or_default().extend(migrations);
+        false
     }
 
-    /// Remembers the unfinished migrations of a node that outlives its fencing, before its history is deleted.
-    pub(in crate::cluster) fn note_sender(&mut self, node: &str) {
-        self.note_open_migrations(node);
-        for (resource, target) in self.unfinished_migrations(node) {
-            self.senders.entry(node.to_owned()).or_default().insert(Migration { resource, target });
-        }
+    /// Whether a node may still run after the fencing with this report. A report names only the last device of a level.
+    fn may_outlive(&self, target: &str, report: &str) -> bool {
+        let devices = self.fence_devices();
+        let one_takes_access =
+            devices.iter().any(|it| it.unfences && !it.cuts_power && it.can_fence(target));
+        let Some(named) = fencing_device(report, target).map(base_name) else {
+            return one_takes_access;
+        };
+        let last = devices.iter().find(|device| device.id == named);
+        last.is_none_or(|device| one_takes_access && !device.cuts_power)
     }
 
     /// Lets go of the senders that are back, or were removed.
@@ -80,23 +92,11 @@ impl Cluster {
     }
 
     /// Has the targets of a node probed, now that it can send nothing more. Returns whether it had any.
-    pub(in crate::cluster) fn forget_sender(&mut self, node: &str, news: &mut Vec<What>) -> bool {
+    fn forget_sender(&mut self, node: &str, news: &mut Vec<What>) -> bool {
         let Some(migrations) = self.senders.remove(node) else { return false };
-        let level = self.versions.level();
-        for Migration { resource, target } in migrations {
-            let history = status::resource_history(&self.cib, &target, &resource);
-            if history.is_some_and(|it| status::role_in(&self.cib, it, level) == Role::Stopped) {
-                status::forget_resource(&mut self.cib, &target, &resource);
-                news.push(What::Cleaned { resource, node: target });
-            }
-        }
+        news.extend(
+            migrations.iter().filter_map(|it| self.probe_if_stopped(&it.target, &it.resource)),
+        );
         true
     }
-}
-
-fn only_takes_access(cib: &Document, device: ElementId) -> bool {
-    let option = |name| edit::meta::get(cib, device, name);
-    let unfences = cib.attr(device, "type").is_some_and(controls_access)
-        || option("provides").is_some_and(|what| what.eq_ignore_ascii_case("unfencing"));
-    unfences && option(CUTS_POWER).and_then(boolean) != Some(true)
 }

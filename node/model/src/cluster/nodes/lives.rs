@@ -297,9 +297,7 @@ impl Cluster {
             Err(life::Refusal::IsUp) => return Err(NotFenced::IsUp),
             Err(_) => return Err(NotFenced::Late),
         };
-        if proof == Proof::Device && report.is_some_and(|report| self.may_outlive(node, report)) {
-            self.note_sender(node);
-        } else if self.forget_sender(node, news) {
+        if self.note_sender(node, report.filter(|_| proof == Proof::Device), news) {
             self.interrupt(&format!("{node} is off, and sends no more services"), news);
         }
         self.is_fenced(node, "off", news);

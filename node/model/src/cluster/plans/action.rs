@@ -41,6 +41,11 @@ pub fn resource(action: &GraphAction) -> Option<&str> {
     Some(id.split_once(':').map_or(id, |(id, _)| id))
 }
 
+/// The node to which an action sends its resource, if it begins a migration.
+pub(crate) fn migration_target(action: &GraphAction) -> Option<&str> {
+    (action.to_task() == Task::MigrateTo).then(|| meta(action, "migrate_target"))?
+}
+
 /// The agent of an action's resource.
 pub(in crate::cluster) fn agent(action: &GraphAction) -> Option<AgentName> {
     let GraphPrimitive { class, provider, agent: kind, .. } = action.primitive.clone()?;

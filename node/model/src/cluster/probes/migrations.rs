@@ -11,7 +11,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::action::Task;
-use lockstep_engine::config::Role;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
@@ -144,16 +143,10 @@ impl Cluster {
     fn doubt_target(&mut self, node: &str, resource: &str) -> Option<What> {
         let history = status::resource_history(&self.cib, node, resource)?;
         let (entry, target, _) = sent_from(&self.cib, history)?;
-        let level = self.versions.level();
-        let there = status::resource_history(&self.cib, &target, resource)?;
-        let is_in_doubt = Feature::DoubtsOpenMigrations.is_in(level)
+        let is_in_doubt = Feature::DoubtsOpenMigrations.is_in(self.versions.level())
             && self.cib.attr(entry, "op-status").and_then(|text| text.parse().ok())
-                == Some(PENDING)
-            && status::role_in(&self.cib, there, level) == Role::Stopped;
-        is_in_doubt.then(|| {
-            status::forget_resource(&mut self.cib, &target, resource);
-            What::Cleaned { resource: resource.to_owned(), node: target }
-        })
+                == Some(PENDING);
+        is_in_doubt.then(|| self.probe_if_stopped(&target, resource))?
     }
 }
 
@@ -197,10 +190,8 @@ impl Cluster {
         node: &str,
     ) -> impl Iterator<Item = &GraphAction> {
         let open = self.transition.iter().flat_map(|plan| plan.open_actions());
-        open.map(|(_, action)| action).filter(move |action| {
-            action.to_task() == Task::MigrateTo
-                && action::meta(action, "migrate_target") == Some(node)
-        })
+        let actions = open.map(|(_, action)| action);
+        actions.filter(move |action| action::migration_target(action) == Some(node))
     }
 }
 

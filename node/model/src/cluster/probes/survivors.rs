@@ -38,17 +38,20 @@ impl Cluster {
         if !self.has_lives() || !entries(node).any(|entry| entry.code() == Some(UNKILLABLE.0)) {
             return Vec::new();
         }
-        let was_stopped = |other: &&String| {
-            let history = status::resource_history(cib, other, resource);
-            history
-                .is_some_and(|it| status::role_in(cib, it, self.versions.level()) == Role::Stopped)
-        };
-        let others = self.nodes.keys().filter(|other| *other != node);
-        let doubted: Vec<String> = others.filter(was_stopped).cloned().collect();
-        let forget = |other: String| {
-            status::forget_resource(&mut self.cib, &other, resource);
-            What::Cleaned { resource: resource.to_owned(), node: other }
-        };
-        doubted.into_iter().map(forget).collect()
+        let others = Vec::from_iter(self.nodes.keys().filter(|other| *other != node).cloned());
+        others.iter().filter_map(|other| self.probe_if_stopped(other, resource)).collect()
+    }
+
+    /// Has a resource probed on a node, if it counts as stopped there.
+    pub(in crate::cluster) fn probe_if_stopped(
+        &mut self,
+        node: &str,
+        resource: &str,
+    ) -> Option<What> {
+        let history = status::resource_history(&self.cib, node, resource)?;
+        (status::role_in(&self.cib, history, self.versions.level()) == Role::Stopped).then(|| {
+            status::forget_resource(&mut self.cib, node, resource);
+            What::Cleaned { resource: resource.to_owned(), node: node.to_owned() }
+        })
     }
 }

@@ -2,7 +2,6 @@
 
 use lockstep_engine::parse::Document;
 
-use super::{can_fence, devices, planned_for};
 use crate::cluster::{Cluster, attributes};
 use crate::controller::Controller;
 use crate::orders::{Device, Operation};
@@ -21,8 +20,8 @@ pub(in crate::controller) fn configured_for(cluster: &Cluster, node: &str) -> Op
     if !cluster.has_shared_disks() {
         return None;
     }
-    let devices = devices(cluster.cib(), planned_for(cluster));
-    let device = devices.iter().find(|device| device.uses_disks() && can_fence(device, node))?;
+    let devices = cluster.fence_devices();
+    let device = devices.iter().find(|device| device.uses_disks() && device.can_fence(node))?;
     let device = Device::new(&device.parameters);
     Some(DiskSet { paths: sbd::configured_paths(device), name: device.plug(node).into_owned() })
 }

@@ -8,8 +8,8 @@ use std::fmt::Write;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
-use super::devices::Configured;
-use super::{can_be_had, can_fence, devices, ends_processes, is_disabled, levels};
+use super::{can_be_had, ends_processes, is_disabled, levels};
+use crate::cluster::fencing::devices::{Configured, devices};
 use crate::orders::CUTS_POWER;
 
 /// A warning for an operator whose controllers are on these nodes; `None` if each of them can be
@@ -43,7 +43,7 @@ pub fn warning(cib: &Document, now: Timestamp, controllers: &[&str]) -> Option<S
         !device.ends_processes(controllers.len())
             && !device.uses_disks()
             && !device.is_watchdog()
-            && alone.iter().any(|node| can_fence(device, node))
+            && alone.iter().any(|node| device.can_fence(node))
     };
     if let Some(device) = devices.iter().find(is_doubtful) {
         let _ = write!(

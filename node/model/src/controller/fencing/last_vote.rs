@@ -11,8 +11,6 @@ use lockstep_base::moment::Moment;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::places;
 
-use super::devices::devices;
-use super::{can_fence, planned_for};
 use crate::cluster::fencing::cause::FencingCause;
 use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::plans::action::parameter;
@@ -62,8 +60,8 @@ pub(in crate::controller) fn is_spared(
         voters.contains(target) && answering.contains(target) && (votes - 1) * 2 < voters.len();
     let cib = cluster.cib();
     let only_loses_storage = || {
-        let devices = devices(cib, planned_for(cluster));
-        devices.iter().filter(|device| can_fence(device, target)).all(|device| device.unfences)
+        let devices = cluster.fence_devices();
+        devices.iter().filter(|device| device.can_fence(target)).all(|device| device.unfences)
     };
     is_needed
         && voters.len() > 2

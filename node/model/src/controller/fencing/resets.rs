@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use lockstep_base::moment::Moment;
 use lockstep_engine::graph::GraphAction;
 
-use super::{devices, levels, planned_for, topology};
+use super::{levels, topology};
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
 use crate::cluster::fencing::self_fencing::is_switching_off;
@@ -56,10 +56,10 @@ pub(in crate::controller) fn wait_ms(
         return None;
     }
     let cib = cluster.cib();
-    let devices = devices(cib, planned_for(cluster));
+    let devices = cluster.fence_devices();
     // It may say which nodes have a watchdog to count on.
     let watchdog = devices.iter().find(|device| device.is_watchdog());
-    if watchdog.is_some_and(|watchdog| !super::can_fence(watchdog, target)) {
+    if watchdog.is_some_and(|watchdog| !watchdog.can_fence(target)) {
         return None;
     }
     let wanted = parameter(action, "stonith_action").unwrap_or("reboot");

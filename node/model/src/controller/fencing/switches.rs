@@ -2,10 +2,10 @@
 
 use lockstep_engine::parse::Document;
 
-use super::devices::{Configured, devices};
-use super::{can_be_had, is_disabled, levels, planned_for};
+use super::{can_be_had, is_disabled, levels};
 use crate::checks;
 use crate::cluster::Cluster;
+use crate::cluster::fencing::devices::Configured;
 use crate::orders::{Attempt, Operation};
 
 /// The fence devices of a cluster, read once for several questions.
@@ -25,8 +25,7 @@ pub(crate) struct TargetSwitches {
 impl<'c> Switches<'c> {
     pub(crate) fn of(cluster: &'c Cluster) -> Self {
         let cib = cluster.cib();
-        let devices =
-            if is_disabled(cib) { Vec::new() } else { devices(cib, planned_for(cluster)) };
+        let devices = if is_disabled(cib) { Vec::new() } else { cluster.fence_devices() };
         Self { cib, devices }
     }
 

@@ -5,12 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
 
 use super::Leading;
 use crate::cluster::Cluster;
-use crate::cluster::plans::action::{is_on_connection, meta};
+use crate::cluster::plans::action::{is_on_connection, migration_target};
 use crate::cluster::plans::transition::Transition;
 use crate::cluster::probes::sent_as::service_of;
 use crate::controller::{Controller, Effect, Peer, tell};
@@ -49,9 +48,8 @@ impl Migrations {
 
 /// The target and the resource, if an action begins the migration of a service.
 fn target_of(action: &GraphAction) -> Option<(&str, &str)> {
-    let is_migration = action.to_task() == Task::MigrateTo && !is_on_connection(action);
-    let resource = action.primitive.as_ref().filter(|_| is_migration)?;
-    Some((meta(action, "migrate_target")?, &resource.id))
+    let resource = action.primitive.as_ref().filter(|_| !is_on_connection(action))?;
+    Some((migration_target(action)?, &resource.id))
 }
 
 impl Leading {

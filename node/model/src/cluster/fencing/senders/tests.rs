@@ -8,16 +8,23 @@ use crate::controller::testing::loops::runs_on;
 use crate::orders::Outcome;
 use crate::policy::Engine;
 
-const STORAGE: &str = r#"type="fence_scsi">
-    <meta_attributes id="d"><nvpair id="p" name="provides" value="unfencing"/></meta_attributes>"#;
-const POWER: &str = r#"type="fence_ipmilan">"#;
+const STORAGE: &str =
+    r#"<primitive id="device" class="stonith" type="fence_scsi">HOSTS UNFENCES</primitive>"#;
+const POWER: &str =
+    r#"<primitive id="device" class="stonith" type="fence_ipmilan">HOSTS</primitive>"#;
 
 fn cib(device: &str, preferred: &str) -> String {
+    let set = |kind: &str, name: &str, value: &str| {
+        format!(
+            r#"<{kind} id="{kind}"><nvpair id="{name}" name="{name}" value="{value}"/></{kind}>"#
+        )
+    };
+    let device = device
+        .replace("HOSTS", &set("instance_attributes", "pcmk_host_list", "n1 n2 n3"))
+        .replace("UNFENCES", &set("meta_attributes", "provides", "unfencing"));
     format!(
         r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes/><resources>
-          <primitive id="device" class="stonith" {device}
-            <instance_attributes id="i"><nvpair id="h" name="pcmk_host_list" value="n1 n2 n3"/></instance_attributes>
-          </primitive>
+          {device}
           <primitive id="vm" class="ocf" provider="lockstep" type="Dummy">
             <meta_attributes id="m"><nvpair id="a" name="allow-migrate" value="true"/></meta_attributes>
           </primitive></resources>
@@ -73,6 +80,19 @@ fn elsewhere_it_waits_until_its_host_is_back() {
     sim.boot("n2", 2);
     sim.play_but("");
     assert_eq!(runs_on(&sim, "vm"), ["n1"]);
+}
+
+#[test]
+fn it_waits_wherever_the_configuration_says_what_the_device_does() {
+    for device in [
+        r#"<template id="t" class="stonith" type="fence_scsi">HOSTS</template><primitive id="device" template="t"/>"#,
+        r#"<template id="t" class="stonith" type="fence_san">HOSTS UNFENCES</template>
+           <primitive id="device" template="t"/>"#,
+        r#"<group id="g">UNFENCES<primitive id="device" class="stonith" type="fence_san">HOSTS</primitive></group>"#,
+        r#"<clone id="c">UNFENCES<primitive id="device" class="stonith" type="fence_san">HOSTS</primitive></clone>"#,
+    ] {
+        assert_waits(&with_lost_source(device, "n1"));
+    }
 }
 
 #[test]

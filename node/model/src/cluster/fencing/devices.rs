@@ -11,21 +11,24 @@ use lockstep_engine::state::{State, unpack as state_of};
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::{Score, boolean};
 
+use crate::cluster::Cluster;
 use crate::cluster::plans::policy;
-use crate::orders::{AgentName, CUTS_POWER, Device, EXACT_STATUS, WATCHDOG_AGENT, fence_agents};
+use crate::orders::{
+    AgentName, CUTS_POWER, Device, EXACT_STATUS, Reach, WATCHDOG_AGENT, fence_agents,
+};
 use crate::sbd;
 
 /// A fence device as it is configured.
-pub(super) struct Configured {
-    pub(super) id: String,
-    pub(super) agent: AgentName,
-    pub(super) parameters: Vec<(String, String)>,
+pub(crate) struct Configured {
+    pub(crate) id: String,
+    pub(crate) agent: AgentName,
+    pub(crate) parameters: Vec<(String, String)>,
     /// Whether a node may run nothing before this device has let it in.
-    pub(super) unfences: bool,
+    pub(crate) unfences: bool,
     /// Whether nothing runs any more on a machine that this device has fenced.
-    cuts_power: bool,
+    pub(super) cuts_power: bool,
     /// Whether its status "off" proves that nothing runs on a machine.
-    pub(super) has_exact_status: bool,
+    pub(crate) has_exact_status: bool,
     /// The nodes from which it may be used.
     nodes: Vec<String>,
 }
@@ -35,29 +38,34 @@ impl Configured {
     ///
     /// Shared disks count only for two. Of more controllers, a majority may have changed the announcements, or may
     /// trust the target, without the knowledge of the one that fences.
-    pub(super) fn ends_processes(&self, voters: usize) -> bool {
+    pub(crate) fn ends_processes(&self, voters: usize) -> bool {
         self.cuts_power && (!self.uses_disks() || voters == 2)
     }
 
+    /// Whether it may be able to fence a node.
+    pub(crate) fn can_fence(&self, target: &str) -> bool {
+        Device::new(&self.parameters).reach(target) != Reach::No
+    }
+
     /// Whether its action `status` is about the power of a machine.
-    pub(super) fn is_power_switch(&self) -> bool {
+    pub(crate) fn is_power_switch(&self) -> bool {
         let only_listens =
             matches!(self.agent.kind.as_str(), "fence_kdump" | "fence_heuristics_ping");
         !only_listens && !self.unfences && !self.uses_disks()
     }
 
     /// Whether it fences through shared disks.
-    pub(super) fn uses_disks(&self) -> bool {
+    pub(crate) fn uses_disks(&self) -> bool {
         sbd::is_agent(&self.agent.kind)
     }
 
     /// Whether it stands for nodes' own watchdogs, which no other node operates.
-    pub(super) fn is_watchdog(&self) -> bool {
+    pub(crate) fn is_watchdog(&self) -> bool {
         self.agent.kind == WATCHDOG_AGENT
     }
 
     /// Whether it may be used from a node.
-    pub(super) fn may_be_used_from(&self, node: &str) -> bool {
+    pub(crate) fn may_be_used_from(&self, node: &str) -> bool {
         self.nodes.iter().any(|name| name == node)
     }
 
@@ -75,7 +83,7 @@ impl Configured {
 
 /// Whether two nodes have a plug in common. What is switched on again for the one may then be what
 /// was just switched off for the other, which has not lost all of its power yet.
-pub(super) fn share_a_plug(devices: &[Configured], one: &str, other: &str) -> bool {
+pub(crate) fn share_a_plug(devices: &[Configured], one: &str, other: &str) -> bool {
     let plugs = |device: &Configured, node: &str| -> Vec<String> {
         let settings = Device::new(&device.parameters);
         let fixed = ["plug", "port"].map(|name| settings.get(name));
@@ -88,7 +96,7 @@ pub(super) fn share_a_plug(devices: &[Configured], one: &str, other: &str) -> bo
     };
     let reach = |node: &str| -> Vec<&Configured> {
         let all = devices.iter();
-        all.filter(|device| super::can_fence(device, node)).collect()
+        all.filter(|device| device.can_fence(node)).collect()
     };
     let others = reach(other);
     reach(one).into_iter().any(|first| {
@@ -98,9 +106,16 @@ pub(super) fn share_a_plug(devices: &[Configured], one: &str, other: &str) -> bo
     })
 }
 
+impl Cluster {
+    /// The enabled fence devices, at the time of the latest plan.
+    pub(crate) fn fence_devices(&self) -> Vec<Configured> {
+        devices(&self.cib, self.transition().map_or(Timestamp::utc(0), |plan| plan.now))
+    }
+}
+
 /// All fence devices that are enabled, in the order of the configuration; templates, references and
 /// rules are the engine's matter.
-pub(super) fn devices(cib: &Document, now: Timestamp) -> Vec<Configured> {
+pub(crate) fn devices(cib: &Document, now: Timestamp) -> Vec<Configured> {
     // A configuration that the engine cannot read has no plans either.
     let read = policy::guarded(|| read_devices(cib, now));
     read.flatten().unwrap_or_default()
