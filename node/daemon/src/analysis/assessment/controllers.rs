@@ -226,6 +226,17 @@ pub(super) fn add_silent(problems: &mut Vec<Problem>, voters: &Voters, health: &
     }
 }
 
+/// Names the right unit in the advice to start a worker. The CIB does not say which nodes have controllers.
+pub(super) fn name_units(problems: &mut [Problem], voters: &Voters) {
+    let is_worker =
+        |node: &String| !voters.controllers.is_empty() && !voters.controllers.contains(node);
+    for problem in problems.iter_mut().filter(|problem| problem.starts_lockstep()) {
+        if matches!(&problem.nodes[..], [node] if is_worker(node)) {
+            *problem = problem.clone().helped_by("systemctl start lockstep-executor");
+        }
+    }
+}
+
 /// The problem of a quorum device that has never been reached.
 pub(super) fn device_without_vote(voters: &Voters) -> Option<Problem> {
     let device = voters.device.as_ref().filter(|device| device.is_unreached)?;

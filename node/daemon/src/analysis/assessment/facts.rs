@@ -96,6 +96,9 @@ pub struct Voters {
     /// The quorum device, if there is one.
     #[doc(hidden)]
     pub device: Option<QuorumDevice>,
+    /// The nodes of all controllers, also of those without a vote; empty if they are not known.
+    #[doc(hidden)]
+    pub controllers: Vec<String>,
 }
 
 /// The controller on the host of a quorum device.

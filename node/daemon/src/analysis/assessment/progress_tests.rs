@@ -4,7 +4,7 @@ use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::Command;
 use lockstep_model::cluster::testing::{Rig, Scripted, graph, step};
 use lockstep_model::controller::testing::Sim;
-use lockstep_model::controller::testing::loops::{CIB, started};
+use lockstep_model::controller::testing::loops::{CIB, is_online, started};
 
 use super::*;
 
@@ -101,4 +101,35 @@ fn plans_that_one_failure_abandons_again_and_again_are_an_error() {
     let action = rig.ready_actions()[0];
     rig.report("n1", (5, action), 0).unwrap();
     assert_eq!(said(&rig), None);
+}
+
+#[test]
+fn a_node_that_answers_while_its_fencing_hangs_is_not_well() {
+    let mut sim = started(CIB);
+    sim.play();
+    sim.disconnect(|_, node| node == "n2");
+    while sim.fencing_of("n2").is_none() {
+        sim.pass_time(500);
+    }
+    (0..3).for_each(|controller| sim.connect(controller, "n2"));
+    sim.pass_time(1000);
+    assert!(is_online(&sim, "n2") && sim.fencing_of("n2").is_some());
+    assert_eq!(summary_of(&sim), "warning: n2 is being fenced []");
+}
+
+#[test]
+fn a_worker_is_started_by_its_own_unit() {
+    let mut sim = started(CIB);
+    sim.play();
+    sim.power_off("n2");
+    sim.play_but("");
+    let remedy = |controllers: &[&str]| {
+        let (cluster, now) = (sim.leading().cluster(), Timestamp::utc(sim.now().at));
+        let past = Past::of(cluster, std::iter::empty(), now.seconds);
+        let mut known = Knowledge::of_cib(cluster.cib().clone(), now, past);
+        known.voters.controllers = controllers.iter().map(|node| (*node).to_owned()).collect();
+        known.assess(Placement::default()).problems.remove(0).command
+    };
+    assert_eq!(remedy(&["n1", "n2"]).as_deref(), Some("systemctl start lockstep"));
+    assert_eq!(remedy(&["n1"]).as_deref(), Some("systemctl start lockstep-executor"));
 }

@@ -45,6 +45,13 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
         return Some(problem);
     }
     let name = &node.node;
+    if past.being_fenced.contains(name) && status::member_since(seen.cib, name).is_some() {
+        return Some(
+            Problem::new(Severity::Warning, format!("{name} is being fenced"))
+                .because("it answers, but a fencing that has begun cannot be taken back")
+                .advised("wait: the cluster then continues by itself"),
+        );
+    }
     if let Some(problem) = not_unfenced(seen, name, past) {
         return Some(problem);
     }

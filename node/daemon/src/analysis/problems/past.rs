@@ -28,6 +28,8 @@ pub struct Past {
     loops: Option<BTreeMap<String, FencingLoop>>,
     /// The resources whose starts are under way. The CIB does not show them yet.
     pub(crate) being_started: BTreeSet<String>,
+    /// The nodes whose fencing is planned or under way. The CIB need not show a reason any more.
+    pub(super) being_fenced: BTreeSet<String>,
     /// Whether the latest plan is complete, and no other is due.
     pub(super) is_idle: bool,
     pub(super) failed_plans: Option<FailedPlans>,
@@ -92,6 +94,7 @@ impl Past {
             failures: events.filter_map(FailedOperation::of).collect(),
             loops: loops_of(cluster),
             being_started: cluster.being_started(),
+            being_fenced: cluster.to_be_fenced().map(str::to_owned).collect(),
             is_idle: is_idle(cluster, now),
             failed_plans: failed_plans(cluster),
             rollout: cluster.rollout().clone(),

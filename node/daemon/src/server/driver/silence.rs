@@ -118,7 +118,9 @@ impl CoreHandle {
         });
         let silent = silent.into_iter().filter(|(id, _)| members.voters.contains(id));
         let name = |id| members.names.get(&id).cloned().unwrap_or_default();
-        let mut voters = Voters { count: members.voters.len(), device, ..Voters::default() };
+        let controllers = members.names.values().cloned().collect();
+        let mut voters =
+            Voters { count: members.voters.len(), device, controllers, ..Voters::default() };
         for (id, Silent { since, error }) in silent {
             voters.silent.insert(name(id), since);
             // A controller that refuses a connection can be reached, and its reason is a problem of its own.

@@ -211,7 +211,7 @@ impl Breakage {
         let known = Knowledge {
             own: of_controller(&status),
             no_quorum: status.no_quorum.clone(),
-            voters: Voters { count: 3, silent, errors, device: None },
+            voters: Voters { count: 3, silent, errors, ..Voters::default() },
             facts: self.facts.iter().cloned().collect(),
             drilled: Some(Drilled { reserve, problems: Vec::new() }),
             ..Knowledge::of_cib(cib, now, Past::told(fencings, NOW))
