@@ -64,6 +64,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "fences",
     ),
     (
+        "A node may still unfence itself after its fencing, by an earlier order. What runs there is checked.",
+        Unknowable,
+        "check/lives.rs",
+        "cut_off_process",
+    ),
+    (
         "A node that signs off while its watchdog is to fence it need not be reset. What runs there is checked.",
         Unknowable,
         "check/commands.rs",

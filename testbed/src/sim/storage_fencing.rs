@@ -24,6 +24,7 @@ impl World {
         note!(self, "n{} loses its storage", machine + 1);
         let state = &mut self.machines[machine];
         state.has_storage = false;
+        state.cut_off_process = state.executor.as_ref().map(|it| it.core.identity().incarnation);
         state.died_with.clear();
         state.executors_since_boot.clear();
     }
@@ -35,6 +36,7 @@ impl World {
         }
         note!(self, "n{} gets its storage", machine + 1);
         self.machines[machine].has_storage = true;
+        self.machines[machine].cut_off_process.take_if(|_| by != machine);
         for service in self.machines[machine].services.keys().cloned().collect::<Vec<_>>() {
             self.check_active_once(&service);
         }

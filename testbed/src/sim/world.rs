@@ -122,6 +122,8 @@ pub(super) struct Machine {
     pub(super) hardware: u64,
     /// Whether its services reach their data. A fence device may have taken that away.
     pub(super) has_storage: bool,
+    /// The executor process that ran when the storage was taken, unless another machine has given it back.
+    pub(super) cut_off_process: Option<u64>,
     /// Services that the older version has migrated here since this machine began to stop without a leader.
     pub(super) pushed_in: BTreeSet<String>,
     /// Services that the older version has migrated here, and for which no agent has been called here since.
@@ -175,6 +177,7 @@ impl Machine {
             on_predecessor: BTreeMap::new(),
             hardware: 0,
             has_storage: true,
+            cut_off_process: None,
             pushed_in: BTreeSet::new(),
             unannounced: BTreeSet::new(),
             booted: false,

@@ -14,6 +14,7 @@ use super::fencing::{
     self, last_vote,
     late_effects::LateEffects,
     resets::{self, Reset},
+    retry::is_unfencing,
 };
 use super::leading::Leading;
 use super::limits::{Bounds, Jobs, Limits};
@@ -191,7 +192,11 @@ impl Dispatch<'_> {
             }
         }
         let is_allowed = |node: &str| leading.retries.allow(action, node);
-        let available = |node: &str| self.peers.contains_key(node) && is_allowed(node);
+        // A silent executor may have an unfencing already. If another one did it, services would start, and the first
+        // could give them their storage back after their node was fenced.
+        let is_bound = is_unfencing(action);
+        let available =
+            |node: &str| (is_bound || self.peers.contains_key(node)) && is_allowed(node);
         let assignment = match assignment::of(action, cluster, available) {
             // A node that is online may not have connected to a new leader yet. It may even be carrying this out.
             Assignment::Impossible(_) => assignment::of(action, cluster, is_allowed),

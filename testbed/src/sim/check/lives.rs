@@ -70,8 +70,8 @@ impl World {
             .keys()
             .filter(|it| state.has_storage && !state.unannounced.contains(*it));
         let unknown = own.chain(state.on_predecessor.keys()).find(|service| !is_listed(service));
-        let executor =
-            state.executor.as_ref().filter(|_| state.has_storage && *phase == Phase::Fenced);
+        let was_cut_off = !state.has_storage || state.cut_off_process == Some(process);
+        let executor = state.executor.as_ref().filter(|_| !was_cut_off && *phase == Phase::Fenced);
         let what = match (unknown, executor) {
             (Some(service), _) => Some(format!("and runs {service}")),
             (None, Some(it)) if it.core.identity().incarnation == process => {

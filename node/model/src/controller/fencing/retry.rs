@@ -118,6 +118,6 @@ pub(super) fn target_of(order: OrderKey, cluster: &Cluster) -> Option<(&str, boo
     Some((action.node.as_ref()?.name.as_str(), is_unfencing(action)))
 }
 
-pub(super) fn is_unfencing(action: &GraphAction) -> bool {
+pub(in crate::controller) fn is_unfencing(action: &GraphAction) -> bool {
     action.to_task() == Task::Fence && !is_switching_off(action)
 }

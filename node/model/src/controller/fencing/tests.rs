@@ -1,8 +1,10 @@
 //! Tests the order in which fence devices are tried.
 
 use lockstep_engine::parse::Limits;
+use lockstep_engine::time::Timestamp;
 
 use super::*;
+use crate::cluster::fencing::devices::devices;
 
 fn cib(topology: &str) -> Document {
     let text = format!(

@@ -148,6 +148,21 @@ fn an_unfencing_waits_while_a_slow_device_may_still_act() {
 }
 
 #[test]
+fn no_other_node_takes_over_the_unfencing_of_a_silent_one() {
+    let mut sim = with_unfencing();
+    while sim.play_one_but("n3") {}
+    let ordered = sim.fencing_of("n3").expect("it is unfenced");
+    assert_eq!(ordered.0, "n3");
+    sim.disconnect(|_, node| node == "n3");
+    for leader in [0, 1] {
+        sim.elect(leader);
+        sim.pass_time(200);
+        assert!(sim.leading().under_way().all(|(key, _)| key.to_string() != ordered.1));
+        assert!(sim.reasons_to_wait().contains("the executor of n3 is not connected"));
+    }
+}
+
+#[test]
 fn a_node_that_only_itself_can_unfence_is_asked_again() {
     let mut sim = with_unfencing();
     let fails = |sim: &mut Sim, outcome: Outcome| {
