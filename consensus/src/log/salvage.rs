@@ -29,10 +29,12 @@ pub(super) fn read<F: Folder>(folder: &F, salt: u32) -> Option<Replay> {
     replay.finish().ok().filter(|replay| has_end && replay.is_complete())
 }
 
-/// Whether any record is sound with this member's salt. That proves whose folder it is.
-pub(super) fn has_own_record<F: Folder>(folder: &F, salt: u32) -> bool {
-    segments(folder).unwrap_or_default().into_iter().any(|number| {
+/// Whether any checksum matches with this member's salt. That proves whose folder it is.
+pub(super) fn has_own_checksum<F: Folder>(folder: &F, salt: u32) -> bool {
+    let has_sound_record = |number| {
         let bytes = folder.read(&segment_name(number)).unwrap_or_default();
         !sound_records(salt, &bytes).is_empty()
-    })
+    };
+    Extent::read(folder, salt).is_some()
+        || segments(folder).unwrap_or_default().into_iter().any(has_sound_record)
 }

@@ -97,7 +97,7 @@ impl<F: Folder> LogStore<F> {
         let log = salvage::read(&self.folder, salt);
         let has_lost_identity = || {
             matches!(error, StoreError::NotOurs { .. })
-                && salvage::has_own_record(&self.folder, salt)
+                && salvage::has_own_checksum(&self.folder, salt)
         };
         match log.and_then(|log| Content::with_snapshot(&self.folder, log).ok()) {
             Some(content) => {

@@ -35,14 +35,27 @@ fn all_damage(folder: &MemoryFolder) -> Vec<(String, Option<Vec<u8>>)> {
 }
 
 #[test]
-fn a_damaged_log_that_loses_its_identity_as_well_comes_from_the_leader() {
-    let folder = folder_with(&aged());
-    for name in folder.list_now() {
-        if name == "identity" || name.starts_with("snapshot-") {
-            folder.restart().remove(&name).expect("it is there");
+fn a_folder_without_its_identity_is_known_by_any_file_with_a_salt() {
+    let names = folder_with(&aged()).list_now();
+    let names = Vec::from_iter(names.iter().filter(|name| *name != "identity"));
+    let sound = reopen(&folder_with(&aged()));
+    for kept in 1..1_u32 << names.len() {
+        let folder = folder_with(&aged());
+        let lost = names.iter().enumerate().filter(|(at, _)| kept >> at & 1 == 0);
+        for name in lost.map(|(_, name)| name.as_str()).chain(["identity"]) {
+            folder.restart().remove(name).expect("it is there");
+        }
+        let left = folder.list_now();
+        match LogStore::open_mending(folder.restart(), &identity(), SMALL) {
+            Ok((_, recovered, Some(Damage::Lost(_)))) => {
+                assert_eq!(recovered.hard_state, HardState::LOST);
+            }
+            // Only `extent` can tell that the newest segments are missing.
+            Ok(_) if !left.iter().any(|name| name == "extent") => {}
+            Ok((_, recovered, _)) => assert_eq!(recovered, sound, "{left:?}"),
+            Err(_) => assert!(left.iter().all(|name| name.starts_with("snapshot-")), "{left:?}"),
         }
     }
-    assert!(matches!(mend(&folder).2, Some(Damage::Lost(_))));
 }
 
 #[test]
