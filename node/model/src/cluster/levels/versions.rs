@@ -30,10 +30,11 @@ use crate::cluster::status;
 /// The level of an empty log: the commands of the first release. The first leader raises it by [`Command::Found`].
 pub const FIRST: u16 = 2;
 
-/// Whether an operator holds the level. That is an option, because older controllers have to replicate it.
+/// Whether an operator holds the level. That is an option, because older controllers have to replicate it. The level
+/// never falls, so a mistyped value holds it, too.
 #[doc(hidden)]
 pub fn is_held(cib: &Document) -> bool {
-    status::option(cib, HOLD).and_then(boolean) == Some(true)
+    status::option(cib, HOLD).is_some_and(|value| boolean(value) != Some(false))
 }
 
 /// The name of that option.

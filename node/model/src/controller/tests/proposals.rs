@@ -91,7 +91,7 @@ fn the_first_leader_hears_at_once_what_a_controller_understands() {
 
 #[test]
 fn a_controller_that_is_still_reading_its_log_does_not_raise_a_held_level() {
-    for (hold, expected) in [("true", VERSION - 1), ("false", VERSION)] {
+    for (hold, expected) in [("true", VERSION - 1), ("ture", VERSION - 1), ("false", VERSION)] {
         let policy: Arc<dyn Policy> = Scripted::new(Vec::new());
         let mut controller = Controller::new(settings(1), policy).of_versions(VERSION - 1, VERSION);
         let now = Moment { monotonic_ms: 10_000, at: 1_000, utc_offset: 0 };
