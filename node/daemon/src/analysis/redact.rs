@@ -226,7 +226,8 @@ impl Secrets {
     }
 }
 
-/// A value, and the ways in which a shell quotes it: with `set -x`, with `printf %q`, and within double quotes.
+/// A value, and the ways in which a shell quotes it: with `set -x`, with `printf %q`, and within double quotes. Without
+/// quotes, a shell leaves one space between its words.
 fn spellings(value: &str) -> Vec<String> {
     let escaped = |special: &str| {
         let parts =
@@ -236,6 +237,8 @@ fn spellings(value: &str) -> Vec<String> {
     let by_printf = escaped(" !\"$&'()*,;<>?[\\]^`{|}");
     let mut all =
         vec![value.to_owned(), value.replace('\'', "'\\''"), by_printf, escaped("\"$\\`")];
+    let words = Vec::from_iter(value.split_ascii_whitespace());
+    all.extend((!words.is_empty()).then(|| words.join(" ")));
     all.sort();
     all.dedup();
     all
@@ -291,6 +294,13 @@ mod tests {
             let cleaned = secrets.take_out(&format!("+ login {quoted}"));
             assert!(!cleaned.contains("Zebra") && !cleaned.contains("artz"), "{cleaned}");
         }
+    }
+
+    #[test]
+    fn a_secret_is_found_when_a_shell_has_split_it() {
+        let secrets =
+            Secrets { values: [" Zebra \t Quartz77".to_owned()].into(), ..Secrets::default() };
+        assert_eq!(secrets.take_out("login=Zebra Quartz77").find("Zebra"), None);
     }
 
     #[test]
