@@ -5,6 +5,7 @@
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 use lockstep_engine::parse::Document;
 use serde::{Deserialize, Serialize};
@@ -169,6 +170,11 @@ pub enum Verdict {
     CannotMigrate {
         to: Vec<String>,
         why: String,
+    },
+    /// The worker could not start again without this file.
+    #[doc(hidden)]
+    LostKeys {
+        missing: PathBuf,
     },
 }
 

@@ -102,6 +102,29 @@ fn a_running_controller_repairs_its_log() {
 }
 
 #[test]
+fn a_running_executor_repairs_its_files_so_that_its_successor_is_not_fenced() {
+    let machines = Machines::running(&Setup::new(&NODES, "n3"));
+    let executors = NODES.map(|node| machines.executor(node));
+    for (node, damage) in NODES.into_iter().zip([cut, delete, flip]) {
+        for name in ["journal", "tenure.json", "lock"] {
+            damage(&machines.path(&format!("{node}/executor/{name}")));
+        }
+    }
+    for (node, executor) in NODES.into_iter().zip(executors) {
+        machines.until(&format!("grep 'journal was damaged, and is repaired' {node}/executor.log"));
+        machines.until(&format!("grep before_boot {node}/executor/tenure.json"));
+        assert_eq!(machines.executor(node), executor);
+    }
+    let calls = machines.calls();
+    executors[2].kill();
+    machines.until("grep -c 'executor started' n3/executor.log | grep -x 2");
+    machines.until("lockstep status | grep 'All is well'");
+    machines.settle();
+    assert!(!machines.is_fenced("n3"));
+    assert_eq!(machines.calls(), calls);
+}
+
+#[test]
 fn a_running_executor_repairs_what_agents_need_to_ask() {
     let machines = Machines::running(&Setup::new(&["n1"], "n1"));
     machines.ok("rm -r n1/executor/tools n1/executor/agents.sock");

@@ -38,7 +38,7 @@ use lockstep_model::cluster::plans::policy::guarded;
 use crate::api::types::{TroubleText, severity_text};
 
 pub(crate) use causes::as_advice;
-pub(crate) use checks::little_space;
+pub(crate) use checks::{little_space, lost_keys};
 pub(crate) use loops::{duration, repeated};
 pub use past::Past;
 pub(crate) use stalled::failed_plans;

@@ -24,6 +24,7 @@
 //! | `departure.rs` | moves all services off a worker before its executor ends |
 //! | `directory.rs` | the addresses of the controllers, and which of them is believed |
 //! | `dial.rs` | a connection to each of them |
+//! | `scrub.rs` | finds damage to the journal and the lock, while they can still be written again |
 //! | `stall.rs` | ends an executor whose disk neither writes nor fails |
 //! | `symptoms.rs` | signs of a failure, which make a monitor due |
 //! | `shell.rs` | sockets, clock, disk and processes around the core |
@@ -46,6 +47,7 @@ pub mod log_file;
 mod relay;
 mod rollout;
 mod runner;
+mod scrub;
 pub mod shell;
 mod stall;
 mod survivors;

@@ -99,6 +99,16 @@ fn a_worker_renews_its_expired_certificate_unless_it_was_replaced_or_removed() {
 }
 
 #[test]
+fn the_status_names_a_worker_that_has_lost_all_its_keys_until_they_are_back() {
+    let home = tempfile::tempdir().unwrap();
+    let ([one], worker) = cluster_with_worker(home.path(), ["n1"]);
+    fs::rename(worker.path("data/tls"), worker.path("data/away")).unwrap();
+    one.until_status(|status| status.contains("w1 has lost its keys"));
+    fs::rename(worker.path("data/away"), worker.path("data/tls")).unwrap();
+    one.until_status(|status| !status.contains("has lost its keys"));
+}
+
+#[test]
 fn a_controller_restores_each_key_file_at_its_start_and_while_it_runs() {
     let home = tempfile::tempdir().unwrap();
     let mut one = Machine::new(home.path(), "n1");

@@ -38,8 +38,9 @@ pub(super) fn add(known: &Knowledge, all: &mut Vec<Problem>) {
             _ => None,
         };
         let expiry = facts.certificate_left.and_then(|left| certificate(&facts.node, left));
+        let keys = facts.lost_keys.as_ref().map(|path| problems::lost_keys(&facts.node, path));
         let refused = facts.refused.iter().map(|(node, why)| no_connection(node, why));
-        for problem in space.into_iter().chain(expiry).chain(refused) {
+        for problem in space.into_iter().chain(expiry).chain(keys).chain(refused) {
             if !all.contains(&problem) {
                 all.push(problem);
             }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::path::Path;
+use std::path::PathBuf;
 
 use lockstep_base::moment::Moment;
 use lockstep_consensus::log::Damage;
@@ -27,6 +27,9 @@ pub struct OwnFacts {
     pub unconnected: Vec<String>,
     /// The lifetime that is left to this node's certificate, in seconds.
     pub certificate_left: Option<i64>,
+    /// The file without which it cannot start again, if that is missing.
+    #[doc(hidden)]
+    pub lost_keys: Option<PathBuf>,
     /// Controllers that refuse connections, with their reasons.
     pub refused: Vec<(String, String)>,
     /// Actions that are due and have to wait, by their orders, with the reasons.
@@ -192,17 +195,6 @@ impl Remark {
             weight: Weight::Notice,
             ..Self::warning("A damaged log was repaired", finding, advice)
         })
-    }
-
-    /// An error about a running controller whose keys are gone, together with their spare.
-    pub(crate) fn of_lost_keys(node: &str, missing: &Path) -> Self {
-        let reason =
-            format!("there is no {}, so Lockstep cannot start there again", missing.display());
-        let advice = "put that folder back; or remove the node, and let it join again";
-        Self {
-            weight: Weight::Error,
-            ..Self::warning(format!("{node} has lost its keys"), reason, advice)
-        }
     }
 
     pub(crate) fn with_command(self, command: impl Into<String>) -> Self {

@@ -1,6 +1,7 @@
 //! Problems that the checks of machines have found, and services that were found running twice.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 use lockstep_engine::Severity;
 use lockstep_engine::explain::quoted;
@@ -118,9 +119,21 @@ fn defect(
             fixed(problem, "synchronise the clocks")
         }
         (_, Verdict::LittleSpace { folder, bytes }) => little_space(&on, folder, *bytes),
+        (_, Verdict::LostKeys { missing }) => lost_keys(&on, missing),
         _ => return None,
     };
     Some(Problem { nodes, ..problem })
+}
+
+/// A running node whose keys are gone, together with their spare.
+pub(crate) fn lost_keys(node: &str, missing: &Path) -> Problem {
+    Problem::new(Severity::Error, format!("{node} has lost its keys"))
+        .because(&format!(
+            "there is no {}, so Lockstep cannot start there again",
+            missing.display()
+        ))
+        .at(node)
+        .advised("put that folder back; or remove the node, and let it join again")
 }
 
 pub(crate) fn little_space(node: &str, folder: &str, bytes: u64) -> Problem {

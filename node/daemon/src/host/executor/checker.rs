@@ -23,6 +23,8 @@ use super::runner::Runner;
 use super::symptoms::Settings;
 use crate::api::types::MAX_VALUE;
 use crate::host::fabric::peer_request::PeerRequest;
+use crate::host::security::SecurityError;
+use crate::host::security::files::Files;
 
 /// Time from the last change of the configuration, or from a start, to the checks. An operator may still be copying
 /// files, and a machine that boots has more urgent work.
@@ -40,6 +42,9 @@ const RETRY: Duration = Duration::from_secs(5);
 /// Time limit for a controller's answer. A watch lasts less.
 const ANSWER_TIME: Duration = Duration::from_secs(900);
 
+/// Pause between two looks at a worker's keys.
+const LOOK_AT_KEYS: Duration = Duration::from_secs(10);
+
 /// Clocks may differ by this many seconds.
 const CLOCK_TOLERANCE_S: i64 = 5;
 
@@ -48,6 +53,10 @@ pub(super) struct Checker {
     relay: Relay,
     /// The executor's folder.
     folder: PathBuf,
+    /// The keys of a worker. A controller reports the loss of its own.
+    keys: Option<Files>,
+    /// The file without which the worker cannot start again, if that is missing.
+    lost_keys: Option<PathBuf>,
     /// The checks that have passed, each with its time.
     passed: BTreeMap<Subject, (Check, Instant)>,
     /// The report that the cluster has.
@@ -84,8 +93,17 @@ impl Schedule {
 }
 
 impl Checker {
-    pub(super) fn new(runner: Runner, relay: Relay, folder: PathBuf) -> Self {
-        Self { runner, relay, folder, passed: BTreeMap::new(), sent: None, again: DEFECT_AGAIN }
+    pub(super) fn new(runner: Runner, relay: Relay, folder: PathBuf, files: Files) -> Self {
+        Self {
+            runner,
+            relay,
+            folder,
+            keys: Some(files).filter(Files::is_worker),
+            lost_keys: None,
+            passed: BTreeMap::new(),
+            sent: None,
+            again: DEFECT_AGAIN,
+        }
     }
 
     /// Never ends. It also keeps the settings for `watching` up to date.
@@ -108,6 +126,7 @@ impl Checker {
             let is_due = tokio::select! {
                 changed = timeout_at(schedule.due, news.changed()) => changed.is_err(),
                 _ = leftovers.changed() => true,
+                () = watch_keys(self.keys.as_ref(), &mut self.lost_keys) => true,
             };
             if is_due {
                 let pause = self.check(schedule.known.request.clone()).await;
@@ -175,7 +194,8 @@ impl Checker {
         let space = free_space(&self.folder)
             .filter(|bytes| *bytes < LITTLE_SPACE)
             .map(|bytes| Verdict::LittleSpace { folder: self.folder.display().to_string(), bytes });
-        let verdicts = clock.into_iter().chain(space);
+        let keys = self.lost_keys.clone().map(|missing| Verdict::LostKeys { missing });
+        let verdicts = clock.into_iter().chain(space).chain(keys);
         let leftovers =
             self.runner.leftovers.borrow().clone().into_iter().map(|(scope, resource)| Finding {
                 subject: Subject::Service { resource },
@@ -185,6 +205,22 @@ impl Checker {
             .map(|verdict| Finding { subject: Subject::Machine, verdict })
             .chain(leftovers)
             .collect()
+    }
+}
+
+/// Returns once a worker has lost its keys, or has them back.
+async fn watch_keys(keys: Option<&Files>, lost: &mut Option<PathBuf>) {
+    let Some(files) = keys else { return std::future::pending().await };
+    loop {
+        sleep(LOOK_AT_KEYS).await;
+        let missing = match files.aside(Files::good_until).await {
+            Err(SecurityError::NoNode { path }) => Some(path),
+            _ => None,
+        };
+        if missing != *lost {
+            *lost = missing;
+            return;
+        }
     }
 }
 

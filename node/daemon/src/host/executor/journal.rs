@@ -12,7 +12,8 @@
 //! The folder is a parameter: the real one ([`PrivateFolder`]), or one in memory that treats its
 //! user as badly as a disk may.
 
-use std::io;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use bincode::{Decode, Encode};
@@ -22,6 +23,7 @@ use lockstep_consensus::log::folder::{
 };
 pub use lockstep_model::executor::Record;
 pub use private::PrivateFolder;
+use rustix::fs::{Advice, fadvise};
 
 mod private;
 #[cfg(test)]
@@ -115,6 +117,8 @@ pub struct Journal<F: Folder = PrivateFolder> {
     /// Whether a crash may bring back the file that this one replaced.
     unsynced_name: bool,
     header: Header,
+    /// The checksum of the bytes before `end`.
+    written: blake3::Hasher,
 }
 
 impl Journal {
@@ -164,6 +168,7 @@ impl<F: Folder> Journal<F> {
             is_distrusted: false,
             unsynced_name: false,
             header,
+            written: hasher_of(&bytes[..whole as usize]),
         };
         // Bytes that a dead process wrote may not be on disk, also if its sync failed, and will be relied upon from
         // now on; the part that is cut must not come back behind the next write.
@@ -212,6 +217,7 @@ impl<F: Folder> Journal<F> {
         self.write_frame(&frame, durable)
             .map_err(|error| JournalError::Io { path: self.folder.path_of(NAME), error })?;
         self.end += frame.len() as u64;
+        self.written.update(&frame);
         if durable {
             self.durable = self.end;
             self.not_durable.clear();
@@ -276,19 +282,27 @@ impl<F: Folder> Journal<F> {
 
     /// Replaces the contents by these records, atomically. After an error the journal is as it was.
     pub fn compact(&mut self, records: &[Record]) -> Result<(), JournalError> {
-        let written = write_new(&mut self.folder, &whole(&self.header, records));
+        let bytes = whole(&self.header, records);
+        let written = write_new(&mut self.folder, &bytes);
         let written = written.map_err(|error| {
             // Half of it would only take the room that is missing.
             let _ = self.folder.remove(BESIDE);
             JournalError::Io { path: self.folder.path_of(NAME), error }
         })?;
         self.take_up(written);
+        self.written = hasher_of(&bytes);
         Ok(())
     }
 
+    /// What the file has to begin with, until the next compaction.
+    pub(super) fn written(&self) -> Written {
+        Written { len: self.end, checksum: self.written.finalize() }
+    }
+
     fn create(mut folder: F, header: Header, records: &[Record]) -> Result<Self, JournalError> {
-        let written = write_new(&mut folder, &whole(&header, records))
-            .and_then(|written| folder.sync().map(|()| written));
+        let bytes = whole(&header, records);
+        let written =
+            write_new(&mut folder, &bytes).and_then(|written| folder.sync().map(|()| written));
         let (file, end, room) =
             written.map_err(|error| JournalError::Io { path: folder.path_of(NAME), error })?;
         Ok(Self {
@@ -302,8 +316,42 @@ impl<F: Folder> Journal<F> {
             is_distrusted: false,
             unsynced_name: false,
             header,
+            written: hasher_of(&bytes),
         })
     }
+}
+
+/// The bytes that were written to a journal.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Written {
+    len: u64,
+    checksum: blake3::Hash,
+}
+
+impl Written {
+    /// Whether the journal in a folder still has them. It may have grown meanwhile.
+    pub(super) fn is_in(self, folder: &Path) -> bool {
+        let read = || {
+            let file = File::open(folder.join(NAME))?;
+            // If this fails, the read only proves less.
+            let _ = fadvise(&file, 0, None, Advice::DontNeed);
+            let (mut rest, mut hasher) =
+                (BufReader::new(file.take(self.len)), blake3::Hasher::new());
+            while let part @ [_, ..] = rest.fill_buf()? {
+                let len = part.len();
+                hasher.update(part);
+                rest.consume(len);
+            }
+            io::Result::Ok(hasher.finalize())
+        };
+        read().is_ok_and(|checksum| checksum == self.checksum)
+    }
+}
+
+fn hasher_of(bytes: &[u8]) -> blake3::Hasher {
+    let mut hasher = blake3::Hasher::new();
+    hasher.update(bytes);
+    hasher
 }
 
 /// The bytes of a journal with these records.

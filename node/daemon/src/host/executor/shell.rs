@@ -30,6 +30,7 @@ use super::keeper::Keeper;
 use super::leftovers::Leftovers;
 use super::relay::Relay;
 use super::runner::{self, Runner};
+use super::scrub::Scrub;
 use super::stall::Rounds;
 use super::survivors::Survivors;
 use super::symptoms::{self, Watcher};
@@ -163,14 +164,14 @@ pub async fn run_worker(
     mut stop: watch::Receiver<bool>,
     leave: oneshot::Receiver<Duration>,
 ) -> Result<(), StartError> {
-    let _lock = FolderLock::take(&settings.folder)?;
+    let mut lock = FolderLock::take(&settings.folder)?;
     settings.files.confirm()?;
     // The request outlasts a tenure.
     let (ask, asked) = watch::channel(None);
     let asking = tokio::spawn(async move { ask.send_replace(leave.await.ok()) });
     let _asking = AbortOnDrop(asking.abort_handle());
     loop {
-        match run_tenure(settings.clone(), &mut stop, asked.clone()).await? {
+        match run_tenure(settings.clone(), &mut lock, &mut stop, asked.clone()).await? {
             Some(End::Superseded { .. }) => {
                 tracing::warn!("the cluster has ended this tenure: beginning the next one")
             }
@@ -185,6 +186,7 @@ pub async fn run_worker(
 /// Runs until the tenure ends. Returns `None` if only this process has to end.
 async fn run_tenure(
     settings: ExecutorSettings,
+    lock: &mut FolderLock,
     stop: &mut watch::Receiver<bool>,
     leave: watch::Receiver<Option<Duration>>,
 ) -> Result<Option<End>, StartError> {
@@ -200,7 +202,9 @@ async fn run_tenure(
     tokio::pin!(departed);
     let folder = settings.folder.clone();
     let mut shell = Shell::new(settings, core, store, clock, relay.clone(), credentials, events);
-    let checks = Checker::new(shell.runner.clone(), relay, folder).run(shell.watching.clone());
+    let checker = Checker::new(shell.runner.clone(), relay, folder.clone(), shell.files.clone());
+    let checks = checker.run(shell.watching.clone());
+    let mut scrub = Scrub::new(folder.clone());
     let _checks = AbortOnDrop(tokio::spawn(checks).abort_handle());
     let mut looks = tokio::time::interval(LOOK_AT_LOAD);
     let mut searches = tokio::time::interval(LOOK_AT_LIST);
@@ -220,6 +224,14 @@ async fn run_tenure(
             }
             _ = looks.tick() => {
                 shell.send_capacity();
+                continue;
+            }
+            () = scrub.suspect(|| shell.store.journal.written()) => {
+                let _round = rounds.begin();
+                let repair = || shell.store.repair(&folder, lock, &shell.core);
+                if let Err(error) = tokio::task::block_in_place(repair) {
+                    tracing::error!(%error, "cannot repair the executor's files");
+                }
                 continue;
             }
             _ = searches.tick(), if shell.is_leaderless() => {
@@ -305,6 +317,23 @@ fn recover(settings: &ExecutorSettings, clock: &Clock) -> Result<(Executor, Stor
 struct Store {
     journal: Journal,
     tenancy: TenancyFile,
+}
+
+impl Store {
+    /// Writes whatever is damaged again.
+    fn repair(
+        &mut self,
+        folder: &Path,
+        lock: &mut FolderLock,
+        core: &Executor,
+    ) -> Result<(), StartError> {
+        lock.repair()?;
+        if !self.journal.written().is_in(folder) {
+            self.journal.compact(&core.checkpoint())?;
+            tracing::warn!("the journal was damaged, and is repaired: check this disk");
+        }
+        Ok(self.tenancy.repair(folder)?)
+    }
 }
 
 struct Shell {

@@ -40,4 +40,9 @@ impl TenancyFile {
         self.stored = Some(tenancy.clone());
         Ok(())
     }
+
+    /// Writes the file again, if it has lost what it should contain.
+    pub(super) fn repair(&self, folder: &Path) -> Result<(), JournalError> {
+        Self::open(folder)?.store(self.stored.as_ref())
+    }
 }

@@ -63,9 +63,7 @@ impl CoreHandle {
         };
         let (keys, free_space) = tokio::task::spawn_blocking(read).await.unwrap_or_default();
         let (until, lost_keys) = match keys {
-            Some(Err(SecurityError::NoNode { path })) => {
-                (None, Some(Remark::of_lost_keys(&of_core.node, &path)))
-            }
+            Some(Err(SecurityError::NoNode { path })) => (None, Some(path)),
             keys => (keys.and_then(Result::ok), None),
         };
         let until = until.filter(|until| *until > 0);
@@ -76,12 +74,12 @@ impl CoreHandle {
             disk_full: self.is_disk_full(),
             free_space,
             certificate_left: until.map(|until| until - now),
+            lost_keys,
             refused: self.refused_connections(),
             links: self.link_states(),
             link_numbers,
             remarks: blocked
                 .into_iter()
-                .chain(lost_keys)
                 .chain(clock)
                 .chain(late)
                 .chain(self.freshness.group.damage().and_then(Remark::of_damage))
