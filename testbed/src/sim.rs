@@ -112,8 +112,11 @@ impl Simulation {
             let (summary, situations) = (site.summary, BTreeSet::new());
             return Report { seed, summary, situations, finding, trace, cib: None, fingerprint };
         };
-        let mut world =
-            if mode == Mode::Previews { previews::world(self) } else { World::new(self, setup) };
+        let mut world = match mode {
+            Mode::Previews => previews::world(self),
+            Mode::Worn => damage::worn_world(self, setup),
+            _ => World::new(self, setup),
+        };
         let finding =
             find(|| if mode == Mode::Previews { previews::run(&mut world) } else { world.run() });
         let cib = world.latest_cib();
@@ -171,6 +174,12 @@ pub struct Summary {
     /// Those of them that did not come true, because an assumption that they had named did not hold.
     #[doc(hidden)]
     pub previews_excused: u64,
+    /// Files of logs and journals that were flipped, cut or deleted.
+    #[doc(hidden)]
+    pub damaged_files: u64,
+    /// Times that a clock was set wrong.
+    #[doc(hidden)]
+    pub wrong_clocks: u64,
 }
 
 /// A rule that was broken.

@@ -62,6 +62,9 @@ pub(crate) struct Args {
     /// Compare the previews of five operations with what happens, on clusters that are sick or in the middle of plans
     #[arg(long, conflicts_with_all = ["mixed", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "until", "select"])]
     previews: bool,
+    /// Damage files and set clocks wrong in every seed, beside its other faults
+    #[arg(long, conflicts_with_all = ["mixed", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding"])]
+    worn: bool,
     /// Run the seeds in FILE
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "replay", "plants"])]
     from: Option<PathBuf>,
@@ -150,6 +153,9 @@ impl Args {
         }
         if self.previews {
             return Mode::Previews;
+        }
+        if self.worn {
+            return Mode::Worn;
         }
         let Self { halves, watchdogs, disks, aimed, harmless, huge, founding, .. } = *self;
         let flags = SimSettings {
@@ -262,6 +268,7 @@ fn told(outcome: &Outcome) -> String {
         "{seeds} seeds, {} with findings: {:.1} h of virtual time, {} faults, {} operations, \
          {} elections, {} log entries, {} changes acknowledged, {} plans, {} agent runs, \
          {} fencings, {} resets by watchdogs, {} snapshots made and {} taken up, {} writes to full disks, \
+         {} damaged files, {} wrong clocks, \
          {} changes of members, {} controllers upgraded and {} too old, {} configurations without rest",
         found.len(),
         total.time_us as f64 / 3.6e9,
@@ -277,6 +284,8 @@ fn told(outcome: &Outcome) -> String {
         total.snapshots,
         total.restores,
         total.full_disks,
+        total.damaged_files,
+        total.wrong_clocks,
         total.membership_changes,
         total.upgrades,
         total.too_old,

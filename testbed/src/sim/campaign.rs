@@ -107,5 +107,7 @@ impl Summary {
         self.previews += other.previews;
         self.previews_in_trouble += other.previews_in_trouble;
         self.previews_excused += other.previews_excused;
+        self.damaged_files += other.damaged_files;
+        self.wrong_clocks += other.wrong_clocks;
     }
 }

@@ -14,7 +14,7 @@
 //! | 10: what a command has acknowledged has happened | `commands`: at each answer, and after each entry |
 //! | 11: what `status` says is true | `status`: on every controller, every few seconds; its promises and remedies: [`super::aftermath`] |
 //! | 12: orders and exclusions hold across plans | `overlaps`: whenever an agent begins |
-//! | 13: the cluster makes progress, or says why not | `progress`: whenever it is idle, and during [`super::broken_agents`] |
+//! | 13: the cluster makes progress, or says why not | `progress`: whenever it is idle, and during [`super::broken_agents`]; `time`: after wrong clocks |
 
 mod commands;
 mod lives;
@@ -26,6 +26,7 @@ mod returned;
 mod services;
 mod settled;
 mod status;
+mod time;
 
 pub(super) use commands::CommandChecks;
 pub(super) use commands::RULE as COMMANDS_RULE;
@@ -34,10 +35,12 @@ pub(super) use log::LogChecks;
 pub(super) use orders::OrderChecks;
 pub(super) use progress::ProgressChecks;
 pub(super) use status::{RULE as STATUS_RULE, StatusChecks};
+pub(super) use time::LatePlan;
 
 /// Notes of the checks, for comparisons later in the run.
 pub(super) struct Checks {
     pub(super) commands: CommandChecks,
+    pub(super) late_plan: LatePlan,
     pub(super) lives: LifeChecks,
     pub(super) log: LogChecks,
     pub(super) orders: OrderChecks,
@@ -50,6 +53,7 @@ impl Checks {
     pub(super) fn new(compare_every: u64) -> Self {
         Self {
             commands: CommandChecks::default(),
+            late_plan: LatePlan::default(),
             lives: LifeChecks::default(),
             log: LogChecks::new(compare_every),
             orders: OrderChecks::default(),

@@ -2,10 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use super::check::LatePlan;
 use super::controller::ControllerProcess;
-use super::world::{MachineId, World, note};
+use super::faults::WEAR;
+use super::mode::Setup;
+use super::world::{Event, MachineId, World, note};
+use super::{Profile, Simulation};
 
 const YEAR_S: i64 = 365 * 86_400;
+
+/// The number of times that each kind of wear strikes in a run of the mode `--worn`.
+const ROUNDS: usize = 2;
 
 /// What has happened to logs and clocks.
 #[derive(Debug, Default)]
@@ -28,6 +35,18 @@ impl Decay {
     }
 }
 
+/// A world in which every kind of wear strikes, at random times of its trouble.
+pub(super) fn worn_world(simulation: &Simulation, setup: Setup) -> World {
+    let simulation = Simulation { profile: Some(Profile::Mixed), ..simulation.clone() };
+    let mut world = World::new(&simulation, setup);
+    for turn in 0..ROUNDS * WEAR.len() {
+        let wait = world.random.below(world.scenario.trouble_us);
+        world.after(wait, Event::Wear(turn % WEAR.len()));
+    }
+    world.checks.late_plan = LatePlan::Wanted;
+    world
+}
+
 impl World {
     /// Damages a file of a controller's log. The controller finds that while it runs, or at its next start.
     pub(super) fn damage_log(&mut self, victim: MachineId) {
@@ -40,6 +59,7 @@ impl World {
         }
         let Some(damage) = self.machines[victim].log_disk.damage(&mut self.random) else { return };
         note!(self, "in the log of n{}, {damage}", victim + 1);
+        self.summary.damaged_files += 1;
         self.damage.ever.insert(victim);
         if !self.controller(victim).is_some_and(ControllerProcess::scrub) {
             self.damage.unread = Some(victim);
@@ -70,6 +90,7 @@ impl World {
         self.lose_power(victim, false);
         if let Some(damage) = self.machines[victim].journal_disk.damage(&mut self.random) {
             note!(self, "in the executor's folder of n{}, {damage}", victim + 1);
+            self.summary.damaged_files += 1;
             self.machines[victim].has_damaged_journal = true;
         }
     }
@@ -79,6 +100,7 @@ impl World {
         let limit_s = [60, 60, 12 * 3_600, 20 * YEAR_S][self.random.below(4) as usize];
         let offset_s = self.random.below(2 * limit_s as u64) as i64 - limit_s;
         note!(self, "the clock of n{} is wrong by {offset_s} s", victim + 1);
+        self.summary.wrong_clocks += 1;
         self.machines[victim].clock.offset_s = offset_s;
     }
 }

@@ -88,6 +88,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "is_alone",
     ),
     (
+        "A controller that has lost its log only follows a leader that has a majority without it.",
+        Unknowable,
+        "check/returned.rs",
+        "provable_since",
+    ),
+    (
         "`status` may be wrong for 6 or 12 s, while it says that it is behind, and during an action.",
         NotYetKnown,
         "check/status.rs",
@@ -184,6 +190,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         OlderVersion,
         "agents.rs",
         "unannounced",
+    ),
+    (
+        "In runs with an upgrade, a start need not wait for an unplanned stop on a node where the service does not run.",
+        OlderVersion,
+        "check/overlaps.rs",
+        "has_forgotten_boot",
     ),
     (
         "Without fence devices, an operator confirms a lost machine that has no controller.",

@@ -26,6 +26,22 @@ const fn fault(
     Fault { name, weight, spares_services, strike }
 }
 
+const WRONG_CLOCK: Fault = fault("a clock jumps", 2, true, |w| {
+    let victim = w.some_machine();
+    w.set_clock_wrong(victim);
+});
+const DAMAGED_LOG: Fault = fault("a controller's log is damaged", 2, true, |w| {
+    let victim = w.some_controller();
+    w.damage_log(victim);
+});
+const DAMAGED_JOURNAL: Fault = fault("an executor's journal is damaged", 1, false, |w| {
+    let victim = w.some_machine();
+    w.damage_journal(victim);
+});
+
+/// The faults that the years bring.
+pub(super) const WEAR: [Fault; 3] = [DAMAGED_LOG, WRONG_CLOCK, DAMAGED_JOURNAL];
+
 /// All kinds of faults.
 pub(super) const FAULTS: &[Fault] = &[
     fault("a controller dies", 3, true, |w| {
@@ -135,18 +151,9 @@ pub(super) const FAULTS: &[Fault] = &[
         let changes = w.random.below(6);
         w.machines[victim].log_disk.die_after(changes);
     }),
-    fault("a clock jumps", 2, true, |w| {
-        let victim = w.some_machine();
-        w.set_clock_wrong(victim);
-    }),
-    fault("a controller's log is damaged", 2, true, |w| {
-        let victim = w.some_controller();
-        w.damage_log(victim);
-    }),
-    fault("an executor's journal is damaged", 1, false, |w| {
-        let victim = w.some_machine();
-        w.damage_journal(victim);
-    }),
+    WRONG_CLOCK,
+    DAMAGED_LOG,
+    DAMAGED_JOURNAL,
     fault("a service dies", 3, false, |w| {
         let victim = w.some_machine();
         let services: Vec<_> = w.machines[victim].services.keys().cloned().collect();

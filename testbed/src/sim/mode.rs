@@ -14,6 +14,9 @@ pub enum Mode {
     /// A cluster whose operator compares previews with what happens.
     #[doc(hidden)]
     Previews,
+    /// A cluster in which files are damaged and clocks are wrong, beside the seed's other faults.
+    #[doc(hidden)]
+    Worn,
 }
 
 /// The independent choices for a simulated cluster.
@@ -79,6 +82,7 @@ impl Mode {
             Self::Mixed => Some(Setup::of_seed(seed)),
             Self::Founding => None,
             Self::Previews => Some(Setup::default()),
+            Self::Worn => Some(Setup::worn(seed)),
         }
     }
 
@@ -89,6 +93,7 @@ impl Mode {
             Self::Mixed => return " --mixed".to_owned(),
             Self::Founding => return " --founding".to_owned(),
             Self::Previews => return " --previews".to_owned(),
+            Self::Worn => return " --worn".to_owned(),
         };
         let size = match size {
             Size::Odd => "",
@@ -128,6 +133,13 @@ impl Setup {
         let has_runbooks = faults != Faults::Harmless && random.per_mille(600);
         let operator = if has_runbooks { Operator::Runbooks } else { Operator::Everyday };
         Self { size, fencing, faults, operator }
+    }
+
+    /// Draws the fencing, and whether faults are aimed. A log only heals among three voters or more.
+    fn worn(seed: u64) -> Self {
+        let Self { fencing, faults, .. } = Self::of_seed(seed);
+        let faults = if faults == Faults::Harmless { Faults::Random } else { faults };
+        Self { fencing, faults, ..Self::default() }
     }
 }
 

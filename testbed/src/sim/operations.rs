@@ -201,7 +201,7 @@ impl World {
         (operation.run)(self);
     }
 
-    fn want(&mut self, command: Command, insists: bool) -> u64 {
+    pub(super) fn want(&mut self, command: Command, insists: bool) -> u64 {
         let number = self.number();
         let until_us = self.now + PATIENCE_US;
         let change = Change { command, insists, until_us, asked: None, refusals: 0 };

@@ -47,7 +47,9 @@ fn lines(text: &str) -> impl Iterator<Item = &str> {
 
 fn mode_without_flag(line: &str) -> Option<Mode> {
     let option = line.split_whitespace().nth(1)?;
-    [Mode::Mixed, Mode::Previews].into_iter().find(|mode| mode.options().trim() == option)
+    [Mode::Mixed, Mode::Previews, Mode::Worn]
+        .into_iter()
+        .find(|mode| mode.options().trim() == option)
 }
 
 fn read_line(line: &str) -> Result<SimSettings, String> {
@@ -76,9 +78,10 @@ mod tests {
     #[test]
     fn a_list_is_read_as_it_was_written() {
         let alone = OPTIONS.iter().map(|(name, _)| format!(" {name}"));
-        for options in alone
-            .chain(["", " --mixed", " --previews", " --halves --disks --aimed"].map(String::from))
-        {
+        for options in alone.chain(
+            ["", " --mixed", " --previews", " --worn", " --halves --disks --aimed"]
+                .map(String::from),
+        ) {
             let listed = read_simulations(&format!("# a comment\n7{options}  a note\n")).unwrap();
             assert_eq!((listed[0].seed, listed[0].mode.options()), (7, options));
         }

@@ -67,6 +67,15 @@ fn seeds_of_the_mixed_mode_keep_the_rules() {
 }
 
 #[test]
+fn worn_clusters_heal() {
+    for seed in 0..2 {
+        let report = Simulation::new(seed, Mode::Worn).run();
+        assert_clean(&report);
+        assert!(report.summary.damaged_files > 0 && report.summary.wrong_clocks > 0);
+    }
+}
+
+#[test]
 fn machines_with_one_file_found_one_cluster() {
     let mut joined = 0;
     for seed in 0..20 {

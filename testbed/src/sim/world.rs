@@ -24,6 +24,7 @@ use super::damage::Decay;
 use super::disk::Disk;
 use super::executor::ExecutorProcess;
 use super::failed_syncs::FailedSyncs;
+use super::faults::WEAR;
 use super::grey::{GreyEvent, Greys};
 use super::half_open::HalfOpen;
 use super::harmless::Harmless;
@@ -250,6 +251,8 @@ pub(super) enum Event {
     Fault,
     FaultEnds(super::faults::Ending),
     Grey(GreyEvent),
+    /// The fault with this index in [`WEAR`] strikes.
+    Wear(usize),
     /// The report of another controller arrives.
     Health(Process, Box<Health>),
     /// A leader is to be overtaken.
@@ -637,6 +640,7 @@ impl World {
             Event::SharedDisks(event) => self.disk_event(event),
             Event::Operate => self.operate(),
             Event::Runbook(event) => self.runbook_event(event),
+            Event::Wear(kind) => self.strike_once(&WEAR[kind]),
             Event::Grey(event) => self.grey_happens(event),
             Event::Health(process, report) if self.lives(process) => {
                 self.core_hears(process.machine, Input::Health(report));

@@ -84,11 +84,20 @@ impl World {
                     .map(|it| format!("{} of {} on n{}", it.task, it.resource, it.machine + 1));
                 format!("the {later} ({order}) begins while the {earlier} is running")
             });
-        checks.plans.insert(run, plan);
+        if action < UNPLANNED || !self.has_forgotten_boot(later) {
+            checks.plans.insert(run, plan);
+        }
         self.checks.overlaps = checks;
         if let Some(what) = what {
             self.violate(RULE, what);
         }
+    }
+
+    /// Whether an executor stops a service that has ended with a boot, of which the older program has kept no record.
+    fn has_forgotten_boot(&self, work: Work<'_>) -> bool {
+        self.upgrade.is_some()
+            && work.task == "stop"
+            && !self.machines[work.machine].services.contains_key(work.resource)
     }
 
     fn input_of(&self, plan: u64) -> Option<Document> {

@@ -12,11 +12,11 @@ use lockstep_node::http::types::ResourceStatus;
 use lockstep_node::problems::Problem;
 
 use super::super::cib::{ACTION_TIMEOUT_S, FENCING_TIMEOUT_S, LONGEST_INTERVAL_S};
-use super::super::world::{MachineId, Phase, ServiceRole, World, note};
+use super::super::world::{MachineId, ServiceRole, World, note};
 use super::settled::{goes_round, left_to_do};
 use super::status::is_virtual;
 
-const RULE: &str = "13 (it makes progress)";
+pub(super) const RULE: &str = "13 (it makes progress)";
 
 const SECOND_US: u64 = 1_000_000;
 
@@ -37,10 +37,6 @@ const PLANS_PER_SECOND: u64 = 2;
 
 /// Consecutive plans in which no agent is asked to change anything, for each machine: it joins, is probed, gets a score.
 const EMPTY_PLANS_PER_MACHINE: u64 = 10;
-
-/// How far the time of a plan may be ahead, in seconds, once the clocks have been right for this many microseconds.
-const TIME_AHEAD_S: i64 = 15;
-const AGREED_US: u64 = 5 * SECOND_US;
 
 #[derive(Debug, Default)]
 pub(crate) struct ProgressChecks {
@@ -72,14 +68,7 @@ impl World {
         let Some(plan) = cluster.transition().filter(|_| seen == index && !is_checked) else {
             return;
         };
-        let has_right_clocks = !matches!(self.phase, Phase::Settling | Phase::Trouble);
-        let ahead_s = plan.now.seconds - self.true_date();
-        if has_right_clocks
-            && ahead_s > TIME_AHEAD_S
-            && self.now > self.damage.clocks_right_us + AGREED_US
-        {
-            let what =
-                format!("all clocks are right, and plan {} is {ahead_s} s ahead", plan.number);
+        if let Some(what) = self.time_ahead(plan) {
             return self.violate(RULE, what);
         }
         let left = left_to_do(cluster.cib(), plan.number + 1, plan.now).unwrap_or_default();

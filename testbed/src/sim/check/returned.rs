@@ -1,6 +1,6 @@
 //! Checks that a controller that came back follows the leader.
 
-use super::super::world::{Phase, World};
+use super::super::world::{MachineId, Phase, World};
 
 /// Time in which a running controller must hear of a leader when nothing stands between them.
 const LET_IN_US: u64 = 1_500_000;
@@ -24,7 +24,7 @@ impl World {
         };
         let outside = self.members().into_iter().find_map(|machine| {
             let (role, since) = role(machine)?;
-            let both = since.max(led_since).max(healed);
+            let both = since.max(led_since).max(healed).max(self.provable_since(machine, leader)?);
             (role.leader != leads.leader && self.now > both + LET_IN_US).then_some((machine, both))
         });
         if let Some((machine, since)) = outside {
@@ -36,5 +36,21 @@ impl World {
             );
             self.violate("8 (who returns is let in)", what);
         }
+    }
+
+    /// Since when a controller can follow. One that has lost its log needs a majority of the other voters behind the leader.
+    fn provable_since(&self, machine: MachineId, leader: MachineId) -> Option<u64> {
+        let controller = |machine: MachineId| self.machines[machine].controller.as_ref();
+        if !controller(machine)?.group.is_recovering() {
+            return Some(0);
+        }
+        let leader = controller(leader)?;
+        let voters = &leader.group.members().voters;
+        let others = voters.iter().filter_map(|id| controller(*id as MachineId - 1));
+        let sound =
+            others.filter(|it| !it.group.is_recovering() && it.role.leader == leader.role.leader);
+        let mut since = Vec::from_iter(sound.map(|it| it.leader_since));
+        since.sort_unstable();
+        since.get(voters.len() / 2).copied()
     }
 }

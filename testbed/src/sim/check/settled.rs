@@ -53,7 +53,11 @@ impl World {
                 self.let_held_nodes_in();
                 self.end_late_maintenance();
                 self.help_last_node();
-                if self.unsettled().is_none() {
+                if self.unsettled().is_some() {
+                    if self.is_overdue() {
+                        self.not_settled();
+                    }
+                } else if self.follow_late_plan() {
                     self.phase = Phase::Done;
                     note!(self, "all is well");
                     self.check_end();
@@ -61,8 +65,6 @@ impl World {
                         self.begin_aftermath();
                         self.begin_broken_agents();
                     }
-                } else if self.is_overdue() {
-                    self.not_settled();
                 }
             }
         }
