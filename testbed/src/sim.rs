@@ -115,6 +115,7 @@ impl Simulation {
         let mut world = match mode {
             Mode::Previews => previews::world(self),
             Mode::Worn => damage::worn_world(self, setup),
+            Mode::Grey => grey::world(self, setup),
             _ => World::new(self, setup),
         };
         let finding =
@@ -180,6 +181,9 @@ pub struct Summary {
     /// Times that a clock was set wrong.
     #[doc(hidden)]
     pub wrong_clocks: u64,
+    /// Times that a machine or a path became half broken.
+    #[doc(hidden)]
+    pub grey_faults: u64,
 }
 
 /// A rule that was broken.

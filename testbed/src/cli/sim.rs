@@ -65,6 +65,9 @@ pub(crate) struct Args {
     /// Damage files and set clocks wrong in every seed, beside its other faults
     #[arg(long, conflicts_with_all = ["mixed", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding"])]
     worn: bool,
+    /// As --mixed, with half-broken machines in every seed that has fencing
+    #[arg(long, conflicts_with_all = ["mixed", "worn", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding"])]
+    grey: bool,
     /// Run the seeds in FILE
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "replay", "plants"])]
     from: Option<PathBuf>,
@@ -156,6 +159,9 @@ impl Args {
         }
         if self.worn {
             return Mode::Worn;
+        }
+        if self.grey {
+            return Mode::Grey;
         }
         let Self { halves, watchdogs, disks, aimed, harmless, huge, founding, .. } = *self;
         let flags = SimSettings {
@@ -269,7 +275,7 @@ fn told(outcome: &Outcome) -> String {
          {} elections, {} log entries, {} changes acknowledged, {} plans, {} agent runs, \
          {} fencings, {} resets by watchdogs, {} snapshots made and {} taken up, {} writes to full disks, \
          {} damaged files, {} wrong clocks, \
-         {} changes of members, {} controllers upgraded and {} too old, {} configurations without rest",
+         {} half-broken states, {} changes of members, {} controllers upgraded and {} too old, {} configurations without rest",
         found.len(),
         total.time_us as f64 / 3.6e9,
         total.faults,
@@ -286,6 +292,7 @@ fn told(outcome: &Outcome) -> String {
         total.full_disks,
         total.damaged_files,
         total.wrong_clocks,
+        total.grey_faults,
         total.membership_changes,
         total.upgrades,
         total.too_old,

@@ -14,7 +14,7 @@ use lockstep_consensus::random::Random;
 use super::Simulation;
 use super::bugs::Bug;
 use super::check::STATUS_RULE;
-use super::mode::{Faults, Mode, Setup};
+use super::mode::{Faults, Setup};
 use super::scenario::{Profile, Scenario};
 use super::world::{MachineId, Phase, ServiceRole, World, note};
 use damage::{Damage, SHORT_NOTICE_US};
@@ -61,7 +61,7 @@ enum Stage {
 impl Aftermath {
     pub(super) fn of(simulation: &Simulation, setup: Setup, scenario: &Scenario) -> Option<Self> {
         let mut random = Random::new(simulation.seed ^ 0x0af7_e4a7);
-        let is_drawn = simulation.mode == Mode::Mixed && random.per_mille(SHARE);
+        let is_drawn = simulation.mode.is_mixed() && random.per_mille(SHARE);
         let is_wanted = is_drawn
             || matches!(
                 simulation.bug,

@@ -26,7 +26,7 @@ use super::world::{Event, MachineId, Part, ServiceRole, World, note};
 
 /// The name of what an agent starts: with other parameters it is something else, and no other agent
 /// knows of it. It begins as all names of a resource's instances do.
-fn service(operation: &Operation) -> String {
+pub(super) fn service(operation: &Operation) -> String {
     let version = operation.parameter("version").unwrap_or_default();
     let Operation { resource, agent, .. } = operation;
     service_name(resource, &agent.kind, version)
@@ -456,6 +456,7 @@ impl World {
     pub(super) fn activate(&mut self, machine: MachineId, resource: &str, role: ServiceRole) {
         note!(self, "{resource} is {role:?} on n{}", machine + 1);
         self.machines[machine].services.insert(resource.to_owned(), role);
+        self.machines[machine].ended_unrecorded.remove(resource);
         self.check_active_once(resource);
     }
 

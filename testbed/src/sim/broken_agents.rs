@@ -12,7 +12,7 @@ use lockstep_node::cluster::command::{Cleanup, Command};
 
 use super::Simulation;
 use super::bugs::Bug;
-use super::mode::{Faults, Mode, Setup};
+use super::mode::{Faults, Setup};
 use super::scenario::{Profile, Scenario};
 use super::world::{Phase, World, note};
 use defects::Defect;
@@ -41,7 +41,7 @@ pub(super) struct BrokenAgents {
 impl BrokenAgents {
     pub(super) fn of(simulation: &Simulation, setup: Setup, scenario: &Scenario) -> Option<Self> {
         let mut random = Random::new(simulation.seed ^ 0x0b20_4e4a);
-        let is_drawn = simulation.mode == Mode::Mixed && random.per_mille(SHARE);
+        let is_drawn = simulation.mode.is_mixed() && random.per_mille(SHARE);
         let is_wanted = is_drawn || simulation.bug.is_some_and(Bug::needs_broken_agents);
         let may_fail = matches!(scenario.profile, Profile::Mixed | Profile::Calm)
             && setup.faults != Faults::Harmless;

@@ -109,5 +109,6 @@ impl Summary {
         self.previews_excused += other.previews_excused;
         self.damaged_files += other.damaged_files;
         self.wrong_clocks += other.wrong_clocks;
+        self.grey_faults += other.grey_faults;
     }
 }

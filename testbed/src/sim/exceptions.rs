@@ -192,7 +192,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "unannounced",
     ),
     (
-        "In runs with an upgrade, a start need not wait for an unplanned stop on a node where the service does not run.",
+        "A start need not wait for an unplanned stop of a service that has ended with a boot under the older program.",
         OlderVersion,
         "check/overlaps.rs",
         "has_forgotten_boot",

@@ -10,7 +10,7 @@ use lockstep_node::controller::health::{Disk, Health, Measured, STALL_MS};
 
 use super::Simulation;
 use super::bugs::Bug;
-use super::mode::{Faults, Mode, Setup};
+use super::mode::{Faults, Setup};
 use super::network::Cut;
 use super::scenario::{Profile, Scenario};
 use super::world::{Event, MachineId, Part, World, note};
@@ -57,7 +57,8 @@ pub(super) enum GreyEvent {
 
 pub(super) struct Greys {
     random: Random,
-    strikes: bool,
+    /// The time within which the first one strikes, if any does.
+    first_within_us: Option<u64>,
     /// The present states, each with its beginning.
     active: Vec<(Grey, u64)>,
     /// Whether there has been any. Until then, there is nothing to measure.
@@ -67,11 +68,11 @@ pub(super) struct Greys {
 impl Greys {
     pub(super) fn of(simulation: &Simulation, setup: Setup, scenario: &Scenario) -> Self {
         let mut random = Random::new(simulation.seed ^ 0x067e_7f00);
-        let may_strike = simulation.mode == Mode::Mixed
+        let may_strike = simulation.mode.is_mixed()
             && scenario.profile == Profile::Mixed
             && setup.faults != Faults::Harmless;
         Self {
-            strikes: may_strike && random.per_mille(SHARE),
+            first_within_us: (may_strike && random.per_mille(SHARE)).then_some(2 * EVERY_US),
             random,
             active: Vec::new(),
             is_used: false,
@@ -107,6 +108,14 @@ impl Greys {
     }
 }
 
+/// A world in which a machine becomes half broken in the first half of the trouble, and others may follow.
+pub(super) fn world(simulation: &Simulation, setup: Setup) -> World {
+    let simulation = Simulation { profile: Some(Profile::Mixed), ..simulation.clone() };
+    let mut world = World::new(&simulation, setup);
+    world.greys.first_within_us = Some(world.scenario.trouble_us / 2);
+    world
+}
+
 impl World {
     /// Chooses a state for the machines of these controllers.
     pub(super) fn some_grey(&mut self, controllers: usize) -> Grey {
@@ -128,10 +137,16 @@ impl World {
 
     pub(super) fn plan_grey_fault(&mut self) {
         // Without fencing, a machine that seems lost has to be off.
-        if self.greys.strikes && self.configuration.is_fenced() {
-            let wait = self.greys.random.below(2 * EVERY_US);
-            self.after(wait, Event::Grey(GreyEvent::Strike));
+        if let Some(limit_us) = self.greys.first_within_us
+            && self.configuration.is_fenced()
+        {
+            self.strike_grey_within(limit_us);
         }
+    }
+
+    fn strike_grey_within(&mut self, limit_us: u64) {
+        let wait = self.greys.random.below(limit_us);
+        self.after(wait, Event::Grey(GreyEvent::Strike));
     }
 
     pub(super) fn grey_happens(&mut self, event: GreyEvent) {
@@ -142,7 +157,7 @@ impl World {
                 self.begin_grey(grey);
                 let wait = self.greys.random.below(LONGEST_US);
                 self.after(wait, Event::Grey(GreyEvent::End(grey)));
-                self.plan_grey_fault();
+                self.strike_grey_within(2 * EVERY_US);
             }
             GreyEvent::End(grey) if self.is_trouble() => self.end_grey(grey),
             GreyEvent::Drop(machine) if self.greys.has(Grey::Lossy(machine)) => {
@@ -166,6 +181,7 @@ impl World {
         note!(self, "FAULT: {grey:?}");
         self.greys.active.push((grey, self.now));
         self.greys.is_used = true;
+        self.summary.grey_faults += 1;
         match grey {
             Grey::BrokenPath(a, b) => self.network.cut(&path(a, b)),
             Grey::Lossy(machine) => self.after(1, Event::Grey(GreyEvent::Drop(machine))),
@@ -207,7 +223,10 @@ impl World {
         let Some(controller) = self.machines[machine].controller.as_ref() else {
             return Vec::new();
         };
-        if !greys.is_used && !controller.disk_full && controller.measured.is_empty() {
+        let has_lost_log = controller.group.is_recovering();
+        if !(greys.is_used || controller.disk_full || has_lost_log)
+            && controller.measured.is_empty()
+        {
             return Vec::new();
         }
         let has_lasted =
@@ -216,6 +235,9 @@ impl World {
         let disk = match () {
             () if has_lasted(greys.frozen_since(machine), (STALL_MS + 1_000) * 1_000) => {
                 Disk::Pauses
+            }
+            () if has_lost_log && !controller.disk_full => {
+                Disk::Damaged("a checksum is wrong".into())
             }
             () if is_read_only => Disk::Fails("Read-only file system".into()),
             () if controller.disk_full => Disk::Full,

@@ -17,6 +17,9 @@ pub enum Mode {
     /// A cluster in which files are damaged and clocks are wrong, beside the seed's other faults.
     #[doc(hidden)]
     Worn,
+    /// As `Mixed`, and machines are half broken in every run.
+    #[doc(hidden)]
+    Grey,
 }
 
 /// The independent choices for a simulated cluster.
@@ -83,7 +86,13 @@ impl Mode {
             Self::Founding => None,
             Self::Previews => Some(Setup::default()),
             Self::Worn => Some(Setup::worn(seed)),
+            Self::Grey => Some(Setup::harmful(seed)),
         }
+    }
+
+    /// Whether runs may go on after the cluster has settled: with an aftermath, or with broken agents.
+    pub(super) fn is_mixed(self) -> bool {
+        matches!(self, Self::Mixed | Self::Grey)
     }
 
     /// The options that select this mode on the command line, each with a space before it.
@@ -94,6 +103,7 @@ impl Mode {
             Self::Founding => return " --founding".to_owned(),
             Self::Previews => return " --previews".to_owned(),
             Self::Worn => return " --worn".to_owned(),
+            Self::Grey => return " --grey".to_owned(),
         };
         let size = match size {
             Size::Odd => "",
@@ -135,10 +145,16 @@ impl Setup {
         Self { size, fencing, faults, operator }
     }
 
+    /// Draws any combination whose faults may lose nodes.
+    fn harmful(seed: u64) -> Self {
+        let setup = Self::of_seed(seed);
+        let faults = if setup.faults == Faults::Harmless { Faults::Random } else { setup.faults };
+        Self { faults, ..setup }
+    }
+
     /// Draws the fencing, and whether faults are aimed. A log only heals among three voters or more.
     fn worn(seed: u64) -> Self {
-        let Self { fencing, faults, .. } = Self::of_seed(seed);
-        let faults = if faults == Faults::Harmless { Faults::Random } else { faults };
+        let Self { fencing, faults, .. } = Self::harmful(seed);
         Self { fencing, faults, ..Self::default() }
     }
 }

@@ -47,7 +47,7 @@ fn lines(text: &str) -> impl Iterator<Item = &str> {
 
 fn mode_without_flag(line: &str) -> Option<Mode> {
     let option = line.split_whitespace().nth(1)?;
-    [Mode::Mixed, Mode::Previews, Mode::Worn]
+    [Mode::Mixed, Mode::Previews, Mode::Worn, Mode::Grey]
         .into_iter()
         .find(|mode| mode.options().trim() == option)
 }
@@ -79,7 +79,7 @@ mod tests {
     fn a_list_is_read_as_it_was_written() {
         let alone = OPTIONS.iter().map(|(name, _)| format!(" {name}"));
         for options in alone.chain(
-            ["", " --mixed", " --previews", " --worn", " --halves --disks --aimed"]
+            ["", " --mixed", " --previews", " --worn", " --grey", " --halves --disks --aimed"]
                 .map(String::from),
         ) {
             let listed = read_simulations(&format!("# a comment\n7{options}  a note\n")).unwrap();

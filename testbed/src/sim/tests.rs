@@ -76,6 +76,15 @@ fn worn_clusters_heal() {
 }
 
 #[test]
+fn clusters_with_half_broken_machines_keep_the_rules() {
+    for seed in 0..2 {
+        let report = Simulation::new(seed, Mode::Grey).run();
+        assert_clean(&report);
+        assert!(report.summary.grey_faults > 0);
+    }
+}
+
+#[test]
 fn machines_with_one_file_found_one_cluster() {
     let mut joined = 0;
     for seed in 0..20 {

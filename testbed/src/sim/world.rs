@@ -1,43 +1,37 @@
 //! Machines, time, and the order of events. What runs on machines is in `controller` and `executor`,
 //! what lies between them in `network`, what goes wrong in `faults`.
 
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+mod clocks;
+mod event;
+mod machine;
 
-use lockstep_consensus::group;
-use lockstep_consensus::message::Message;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap};
+
 use lockstep_consensus::random::Random;
-use lockstep_node::controller::Input;
-use lockstep_node::controller::PowerQuery;
-use lockstep_node::controller::health::Health;
-use lockstep_node::executor::tenancy::{Host, Tenancy};
 
 use super::aftermath::Aftermath;
 use super::agents::{AgentRun, RunNumber};
-use super::ambushes::{Ambush, Ambushes};
+use super::ambushes::Ambushes;
 use super::broken_agents::BrokenAgents;
 use super::bugs::Bug;
 use super::check::Checks;
-use super::cib::{Configuration, EPOCH};
-use super::controller::ControllerProcess;
+use super::cib::Configuration;
 use super::damage::Decay;
-use super::disk::Disk;
-use super::executor::ExecutorProcess;
 use super::failed_syncs::FailedSyncs;
-use super::faults::WEAR;
-use super::grey::{GreyEvent, Greys};
+use super::grey::Greys;
 use super::half_open::HalfOpen;
 use super::harmless::Harmless;
 use super::members::Membership;
 use super::mode::{Faults, Fencing, Operator, Setup, Size};
-use super::moments::{Aim, Moment, Target};
-use super::network::{End, Link, LinkId, Network};
+use super::moments::Aim;
+use super::network::{Link, LinkId, Network};
 use super::operations::Client;
 use super::overtaken::Overtaking;
 use super::policy::SharedPlans;
-use super::runbooks::{RunbookEvent, Runbooks, Unit};
+use super::runbooks::Runbooks;
 use super::scenario::{Profile, Scenario};
-use super::shared_disks::{DiskEvent, SharedDisks};
+use super::shared_disks::SharedDisks;
 use super::situations::Situations;
 use super::trace::Trace;
 use super::upgrade::{Program, Upgrade};
@@ -45,6 +39,9 @@ use super::variants::Variant;
 use super::watchdog::Timer;
 use super::{Finding, Simulation, Summary};
 use super::{storage_fencing, supplies};
+use clocks::MachineClock;
+pub(super) use event::Event;
+pub(super) use machine::{Machine, Part, Process, ServiceRole};
 
 /// Place of a machine in [`World::machines`]. The first ones have controllers, numbered from 1.
 pub(super) type MachineId = usize;
@@ -62,220 +59,6 @@ const FIRST_AMBUSH_US: u64 = 5_000_000;
 
 /// Runs in which some resources are not probed on the node that they prefer, per thousand.
 const SKIPS_PROBES: u64 = 150;
-
-/// The two processes of a machine.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Part {
-    Controller,
-    Executor,
-}
-
-/// A process of a machine in one of its lives: an event for an earlier life is void.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Process {
-    pub(super) machine: MachineId,
-    pub(super) part: Part,
-    pub(super) life: u64,
-}
-
-/// The role of a running service.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum ServiceRole {
-    Started,
-    Promoted,
-}
-
-/// The clock of a machine.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct MachineClock {
-    /// Parts in a million by which it is fast.
-    pub(super) drift_ppm: i64,
-    /// Seconds by which its date is ahead.
-    pub(super) offset_s: i64,
-}
-
-/// A machine: what it remembers, and what runs on it.
-pub(super) struct Machine {
-    pub(super) name: String,
-    pub(super) on: bool,
-    pub(super) clock: MachineClock,
-    pub(super) log_disk: Disk,
-    pub(super) has_damaged_journal: bool,
-    pub(super) journal_disk: Disk,
-    /// Factor by which writes take longer.
-    pub(super) disk_slowness: u64,
-    pub(super) controller: Option<ControllerProcess>,
-    pub(super) executor: Option<ExecutorProcess>,
-    /// Number of starts so far, of the controller and of the executor.
-    pub(super) lives: [u64; 2],
-    /// Time until which each of the two stands still.
-    pub(super) paused_until: [u64; 2],
-    /// Time until which its agents and services stand still.
-    pub(super) frozen_until: u64,
-    /// Services that really run here, by resource and the agent that started them.
-    pub(super) services: BTreeMap<String, ServiceRole>,
-    /// Services that ran here when the power failed and that the cluster may still believe to run:
-    /// no node may assume that they have stopped until the machine is fenced or back.
-    pub(super) died_with: BTreeMap<String, ServiceRole>,
-    /// Services on an earlier machine of this name, which is cut off and has not been fenced.
-    pub(super) on_predecessor: BTreeMap<String, ServiceRole>,
-    /// Number of earlier machines of this name.
-    pub(super) hardware: u64,
-    /// Whether its services reach their data. A fence device may have taken that away.
-    pub(super) has_storage: bool,
-    /// The executor process that ran when the storage was taken, unless another machine has given it back.
-    pub(super) cut_off_process: Option<u64>,
-    /// Services that the older version has migrated here since this machine began to stop without a leader.
-    pub(super) pushed_in: BTreeSet<String>,
-    /// Services that the older version has migrated here, and for which no agent has been called here since.
-    pub(super) unannounced: BTreeSet<String>,
-    /// Whether the machine was started since an executor last was.
-    pub(super) booted: bool,
-    /// Number of times that it was switched on.
-    pub(super) boots: u64,
-    /// What its executor has stored besides the journal.
-    pub(super) tenancy: Option<Tenancy>,
-    /// Fence devices that are known here.
-    pub(super) devices: BTreeSet<String>,
-    /// Its relation to the group of controllers.
-    pub(super) membership: Membership,
-    /// The version of its controller's program.
-    pub(super) program: Program,
-    /// Time until which it cannot be switched on.
-    pub(super) unplugged_until: u64,
-    pub(super) watchdog: Timer,
-    /// Whether it left the cluster in order. It comes back when its operator wants it.
-    pub(super) left: bool,
-    pub(super) unit: Unit,
-    /// The ids of the executor's processes since the machine was switched on.
-    pub(super) executors_since_boot: Vec<u64>,
-    /// Its address, if that is not the one with which it joined.
-    pub(super) new_address: Option<String>,
-    /// Whether an operator has replaced its `cib.xml`, and its controller has not dealt with that yet.
-    pub(super) has_restored_file: bool,
-}
-
-impl Machine {
-    pub(super) fn host(&self) -> Host {
-        Host { machine: self.hardware, boot: self.boots }
-    }
-
-    fn new(name: String, clock: MachineClock, watchdog: Timer, bug: Option<Bug>) -> Self {
-        Self {
-            name,
-            on: false,
-            clock,
-            log_disk: Disk::for_log(bug),
-            journal_disk: Disk::for_journal(bug),
-            disk_slowness: 1,
-            controller: None,
-            executor: None,
-            lives: [0, 0],
-            paused_until: [0, 0],
-            frozen_until: 0,
-            services: BTreeMap::new(),
-            died_with: BTreeMap::new(),
-            on_predecessor: BTreeMap::new(),
-            hardware: 0,
-            has_storage: true,
-            cut_off_process: None,
-            pushed_in: BTreeSet::new(),
-            unannounced: BTreeSet::new(),
-            booted: false,
-            boots: 0,
-            has_damaged_journal: false,
-            tenancy: None,
-            devices: BTreeSet::new(),
-            membership: Membership::Spare,
-            program: Program::Newer,
-            unplugged_until: 0,
-            watchdog,
-            left: false,
-            unit: Unit::Running,
-            executors_since_boot: Vec::new(),
-            new_address: None,
-            has_restored_file: false,
-        }
-    }
-}
-
-/// Something that happens at some time.
-#[derive(Debug)]
-pub(super) enum Event {
-    PowerOn(MachineId),
-    StartController(MachineId),
-    StartExecutor(MachineId),
-    /// A tick of Raft's clock.
-    Tick(Process),
-    /// A tick of the core's clock.
-    CoreTick(Process),
-    /// The core is done with what kept it busy.
-    CoreWake(Process),
-    /// A fence device answers a controller.
-    PowerAnswer {
-        asker: Process,
-        query: PowerQuery,
-        says_off: bool,
-    },
-    /// A message between groups arrives.
-    Packet(Message),
-    GroupInput(Process, group::Input),
-    LogWritten(Process),
-    JournalWritten(Process),
-    ExecutorWake(Process, u64),
-    Dial(Process, MachineId),
-    /// A controller finds that its connection to another machine's controller is over.
-    GiveUp(Process, MachineId),
-    /// Something on a connection may have arrived.
-    Arrival(LinkId),
-    /// A controller ends a connection.
-    HangUp(LinkId),
-    Pulse,
-    /// A run of an agent goes on.
-    Agent(RunNumber),
-    /// Something that did not get into the log is asked for again.
-    ClientAgain(u64),
-    /// A controller is started again on purpose.
-    Restart(MachineId),
-    /// A node that left comes back.
-    ComeBack(MachineId),
-    /// A controller gets the newer program, or the older one back.
-    Install(MachineId, Program),
-    /// A controller hears that it was removed.
-    Leave(Process),
-    /// A watchdog may have run down.
-    Watchdog(MachineId),
-    SharedDisks(DiskEvent),
-    Operate,
-    Runbook(RunbookEvent),
-    Fault,
-    FaultEnds(super::faults::Ending),
-    Grey(GreyEvent),
-    /// The fault with this index in [`WEAR`] strikes.
-    Wear(usize),
-    /// The report of another controller arrives.
-    Health(Process, Box<Health>),
-    /// A leader is to be overtaken.
-    Overtake,
-    /// Let a sync fail.
-    FailSync,
-    /// Cut the power of a machine.
-    CutPower(MachineId),
-    /// The next strike waits for a moment from here on.
-    Aim,
-    /// What is half done is struck.
-    Strike(Moment, Target),
-    /// The cause of an ambush strikes.
-    LayAmbush,
-    /// The moment of an ambush has come, on this machine.
-    Ambush(&'static Ambush, MachineId),
-    /// An operator switches a machine off, and confirms that.
-    ConfirmDown(MachineId),
-    /// An agent that has survived its kill may complete its call.
-    StorageAnswers,
-    Heal,
-    Look,
-}
 
 struct Scheduled {
     at: (u64, u64),
@@ -588,117 +371,6 @@ impl World {
         self.next_number
     }
 
-    fn happen(&mut self, event: Event) {
-        match event {
-            Event::PowerOn(machine) => self.power_on(machine),
-            Event::StartController(machine) => self.start_controller(machine),
-            Event::StartExecutor(machine) => self.start_executor(machine),
-            Event::Tick(process) => self.raft_tick(process),
-            Event::CoreTick(process) => {
-                if self.lives(process) {
-                    let wait = self.local(process.machine, CORE_TICK_US);
-                    self.after(wait, Event::CoreTick(process));
-                    self.core_tick(process.machine);
-                }
-            }
-            Event::PowerAnswer { asker, query, says_off } => {
-                self.device_answers(asker, query, says_off)
-            }
-            Event::CoreWake(process) => {
-                if self.lives(process) {
-                    self.pump_core(process.machine);
-                }
-            }
-            Event::Packet(message) => self.packet_arrives(message),
-            Event::GroupInput(process, input) => {
-                if self.lives(process) {
-                    self.step_group(process.machine, vec![input]);
-                }
-            }
-            Event::LogWritten(process) => self.log_written(process),
-            Event::JournalWritten(process) => self.journal_written(process),
-            Event::ExecutorWake(process, at) => self.executor_wakes(process, at),
-            Event::Dial(process, to) => self.dial(process, to),
-            Event::GiveUp(process, to) => self.give_up(process, to),
-            Event::Arrival(link) => self.drain(link),
-            Event::HangUp(link) => self.close(link, End::Callee),
-            Event::Pulse => {
-                self.after(PULSE_US, Event::Pulse);
-                self.pulse();
-            }
-            Event::Agent(run) => self.agent_goes_on(run),
-            Event::ClientAgain(change) => self.ask(change),
-            Event::Restart(machine) => self.restart_controller(machine),
-            Event::ComeBack(machine) => self.come_back(machine),
-            Event::Install(machine, program) => self.install(machine, program),
-            Event::Leave(process) => {
-                if self.lives(process) {
-                    self.end_process(process.machine, Part::Controller, true);
-                }
-            }
-            Event::Watchdog(machine) => self.watchdog_looks(machine),
-            Event::SharedDisks(event) => self.disk_event(event),
-            Event::Operate => self.operate(),
-            Event::Runbook(event) => self.runbook_event(event),
-            Event::Wear(kind) => self.strike_once(&WEAR[kind]),
-            Event::Grey(event) => self.grey_happens(event),
-            Event::Health(process, report) if self.lives(process) => {
-                self.core_hears(process.machine, Input::Health(report));
-            }
-            Event::Health(..) => {}
-            Event::Fault => self.strike(),
-            Event::FaultEnds(ending) => self.fault_ends(ending),
-            Event::Overtake => self.overtaking_is_due(),
-            Event::FailSync => self.fail_sync(),
-            Event::CutPower(machine) => self.cut_power(machine),
-            Event::Aim => self.take_aim(),
-            Event::Strike(moment, target) => self.strike_at(moment, target),
-            Event::LayAmbush => self.lay_ambush(),
-            Event::Ambush(ambush, machine) => self.strike_from_ambush(ambush, machine),
-            Event::ConfirmDown(machine) => self.confirm_down(machine),
-            Event::StorageAnswers => self.end_survivors(self.now),
-            Event::Heal => self.heal(),
-            Event::Look => {
-                self.after(LOOK_US, Event::Look);
-                self.look();
-            }
-        }
-    }
-
-    /// The true length of a time that a machine's own clock measures.
-    pub(super) fn local(&self, machine: MachineId, time_us: u64) -> u64 {
-        let drift = self.machines[machine].clock.drift_ppm;
-        (time_us as i64 - time_us as i64 * drift / 1_000_000).max(1) as u64
-    }
-
-    /// A machine's own count of microseconds.
-    pub(super) fn monotonic_us(&self, machine: MachineId) -> u64 {
-        let drift = self.machines[machine].clock.drift_ppm;
-        (self.now as i64 + self.now as i64 * drift / 1_000_000).max(0) as u64
-    }
-
-    /// A machine's date, in seconds since the epoch.
-    pub(super) fn date(&self, machine: MachineId) -> i64 {
-        self.true_date() + self.machines[machine].clock.offset_s
-    }
-
-    /// The date that a synchronised clock shows, whatever its own speed is.
-    pub(super) fn true_date(&self) -> i64 {
-        EPOCH + (self.now / 1_000_000) as i64
-    }
-
-    /// The date that a machine's controller gives its entries.
-    pub(super) fn agreed_date(&self, machine: MachineId) -> i64 {
-        let (own, controller) = (self.moment(machine), self.machines[machine].controller.as_ref());
-        controller.map_or(own, |controller| controller.core.agreed(own)).at
-    }
-
-    /// The present time by a machine's clocks.
-    pub(super) fn moment(&self, machine: MachineId) -> lockstep_node::controller::Moment {
-        let monotonic_ms = self.monotonic_us(machine) / 1_000;
-        lockstep_node::controller::Moment { monotonic_ms, at: self.date(machine), utc_offset: 0 }
-    }
-
     /// Whether devices cut the power of machines. Otherwise machines reset themselves.
     pub(super) fn has_fence_devices(&self) -> bool {
         self.setup.fencing == Fencing::Devices
@@ -728,122 +400,5 @@ impl World {
     pub(super) fn machine_of(&self, name: &str) -> Option<MachineId> {
         let number: usize = name.strip_prefix('n')?.parse().ok()?;
         (1..=self.machines.len()).contains(&number).then(|| number - 1)
-    }
-
-    /// Whether this very process still runs.
-    pub(super) fn lives(&self, process: Process) -> bool {
-        let machine = &self.machines[process.machine];
-        let runs = match process.part {
-            Part::Controller => machine.controller.is_some(),
-            Part::Executor => machine.executor.is_some(),
-        };
-        runs && machine.lives[process.part as usize] == process.life
-    }
-
-    /// The present process of a part of a machine.
-    pub(super) fn process(&self, machine: MachineId, part: Part) -> Process {
-        let life = self.machines[machine].lives[part as usize];
-        Process { machine, part, life }
-    }
-
-    /// The time until which a part of a machine stands still.
-    pub(super) fn still_until(&self, machine: MachineId, part: Part) -> u64 {
-        let machine = &self.machines[machine];
-        machine.paused_until[part as usize].max(machine.frozen_until)
-    }
-
-    pub(super) fn stands_still(&self, machine: MachineId, part: Part) -> bool {
-        self.still_until(machine, part) > self.now
-    }
-
-    fn power_on(&mut self, machine: MachineId) {
-        if self.machines[machine].on {
-            return;
-        }
-        let unplugged = self.machines[machine].unplugged_until;
-        if unplugged > self.now {
-            self.after(unplugged - self.now, Event::PowerOn(machine));
-            return;
-        }
-        self.machines[machine].on = true;
-        self.machines[machine].booted = true;
-        self.machines[machine].boots += 1;
-        self.refuse_repetitions(machine);
-        note!(self, "n{} is switched on", machine + 1);
-        if machine < self.scenario.controllers {
-            let boot = self.random.below(500_000);
-            self.after(boot, Event::StartController(machine));
-        }
-        let boot = self.random.below(800_000);
-        self.after(boot, Event::StartExecutor(machine));
-    }
-
-    /// The power of a machine goes: everything on it ends at once, and what was not synced is lost.
-    /// Callers note whether the cluster learns of it (its fencing) or not.
-    pub(super) fn power_off(&mut self, machine: MachineId) {
-        if !self.machines[machine].on {
-            return;
-        }
-        let here = self.runs.iter().filter(|(_, run)| run.machine == machine);
-        for number in here.map(|(number, _)| *number).collect::<Vec<_>>() {
-            self.cut_short(number);
-        }
-        let mut random = self.random.fork();
-        self.leave_half_open(machine);
-        self.drop_processes(machine, false);
-        self.forget_disks(machine);
-        let state = &mut self.machines[machine];
-        state.on = false;
-        state.log_disk.lose_power(&mut random);
-        state.journal_disk.lose_power(&mut random);
-        state.log_disk.set_room(None);
-        state.journal_disk.set_room(None);
-        state.paused_until = [0, 0];
-        state.frozen_until = 0;
-        state.disk_slowness = 1;
-        state.devices.clear();
-        state.watchdog.stop();
-        state.left = false;
-        state.unit = Unit::Running;
-        state.executors_since_boot.clear();
-        let died = std::mem::take(&mut state.services);
-        state.died_with.extend(died.into_iter().filter(|_| state.has_storage));
-        state.pushed_in.clear();
-    }
-
-    /// Drops both processes of a machine. With `said`, their connections are closed; else the other
-    /// sides hear nothing.
-    fn drop_processes(&mut self, machine: MachineId, said: bool) {
-        for part in [Part::Controller, Part::Executor] {
-            self.end_process(machine, part, said);
-        }
-    }
-
-    /// A process ends. With `said`, its connections say so.
-    pub(super) fn end_process(&mut self, machine: MachineId, part: Part, said: bool) {
-        let process = self.process(machine, part);
-        if !self.lives(process) {
-            return;
-        }
-        match part {
-            Part::Controller => {
-                self.close_watchdog(machine);
-                self.machines[machine].controller = None;
-                if self.machines[machine].unit != Unit::Running {
-                    self.machines[machine].unit = Unit::Stopped;
-                }
-                self.half_open.retain(|(writer, _), _| *writer != machine);
-                self.machines[machine].log_disk.lose_process();
-            }
-            Part::Executor => {
-                self.machines[machine].executor = None;
-                self.machines[machine].journal_disk.lose_process();
-            }
-        }
-        self.machines[machine].paused_until[part as usize] = 0;
-        self.hang_up(process, said);
-        if part == Part::Controller && said {
-            self.peers_notice(machine);
-        }
     }
 }

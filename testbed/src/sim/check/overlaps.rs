@@ -10,7 +10,7 @@ use lockstep_engine::places;
 use lockstep_node::agent::Operation;
 use lockstep_node::edit;
 
-use super::super::agents::RunNumber;
+use super::super::agents::{RunNumber, service};
 use super::super::world::{MachineId, World};
 
 const RULE: &str = "12 (orders and exclusions hold across plans)";
@@ -84,7 +84,7 @@ impl World {
                     .map(|it| format!("{} of {} on n{}", it.task, it.resource, it.machine + 1));
                 format!("the {later} ({order}) begins while the {earlier} is running")
             });
-        if action < UNPLANNED || !self.has_forgotten_boot(later) {
+        if action < UNPLANNED || !self.has_forgotten_boot(machine, operation) {
             checks.plans.insert(run, plan);
         }
         self.checks.overlaps = checks;
@@ -94,10 +94,9 @@ impl World {
     }
 
     /// Whether an executor stops a service that has ended with a boot, of which the older program has kept no record.
-    fn has_forgotten_boot(&self, work: Work<'_>) -> bool {
-        self.upgrade.is_some()
-            && work.task == "stop"
-            && !self.machines[work.machine].services.contains_key(work.resource)
+    fn has_forgotten_boot(&self, machine: MachineId, operation: &Operation) -> bool {
+        operation.task == "stop"
+            && self.machines[machine].ended_unrecorded.contains(&service(operation))
     }
 
     fn input_of(&self, plan: u64) -> Option<Document> {
