@@ -21,7 +21,7 @@ pub struct Process {
 /// The processes that are killed together with an agent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum KillScope {
-    /// The agent and all processes that it started, as far as they stayed in its group.
+    /// The agent and all processes that it started, except for daemons, which have a session of their own.
     #[default]
     Group,
     /// The agent itself. What it started runs on.
@@ -65,10 +65,9 @@ impl Process {
         self.pid().is_some_and(|pid| self.is_alive() && kill_process(pid, Signal::KILL).is_ok())
     }
 
-    /// Sends SIGKILL to its whole group if the leader still exists. Returns whether it did.
+    /// Sends SIGKILL to its group and to those of its descendants, if the leader still exists. Returns whether it did.
     pub fn kill_group(self) -> bool {
-        self.pid()
-            .is_some_and(|pid| self.is_alive() && kill_process_group(pid, Signal::KILL).is_ok())
+        self.is_alive() && kill_groups_of(self.id)
     }
 
     /// `kill -9` for the leader of a group, with as much of the group as `scope` says; returns whether the
@@ -98,6 +97,37 @@ impl FromStr for Process {
         let (id, started) = text.split_once(' ').unwrap_or((text, ""));
         Ok(Self { id: id.parse()?, started: started.parse()? })
     }
+}
+
+/// Sends SIGKILL to a process group, and to the groups that descendants of its leader have begun in the same session, as
+/// `timeout` does. Returns whether the first one existed.
+#[doc(hidden)]
+pub fn kill_groups_of(leader: u32) -> bool {
+    const SESSION: usize = 3;
+    let session = field(leader, SESSION);
+    let (mut open, mut descendants) = (children(leader), Vec::new());
+    while let Some(id) = open.pop() {
+        if field(id, SESSION) == session {
+            descendants.push(id);
+            open.extend(children(id));
+        }
+    }
+    let kill = |id: u32| {
+        let group = i32::try_from(id).ok().and_then(Pid::from_raw);
+        group.is_some_and(|group| kill_process_group(group, Signal::KILL).is_ok())
+    };
+    let existed = kill(leader);
+    for id in descendants {
+        // Most of them lead no group.
+        kill(id);
+    }
+    existed
+}
+
+fn children(id: u32) -> Vec<u32> {
+    let threads = std::fs::read_dir(format!("/proc/{id}/task")).into_iter().flatten().flatten();
+    let lists = threads.filter_map(|it| std::fs::read_to_string(it.path().join("children")).ok());
+    lists.collect::<String>().split_whitespace().filter_map(|id| id.parse().ok()).collect()
 }
 
 /// Whether a local user has at least the rights of this process.

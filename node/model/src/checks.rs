@@ -171,6 +171,11 @@ pub enum Verdict {
         to: Vec<String>,
         why: String,
     },
+    /// The service has not passed its health check since its start.
+    #[doc(hidden)]
+    WarmsUp {
+        why: String,
+    },
     /// The worker could not start again without this file.
     #[doc(hidden)]
     LostKeys {

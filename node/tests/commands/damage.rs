@@ -105,22 +105,22 @@ fn a_running_controller_repairs_its_log() {
 fn a_running_executor_repairs_its_files_so_that_its_successor_is_not_fenced() {
     let machines = Machines::running(&Setup::new(&NODES, "n3"));
     let executors = NODES.map(|node| machines.executor(node));
-    for (node, damage) in NODES.into_iter().zip([cut, delete, flip]) {
-        for name in ["journal", "tenure.json", "lock"] {
-            damage(&machines.path(&format!("{node}/executor/{name}")));
-        }
-    }
-    for (node, executor) in NODES.into_iter().zip(executors) {
-        machines.until(&format!("grep 'journal was damaged, and is repaired' {node}/executor.log"));
-        machines.until(&format!("grep before_boot {node}/executor/tenure.json"));
-        assert_eq!(machines.executor(node), executor);
-    }
+    machines.ok("cp n1/executor/tenure.json tenure.json && cp n2/executor/lock lock");
+    // One file on each node, so that no repair is owed to another damage.
+    cut(&machines.path("n1/executor/tenure.json"));
+    delete(&machines.path("n2/executor/lock"));
+    flip(&machines.path("n3/executor/journal"));
+    machines.until("cmp n1/executor/tenure.json tenure.json && cmp n2/executor/lock lock");
+    machines.until("grep 'journal was damaged, and is repaired' n3/executor.log");
+    assert_eq!(NODES.map(|node| machines.executor(node)), executors);
     let calls = machines.calls();
-    executors[2].kill();
-    machines.until("grep -c 'executor started' n3/executor.log | grep -x 2");
+    for (node, executor) in NODES.into_iter().zip(executors) {
+        executor.kill();
+        machines.until(&format!("grep -c 'executor started' {node}/executor.log | grep -x 2"));
+    }
     machines.until("lockstep status | grep 'All is well'");
     machines.settle();
-    assert!(!machines.is_fenced("n3"));
+    assert!(!NODES.iter().any(|node| machines.is_fenced(node)));
     assert_eq!(machines.calls(), calls);
 }
 

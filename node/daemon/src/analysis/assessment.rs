@@ -168,7 +168,7 @@ impl Knowledge {
             }
         }
         health::add(self, &mut all);
-        controllers::name_units(&mut all, &self.voters);
+        controllers::name_units(&mut all, &self.voters, &self.past);
         let reserve = self.reserve(&placement, &mut all);
         all.extend(links::problems(&self.facts));
         all.extend(remarks::problems(&self.facts));

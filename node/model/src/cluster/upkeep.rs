@@ -12,6 +12,7 @@ use lockstep_engine::parse::{Document, is_attribute_name};
 use super::command::{Cleanup, CleanupOperation, TicketChange};
 use super::event::What;
 use super::failures::Failure;
+use super::fencing::records::CONFIRMED;
 use super::fencing::records::FencingRecord;
 use super::levels::feature::Feature;
 use super::life::{Phase, Target};
@@ -25,9 +26,6 @@ use crate::orders::{AgentName, OrderKey, Outcome, Remains, ResultCode};
 
 #[cfg(test)]
 mod tests;
-
-/// The detail of a fencing that no device carried out.
-const CONFIRMED: &str = "confirmed by an operator";
 
 impl TicketChange {
     /// A ticket's attributes become XML attributes, so an invalid name would make the whole CIB unreadable.

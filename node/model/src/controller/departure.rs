@@ -230,7 +230,7 @@ impl Controller {
         let Some(absent_since_ms) = self.absent_since_ms(node) else { return };
         // A state that does not know the executor's process may be older than what that process has started.
         let known = self.cluster.nodes().get(node).map(|record| record.incarnation);
-        let has_ended = self.own.process.is_none_or(|own| known == Some(own))
+        let has_ended = self.own.executor.is_none_or(|own| known == Some(own.process))
             || now.monotonic_ms.saturating_sub(absent_since_ms) >= CONNECTS_MS;
         leaving.has_stopped |= has_ended && !self.may_have_open_tenure(node);
     }
@@ -240,7 +240,7 @@ impl Controller {
     fn may_have_open_tenure(&self, node: &str) -> bool {
         match self.cluster.life(node) {
             Some(life) => life.phase.is_open() || self.has_outlived_fencing(&life),
-            None => self.own.process.is_some() && !self.cluster.is_removed(node),
+            None => self.own.executor.is_some() && !self.cluster.is_removed(node),
         }
     }
 

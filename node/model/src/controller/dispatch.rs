@@ -311,7 +311,8 @@ impl Controller {
                 Next::Send { node, connection, mut work } => {
                     leading.add_origin(&mut work, &node, transition.number, &self.cluster);
                     let patience_ms = assignment::patience_ms(&work, round.cluster_delay_ms);
-                    let order = OpenOrder::sent(node.clone(), now, patience_ms);
+                    let waited_ms = leading.unanswered.take(&node, action, now);
+                    let order = OpenOrder::sent(node.clone(), now, patience_ms).after(waited_ms);
                     leading.open_orders.insert(key, order);
                     round.jobs.add(action);
                     let order = Order { key, work };

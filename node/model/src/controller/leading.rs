@@ -20,7 +20,7 @@ use super::fencing::last_vote::Postponed;
 use super::fencing::resets::Reset;
 use super::fencing::retry::Retries;
 use super::health::Cures;
-use super::open_orders::OpenOrder;
+use super::open_orders::{OpenOrder, Unanswered};
 use super::repeats::Repeats;
 use super::round::{Cause, Round};
 use super::{Controller, Effect, Joined, Peer, Settings, propose, tell};
@@ -93,6 +93,7 @@ pub(super) struct Leading {
     last_in_circle: Option<u64>,
     nodes: BTreeMap<String, Following>,
     pub(super) open_orders: BTreeMap<OrderKey, OpenOrder>,
+    pub(super) unanswered: Unanswered,
     /// Actions on connections to remote nodes that are under way.
     pub(super) connections: BTreeMap<OrderKey, Pending>,
     /// Since when the workers of these remote nodes are expected to end.
@@ -173,6 +174,7 @@ impl Leading {
             last_in_circle: None,
             nodes: BTreeMap::new(),
             open_orders: BTreeMap::new(),
+            unanswered: Unanswered::default(),
             connections: BTreeMap::new(),
             leaving_ms: BTreeMap::new(),
             resets: BTreeMap::new(),
@@ -227,10 +229,10 @@ impl Leading {
     }
 
     /// Discards the state of an executor whose connection began or ended.
-    pub(super) fn executor_changed(&mut self, node: &str) {
+    pub(super) fn executor_changed(&mut self, node: &str, cluster: &Cluster, now: Moment) {
         self.nodes.remove(node);
         self.arrivals.forget(node);
-        self.open_orders.retain(|_, order| order.node != node);
+        self.interrupt_orders(node, cluster.transition(), now);
     }
 
     /// Records another query for the orders under way.
@@ -295,6 +297,7 @@ impl Leading {
                 if let Some(following) = self.nodes.get_mut(node) {
                     following.proposed_change = false;
                 }
+                self.unanswered.forget_node(node);
             }
             _ => {}
         }

@@ -46,7 +46,7 @@ impl Controller {
             self.wait(now, peer);
         } else {
             self.observations.connected(&peer.executor.node, peer.executor.incarnation, now);
-            self.take_place(peer, out);
+            self.take_place(now, peer, out);
         }
     }
 
@@ -56,15 +56,15 @@ impl Controller {
     }
 
     /// Returns the executor that had the place.
-    fn take_place(&mut self, peer: Peer, out: &mut Vec<Effect>) -> Option<Peer> {
+    fn take_place(&mut self, now: Moment, peer: Peer, out: &mut Vec<Effect>) -> Option<Peer> {
         let node = peer.executor.node.clone();
         self.absences.remove(&node);
         if let Some(leading) = &mut self.leading {
-            leading.executor_changed(&node);
+            leading.executor_changed(&node, &self.cluster, now);
             out.push(tell(peer.connection, ToExecutor::Lead { term: self.term }));
         }
         if self.own.node.as_ref() == Some(&node) {
-            self.own.process = Some(peer.executor.incarnation);
+            self.own.executor = Some(peer.tenant());
         }
         let connection = peer.connection;
         let replaced = self.peers.insert(node.clone(), peer);
@@ -82,7 +82,7 @@ impl Controller {
         };
         self.peers.remove(&node);
         if let Some(leading) = &mut self.leading {
-            leading.executor_changed(&node);
+            leading.executor_changed(&node, &self.cluster, now);
         }
         self.absences.insert(node, Absence::since(now));
     }
@@ -91,7 +91,7 @@ impl Controller {
     pub(super) fn fill_places(&mut self, now: Moment, out: &mut Vec<Effect>) {
         while let Some(at) = self.next_in_turn() {
             let namesake = self.namesakes.swap_remove(at);
-            if let Some(replaced) = self.take_place(namesake.peer, out) {
+            if let Some(replaced) = self.take_place(now, namesake.peer, out) {
                 self.wait(now, replaced);
             }
         }

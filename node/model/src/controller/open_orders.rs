@@ -4,8 +4,10 @@
 //! of the present plan and of all earlier ones: a lost node that returns with its executor still running may be about to
 //! start something for an abandoned plan.
 
+use std::collections::BTreeMap;
+
 use lockstep_base::moment::Moment;
-use lockstep_engine::graph::GraphActionKind;
+use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::Document;
 
 use super::assignment::{self, Assignment};
@@ -25,6 +27,9 @@ const ABANDONED_MS: u64 = 3_600_000;
 /// A longer timeout stands for none, in milliseconds.
 const ENDLESS_MS: u64 = 1 << 50;
 
+/// An order that is sent again later than this after the end of its connection gets its full time, in milliseconds.
+const SENT_AGAIN_MS: u64 = 30_000;
+
 /// An order without a result.
 #[derive(Clone, Debug)]
 pub(super) struct OpenOrder {
@@ -34,6 +39,42 @@ pub(super) struct OpenOrder {
     /// Until when to wait for a result; `None` while the order's plan is unknown.
     given_up_at_ms: Option<u64>,
     given_up: bool,
+}
+
+/// The orders whose connections have ended, by their nodes and the keys of their actions.
+///
+/// An order may itself break the connection, for example on a path that loses large packets. If its time began again with
+/// each attempt, it would never be given up.
+#[derive(Debug, Default)]
+pub(super) struct Unanswered(BTreeMap<(String, String), Attempt>);
+
+#[derive(Clone, Copy, Debug)]
+struct Attempt {
+    order: OrderKey,
+    /// For how long this and earlier attempts have been under way, and when it ended.
+    waited_ms: u64,
+    ended_ms: u64,
+}
+
+impl Attempt {
+    fn is_recent(&self, now: Moment) -> bool {
+        now.monotonic_ms.saturating_sub(self.ended_ms) < SENT_AGAIN_MS
+    }
+}
+
+impl Unanswered {
+    /// For how long an action that is sent again has already been waited for, in milliseconds.
+    pub(super) fn take(&mut self, node: &str, action: &GraphAction, now: Moment) -> u64 {
+        if self.0.is_empty() {
+            return 0;
+        }
+        let attempt = self.0.remove(&(node.to_owned(), action.key.clone()));
+        attempt.filter(|it| it.is_recent(now)).map_or(0, |it| it.waited_ms)
+    }
+
+    pub(super) fn forget_node(&mut self, node: &str) {
+        self.0.retain(|(other, _), _| other != node);
+    }
 }
 
 /// The time during which an order is under way, by the leader's monotonic clock.
@@ -58,6 +99,15 @@ impl OpenOrder {
         Self {
             given_up_at_ms: Some(now.monotonic_ms.saturating_add(patience_ms)),
             ..Self::found(node, now)
+        }
+    }
+
+    /// The same order, for which the leader has already waited this long.
+    pub(super) fn after(self, waited_ms: u64) -> Self {
+        Self {
+            since_ms: self.since_ms.saturating_sub(waited_ms),
+            given_up_at_ms: self.given_up_at_ms.map(|at| at.saturating_sub(waited_ms)),
+            ..self
         }
     }
 
@@ -96,8 +146,29 @@ impl OpenOrder {
 impl Leading {
     /// A report is in the log: its order is no longer under way.
     pub(super) fn ended(&mut self, report: &Report) -> Cause {
+        self.unanswered.0.retain(|_, attempt| attempt.order != report.key);
         let was_open = !report.repeated && self.open_orders.remove(&report.key).is_some();
         if was_open { Cause::Result(report.key) } else { Cause::Other }
+    }
+
+    /// Forgets the orders of a node whose connection began or ended. Its executor names those that it has.
+    pub(super) fn interrupt_orders(&mut self, node: &str, plan: Option<&Transition>, now: Moment) {
+        let (attempts, ended_ms) = (&mut self.unanswered.0, now.monotonic_ms);
+        attempts.retain(|_, attempt| attempt.is_recent(now));
+        self.open_orders.retain(|key, order| {
+            if order.node != node {
+                return true;
+            }
+            if let Some(action) = plan.and_then(|plan| plan.action_of(*key))
+                && action.kind == GraphActionKind::Resource
+                && !order.given_up
+            {
+                let waited_ms = ended_ms.saturating_sub(order.since_ms);
+                let attempt = Attempt { order: *key, waited_ms, ended_ms };
+                attempts.insert((node.to_owned(), action.key.clone()), attempt);
+            }
+            false
+        });
     }
 
     /// All orders that may be under way. An order is given up `cluster_delay_ms` after its timeout.

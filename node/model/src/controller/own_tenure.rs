@@ -14,7 +14,7 @@ use crate::cluster::command::{Command, NodeNews};
 use crate::cluster::life::{Life, Phase, Refusal, Spared};
 use crate::cluster::{Cluster, attributes, status};
 use crate::executor::tenancy::Host;
-use crate::orders::tenure::{End, Relation, Services, SignOff};
+use crate::orders::tenure::{End, Relation, Services, SignOff, Tenant};
 
 #[cfg(test)]
 mod tests;
@@ -40,9 +40,9 @@ pub(super) struct OwnTenure {
     located_ms: Option<u64>,
     /// The last process of an older executor that was to be replaced.
     replaced: Option<u64>,
-    /// The process of its executor that was connected last.
-    pub(super) process: Option<u64>,
-    /// The last such process that the log has shown while it was connected.
+    /// Its executor that was connected last.
+    pub(super) executor: Option<Tenant>,
+    /// The last process of that executor that the log has shown while it was connected.
     joined: Option<u64>,
     /// Whether this controller has applied everything that was committed before it started.
     is_caught_up: bool,
@@ -148,11 +148,12 @@ impl Controller {
         self.leaving.is_some() || self.own.outlived != Some(process)
     }
 
-    /// Whether this machine has lived through its fencing, and no executor has dealt with the old services since.
+    /// Whether this machine has lived through its fencing, and no executor has begun another tenure since. It only does that
+    /// after it has stopped the old services.
     pub(super) fn has_outlived_fencing(&self, life: &Life) -> bool {
         let last = life.tenant.tenure.map(|it| Host { machine: it.machine, boot: it.boot });
         life.phase == Phase::Fenced
-            && self.own.process.is_none()
+            && self.own.executor.is_none_or(|own| own.tenure == life.tenant.tenure)
             && last.is_some_and(|last| self.own.host == Some(last))
     }
 

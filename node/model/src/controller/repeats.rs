@@ -2,9 +2,10 @@
 //!
 //! Only the action waits. It is not under way meanwhile, so any event replaces its plan at once, and actions that do
 //! not depend on it go on. The same pauses hold for the start of a service that keeps failing soon after it, although
-//! the cluster settles in between. Changes by operators, and nodes that come or go, end all pauses.
+//! the cluster settles in between. Changes by operators, and nodes that come or go, end all pauses. So does a
+//! new recovery for the pause that would hold it up.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
@@ -40,6 +41,8 @@ pub(super) struct Repeats {
     successes: ByResource,
     /// The failures of recurring operations, each as a failure of the start before it.
     crashes: ByResource,
+    /// The latest plan in which the waiting actions were looked up.
+    plan: u64,
 }
 
 #[derive(Debug, Default)]
@@ -55,6 +58,16 @@ struct Series {
     latest_ms: u64,
     /// The latest result in words, if it was a failure.
     failure: Option<String>,
+    /// What waited for it in the latest plan that had it.
+    waiting: BTreeSet<Recovery>,
+}
+
+/// A start or a promotion.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Recovery {
+    resource: String,
+    task: String,
+    node: String,
 }
 
 /// An action that is repeated with pauses.
@@ -68,6 +81,9 @@ pub struct Repeated {
     pub pause_s: u64,
     /// The latest result in words, if it was a failure.
     pub failure: Option<String>,
+    /// The resources whose start or promotion waits for it.
+    #[serde(default)]
+    pub waiting: BTreeSet<String>,
 }
 
 impl Series {
@@ -89,6 +105,23 @@ impl ByResource {
         self.0.get(resource(action)?)?.iter().find(|series| series.is_of(action))
     }
 
+    fn find_mut(&mut self, action: &GraphAction) -> Option<&mut Series> {
+        self.0.get_mut(resource(action)?)?.iter_mut().find(|series| series.is_of(action))
+    }
+
+    /// Notes what waits for each repeated action. A service that fails together with it waits each time. Any other one
+    /// may not need it at all, so the pauses begin anew.
+    fn note_waiting(&mut self, plan: &Transition) {
+        for (at, synapse) in (0u32..).zip(&plan.graph.synapses) {
+            let Some(series) = self.find_mut(&synapse.action) else { continue };
+            let waiting = recoveries_after(plan, at);
+            if series.pause_ms().is_some() && !waiting.is_subset(&series.waiting) {
+                series.count = 0;
+            }
+            series.waiting = waiting;
+        }
+    }
+
     fn remove(&mut self, action: &GraphAction) -> Option<Series> {
         let all = self.0.get_mut(resource(action)?)?;
         let at = all.iter().position(|series| series.is_of(action))?;
@@ -108,9 +141,10 @@ impl ByResource {
             node: node.to_owned(),
             task: Task::Start.name().to_owned(),
             interval_ms: 0,
-            count: before.map_or(1, |series| series.count.saturating_add(1)),
+            count: before.as_ref().map_or(1, |series| series.count.saturating_add(1)),
             latest_ms: now_ms,
             failure: Some(failure),
+            waiting: before.map(|series| series.waiting).unwrap_or_default(),
         });
     }
 
@@ -119,14 +153,15 @@ impl ByResource {
             return;
         };
         let is_recent = |series: &Series| now_ms.saturating_sub(series.latest_ms) < FORGOTTEN_MS;
-        let before = self.remove(action).filter(is_recent).map_or(0, |series| series.count);
+        let before = self.remove(action).filter(is_recent);
         self.0.entry(resource.to_owned()).or_default().push(Series {
             node: node.name.clone(),
             task: action.task.clone(),
             interval_ms: interval_ms(action),
-            count: before.saturating_add(1),
+            count: before.as_ref().map_or(1, |series| series.count.saturating_add(1)),
             latest_ms: now_ms,
             failure,
+            waiting: before.map(|series| series.waiting).unwrap_or_default(),
         });
     }
 }
@@ -165,12 +200,17 @@ impl Repeats {
             // A monitor has noticed a change, so the actions before it had their effect.
             self.successes.0.remove(base_name(&report.resource));
         }
+        if let Some(plan) = cluster.transition().filter(|plan| plan.number != self.plan) {
+            self.plan = plan.number;
+            let repeated = [&mut self.failures, &mut self.crashes].into_iter();
+            repeated.filter(|it| !it.0.is_empty()).for_each(|it| it.note_waiting(plan));
+        }
         let is_settled =
             cluster.wanted().is_none() && cluster.transition().is_none_or(Transition::is_over);
         if !events.is_empty() && is_urgent(command) {
             *self = Self::default();
         } else if is_settled {
-            *self = Self { crashes: std::mem::take(&mut self.crashes), ..Self::default() };
+            (self.failures, self.successes) = Default::default();
         }
     }
 
@@ -203,10 +243,30 @@ impl Controller {
                 count: series.count,
                 pause_s: pause_ms / 1_000,
                 failure: series.failure.clone(),
+                waiting: series.waiting.iter().map(|it| it.resource.clone()).collect(),
             })
         });
         repeated.collect()
     }
+}
+
+/// The starts and promotions that follow a synapse, directly or not.
+fn recoveries_after(plan: &Transition, synapse: u32) -> BTreeSet<Recovery> {
+    let (mut open, mut found) = (vec![synapse], BTreeSet::new());
+    while let Some(at) = open.pop() {
+        open.extend(plan.followers(at).iter().filter(|next| found.insert(**next)));
+    }
+    let actions = found.into_iter().map(|at| plan.action(at));
+    let recoveries = actions.filter(|it| matches!(it.to_task(), Task::Start | Task::Promote));
+    let described = recoveries.filter_map(|action| {
+        let resource = base_name(resource(action)?).to_owned();
+        Some(Recovery {
+            resource,
+            task: action.task.clone(),
+            node: action.node.as_ref()?.name.clone(),
+        })
+    });
+    described.collect()
 }
 
 /// The resource, the node and the result, if an event is the failure of a recurring operation.

@@ -19,6 +19,7 @@ use lockstep_engine::time::Timestamp;
 
 use super::{Controller, Effect, assignment, fencing, propose, tell};
 use crate::cluster::command::{Command, ControllerId};
+use crate::cluster::fencing::records::CONFIRMED;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::action::{self, is_on, parameter};
 use crate::cluster::{digest_of, status};
@@ -29,8 +30,8 @@ mod outlook;
 #[cfg(test)]
 mod tests;
 
+use by_hand::Said;
 pub use by_hand::{ByHand, CONFIRMATION_MS};
-use by_hand::{CONFIRMED, Said};
 pub use outlook::Outlook;
 
 /// Pause before an unanswered order or query is sent again, in

@@ -130,7 +130,9 @@ fn set_parameters(
 }
 
 /// The template of a primitive, if it has one.
-pub(crate) fn template(cib: &Document, primitive: ElementId) -> Option<ElementId> {
+#[doc(hidden)]
+#[must_use]
+pub fn template(cib: &Document, primitive: ElementId) -> Option<ElementId> {
     let id = cib.attr(primitive, "template")?;
     let resources = super::section(cib, "resources")?;
     cib.children_named(resources, "template").find(|e| cib.id(*e) == Some(id))

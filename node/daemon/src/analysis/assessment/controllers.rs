@@ -7,7 +7,7 @@ use lockstep_model::controller::Outlook;
 use lockstep_model::controller::health::Survey;
 
 use super::{Knowledge, Placement, QuorumDevice, Voters, level};
-use crate::analysis::problems::{self, Problem};
+use crate::analysis::problems::{self, Past, Problem};
 use crate::api::types::{ResourceStatus, Status};
 
 /// A certificate is renewed when a third of its lifetime is left. With as little as this left,
@@ -227,15 +227,29 @@ pub(super) fn add_silent(problems: &mut Vec<Problem>, voters: &Voters, health: &
     }
 }
 
-/// Names the right unit in the advice to start a worker. The CIB does not say which nodes have controllers.
-pub(super) fn name_units(problems: &mut [Problem], voters: &Voters) {
+/// Corrects the advice to start a machine without a controller. The CIB does not say which nodes have one.
+pub(super) fn name_units(problems: &mut [Problem], voters: &Voters, past: &Past) {
     let is_worker =
         |node: &String| !voters.controllers.is_empty() && !voters.controllers.contains(node);
     for problem in problems.iter_mut().filter(|problem| problem.starts_lockstep()) {
-        if matches!(&problem.nodes[..], [node] if is_worker(node)) {
-            *problem = problem.clone().helped_by("systemctl start lockstep-executor");
-        }
+        let [node] = &problem.nodes[..] else { continue };
+        let latest = past.fencings_of(node).next_back().filter(|it| Some(it.at) == problem.since);
+        *problem = match latest {
+            _ if !is_worker(node) => continue,
+            Some(fencing) if fencing.is_confirmed_for_take_over() => left_behind(node, fencing.at),
+            _ => problem.clone().helped_by("systemctl start lockstep-executor"),
+        };
     }
+}
+
+/// A controller without which the cluster went on by force.
+fn left_behind(node: &str, at: i64) -> Problem {
+    let problem = Problem::new(Severity::Warning, format!("{node} is no longer a controller"))
+        .because("the cluster went on without it by force. With their old data, such machines can form a second cluster, and run all services twice")
+        .at(node)
+        .advised(format!("keep {node} off the network until its data folder is deleted. It can join as a new machine after:"))
+        .helped_by(format!("lockstep cluster remove {}", quoted(node)));
+    Problem { since: Some(at), ..problem }
 }
 
 /// The problem of a quorum device that has never been reached.

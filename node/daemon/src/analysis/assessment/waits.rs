@@ -24,17 +24,21 @@ pub(super) fn problems(known: &Knowledge, starting: &[String]) -> Vec<Problem> {
         .collect()
 }
 
-/// The actions that are repeated with pauses. The services that are about to start, and do not, wait for the first one.
+/// The actions that are repeated with pauses, each with the services that are about to start and wait for it.
 pub(super) fn pauses(known: &Knowledge, starting: &[String]) -> Vec<Problem> {
+    let actions = || known.facts.iter().flat_map(|facts| &facts.repeated);
+    // A service may also wait for one that waits, in a later plan.
+    let cause_of = |name: &String| {
+        actions().position(|it| it.resource == *name || it.waiting.contains(name)).unwrap_or(0)
+    };
+    let waiting = starting.iter().filter(|name| !known.past.being_started.contains(*name));
     let mut all: Vec<Problem> = Vec::new();
-    for problem in known.facts.iter().flat_map(|facts| &facts.repeated).map(repeated) {
-        if !all.contains(&problem) {
+    for (at, action) in actions().enumerate() {
+        let affects = waiting.clone().filter(|name| cause_of(name) == at).cloned().collect();
+        let problem = Problem { affects, ..repeated(action) };
+        if !all.iter().any(|known| known.text == problem.text) {
             all.push(problem);
         }
-    }
-    if let Some(first) = all.first_mut() {
-        let waiting = starting.iter().filter(|name| !known.past.being_started.contains(*name));
-        first.affects = waiting.cloned().collect();
     }
     all
 }

@@ -78,6 +78,13 @@ fn defect(
                 .advised(format!("`systemctl status {scope}` lists them. To end them, on {on}:"))
                 .helped_by(format!("systemctl stop {}", quoted(scope)))
         }
+        (Subject::Service { resource }, Verdict::WarmsUp { why }) => {
+            let id = base_name(resource);
+            warning(format!("{id} does not answer yet on {on}"))
+                .because(why)
+                .of(id)
+                .advised("wait: that counts as a failure once lockstep-health-warm-up has passed")
+        }
         (Subject::Service { resource }, Verdict::CannotMigrate { to, why }) => {
             let to = listed(to);
             let problem = warning(format!("Guests cannot migrate from {on} to {to}"));

@@ -174,7 +174,7 @@ fn left(seen: &Seen<'_>, of: ResourceId, name: &str, node: &str) -> String {
     let threshold = seen.cluster.state.resources[of].meta.migration_threshold;
     let threshold = u64::try_from(threshold).unwrap_or(0);
     if threshold == 0 || threshold >= INFINITY {
-        return "; it is restarted there each time, because migration-threshold is not set"
+        return "; it is restarted there each time, because migration-threshold sets no limit"
             .to_owned();
     }
     match threshold.saturating_sub(counted_on(seen, name, node)) {

@@ -2,6 +2,7 @@
 
 use lockstep_engine::Severity;
 use lockstep_model::edit::nvpairs::Pairs;
+use lockstep_model::edit::update::{agent, template};
 
 use super::{Overview, Problem, Seen, listed};
 
@@ -9,10 +10,13 @@ use super::{Overview, Problem, Seen, listed};
 pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
     let (cib, state) = (seen.cib, &seen.cluster.state);
     let elements = state.resources.iter().filter_map(|resource| resource.element);
-    let mut pings = Vec::from_iter(elements.filter(|it| cib.attr(*it, "type") == Some("ping")));
+    let is_ping = |it: &_| agent(cib, *it).is_some_and(|agent| agent.kind == "ping");
+    let mut pings = Vec::from_iter(elements.filter(is_ping));
     pings.dedup();
     for ping in pings {
-        let parameter = |name| Pairs::parameters(ping).get(cib, name);
+        let owners = [Some(ping), template(cib, ping)];
+        let parameter =
+            |name| owners.iter().flatten().find_map(|it| Pairs::parameters(*it).get(cib, name));
         let attribute = parameter("name").unwrap_or("pingd");
         let cut_off = state.nodes.iter().zip(state.node_states.iter()).filter(|(_, now)| {
             now.online && now.attributes.get(attribute).is_some_and(|value| &**value == "0")

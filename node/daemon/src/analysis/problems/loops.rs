@@ -57,7 +57,7 @@ pub(super) fn fenced_repeatedly(seen: &Seen<'_>, node: &str, past: &Past) -> Opt
 
 /// An action that the leader repeats with pauses.
 pub(crate) fn repeated(action: &Repeated) -> Problem {
-    let Repeated { resource, node, task, count, pause_s, failure } = action;
+    let Repeated { resource, node, task, count, pause_s, failure, .. } = action;
     let text = match failure {
         Some(_) => format!("The {task} of {resource} keeps failing on {node}"),
         None => format!("The {task} of {resource} is repeated on {node} without progress"),

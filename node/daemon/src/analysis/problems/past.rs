@@ -127,7 +127,7 @@ impl Past {
     }
 
     /// The fencings of a node, oldest first.
-    pub(super) fn fencings_of(
+    pub(in crate::analysis) fn fencings_of(
         &self,
         node: &str,
     ) -> impl DoubleEndedIterator<Item = &FencingRecord> {

@@ -381,24 +381,29 @@ fn a_sentence_names_only_the_nodes_of_its_own_operation() {
 
 #[test]
 fn a_node_that_does_not_reach_its_gateway_is_named() {
-    let ping = format!(
-        r#"<clone id="pings"><primitive id="gateway" class="ocf" provider="pacemaker" type="ping">
-        <instance_attributes id="i">{}</instance_attributes></primitive></clone>"#,
+    let agent = format!(
+        r#"class="ocf" provider="pacemaker" type="ping"><instance_attributes id="i">{}</instance_attributes>"#,
         pair("host_list", "10.0.0.9")
     );
-    let lines = |value: &str| {
-        let set = format!(
-            r#"<instance_attributes id="a">{}</instance_attributes>"#,
-            pair("pingd", value)
-        );
-        Told { resources: &ping, n2: (&set, HERE), ..Told::default() }.lines(&[])
-    };
-    assert_eq!(
-        lines("0"),
-        ["Warning: 10.0.0.9 cannot be reached from n2: gateway gets no answer there \
-          → repair the network between n2 and 10.0.0.9"]
+    let plain = format!(r#"<clone id="pings"><primitive id="gateway" {agent}</primitive></clone>"#);
+    let derived = format!(
+        r#"<template id="t" {agent}</template><clone id="pings"><primitive id="gateway" template="t"/></clone>"#
     );
-    assert_eq!(lines("1000"), [""; 0]);
+    for resources in [&plain, &derived] {
+        let lines = |value: &str| {
+            let set = format!(
+                r#"<instance_attributes id="a">{}</instance_attributes>"#,
+                pair("pingd", value)
+            );
+            Told { resources, n2: (&set, HERE), ..Told::default() }.lines(&[])
+        };
+        assert_eq!(
+            lines("0"),
+            ["Warning: 10.0.0.9 cannot be reached from n2: gateway gets no answer there \
+              → repair the network between n2 and 10.0.0.9"]
+        );
+        assert_eq!(lines("1000"), [""; 0]);
+    }
 }
 
 #[test]

@@ -1,7 +1,9 @@
 //! Runs a program with limits on its time and its output.
 //!
-//! The program gets a process group of its own; at its deadline the whole group is killed. Of what
-//! it writes only the end is kept. When the program itself ends we take what is in the pipes and
+//! The program gets a process group of its own; at its deadline the whole group is killed, with the groups of its
+//! descendants. Of what it writes only the end is kept.
+//!
+//! When the program itself ends we take what is in the pipes and
 //! leave: a service that it started may hold them open for ever. Its later output goes to the journal.
 //!
 //! Callers get the output without secrets ([`super::redaction`]), unless they ask for [`run_verbatim`].
@@ -14,8 +16,7 @@ use std::process::{ExitStatus, Stdio};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use lockstep_base::process::KillScope;
-use rustix::process::{Pid, Signal, kill_process_group};
+use lockstep_base::process::{KillScope, kill_groups_of};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::{Child, Command};
 
@@ -142,7 +143,7 @@ async fn capture(
         ended = attend(&mut child, &mut output, input) => ended,
         () = deadline(invocation.timeout) => {
             match invocation.kill_scope {
-                KillScope::Group => kill_group(group),
+                KillScope::Group => drop(group.map(kill_groups_of)),
                 // It may have ended a moment ago.
                 KillScope::Agent => drop(child.start_kill()),
             }
@@ -229,14 +230,6 @@ async fn attend(
     }
 }
 
-fn kill_group(group: Option<u32>) {
-    let group = group.and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw);
-    if let Some(group) = group {
-        // The group may be gone already.
-        let _ = kill_process_group(group, Signal::KILL);
-    }
-}
-
 struct Output {
     stdout: Tail<tokio::process::ChildStdout>,
     stderr: Tail<tokio::process::ChildStderr>,
@@ -304,6 +297,28 @@ impl<R: AsyncRead + AsFd + Unpin> Tail<R> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_descendant_with_its_own_group_is_killed_and_a_daemon_is_not() {
+        use lockstep_base::process::Process;
+        use tokio::io::{AsyncBufReadExt, BufReader};
+
+        let tell = "sh -c 'echo $$; exec sleep 600'";
+        for (wrapper, survives) in [("timeout 600", false), ("setsid --wait", true)] {
+            let mut command = Command::new("sh");
+            command.args(["-c", &format!("{wrapper} {tell}; true")]).process_group(0);
+            let mut agent = command.stdout(Stdio::piped()).spawn().unwrap();
+            let mut lines = BufReader::new(agent.stdout.take().unwrap()).lines();
+            let child = Process::of(lines.next_line().await.unwrap().unwrap().parse().unwrap());
+            assert!(kill_groups_of(agent.id().unwrap()));
+            agent.wait().await.unwrap();
+            if survives {
+                assert!(child.is_running() && child.kill());
+            }
+            // The pipe ends with its last writer.
+            assert_eq!(lines.next_line().await.unwrap(), None);
+        }
+    }
 
     /// A file stands in for the kernel's, because even root may not lower that score in a container.
     #[test]

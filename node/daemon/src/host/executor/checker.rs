@@ -20,7 +20,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::relay::Relay;
 use super::runner::Runner;
-use super::symptoms::Settings;
+use super::symptoms::{Settings, WarmUps};
 use crate::api::types::MAX_VALUE;
 use crate::host::fabric::peer_request::PeerRequest;
 use crate::host::security::SecurityError;
@@ -50,6 +50,7 @@ const CLOCK_TOLERANCE_S: i64 = 5;
 
 pub(super) struct Checker {
     runner: Runner,
+    warm_ups: WarmUps,
     relay: Relay,
     /// The executor's folder.
     folder: PathBuf,
@@ -93,9 +94,16 @@ impl Schedule {
 }
 
 impl Checker {
-    pub(super) fn new(runner: Runner, relay: Relay, folder: PathBuf, files: Files) -> Self {
+    pub(super) fn new(
+        runner: Runner,
+        relay: Relay,
+        folder: PathBuf,
+        files: Files,
+        warm_ups: WarmUps,
+    ) -> Self {
         Self {
             runner,
+            warm_ups,
             relay,
             folder,
             keys: Some(files).filter(Files::is_worker),
@@ -122,10 +130,12 @@ impl Checker {
     async fn check_when_due(mut self, mut news: watch::Receiver<Demand>) {
         let mut schedule = Schedule::new(Instant::now());
         let mut leftovers = self.runner.leftovers.subscribe();
+        let mut warm_ups = self.warm_ups.subscribe();
         loop {
             let is_due = tokio::select! {
                 changed = timeout_at(schedule.due, news.changed()) => changed.is_err(),
                 _ = leftovers.changed() => true,
+                _ = warm_ups.changed() => true,
                 () = watch_keys(self.keys.as_ref(), &mut self.lost_keys) => true,
             };
             if is_due {
@@ -201,9 +211,14 @@ impl Checker {
                 subject: Subject::Service { resource },
                 verdict: Verdict::Outlives { scope },
             });
+        let warm_ups = self.warm_ups.borrow().clone().into_iter().map(|(resource, why)| Finding {
+            subject: Subject::Service { resource },
+            verdict: printable(Verdict::WarmsUp { why }),
+        });
         verdicts
             .map(|verdict| Finding { subject: Subject::Machine, verdict })
             .chain(leftovers)
+            .chain(warm_ups)
             .collect()
     }
 }
@@ -265,6 +280,7 @@ fn printable(mut verdict: Verdict) -> Verdict {
     if let Verdict::Fails { why, .. }
     | Verdict::Invalid { why, .. }
     | Verdict::NoAgent { why }
+    | Verdict::WarmsUp { why }
     | Verdict::CannotMigrate { why, .. } = &mut verdict
     {
         *why = for_log(why).into_owned();

@@ -8,13 +8,21 @@ use std::time::Duration;
 
 use lockstep_base::lock;
 use lockstep_base::process::Process;
+use lockstep_model::executor::tenancy::Tenancy;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::{Instant, sleep_until};
 
 use super::journal::Written;
+use super::tenancy_file::TenancyFile;
 
 /// Pause between two readings.
 const PAUSE: Duration = Duration::from_secs(30);
+
+/// What the files should contain.
+pub(super) struct Expected {
+    pub(super) journal: Written,
+    pub(super) tenancy: Option<Tenancy>,
+}
 
 /// The readings of one folder. They run on another thread, because a disk may hang.
 pub(super) struct Scrub {
@@ -28,13 +36,13 @@ impl Scrub {
         Self { folder, due: Instant::now() + PAUSE, reading: None }
     }
 
-    /// Returns once a file looks damaged. A compaction during a reading looks the same. It may be cancelled at any time.
-    pub(super) async fn suspect(&mut self, journal: impl Fn() -> Written) {
+    /// Returns once a file looks damaged. A change during a reading looks the same. It may be cancelled at any time.
+    pub(super) async fn suspect(&mut self, expected: impl Fn() -> Expected) {
         loop {
             let Some(reading) = &mut self.reading else {
                 sleep_until(self.due).await;
-                let (folder, journal) = (self.folder.clone(), journal());
-                self.reading = Some(spawn_blocking(move || is_sound(&folder, journal)));
+                let (folder, expected) = (self.folder.clone(), expected());
+                self.reading = Some(spawn_blocking(move || is_sound(&folder, &expected)));
                 continue;
             };
             let is_sound = reading.await.unwrap_or(true);
@@ -46,6 +54,8 @@ impl Scrub {
     }
 }
 
-fn is_sound(folder: &Path, journal: Written) -> bool {
-    lock::holder(folder) == Some(Process::own()) && journal.is_in(folder)
+fn is_sound(folder: &Path, expected: &Expected) -> bool {
+    lock::holder(folder) == Some(Process::own())
+        && expected.journal.is_in(folder)
+        && TenancyFile::open(folder).is_ok_and(|file| file.stored == expected.tenancy)
 }

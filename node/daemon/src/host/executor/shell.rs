@@ -30,7 +30,7 @@ use super::keeper::Keeper;
 use super::leftovers::Leftovers;
 use super::relay::Relay;
 use super::runner::{self, Runner};
-use super::scrub::Scrub;
+use super::scrub::{Expected, Scrub};
 use super::stall::Rounds;
 use super::survivors::Survivors;
 use super::symptoms::{self, Watcher};
@@ -202,7 +202,8 @@ async fn run_tenure(
     tokio::pin!(departed);
     let folder = settings.folder.clone();
     let mut shell = Shell::new(settings, core, store, clock, relay.clone(), credentials, events);
-    let checker = Checker::new(shell.runner.clone(), relay, folder.clone(), shell.files.clone());
+    let (files, warm_ups) = (shell.files.clone(), shell.watcher.warm_ups());
+    let checker = Checker::new(shell.runner.clone(), relay, folder.clone(), files, warm_ups);
     let checks = checker.run(shell.watching.clone());
     let mut scrub = Scrub::new(folder.clone());
     let _checks = AbortOnDrop(tokio::spawn(checks).abort_handle());
@@ -226,7 +227,7 @@ async fn run_tenure(
                 shell.send_capacity();
                 continue;
             }
-            () = scrub.suspect(|| shell.store.journal.written()) => {
+            () = scrub.suspect(|| shell.store.expected()) => {
                 let _round = rounds.begin();
                 let repair = || shell.store.repair(&folder, lock, &shell.core);
                 if let Err(error) = tokio::task::block_in_place(repair) {
@@ -320,6 +321,10 @@ struct Store {
 }
 
 impl Store {
+    fn expected(&self) -> Expected {
+        Expected { journal: self.journal.written(), tenancy: self.tenancy.stored.clone() }
+    }
+
     /// Writes whatever is damaged again.
     fn repair(
         &mut self,

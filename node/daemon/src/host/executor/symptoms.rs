@@ -25,6 +25,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 
 use self::health_checks::HealthChecks;
+pub(super) use self::health_checks::WarmUps;
 use super::leftovers::Force;
 use crate::host::agent::{Agents, BUNDLED_PROVIDER, Ending, Operation};
 
@@ -111,6 +112,10 @@ impl Watcher {
             of_processes: BTreeMap::new(),
             of_units: BTreeMap::new(),
         }
+    }
+
+    pub(super) fn warm_ups(&self) -> WarmUps {
+        self.health_checks.warm_ups.clone()
     }
 
     /// The next symptom; `None` when the settings have changed.

@@ -13,6 +13,9 @@ use crate::cluster::plans::action::parameter;
 use crate::cluster::{Cluster, Refusal, attributes, status};
 use crate::orders::fencing_device;
 
+/// The detail in the history of fencings for a node that an operator confirmed as down.
+pub(crate) const CONFIRMED: &str = "confirmed by an operator";
+
 /// Number of fencings to keep.
 const KEPT: usize = 100;
 /// The transient attribute with the time of a node's unfencing.
@@ -41,6 +44,12 @@ impl FencingRecord {
     /// Whether the target was switched off, if only for a moment.
     pub fn is_off(&self) -> bool {
         self.succeeded && !self.action.eq_ignore_ascii_case("on")
+    }
+
+    /// Whether an operator has confirmed it without a quorum. That only happens to controllers.
+    #[doc(hidden)]
+    pub fn is_confirmed_for_take_over(&self) -> bool {
+        self.is_off() && self.by.is_some() && self.detail == CONFIRMED
     }
 
     /// The device that did it, if one did.

@@ -17,7 +17,7 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::boolean;
 
-use self::relations::{Relations, Service, Visited};
+use self::relations::{REMOVED, Relations, Service, Visited};
 use super::action::{meta, resource};
 use super::policy::Policy;
 use crate::cluster::status;
@@ -217,8 +217,11 @@ impl<'a> Search<'a> {
 
     /// The subjects for which the plan is in doubt if an action is running, or is withheld.
     fn affected_by(&self, action: &'a GraphAction) -> Vec<Subject<'a>> {
-        let service = self.relations.service_of(action).map(Subject::Service);
-        nodes(action).map(Subject::Shutdown).chain(service).collect()
+        let service = self.relations.service_of(action);
+        // The size of a removed resource is not known, so the plan has given its room away.
+        let rooms = nodes(action).filter(|_| service == Some(REMOVED)).map(Subject::Room);
+        let shutdowns = nodes(action).map(Subject::Shutdown);
+        shutdowns.chain(rooms).chain(service.map(Subject::Service)).collect()
     }
 
     /// The related services for which the plan has actions. A service at rest passes no dependence on. Neither does an

@@ -16,13 +16,14 @@ use crate::controller::{Controller, Effect, is_report_due, propose};
 const NOTICED_BY_ALL_MS: u64 = 400;
 /// The same for an executor whose controller answers. It may be restarting, and reach one controller after the other.
 const RECONNECTED_MS: u64 = 3_000;
-/// Pause after a hand-over that did not succeed, in milliseconds. No entry is accepted during an attempt.
+/// Pause before the lead is offered to the same node again, in milliseconds. No entry is accepted during an attempt.
 const AGAIN_MS: u64 = 10_000;
 
 /// The state of a leader's cures.
 #[derive(Debug, Default)]
 pub(in crate::controller) struct Cures {
-    handed_over_ms: Option<u64>,
+    /// When the lead was last offered to each node.
+    handed_over_ms: BTreeMap<String, u64>,
     /// When each node was last found unsteady.
     unsteady_ms: BTreeMap<String, u64>,
     marked_ms: Option<u64>,
@@ -88,13 +89,12 @@ impl Controller {
         let own = Handicap::of(&seen.own, unsteady);
         let (best, to) = rated.min().filter(|(best, _)| *best < own && !best.cannot_write)?;
         let handed_over_ms = &mut self.leading.as_mut()?.cures.handed_over_ms;
+        handed_over_ms.retain(|_, at_ms| is_within(AGAIN_MS, *at_ms, now));
         // Of two voters, each needs the other one anyway.
-        if self.voting_nodes.len() < 3
-            || handed_over_ms.is_some_and(|at| is_within(AGAIN_MS, at, now))
-        {
+        if self.voting_nodes.len() < 3 || handed_over_ms.contains_key(to) {
             return None;
         }
-        *handed_over_ms = Some(now.monotonic_ms);
+        handed_over_ms.insert(to.clone(), now.monotonic_ms);
         Some(Effect::HandOver { to: to.clone(), why: own.reason(best) })
     }
 

@@ -71,10 +71,10 @@ impl Situation<'_> {
         if goal == Goal::Policy {
             cib.set_attr(cib.root(), "have-quorum", "0");
             forget_lost_nodes(&mut cib, cluster);
-            // The engine manages nothing without a fence device. The plans that have started services here had one.
-            if self.has_missed_plans() && lacks_fencing(&cib, time) {
-                option::set(&mut cib, "fencing-enabled", "false");
-            }
+        }
+        // The engine manages nothing without a fence device. The plans that have started services here had one.
+        if (self.has_missed_plans() || !cluster.is_configured()) && lacks_fencing(&cib, time) {
+            option::set(&mut cib, "fencing-enabled", "false");
         }
         let graph = policy.plan(&cib, cluster.planned(), time, cluster.versions().level())?.graph;
         let has = |task| {
@@ -189,10 +189,6 @@ fn forget_lost_nodes(cib: &mut Document, cluster: &Cluster) {
 /// Makes `node` the last node of its cluster, and asks it to shut down. Its stops then depend neither on other nodes
 /// nor on `no-quorum-policy`.
 fn shut_down_as_last_node(cib: &mut Document, cluster: &Cluster, node: &str, now: Moment) {
-    if !cluster.is_configured() {
-        // The engine manages nothing in a cluster that lacks a fence device.
-        option::set(cib, "fencing-enabled", "false");
-    }
     let (id, _) = status::ensure_node(cib, node);
     status::node_joined(cib, &id, node, now.at, false);
     attributes::set_transient(cib, node, SHUTDOWN, Some(&now.at.max(1).to_string()));

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use lockstep_base::moment::Moment;
 
 use super::{Feature, Stage};
+use crate::cluster::fencing::records::CONFIRMED;
 use crate::controller::{Controller, Effect};
 
 /// Time for which an order to continue by force is valid, in milliseconds: after that, the command
@@ -91,6 +92,3 @@ impl Controller {
         take_over.end_fencing(out);
     }
 }
-
-/// The detail in the history of fencings for a node that an operator confirmed as down.
-pub(super) const CONFIRMED: &str = "confirmed by an operator";

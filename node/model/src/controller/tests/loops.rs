@@ -182,3 +182,31 @@ fn a_service_that_fails_after_each_start_is_restarted_with_growing_pauses() {
     let left = sim.leading().cluster().leftover().expect("commands need not wait for it");
     assert!(left.resources.contains("db") && !left.resources.contains("web"));
 }
+
+#[test]
+fn a_pause_only_holds_up_what_fails_together_with_its_service() {
+    let monitor = |id| {
+        format!(
+            r#"type="Dummy"><operations><op id="{id}" name="monitor" interval="1s"/></operations></primitive>"#
+        )
+    };
+    let monitored = ["m1", "m2"]
+        .iter()
+        .fold(CIB.to_owned(), |cib, id| cib.replacen(r#"type="Dummy"/>"#, &monitor(id), 1));
+    for (kind, goes_on) in [("Optional", true), ("Mandatory", false)] {
+        let order =
+            format!(r#"<rsc_order id="o" first="db" then="web" kind="{kind}"/></constraints>"#);
+        let mut sim = started(&monitored.replace("</constraints>", &order));
+        let fail = |sim: &mut Sim, seconds, failing: &[&str]| {
+            for _ in 0..seconds {
+                sim.play_failing(|_, it| it.interval_ms > 0 && failing.contains(&&*it.resource));
+                sim.pass_time(1_000);
+            }
+        };
+        fail(&mut sim, 40, &["db"]);
+        assert_eq!(sim.leading().repeated()[0].pause_s, 32, "{kind}");
+        fail(&mut sim, 1, &["db", "web"]);
+        fail(&mut sim, 2, &["db"]);
+        assert_eq!(runs_on(&sim, "web").len(), usize::from(goes_on), "{kind}");
+    }
+}

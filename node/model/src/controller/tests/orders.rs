@@ -34,6 +34,18 @@ fn a_result_that_never_comes_is_given_up() {
 }
 
 #[test]
+fn a_connection_that_keeps_breaking_does_not_prolong_the_wait_for_a_result() {
+    let mut sim = Sim::running(&[&[step("a_start_0", "n1", &[])], &[]]);
+    for second in 0..82 {
+        assert!(second > 79 || sim.planned() == 1, "{second}");
+        sim.pass_time(1_000);
+        sim.disconnect(|controller, node| (controller, node) == (0, "n1"));
+        sim.connect(0, "n1");
+    }
+    assert_eq!(sim.planned(), 2);
+}
+
+#[test]
 fn a_batch_limit_is_kept() {
     let steps = ["a_start_0", "b_start_0", "c_start_0"].map(|key| step(key, "n1", &[]));
     let mut limited = graph(&steps);

@@ -12,15 +12,40 @@ use lockstep_model::executor::{Executor, Input};
 use lockstep_model::orders::OrderKey;
 use lockstep_model::watching::{HealthCheck, Target};
 use tokio::net::TcpStream;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
 use super::{Settings, Symptom};
 
-/// The checks that are under way, by resource. Each belongs to one order of a monitor.
+/// The services that keep failing their checks during their warm-up, each with the reason.
+pub(in crate::host::executor) type WarmUps = watch::Sender<BTreeMap<String, String>>;
+
 #[derive(Default)]
-pub(super) struct HealthChecks(BTreeMap<String, (OrderKey, HealthCheck, JoinSet<()>)>);
+pub(super) struct HealthChecks {
+    /// The checks that are under way, by resource. Each belongs to one order of a monitor.
+    running: BTreeMap<String, (OrderKey, HealthCheck, JoinSet<()>)>,
+    pub(super) warm_ups: WarmUps,
+}
+
+/// The entry of a service among the warm-ups. It ends with this value.
+struct WarmUp {
+    resource: String,
+    until: Instant,
+    all: WarmUps,
+}
+
+impl WarmUp {
+    fn fails(&self, why: String) {
+        self.all.send_modify(|all| drop(all.insert(self.resource.clone(), why)));
+    }
+}
+
+impl Drop for WarmUp {
+    fn drop(&mut self) {
+        self.all.send_if_modified(|all| all.remove(&self.resource).is_some());
+    }
+}
 
 impl HealthChecks {
     /// Checks exactly those services that run and have a check. Returns the inputs that withdraw earlier results.
@@ -30,10 +55,10 @@ impl HealthChecks {
         settings: &Settings,
         symptoms: &mpsc::Sender<Symptom>,
     ) -> Vec<Input> {
-        if self.0.is_empty() && settings.is_empty() {
+        if self.running.is_empty() && settings.is_empty() {
             return Vec::new();
         }
-        let mut earlier = std::mem::take(&mut self.0);
+        let mut earlier = std::mem::take(&mut self.running);
         let mut replaced = Vec::new();
         for (resource, order) in core.running_services() {
             let check = settings.get(base_name(resource)).and_then(|it| it.check.as_ref());
@@ -42,11 +67,13 @@ impl HealthChecks {
                 Some(entry) if (entry.0, &entry.1) == (order, check) => entry,
                 other => {
                     replaced.extend(other.map(|_| resource.to_owned()));
-                    let task = repeat(resource.to_owned(), order, check.clone(), symptoms.clone());
+                    let (symptoms, warm_ups) = (symptoms.clone(), self.warm_ups.clone());
+                    let task =
+                        repeat(resource.to_owned(), order, check.clone(), symptoms, warm_ups);
                     (order, check.clone(), JoinSet::from_iter([task]))
                 }
             };
-            self.0.insert(resource.to_owned(), entry);
+            self.running.insert(resource.to_owned(), entry);
         }
         let ended = earlier.into_keys().chain(replaced);
         ended.map(|resource| Input::Checked { resource, failure: None }).collect()
@@ -54,7 +81,7 @@ impl HealthChecks {
 
     /// Whether a result is about the present run of a service.
     pub(super) fn is_current(&self, resource: &str, order: OrderKey) -> bool {
-        self.0.get(resource).is_some_and(|entry| entry.0 == order)
+        self.running.get(resource).is_some_and(|entry| entry.0 == order)
     }
 }
 
@@ -64,31 +91,42 @@ async fn repeat(
     order: OrderKey,
     check: HealthCheck,
     symptoms: mpsc::Sender<Symptom>,
+    warm_ups: WarmUps,
 ) {
-    let mut warm_up_until = Some(Instant::now() + Duration::from_millis(check.warm_up_ms));
+    let until = Instant::now() + Duration::from_millis(check.warm_up_ms);
+    let mut warm_up = Some(WarmUp { resource: resource.clone(), until, all: warm_ups });
     let mut ticks = interval(Duration::from_millis(check.interval_ms.max(1)));
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut failures = 0_u32;
+    let (mut failures, mut excused) = (0_u32, 0_u32);
     loop {
         ticks.tick().await;
         let limit = Duration::from_millis(check.timeout_ms);
         let answer = timeout(limit, ask(&check.target)).await;
         let answer = answer.unwrap_or_else(|_| Err(format!("no answer within {limit:?}")));
-        let failure = match answer {
-            Ok(()) => {
-                warm_up_until = None;
+        let answer =
+            answer.map_err(|why| format!("its health check at {} fails: {why}", check.target));
+        let failure = match (answer, &warm_up) {
+            (Ok(()), _) => {
+                warm_up = None;
                 if std::mem::take(&mut failures) < check.failures {
                     continue;
                 }
                 None
             }
-            Err(_) if warm_up_until.is_some_and(|until| Instant::now() < until) => continue,
-            Err(why) => {
+            (Err(why), Some(warm_up)) if Instant::now() < warm_up.until => {
+                excused = excused.saturating_add(1);
+                if excused == check.failures {
+                    warm_up.fails(why);
+                }
+                continue;
+            }
+            (Err(why), _) => {
                 failures = failures.saturating_add(1);
                 if failures < check.failures {
                     continue;
                 }
-                Some(format!("its health check at {} fails: {why}", check.target))
+                warm_up = None;
+                Some(why)
             }
         };
         if symptoms
@@ -146,9 +184,12 @@ mod tests {
         };
         let (send, mut symptoms) = mpsc::channel(8);
         let order = OrderKey { transition: 1, action: 1 };
-        let _task = JoinSet::from_iter([repeat("web".into(), order, check, send)]);
-        for status in [503, 503, 200, 500, 302, 500, 404, 200] {
+        let warm_ups = WarmUps::default();
+        let _task =
+            JoinSet::from_iter([repeat("web".into(), order, check, send, warm_ups.clone())]);
+        for (at, status) in [503, 503, 200, 500, 302, 500, 404, 200].into_iter().enumerate() {
             let (mut stream, _) = listener.accept().await.unwrap();
+            assert_eq!(warm_ups.borrow().contains_key("web"), at == 2, "before request {at}");
             let mut request = [0; 7];
             stream.read_exact(&mut request).await.unwrap();
             assert_eq!(&request, b"GET /up");

@@ -11,13 +11,14 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
 use lockstep_engine::value::boolean;
 
+use super::nodes;
 use crate::cluster::plans::action::{is_on_connection, is_probe, meta, resource};
 
 /// The id of a top-level resource.
 pub(super) type Service<'a> = &'a str;
 
 /// Stands for all resources that are no longer configured. Their constraints are gone, too.
-const REMOVED: Service<'static> = "";
+pub(super) const REMOVED: Service<'static> = "";
 
 /// Services that a constraint names together: a set, a tag, a template, or a single one.
 #[derive(Default)]
@@ -165,9 +166,10 @@ impl<'a> Relations<'a> {
     }
 
     /// Relates resources to their containers, and to the connections to their nodes if these are to end. A removed
-    /// resource is related to all that are probed: it may have been renamed, and then the probe has to find it.
+    /// resource is related to all that are probed on its nodes: it may have been renamed, and then the probe has to find it.
     fn read_actions(&mut self, actions: impl Iterator<Item = &'a GraphAction>) {
-        let (mut links, mut probed) = (BTreeSet::new(), BTreeSet::new());
+        let (mut links, mut probes) = (BTreeSet::new(), BTreeSet::new());
+        let mut with_removed = BTreeSet::new();
         let (mut on_remote_nodes, mut ending) = (BTreeSet::new(), BTreeSet::new());
         for action in actions {
             let Some(service) = self.service_of(action) else { continue };
@@ -175,8 +177,11 @@ impl<'a> Relations<'a> {
             on_remote_nodes.extend(remote.map(|node| (service, self.named(&node.name))));
             links.extend(meta(action, "container").map(|host| (service, self.named(host))));
             ending.extend((action.to_task() == Task::Stop).then_some(service));
-            probed.extend(is_probe(action).then_some(service));
+            probes.extend(nodes(action).filter(|_| is_probe(action)).map(|node| (service, node)));
+            with_removed.extend(nodes(action).filter(|_| service == REMOVED));
         }
+        probes.retain(|(_, node)| with_removed.contains(node));
+        let probed = BTreeSet::from_iter(probes.into_iter().map(|(service, _)| service));
         links.extend(
             on_remote_nodes.into_iter().filter(|(_, connection)| ending.contains(connection)),
         );

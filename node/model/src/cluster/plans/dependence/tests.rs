@@ -111,6 +111,20 @@ fn a_removed_resource_may_have_been_renamed() {
 }
 
 #[test]
+fn a_probe_elsewhere_cannot_find_a_removed_resource() {
+    let planned = [probe("b_monitor_0", "n3", &[]), step("b_start_0", "n1", &[0])];
+    assert_eq!(free(&cib("", ""), step("old_stop_0", "n1", &[]), &planned).len(), 2);
+}
+
+#[test]
+fn a_removed_resource_keeps_its_room_until_it_has_stopped() {
+    let cib = cib(r#"<nvpair id="s" name="placement-strategy" value="balanced"/>"#, "");
+    let planned =
+        [step("gone_stop_0", "n2", &[]), start("b_start_0"), step("c_start_0", "n3", &[])];
+    assert_eq!(free(&cib, step("old_start_0", "n1", &[]), &planned), ["c_start_0"]);
+}
+
+#[test]
 fn a_node_is_fenced_at_once_but_not_shut_down() {
     let planned = [cluster_step("stonith", "n1", &[]), cluster_step("do_shutdown", "n1", &[])];
     assert_eq!(free(&cib("", ""), stop_of_a(), &planned), ["stonith"]);
