@@ -114,6 +114,16 @@ impl Members {
         id < self.next_id && !self.contains(id)
     }
 
+    /// An id below this one that is not a member has certainly been removed.
+    ///
+    /// A new member puts itself into a snapshot from before its joining, without an address, and may pass that snapshot
+    /// on as the leader. Such members lack those that joined in between, which would end if they were called removed.
+    #[doc(hidden)]
+    pub fn known_ids(&self) -> NodeId {
+        let are_from_log = self.ids().iter().all(|id| self.addresses.contains_key(id));
+        if are_from_log { self.next_id } else { 0 }
+    }
+
     /// Whether `id` takes part in any role.
     pub fn contains(&self, id: NodeId) -> bool {
         [&self.voters, &self.learners, &self.outgoing, &self.learners_next]
@@ -304,6 +314,17 @@ pub struct RoleChange {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn members_from_before_a_joining_say_of_nobody_that_it_was_removed() {
+        let mut members = Members::of_voters([(1, "one:1".to_owned())]);
+        // 2 has joined between the snapshot and 3.
+        members.learners.insert(3);
+        members.next_id = 4;
+        assert_eq!(members.known_ids(), 0);
+        members.addresses.insert(3, "three:1".to_owned());
+        assert_eq!(members.known_ids(), 4);
+    }
 
     #[test]
     fn a_new_address_changes_no_vote_and_adds_no_member() {

@@ -489,7 +489,7 @@ impl Driver {
             };
             self.transport.set_members(Roster {
                 members: members.ids().into_iter().map(both).collect(),
-                next_id: ids_given_out(&members, self.config.node_id),
+                next_id: members.known_ids(),
             });
             self.members = members;
         }
@@ -529,14 +529,4 @@ impl Driver {
 fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
     let text = panic.downcast_ref::<String>().map(String::as_str);
     text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("panic").to_owned()
-}
-
-/// Ids below this were given out, as far as a member can say of whom it does not know.
-///
-/// One that has not yet come to its own joining in the log was put among older members by raft's
-/// leave (it has no address there). It knows nothing of those who joined in between: to tell them
-/// that they were removed would end them.
-pub(super) fn ids_given_out(members: &Members, own: NodeId) -> NodeId {
-    let by_the_log = members.addresses.contains_key(&own) || !members.contains(own);
-    if by_the_log { members.next_id } else { 0 }
 }

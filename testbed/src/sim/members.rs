@@ -154,15 +154,10 @@ impl World {
 
     /// A controller learned the members. Those that were removed may never hear of it
     /// through the log; the controllers that they connect to tell them.
-    pub(super) fn members_change(&mut self, by: MachineId, members: &Members) {
-        // A controller that has not reached its own joining in the log reports no removals, as in
-        // `runtime::driver`.
-        let own = by as NodeId + 1;
-        if members.contains(own) && !members.addresses.contains_key(&own) {
-            return;
-        }
+    pub(super) fn members_change(&mut self, members: &Members) {
         for machine in 0..self.scenario.controllers {
-            let removed = members.has_removed(machine as NodeId + 1);
+            let id = machine as NodeId + 1;
+            let removed = id < members.known_ids() && !members.contains(id);
             if removed && self.machines[machine].membership == Membership::Member {
                 note!(self, "controller {} is a member no more", machine + 1);
                 self.machines[machine].membership = Membership::Removed;

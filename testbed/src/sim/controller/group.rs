@@ -146,7 +146,7 @@ impl World {
                     self,
                     "controller {number} has at {index} as members {voters:?} and learning {learners:?}"
                 );
-                self.members_change(machine, &changed.members);
+                self.members_change(&changed.members);
                 self.core_has_members(machine, index, &changed.members);
             }
         }
