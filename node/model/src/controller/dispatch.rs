@@ -14,7 +14,6 @@ use super::fencing::{
     self, last_vote,
     late_effects::LateEffects,
     resets::{self, Reset},
-    retry::is_unfencing,
 };
 use super::leading::Leading;
 use super::limits::{Bounds, Jobs, Limits};
@@ -23,6 +22,7 @@ use super::round::Round;
 use super::{Controller, Effect, Peer, connections, propose, tell};
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
+use crate::cluster::fencing::self_fencing::is_unfencing;
 use crate::cluster::plans::action::{is_own, migration_target, resource, waits_for_probes};
 use crate::cluster::plans::transition::Transition;
 use crate::orders::{ConnectionId, Order, OrderKey, ToExecutor, Work};

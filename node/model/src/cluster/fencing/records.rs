@@ -6,10 +6,11 @@ use bincode::{Decode, Encode};
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
 
+use super::self_fencing::is_unfencing;
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Target;
-use crate::cluster::plans::action::parameter;
+use crate::cluster::plans::action::{is_on, parameter};
 use crate::cluster::{Cluster, Refusal, attributes, status};
 use crate::orders::fencing_device;
 
@@ -155,10 +156,25 @@ impl Cluster {
         true
     }
 
-    /// Has a node unfenced again after a fencing that does not count. Its device may still have taken the node's storage.
-    pub(in crate::cluster) fn doubt_unfencing(&mut self, node: &str) {
-        if self.has_lives() && attributes::set_transient(&mut self.cib, node, UNFENCED, None) {
-            self.wanted.get_or_insert_with(|| format!("{node} may have lost its storage"));
+    /// Has a node unfenced again after a fencing that does not count. Its device may still have taken the node's storage,
+    /// even after an unfencing whose result is yet to come.
+    pub(in crate::cluster) fn doubt_unfencing(&mut self, node: &str, news: &mut Vec<What>) {
+        if !self.has_lives() {
+            return;
+        }
+        let mut was_under_way = false;
+        for plan in self.transition.iter_mut().chain(&mut self.previous) {
+            let open = plan.open_actions().filter(|(_, it)| is_unfencing(it) && is_on(it, node));
+            for synapse in Vec::from_iter(open.map(|(synapse, _)| synapse)) {
+                was_under_way |= plan.confirm(synapse, false);
+            }
+        }
+        let reason = format!("{node} may have lost its storage");
+        if attributes::set_transient(&mut self.cib, node, UNFENCED, None) {
+            self.wanted.get_or_insert_with(|| reason.clone());
+        }
+        if was_under_way {
+            self.interrupt(&reason, news);
         }
     }
 

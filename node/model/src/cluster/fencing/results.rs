@@ -45,7 +45,7 @@ impl Cluster {
             succeeded = false;
         }
         if is_switching_off(action) && (is_late || !succeeded) {
-            self.doubt_unfencing(target);
+            self.doubt_unfencing(target, news);
         }
         self.fencings.add(FencingRecord {
             at: self.clock,

@@ -152,6 +152,11 @@ pub fn is_switching_off(action: &GraphAction) -> bool {
     is_fencing && !what.eq_ignore_ascii_case("on")
 }
 
+/// Whether an action gives a node its access back.
+pub(crate) fn is_unfencing(action: &GraphAction) -> bool {
+    action.to_task() == Task::Fence && !is_switching_off(action)
+}
+
 /// Whether a fence device is configured, besides the nodes' own watchdogs.
 fn has_device(cib: &Document) -> bool {
     let mut all = cib.subtree(cib.root());

@@ -1,7 +1,8 @@
 //! Migrations from nodes that were fenced, but not switched off.
 //!
 //! A node without its storage can harm no data. But it can still complete a migration, because the target has the
-//! storage. So until that node is back or off, the resource may only begin to run on the target of the migration.
+//! storage. So until that node is back or off, the resource may only begin to run on the target of the migration, and
+//! only as it was sent. Then the target refuses to run it a second time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,14 +29,15 @@ pub(in crate::cluster) struct Migration {
 }
 
 impl Cluster {
-    /// The fenced node that may still send a resource to another node than the one on which this action would run it.
+    /// The fenced node that may still send a resource of which this action would run another instance.
     pub(crate) fn sender_against(&self, action: &GraphAction) -> Option<&str> {
         let place = match action.to_task() {
             Task::Start => &action.node.as_ref()?.name,
             _ => migration_target(action)?,
         };
         let name = resource(action)?;
-        let conflicts = |it: &Migration| it.resource == name && it.target != place;
+        let is_same = |it: &Migration| it.target == place && self.is_as_sent(place, action);
+        let conflicts = |it: &Migration| it.resource == name && !is_same(it);
         let found = self.senders.iter().find(|(_, migrations)| migrations.iter().any(conflicts));
         found.map(|(sender, _)| sender.as_str())
     }

@@ -12,7 +12,7 @@ use super::policy::ActionResult;
 use super::transition::{Progress, Transition};
 use crate::cluster::event::What;
 use crate::cluster::failures::{self, Failure};
-use crate::cluster::fencing::self_fencing::is_switching_off;
+use crate::cluster::fencing::self_fencing::is_unfencing;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::probes::{migrations, unasked};
 use crate::cluster::{Cluster, Refusal, event, recurring, status};
@@ -51,8 +51,8 @@ impl Cluster {
             let synapse = transition.find(report.key)?;
             Some((synapse, transition.action(synapse).clone()))
         };
-        if self.repeats_unfencing(report.key) {
-            // The first executor was lost, and another one has done it.
+        if self.is_outdated_unfencing(report.key) {
+            // Another executor has done it, or a late fencing may have undone it.
         } else if let Some((synapse, action)) = synapse_in(&self.transition) {
             self.result(node, synapse, &action, report.key, report.outcome, news);
         } else if let Some((_, action)) = synapse_in(&self.previous) {
@@ -71,17 +71,14 @@ impl Cluster {
         Ok(())
     }
 
-    /// Whether an order is an unfencing that has already succeeded.
-    fn repeats_unfencing(&self, order: OrderKey) -> bool {
-        let is_done = |plan: &Transition| {
-            plan.find(order).is_some_and(|synapse| {
-                let action = plan.action(synapse);
-                action.to_task() == Task::Fence
-                    && !is_switching_off(action)
-                    && plan.progress(synapse) == Progress::Done
+    /// Whether an order is an unfencing for whose result no plan waits any more.
+    fn is_outdated_unfencing(&self, order: OrderKey) -> bool {
+        let mut plans = self.transition.iter().chain(&self.previous);
+        let place = plans.find_map(|plan| Some((plan, plan.find(order)?)));
+        self.has_lives()
+            && place.is_some_and(|(plan, synapse)| {
+                is_unfencing(plan.action(synapse)) && plan.progress(synapse) != Progress::Waiting
             })
-        };
-        self.has_lives() && self.transition.iter().chain(&self.previous).any(is_done)
     }
 
     /// The exit code that decides what a result means, as this group's level understands it.

@@ -25,6 +25,14 @@ impl Cluster {
         arrivals.get(&(node.to_owned(), resource.to_owned())).map(String::as_str)
     }
 
+    /// Whether an action has the agent and the parameters with which its resource was sent to a node.
+    pub(in crate::cluster) fn is_as_sent(&self, node: &str, action: &GraphAction) -> bool {
+        let sent = resource(action).and_then(|name| self.sent_as(node, name));
+        let sent = sent.and_then(|sent| serde_json::from_str::<Remains>(sent).ok());
+        sent.zip(service_of(action))
+            .is_some_and(|(sent, own)| (sent.agent, sent.parameters) == (own.agent, own.parameters))
+    }
+
     /// All such resources: the node, the resource, and how it was sent.
     pub(crate) fn arrivals(&self) -> impl Iterator<Item = (&str, &str, Remains)> {
         self.additions.arrivals.iter().filter_map(|((node, resource), sent)| {

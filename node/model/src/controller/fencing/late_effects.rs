@@ -8,9 +8,10 @@ use std::collections::BTreeMap;
 use lockstep_base::moment::Moment;
 use lockstep_engine::graph::GraphAction;
 
-use super::retry::{is_unfencing, target_of};
+use super::retry::target_of;
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
+use crate::cluster::fencing::self_fencing::is_unfencing;
 use crate::orders::FENCE;
 
 /// The time until which a device may still take each node's access, in milliseconds.

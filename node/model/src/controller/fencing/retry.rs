@@ -5,12 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
 
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
-use crate::cluster::fencing::self_fencing::is_switching_off;
+use crate::cluster::fencing::self_fencing::is_unfencing;
 use crate::orders::{FENCE, OrderKey, Status};
 
 /// Pause after the first failure, in milliseconds. It doubles after each further one.
@@ -116,8 +115,4 @@ impl Retries {
 pub(super) fn target_of(order: OrderKey, cluster: &Cluster) -> Option<(&str, bool)> {
     let action = cluster.transition()?.action_of(order)?;
     Some((action.node.as_ref()?.name.as_str(), is_unfencing(action)))
-}
-
-pub(in crate::controller) fn is_unfencing(action: &GraphAction) -> bool {
-    action.to_task() == Task::Fence && !is_switching_off(action)
 }

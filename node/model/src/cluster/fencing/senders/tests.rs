@@ -74,6 +74,18 @@ fn a_guest_starts_on_its_target_although_its_host_has_only_lost_its_storage() {
 }
 
 #[test]
+fn with_another_agent_or_other_parameters_it_also_waits_on_its_target() {
+    let parameter = r#"type="Dummy"><instance_attributes id="v"><nvpair id="n" name="name" value="new"/></instance_attributes>"#;
+    for changed in [r#"type="Other">"#, parameter] {
+        let mut sim = migrating(STORAGE);
+        sim.configure_as(&cib(STORAGE, "n3").replace(r#"type="Dummy">"#, changed));
+        sim.power_off("n2");
+        sim.play_but("");
+        assert_waits(&sim);
+    }
+}
+
+#[test]
 fn elsewhere_it_waits_until_its_host_is_back() {
     let mut sim = with_lost_source(STORAGE, "n1");
     assert_waits(&sim);
