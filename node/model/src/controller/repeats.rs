@@ -110,7 +110,7 @@ impl ByResource {
     }
 
     /// Notes what waits for each repeated action. A service that fails together with it waits each time. Any other one
-    /// may not need it at all, so the pauses begin anew.
+    /// may not need it at all, so the pauses begin again.
     fn note_waiting(&mut self, plan: &Transition) {
         for (at, synapse) in (0u32..).zip(&plan.graph.synapses) {
             let Some(series) = self.find_mut(&synapse.action) else { continue };
