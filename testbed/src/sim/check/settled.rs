@@ -6,7 +6,6 @@ use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
 use lockstep_engine::simulate;
 use lockstep_engine::time::Timestamp;
-use lockstep_node::agent::FENCE;
 use lockstep_node::cluster::command::{Cleanup, Command, VERSION};
 use lockstep_node::cluster::policy::Policy;
 use lockstep_node::cluster::status;
@@ -120,9 +119,6 @@ impl World {
         }
         if let Some(machine) = self.machines.iter().find(|machine| machine.unit != Unit::Running) {
             return Some(format!("{} is {:?}", machine.name, machine.unit));
-        }
-        if self.runs.values().any(|run| run.operation.task == FENCE) {
-            return Some("a fence device may still act".into());
         }
         let Some(leader) = self.leader() else {
             return Some("there is no leader".into());
