@@ -8,12 +8,16 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use tokio::net::TcpStream;
+use socket2::SockRef;
+use tokio::net::{TcpSocket, TcpStream, lookup_host};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 /// Time by which an attempt to connect is ahead of that on the next route.
 pub const HEAD_START: Duration = Duration::from_millis(50);
+
+/// The size of a TCP segment that fits into the 1,280 bytes that every IPv6 path has to carry.
+const SMALL_SEGMENT_BYTES: u32 = 1_200;
 
 /// One address of a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,16 +78,39 @@ impl Routes {
     /// # Errors
     /// If all routes fail. The caller sets the time limit.
     pub async fn connect(&self, member: &str) -> io::Result<TcpStream> {
+        self.connect_with(member, None).await
+    }
+
+    /// The same for a connection that also works on a path that loses large packets.
+    ///
+    /// # Errors
+    /// If all routes fail. The caller sets the time limit.
+    pub async fn connect_with_small_packets(&self, member: &str) -> io::Result<TcpStream> {
+        self.connect_with(member, Some(SMALL_SEGMENT_BYTES)).await
+    }
+
+    async fn connect_with(
+        &self,
+        member: &str,
+        segment_bytes: Option<u32>,
+    ) -> io::Result<TcpStream> {
         let mut routes = self.to(member);
         if routes.is_empty() {
-            return TcpStream::connect(member).await;
+            let mut failure = io::ErrorKind::AddrNotAvailable.into();
+            for address in lookup_host(member).await? {
+                match open(address, segment_bytes).await {
+                    Ok(stream) => return Ok(stream),
+                    Err(error) => failure = error,
+                }
+            }
+            return Err(failure);
         }
         routes.sort_by_key(|route| route.is_down);
         let mut attempts = JoinSet::new();
         for (turn, route) in (0..).zip(routes) {
             attempts.spawn(async move {
                 tokio::time::sleep(HEAD_START * turn).await;
-                TcpStream::connect(route.address).await
+                open(route.address, segment_bytes).await
             });
         }
         let mut failure = io::ErrorKind::NotConnected.into();
@@ -97,6 +124,16 @@ impl Routes {
     }
 }
 
+/// The limit on segments is part of the handshake, so it holds for both ends.
+async fn open(address: SocketAddr, segment_bytes: Option<u32>) -> io::Result<TcpStream> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    if let Some(bytes) = segment_bytes {
+        // Some sandboxes lack this option, and an ordinary connection is better than none.
+        let _ = SockRef::from(&socket).set_tcp_mss(bytes);
+    }
+    socket.connect(address).await
+}
+
 /// Whether a connection should leave the address that it uses: that route is down, and another one is not.
 pub fn should_leave(routes: &[Route], used: SocketAddr) -> bool {
     routes.contains(&Route { address: used, is_down: true })
@@ -105,7 +142,7 @@ pub fn should_leave(routes: &[Route], used: SocketAddr) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use tokio::net::{TcpListener, TcpSocket};
+    use tokio::net::TcpListener;
 
     use super::*;
 
@@ -122,6 +159,17 @@ mod tests {
         routes.report(&member, Route { address: addresses[1], is_down: true });
         let stream = routes.connect(&member).await.expect("the second address answers");
         assert_eq!(stream.peer_addr().ok(), Some(addresses[1]));
+    }
+
+    #[tokio::test]
+    async fn both_ends_keep_to_small_packets() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+        let member = listener.local_addr().expect("it is bound").to_string();
+        let near = Routes::default().connect_with_small_packets(&member).await.expect("it listens");
+        let (far, _) = listener.accept().await.expect("it is connected");
+        for end in [near, far] {
+            assert!(SockRef::from(&end).tcp_mss().expect("it is open") <= SMALL_SEGMENT_BYTES);
+        }
     }
 
     #[test]

@@ -362,7 +362,7 @@ impl Running {
                         assert!(*followed >= seen.term);
                     }
                 }
-                FromExecutor::Holds(_) | FromExecutor::Expecting(_) => {}
+                FromExecutor::Holds { .. } | FromExecutor::Expecting(_) => {}
                 FromExecutor::Leaving | FromExecutor::SignedOff(_) => {
                     panic!("it was not asked to leave")
                 }

@@ -54,6 +54,9 @@ const ATTRIBUTE_POLL_US: u64 = 5_000;
 /// Counts runs of agents; also stands for their process.
 pub(super) type RunNumber = u64;
 
+/// Time for which a fence device may still act after its agent was killed.
+const ACTS_LATE_US: u64 = 5_000_000;
+
 /// A run of an agent.
 #[derive(Clone, Debug)]
 pub(super) struct AgentRun {
@@ -307,7 +310,7 @@ impl World {
         match wrong {
             // Its effect came before, or never; a fence device's may come after all.
             Wrong::Hangs => {
-                let late = timeout_us + self.random.below(5_000_000);
+                let late = timeout_us + self.random.below(ACTS_LATE_US);
                 let effect = match kind {
                     0 => None,
                     1 if operation.task == FENCE && !is_unfencing(operation) => Some(late),
@@ -575,7 +578,7 @@ impl World {
         }
     }
 
-    /// An executor kills the agent of a run that a later order pre-empts.
+    /// An executor kills the agent of a run that a later order pre-empts. A fence device may have been told already.
     pub(super) fn cancel_run(&mut self, machine: MachineId, run: RunId) {
         let life = self.machines[machine].lives[Part::Executor as usize];
         let is_it =
@@ -584,7 +587,17 @@ impl World {
         else {
             return;
         };
-        self.runs.remove(&number);
+        let is_told = |agent: &AgentRun| {
+            agent.operation.task == FENCE && agent.steps.iter().any(|(_, it)| *it == Step::Effect)
+        };
+        if let Some(agent) = self.runs.remove(&number).filter(is_told)
+            && self.random.per_mille(500)
+        {
+            let steps = VecDeque::from([(self.random.below(ACTS_LATE_US), Step::Effect)]);
+            let number = self.number();
+            self.runs.insert(number, AgentRun { steps, over: true, ..agent });
+            self.next_step(number);
+        }
         let outcome = Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Cancelled, "");
         if let Some(executor) = self.machines[machine].executor.as_mut() {
             executor.inbox.push_back(Input::Ended { run, outcome });

@@ -13,6 +13,8 @@ use lockstep_engine::time::Timestamp;
 use super::plans::policy::guarded;
 use crate::edit::{self, meta};
 
+#[doc(hidden)]
+pub mod left_behind;
 #[cfg(test)]
 mod tests;
 

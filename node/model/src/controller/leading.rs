@@ -61,6 +61,8 @@ struct Following {
     behind: Option<Behind>,
     /// The services that it holds, once it has named them.
     services: Option<Services>,
+    /// Whether its journal lacks reports of its machine's present boot, so that its services may be more.
+    has_forgotten: bool,
     expectation: Expectation,
     is_dismissed: bool,
     /// Whether its arrival or loss has been proposed but not applied.
@@ -372,12 +374,22 @@ impl Controller {
         let node = peer.executor.node.clone();
         let following = leading.nodes.entry(node.clone()).or_default();
         match message {
-            FromExecutor::Holds(services) => following.services = Some(services),
+            FromExecutor::Holds { services, reported } => {
+                following.services = Some(services);
+                following.has_forgotten = self.cluster.is_same_boot(&node, peer.tenant())
+                    && self.cluster.nodes().get(&node).is_some_and(|it| it.applied > reported);
+            }
             FromExecutor::Expecting(services) => following.expectation.confirm(services),
             _ if leading.arrivals.intercepts(&node, &message) => {}
             // It follows a later leader, which Raft will report. Or the answer is for an earlier term of this
             // controller, and lacks the orders that were sent in that term afterwards.
             FromExecutor::Standing { term, .. } if term != self.term => {}
+            // An acknowledgement would hide the gap in its journal.
+            FromExecutor::Standing { .. }
+                if following.has_forgotten && !knows(&self.cluster, &peer.executor) =>
+            {
+                following.request_reports_again(now.monotonic_ms);
+            }
             FromExecutor::Standing { under_way, reports, .. } => {
                 following.standing = true;
                 for key in under_way {
@@ -512,7 +524,7 @@ impl Controller {
                 out.push(tell(*connection, ToExecutor::Lead { term: self.term }));
             }
             if !following.proposed_change
-                && let Some(command) = arrival(&self.cluster, peer, following.services.as_ref())
+                && let Some(command) = arrival(&self.cluster, peer, following)
             {
                 following.proposed_change = true;
                 out.push(propose(now, command));
@@ -599,8 +611,9 @@ fn is_of(record: &NodeRecord, executor: &Joined) -> bool {
     record.online && record.incarnation == executor.incarnation
 }
 
-/// The command that lets an executor join, if the log lacks it. An executor with a tenure names its `services` first.
-fn arrival(cluster: &Cluster, peer: &Peer, services: Option<&Services>) -> Option<Command> {
+/// The command that lets an executor join, if the log lacks it. An executor with a tenure names its services first.
+fn arrival(cluster: &Cluster, peer: &Peer, following: &Following) -> Option<Command> {
+    let services = following.services.as_ref();
     let Joined { node, journal, incarnation, acknowledged } = &peer.executor;
     let (tenant, has_lives) = (peer.tenant(), cluster.has_lives());
     let is_known = knows(cluster, &peer.executor)
@@ -610,7 +623,8 @@ fn arrival(cluster: &Cluster, peer: &Peer, services: Option<&Services>) -> Optio
     }
     let (node, acknowledged) = (node.clone(), *acknowledged);
     Some(if has_lives {
-        let services = services.cloned().unwrap_or_default();
+        let forgotten = following.has_forgotten.then(|| cluster.known_services(&node));
+        let services = forgotten.into_iter().chain(services.cloned()).flatten().collect();
         Command::Life { node, news: NodeNews::Hello { tenant, acknowledged, services } }
     } else {
         Command::NodeUp { node, journal: *journal, incarnation: *incarnation, acknowledged }

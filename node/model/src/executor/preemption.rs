@@ -8,7 +8,7 @@
 use std::collections::VecDeque;
 
 use super::{Cut, Effects, Executor, Job, JobKind};
-use crate::orders::{FENCE, Operation, Outcome, ResultCode, Status, Work};
+use crate::orders::{FENCE, Operation, Order, Outcome, ResultCode, Status, Work};
 
 impl Executor {
     /// Cancels everything that a new order pre-empts, and kills its agent if that is running.
@@ -40,15 +40,19 @@ impl Executor {
         }
     }
 
-    /// Cancels the fencings that were ordered without a quorum, and have not begun. There is a leader again, and their
-    /// targets may be part of its quorum.
+    /// Cancels the fencings that were ordered without a quorum. There is a leader again, and their targets may be part of
+    /// its quorum. If an agent has already switched its target off, that leader misses the node, and fences it itself.
     pub(super) fn cancel_take_over(&mut self, out: &mut Effects) {
+        let is_take_over =
+            |order: &Order| order.work.task() == FENCE && self.alone.contains(&order.key);
+        let running = self.running.iter().filter(
+            |(_, running)| matches!(&running.job.what, JobKind::Order(it) if is_take_over(it)),
+        );
+        out.kills.extend(running.map(|(run, _)| *run));
         let mut cancelled = Vec::new();
         for lane in self.lanes.values_mut() {
             lane.waiting.retain(|job| match &job.what {
-                JobKind::Order(order)
-                    if order.work.task() == FENCE && self.alone.contains(&order.key) =>
-                {
+                JobKind::Order(order) if is_take_over(order) => {
                     cancelled.push(order.clone());
                     false
                 }

@@ -29,10 +29,14 @@ pub struct Tenancy {
 }
 
 /// The state of an executor that stops the services of a dismissed tenure.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Clearing {
     /// The order for the latest stop.
     last: Option<OrderKey>,
+    /// The services that have failed to stop in this round.
+    failed: BTreeSet<String>,
+    /// Whether another service has stopped since the first of these failures.
+    is_worth_repeating: bool,
 }
 
 /// The machine on which an executor starts.
@@ -133,7 +137,8 @@ impl Executor {
     /// Tells a leader what the journal's reports do not.
     pub(super) fn send_services(&self, to: ConnectionId, out: &mut Effects) {
         let Some(own) = &self.tenancy else { return };
-        out.messages.push((to, FromExecutor::Holds(self.services())));
+        let (services, reported) = (self.services(), self.next_sequence - 1);
+        out.messages.push((to, FromExecutor::Holds { services, reported }));
         if !own.expected.is_empty() {
             out.messages.push((to, FromExecutor::Expecting(own.expected.clone())));
         }
@@ -175,7 +180,7 @@ impl Executor {
             Dismissal::Fenced(reaction) => self.end(End::Fenced(reaction), out),
             Dismissal::Namesake => self.end(End::Namesake, out),
             Dismissal::Outdated { number } => self.end(End::Superseded { number }, out),
-            Dismissal::StopServices => self.clearing = Some(Clearing { last: None }),
+            Dismissal::StopServices => self.clearing = Some(Clearing::default()),
         }
     }
 
@@ -197,35 +202,42 @@ impl Executor {
         }
     }
 
-    /// Stops the services of a dismissed tenure one after the other, the latest first.
+    /// Stops the services of a dismissed tenure one after the other, the latest first. That need not be the configured
+    /// order, so the stops that fail are repeated after the others.
     fn clear(&mut self, now_ms: u64, out: &mut Effects) {
         let is_busy = || self.ledger.values().any(|order| matches!(order, KnownOrder::UnderWay));
-        let Some(clearing) = self.clearing.filter(|_| !is_busy()) else {
+        let Some(mut clearing) = self.clearing.take_if(|_| !is_busy()) else {
             return;
         };
         if let Some(KnownOrder::Done(report)) = clearing.last.and_then(|key| self.ledger.get(&key))
         {
             let resource = report.resource.clone();
-            if report.outcome.code.effective() != ResultCode::OK {
-                return self.end(End::Stuck { resource }, out);
+            if report.outcome.code.effective() == ResultCode::OK {
+                clearing.is_worth_repeating = !clearing.failed.is_empty();
+                let mut expected = self.expected();
+                expected.remove(&resource);
+                self.set_expected(expected);
+            } else {
+                clearing.failed.insert(resource);
             }
-            let mut expected = self.expected();
-            expected.remove(&resource);
-            self.set_expected(expected);
         }
-        let Some(stop) = self.next_stop() else {
-            return self.end(End::Superseded { number: 0 }, out);
+        if clearing.is_worth_repeating && self.next_stop(&clearing.failed).is_none() {
+            clearing = Clearing::default();
+        }
+        let Some(stop) = self.next_stop(&clearing.failed) else {
+            let stuck = clearing.failed.pop_first().map(|resource| End::Stuck { resource });
+            return self.end(stuck.unwrap_or(End::Superseded { number: 0 }), out);
         };
         // The sequence number grows with each stop, also across restarts.
         let [a, b, c, d, ..] = self.next_sequence.to_le_bytes();
         let key = OrderKey::unplanned(self.newest_transition, [a, b, c, d]);
-        self.clearing = Some(Clearing { last: Some(key) });
+        self.clearing = Some(Clearing { last: Some(key), ..clearing });
         self.begin_order(now_ms, Order { key, work: Work::Operate(stop) }, out);
     }
 
-    fn next_stop(&self) -> Option<Operation> {
-        let (resource, service) =
-            self.services().into_iter().max_by_key(|(name, _)| self.holdings.since(name))?;
+    fn next_stop(&self, failed: &BTreeSet<String>) -> Option<Operation> {
+        let left = self.services().into_iter().filter(|(name, _)| !failed.contains(name));
+        let (resource, service) = left.max_by_key(|(name, _)| self.holdings.since(name))?;
         let started = self.holdings.question(&resource).unwrap_or_else(|| Operation {
             resource,
             parameters: service.parameters,

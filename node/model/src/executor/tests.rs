@@ -462,14 +462,16 @@ fn a_fencing_without_a_leader_is_answered_whatever_came_between_and_runs_once() 
 }
 
 #[test]
-fn a_fencing_that_waits_without_a_leader_is_cancelled_once_there_is_one() {
+fn fencings_without_a_leader_are_cancelled_once_there_is_one() {
     let own = ConnectionId(9);
     let fence = |action| ToExecutor::Alone { order: run(3, action, "power", FENCE) };
     let mut rig = Rig::new();
     let first = rig.tell(own, fence(1 << 31)).runs[0].run;
     assert!(rig.tell(own, fence((1 << 31) + 1)).runs.is_empty());
-    rig.tell(LEADER, ToExecutor::Lead { term: 5 });
+    assert_eq!(rig.tell(LEADER, ToExecutor::Lead { term: 5 }).kills, [first]);
     assert!(rig.end(first, ok()).runs.is_empty());
+    rig.order(5, run(4, 1, "power", FENCE));
+    assert!(rig.tell(LEADER, ToExecutor::Lead { term: 6 }).kills.is_empty());
 }
 
 #[test]

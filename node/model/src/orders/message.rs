@@ -60,9 +60,10 @@ pub enum FromExecutor {
     Refused { key: OrderKey, refusal: OrderRefusal },
     /// This executor leaves the cluster in order, and nothing runs on it any more.
     Leaving,
-    /// The services that may run here. It precedes [`Self::Standing`].
+    /// The services that may run here, according to a journal that ends with the report `reported`. It precedes
+    /// [`Self::Standing`].
     #[doc(hidden)]
-    Holds(Services),
+    Holds { services: Services, reported: u64 },
     /// The executor has stored what [`ToExecutor::Expect`] said.
     #[doc(hidden)]
     Expecting(Services),
@@ -76,7 +77,7 @@ impl FromExecutor {
     #[doc(hidden)]
     pub fn without_tenure(self) -> Option<Self> {
         match self {
-            Self::Holds(_) | Self::Expecting(_) => None,
+            Self::Holds { .. } | Self::Expecting(_) => None,
             Self::SignedOff(_) => Some(Self::Leaving),
             Self::Standing { .. } | Self::Report(_) | Self::Refused { .. } | Self::Leaving => {
                 Some(self)

@@ -1,6 +1,7 @@
 //! Looks at a change before it takes effect: shows it for `--dry-run`, asks if other services would stay down, and applies
 //! `drill-policy`.
 
+mod left_behind;
 mod reserve;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -293,6 +294,11 @@ impl Change<'_> {
         let Self { before, after, .. } = self;
         if live.is_dry_run() {
             require_quorum(live)?;
+        }
+        match left_behind::danger(before, after) {
+            Some(danger) if live.is_file() || live.is_dry_run() => output::remark(&danger),
+            Some(danger) => live.confirm(&danger, consent.outages, Unattended::Proceeds)?,
+            None => {}
         }
         let predict = || self.predict(live);
         let impact =

@@ -184,6 +184,11 @@ impl Remark {
                 "it stays out, and its executor is too old to stop its services",
                 format!("restart the machine {node}"),
             ),
+            Exclusion::OldJournal => Self::warning(
+                format!("{node} was fenced, and is still running"),
+                "it stays out, because its data folder is too old to list the services that it has to stop",
+                format!("restart the machine {node}"),
+            ),
         }
     }
 

@@ -9,6 +9,7 @@ use lockstep_engine::explain::{NodeExplanation, NodeFact, Why, quoted};
 use lockstep_model::cluster::fencing::cause::FencingCause;
 use lockstep_model::cluster::nodes::unsteady;
 use lockstep_model::cluster::status;
+use lockstep_model::cluster::view::left_behind;
 
 use super::{Overview, Past, Problem, Seen, failed, loops};
 
@@ -134,11 +135,21 @@ fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
     // A node that left in order keeps its history; fencing deletes it.
     let latest = past.fencings_of(name).next_back();
     let Some(fencing) = latest.filter(|_| !status::has_history(seen.cib, name)) else {
-        let problem = start(Problem::new(Severity::Notice, format!("{name} is shut down")));
-        return match &services_on(seen, name)[..] {
-            [] => problem,
-            left => problem.continued(&format!(", and may still run {}", listed(left))),
-        };
+        let mut problem = Problem::new(Severity::Notice, format!("{name} is shut down"));
+        let mut left = services_on(seen, name);
+        if left.is_empty() {
+            let here = left_behind::all(seen.cib).into_iter().filter(|left| left.node == name);
+            left.extend(here.map(|left| left.service.to_owned()));
+        }
+        if !left.is_empty() {
+            problem = problem.continued(&format!(", and may still run {}", listed(&left)));
+        }
+        if !past.removed.contains(name) {
+            return start(problem);
+        }
+        return problem
+            .helped_by(format!("lockstep node confirm-down {}", quoted(name)))
+            .advised("it was removed, and cannot come back. Switch it off, and then:");
     };
     let by = fencing.device().map_or_else(String::new, |device| format!(" by {device}"));
     let text = match past.cause_of(fencing) {

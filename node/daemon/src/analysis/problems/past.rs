@@ -30,6 +30,8 @@ pub struct Past {
     pub(crate) being_started: BTreeSet<String>,
     /// The nodes whose fencing is planned or under way. The CIB need not show a reason any more.
     pub(super) being_fenced: BTreeSet<String>,
+    /// The nodes that were removed, and stay on the list because they may run services.
+    pub(super) removed: BTreeSet<String>,
     /// Whether the latest plan is complete, and no other is due.
     pub(super) is_idle: bool,
     pub(super) failed_plans: Option<FailedPlans>,
@@ -95,6 +97,7 @@ impl Past {
             loops: loops_of(cluster),
             being_started: cluster.being_started(),
             being_fenced: cluster.to_be_fenced().map(str::to_owned).collect(),
+            removed: cluster.nodes().keys().filter(|it| cluster.is_removed(it)).cloned().collect(),
             is_idle: is_idle(cluster, now),
             failed_plans: failed_plans(cluster),
             rollout: cluster.rollout().clone(),

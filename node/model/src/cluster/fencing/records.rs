@@ -6,7 +6,7 @@ use bincode::{Decode, Encode};
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
 
-use super::self_fencing::is_unfencing;
+use super::self_fencing::{is_switching_off, is_unfencing};
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Target;
@@ -175,6 +175,17 @@ impl Cluster {
         }
         if was_under_way {
             self.interrupt(&reason, news);
+        }
+    }
+
+    /// The same for each fencing that the outgoing plan may have ordered. Its result may be lost with its executor.
+    pub(in crate::cluster) fn doubt_unfencing_after_open_fencings(&mut self) {
+        let Some(plan) = self.transition.as_ref().filter(|_| self.has_lives()) else {
+            return;
+        };
+        let open = plan.ready().map(|it| plan.action(it)).filter(|it| is_switching_off(it));
+        for target in open.filter_map(|action| action.node.as_ref()) {
+            attributes::set_transient(&mut self.cib, &target.name, UNFENCED, None);
         }
     }
 

@@ -52,6 +52,9 @@ impl Cluster {
         };
         self.lives = self.nodes.keys().filter_map(with_spared).collect();
         self.joined_after.clear();
+        for node in self.derived.remote_nodes.keys() {
+            status::member_is_remote(&mut self.cib, node);
+        }
     }
 
     pub(in crate::cluster) fn is_online_or_expected(&self, node: &str) -> bool {

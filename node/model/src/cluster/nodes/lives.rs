@@ -70,6 +70,13 @@ impl Cluster {
         (self.has_lives() || is_other || refusal != life::Refusal::NameIsTaken).then_some(refusal)
     }
 
+    /// Whether an executor runs in the boot, and with the journal, with which its node has last joined.
+    pub(crate) fn is_same_boot(&self, node: &str, tenant: Tenant) -> bool {
+        let boot = |it: Tenant| it.tenure.map(|tenure| (it.journal, tenure.machine, tenure.boot));
+        let known = self.lives.get(node).and_then(|life| boot(life.tenant));
+        known.is_some() && known == boot(tenant)
+    }
+
     /// The command for an operator's confirmation that a node is down. It does not apply to a later tenure.
     #[doc(hidden)]
     pub fn confirmation(&self, node: String) -> Command {

@@ -262,9 +262,17 @@ impl Cluster {
         self.observe(&host, &failure, news);
     }
 
+    /// The released levels only mark a node's state once its connection has started.
+    pub(in crate::cluster) fn show_as_remote(&mut self, node: &str) {
+        if self.has_lives() && self.is_remote(node) {
+            status::show_as_remote(&mut self.cib, node);
+        }
+    }
+
     /// A remote node was fenced, or a guest ended with its host resource.
     pub(in crate::cluster) fn remote_is_down(&mut self, node: &str) {
         if self.is_remote(node) {
+            self.show_as_remote(node);
             status::remote_is_fenced(&mut self.cib, node, self.clock);
             self.derived.remote_nodes = self.remote_nodes_in_force();
         }

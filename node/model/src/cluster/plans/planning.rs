@@ -108,6 +108,7 @@ impl Cluster {
         }
         self.planned = number;
         let reason = self.wanted.take().unwrap_or_else(|| "periodic recheck".into());
+        self.doubt_unfencing_after_open_fencings();
         self.suspect_removed_arrivals();
         self.hide_excuses_of_lost_nodes();
         let now = Timestamp { seconds: self.clock, offset: utc_offset };

@@ -201,7 +201,8 @@ pub enum Offline {
 
 impl Offline {
     pub fn of(cib: &Document, node: &str) -> Self {
-        if is_expected(cib, node) {
+        // The state of a former remote node only says how its connection has ended.
+        if is_expected(cib, node) || is_remote_state(cib, node) {
             Self::Lost
         } else if has_left_in_order(cib, node) {
             Self::LeftInOrder
@@ -239,6 +240,12 @@ pub fn node_is_expected_down(cib: &mut Document, name: &str) {
 /// The `node_state` of a remote node, created if necessary. Its id is the node's name.
 fn remote_state(cib: &mut Document, name: &str) -> ElementId {
     find_state(cib, name).unwrap_or_else(|| node_state(cib, name, name))
+}
+
+/// Gives a remote node a state that says what it is, although its connection may never have started.
+pub(in crate::cluster) fn show_as_remote(cib: &mut Document, name: &str) {
+    let state = remote_state(cib, name);
+    cib.set_attr(state, "remote_node", "true");
 }
 
 /// Whether a node's state is that of a remote node or guest.

@@ -84,7 +84,14 @@ impl Controller {
             let has_joined = knows(&self.cluster, &peer.executor);
             let stage = leading.arrivals.0.get(node).copied();
             let has_services = leading.services_of(node).is_some_and(|all| !all.is_empty());
+            // Only its own journal tells a fenced machine which services it has to stop.
+            let is_unfit = has_outlived_fencing(&self.cluster, peer)
+                && leading
+                    .nodes
+                    .get(node)
+                    .is_none_or(|it| it.services.is_none() || it.has_forgotten);
             if !has_joined
+                && !is_unfit
                 && let Some(refusal) = self.cluster.refusal_of(node, peer.tenant(), has_services)
             {
                 if !matches!(stage, Some(Stage::Refused { .. })) {
@@ -97,7 +104,7 @@ impl Controller {
                 }));
                 continue;
             }
-            if !has_joined && must_wait(&self.cluster, leading, &peer.executor) {
+            if is_unfit || !has_joined && must_wait(&self.cluster, leading, &peer.executor) {
                 if stage != Some(Stage::Barred) {
                     leading.keep_waiting(node, Stage::Barred);
                 }
@@ -119,7 +126,7 @@ impl Controller {
         }
     }
 
-    /// The connected executors that are kept out for longer than a moment, by node. Every controller can tell.
+    /// The connected executors that are kept out for longer than a moment, by node. Only the leader knows all.
     #[doc(hidden)]
     pub fn exclusions(&self) -> BTreeMap<String, Exclusion> {
         let refused = self.peers.iter().filter_map(|(node, peer)| {
@@ -133,7 +140,13 @@ impl Controller {
             Some((node.clone(), exclusion))
         });
         let twice = self.claimed_twice().map(|node| (node.to_owned(), Exclusion::TwoMachines));
-        refused.chain(twice).collect()
+        let following = self.leading.iter().flat_map(|leading| &leading.nodes);
+        let forgetful = following.filter(|(node, following)| {
+            following.has_forgotten
+                && self.peers.get(*node).is_some_and(|it| has_outlived_fencing(&self.cluster, it))
+        });
+        let forgetful = forgetful.map(|(node, _)| (node.clone(), Exclusion::OldJournal));
+        refused.chain(twice).chain(forgetful).collect()
     }
 }
 
@@ -146,6 +159,17 @@ pub enum Exclusion {
     TwoMachines,
     /// Its process was fenced, and is of a version that cannot be told so.
     Fenced,
+    /// Its machine has not booted since its fencing, and its journal is from a backup.
+    OldJournal,
+}
+
+/// Whether a new executor has started on a fenced machine that has not booted.
+fn has_outlived_fencing(cluster: &Cluster, peer: &Peer) -> bool {
+    let Joined { node, incarnation, .. } = &peer.executor;
+    cluster.is_same_boot(node, peer.tenant())
+        && cluster
+            .life(node)
+            .is_some_and(|life| life.phase == Phase::Fenced && life.tenant.process != *incarnation)
 }
 
 /// What to tell an executor that is refused.

@@ -146,6 +146,61 @@ fn the_results_of_a_journal_from_a_backup_count() {
 }
 
 #[test]
+fn a_journal_from_a_backup_does_not_erase_the_services_of_this_boot() {
+    let mut sim = parked();
+    sim.restore_journal(0, 1);
+    sim.boot_machine(0);
+    sim.run(2_000);
+    assert_eq!(phase(&sim), Phase::Up);
+    sim.forget_operations();
+    configure(&mut sim, &cib("", DEVICE).replace(r#"score="100""#, r#"score="-1""#));
+    assert!(sim.operations(0).contains(&"stop db".to_owned()));
+    assert_eq!(hosts(&sim).len(), 1);
+}
+
+#[test]
+fn a_fenced_machine_with_a_journal_from_a_backup_only_joins_after_a_boot() {
+    let mut sim = running();
+    sim.kill_executor(0);
+    sim.run(4_000);
+    sim.commit(sim.leading().cluster().confirmation("n1".into()));
+    sim.restore_journal(0, 1);
+    sim.run_executor(0);
+    sim.run(4_000);
+    assert_eq!(sim.leading().exclusions(), [("n1".to_owned(), Exclusion::OldJournal)].into());
+    assert_eq!((phase(&sim), sim.end_of_tenure(0)), (Phase::Fenced, None));
+    sim.cut_power(&[0]);
+    sim.boot_machine(0);
+    sim.run(4_000);
+    assert_eq!((phase(&sim), hosts(&sim).len()), (Phase::Up, 1));
+}
+
+#[test]
+fn a_fenced_machine_stops_its_services_in_any_order_that_works() {
+    for can_stop in [true, false] {
+        let mut sim = running();
+        let disk = r#"<primitive id="disk" class="ocf" provider="p" type="T"/></resources><constraints>
+            <rsc_location id="e" rsc="disk" node="n1" score="100"/>"#;
+        configure(&mut sim, &cib("", DEVICE).replace("</resources><constraints>", disk));
+        sim.kill_executor(0);
+        sim.run(4_000);
+        sim.commit(sim.leading().cluster().confirmation("n1".into()));
+        sim.codes.insert("stop disk", 1);
+        sim.forget_operations();
+        sim.run_executor(0);
+        assert!(sim.play_one());
+        if can_stop {
+            sim.codes.remove("stop disk");
+        }
+        sim.run(4_000);
+        assert_eq!(sim.operations(0), ["stop disk", "stop db", "stop disk"]);
+        let stuck = End::Stuck { resource: "disk".into() };
+        let end = if can_stop { End::Superseded { number: 0 } } else { stuck };
+        assert_eq!(sim.end_of_tenure(0), Some(end));
+    }
+}
+
+#[test]
 fn a_copy_waits_until_the_original_is_fenced() {
     let mut sim = running();
     sim.cut_power(&[0]);

@@ -132,6 +132,27 @@ fn a_node_that_returns_after_a_failed_fencing_is_unfenced_again() {
 }
 
 #[test]
+fn a_node_that_returns_after_a_fencing_without_a_result_is_unfenced_again() {
+    let mut sim = with_unfencing();
+    sim.play();
+    let unfencings = |sim: &Sim| {
+        let all = sim.leading().cluster().fencings().iter();
+        all.filter(|it| (&*it.target, &*it.action, it.succeeded) == ("n3", "on", true)).count()
+    };
+    let before = unfencings(&sim);
+    sim.disconnect(|_, node| node == "n3");
+    sim.pass_time(1_100);
+    let (by, _) = sim.fencing_of("n3").expect("it is fenced");
+    (0..3).for_each(|controller| sim.connect(controller, "n3"));
+    sim.power_off(&by);
+    for _ in 0..3 {
+        sim.pass_time(1_100);
+        sim.play();
+    }
+    assert_eq!(unfencings(&sim), before + 1);
+}
+
+#[test]
 fn an_unfencing_waits_while_a_slow_device_may_still_act() {
     let mut sim = with_unfencing();
     sim.play();

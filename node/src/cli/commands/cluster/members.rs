@@ -174,10 +174,12 @@ pub(super) fn take_over(arguments: &TakeOver) -> Outcome {
     let client = arguments.target.client();
     let answer = runtime(1)?.block_on(client.take_over(arguments.force))?;
     let id = answer.controller;
-    output::remark(
-        "warning: keep the other controllers off the network until their data folders are deleted: \
-         together they could form a second cluster, and run all services twice",
-    );
+    if arguments.force {
+        output::remark(
+            "warning: keep the other controllers off the network until their data folders are deleted: \
+             together they could form a second cluster, and run all services twice",
+        );
+    }
     output::print(&format!("controller {id} goes on without the others\n"))
 }
 

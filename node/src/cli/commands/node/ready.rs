@@ -23,8 +23,8 @@ pub(super) fn run(nodes: &[String], force: bool, then: &ChangeArgs) -> Outcome {
 }
 
 /// The services of a node in maintenance continue when Lockstep stops there. If maintenance ended
-/// before the node is back, the cluster would start them elsewhere as well. A lost node is fenced
-/// first, so there is no need to wait for it.
+/// before the node is back, the cluster would fence it, or start them elsewhere as well. A lost node has to be fenced
+/// anyway, so there is no need to wait for it.
 fn until_back(live: &Live, node: &str) -> Outcome {
     let clock = Clock::start();
     loop {
@@ -49,7 +49,8 @@ fn until_back(live: &Live, node: &str) -> Outcome {
         }
         if is_late {
             let message = format!(
-                "{node} is not back, and its services ({count}) would be started elsewhere while they run there\n\
+                "{node} is not back, and may still run its services ({count}). It would be fenced; without fencing, \
+                 they would run twice\n\
                  Start Lockstep there; or switch the machine off, and use --force."
             );
             return Err(Failure::new(Exit::NotSafe, message));

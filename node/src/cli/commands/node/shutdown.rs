@@ -5,12 +5,14 @@ use std::time::Duration;
 use lockstep_base::clock::Clock;
 use lockstep_base::exit::Exit;
 use lockstep_base::process::Process;
+use lockstep_base::text::some_of;
 use lockstep_daemon::api::types::{
     AttributeRequest, LifetimeText, MemberText, MembersAnswer, Status,
 };
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::attributes::SHUTDOWN;
 use lockstep_model::cluster::status::{Offline, has_left_in_order};
+use lockstep_model::cluster::view::left_behind;
 
 use super::StateChangeArgs;
 use crate::cli::shared::confirm::Unattended;
@@ -61,7 +63,7 @@ pub(super) fn run(node: &str, force: bool, then: &StateChangeArgs) -> Outcome {
     };
     let index = live.send(|client| client.set_attribute(&request))?.index;
     output::print(&format!(
-        "node {node} is shutting down: its resources move elsewhere, then Lockstep stops there\n"
+        "node {node} is shutting down: its managed resources move elsewhere, then Lockstep stops there\n"
     ))?;
     if !then.waiting.wait {
         return Ok(());
@@ -102,7 +104,7 @@ fn refuse_if_lost(cib: &Document, node: &str) -> Outcome {
     Ok(())
 }
 
-/// Fails unless an offline node has left in order.
+/// Fails unless an offline node has left in order. Names the unmanaged services that stay there.
 fn check_departure(cib: &Document, node: &str) -> Outcome {
     refuse_if_lost(cib, node)?;
     if Offline::of(cib, node) == Offline::Fenced {
@@ -110,6 +112,11 @@ fn check_departure(cib: &Document, node: &str) -> Outcome {
             "{node} was fenced before it had shut down, and may start again: see `lockstep status`"
         );
         return Err(Failure::new(Exit::Error, text));
+    }
+    let left = left_behind::all(cib).into_iter().filter(|left| left.node == node);
+    let services = Vec::from_iter(left.map(|left| left.service.to_owned()));
+    if !services.is_empty() {
+        output::remark(&format!("warning: {node} may still run {}", some_of(&services)));
     }
     Ok(())
 }

@@ -1,5 +1,6 @@
 //! `resource cleanup`, `refresh` and `wait`.
 
+use lockstep_base::text::some_of;
 use lockstep_daemon::api::types::CleanupRequest;
 use lockstep_model::edit;
 use lockstep_model::operation::Operation;
@@ -73,6 +74,9 @@ pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
         let lines: String = done.map(|event| format!("{}\n", event.text)).collect();
         output::print(if lines.is_empty() { "there was nothing to clean up\n" } else { &lines })?;
     }
+    if everything {
+        warn_of_absent_nodes(&live, request.node.as_deref());
+    }
     let names: Vec<&str> = cleaned.iter().filter_map(|event| event.resource.as_deref()).collect();
     // A cleanup is expected to solve the problem; a refresh only looks, so old failures may stay.
     let named = Vec::from_iter(request.resource.as_deref());
@@ -85,6 +89,17 @@ pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
         output::json(&answer)?;
     }
     reached.unwrap_or(Ok(()))
+}
+
+/// An operator who has moved a service by hand relies on the probes.
+fn warn_of_absent_nodes(live: &Live, only: Option<&str>) {
+    let Some(status) = (!live.is_file()).then(|| live.status().ok()).flatten() else { return };
+    let absent =
+        status.all_nodes().filter(|node| !node.online && only.is_none_or(|it| it == node.name));
+    let absent = Vec::from_iter(absent.map(|node| node.name.clone()));
+    if !absent.is_empty() {
+        output::remark(&format!("warning: no probe reaches {} while offline", some_of(&absent)));
+    }
 }
 
 pub(super) fn wait(arguments: &WaitArgs) -> Outcome {

@@ -39,6 +39,7 @@ impl Cluster {
     /// Shows a connection as stopped.
     pub(super) fn end_connection(&mut self, node: &str) {
         let shuts_down = attributes::shutdown_asked(&self.cib, node).is_some();
+        self.show_as_remote(node);
         status::connection_ends(&mut self.cib, node);
         self.derived.remote_nodes = self.remote_nodes_in_force();
         if let Some(process) =

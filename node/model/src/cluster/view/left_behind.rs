@@ -1,0 +1,64 @@
+//! The services that nodes have left running when they were shut down.
+//!
+//! Without fencing, the engine takes most such nodes for empty. So this reads their histories itself.
+
+use lockstep_engine::config::Role;
+use lockstep_engine::parse::Document;
+use lockstep_engine::time::Timestamp;
+
+use crate::cluster::command::VERSION;
+use crate::cluster::plans::policy::guarded;
+use crate::cluster::{base_name, status};
+
+/// A service that may still run on a node which is shut down.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LeftBehind<'c> {
+    pub node: &'c str,
+    pub service: &'c str,
+}
+
+/// What the cluster does about such a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fate {
+    /// It is unmanaged, or its node is in maintenance.
+    LeftAlone,
+    /// It is not configured, so nothing stops it until its node returns.
+    Unknown,
+    /// It is recovered after its node has been fenced.
+    Fenced,
+    /// It is recovered without a fencing.
+    Duplicated,
+}
+
+/// All of them, by node.
+pub fn all(cib: &Document) -> Vec<LeftBehind<'_>> {
+    let departed = status::states(cib).filter(|(node, _)| status::has_left_in_order(cib, node));
+    let of_node = |(node, state)| {
+        let running = status::histories(cib, state).filter(|(_, history)| {
+            status::role_in(cib, *history, VERSION) != Role::Stopped
+                && cib.attr(*history, "class") != Some("stonith")
+        });
+        running.map(move |(name, _)| LeftBehind { node, service: base_name(name) })
+    };
+    departed.flat_map(of_node).collect()
+}
+
+/// The fate of each of these under a configuration; `None` if the engine cannot read it.
+pub fn fates(services: &[LeftBehind<'_>], cib: &Document, now: Timestamp) -> Option<Vec<Fate>> {
+    let read = guarded(|| lockstep_engine::Cluster::read(cib, now).ok()).flatten()?;
+    let state = &read.state;
+    let fate = |left: &LeftBehind<'_>| {
+        let mut resources = state.resources.enumerate();
+        let found = resources.find(|(_, it)| it.config_id == left.service);
+        let found = found.filter(|_| crate::edit::resource(cib, left.service).is_some());
+        let mut nodes = state.nodes.iter().zip(state.node_states.iter());
+        let is_maintained = nodes.any(|(node, seen)| node.name == left.node && seen.maintenance);
+        match found {
+            None => Fate::Unknown,
+            Some((id, _)) if is_maintained || !state.resource_states[id].managed => Fate::LeftAlone,
+            Some(_) if read.config.options.fencing_enabled => Fate::Fenced,
+            Some(_) => Fate::Duplicated,
+        }
+    };
+    Some(services.iter().map(fate).collect())
+}

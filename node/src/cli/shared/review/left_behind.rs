@@ -1,0 +1,24 @@
+//! Warns of a change that concerns a service which a node has left running when it was shut down.
+
+use lockstep_engine::parse::Document;
+use lockstep_model::cluster::view::left_behind::{self, Fate, LeftBehind};
+
+use crate::cli::shared::live::Live;
+
+/// One line for each such service whose fate changes.
+pub(super) fn danger(before: &Document, after: &Document) -> Option<String> {
+    let services = Some(left_behind::all(before)).filter(|all| !all.is_empty())?;
+    let [before, after] =
+        [before, after].map(|cib| left_behind::fates(&services, cib, Live::now()));
+    let changed = services.iter().zip(before?).zip(after?).filter(|((_, was), is)| was != is);
+    let lines = changed.filter_map(|((LeftBehind { node, service }, _), fate)| {
+        let follows = match fate {
+            Fate::LeftAlone => return None,
+            Fate::Unknown => "nothing stops it until that node is back",
+            Fate::Fenced => "that node will be fenced",
+            Fate::Duplicated => "without fencing, it will run twice",
+        };
+        Some(format!("{service} may still run on {node}, which is shut down: {follows}"))
+    });
+    lines.reduce(|all, next| format!("{all}\n{next}"))
+}
