@@ -75,18 +75,20 @@ impl Routes {
 
     /// Connects to a member on the route that answers first. Those that are down are tried last.
     ///
-    /// # Errors
-    /// If all routes fail. The caller sets the time limit.
-    pub async fn connect(&self, member: &str) -> io::Result<TcpStream> {
-        self.connect_with(member, None).await
-    }
-
-    /// The same for a connection that also works on a path that loses large packets.
+    /// The connection keeps to small packets. On a path that loses large ones, a long message would block all later ones.
     ///
     /// # Errors
     /// If all routes fail. The caller sets the time limit.
-    pub async fn connect_with_small_packets(&self, member: &str) -> io::Result<TcpStream> {
+    pub async fn connect(&self, member: &str) -> io::Result<TcpStream> {
         self.connect_with(member, Some(SMALL_SEGMENT_BYTES)).await
+    }
+
+    /// The same with packets of full size, to find out whether these arrive.
+    ///
+    /// # Errors
+    /// If all routes fail. The caller sets the time limit.
+    pub async fn connect_with_large_packets(&self, member: &str) -> io::Result<TcpStream> {
+        self.connect_with(member, None).await
     }
 
     async fn connect_with(
@@ -165,7 +167,7 @@ mod tests {
     async fn both_ends_keep_to_small_packets() {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let member = listener.local_addr().expect("it is bound").to_string();
-        let near = Routes::default().connect_with_small_packets(&member).await.expect("it listens");
+        let near = Routes::default().connect(&member).await.expect("it listens");
         let (far, _) = listener.accept().await.expect("it is connected");
         for end in [near, far] {
             assert!(SockRef::from(&end).tcp_mss().expect("it is open") <= SMALL_SEGMENT_BYTES);

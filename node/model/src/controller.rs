@@ -377,6 +377,7 @@ pub struct Controller {
     /// Commands about nodes that were switched off without a quorum. They are proposed once this
     /// controller leads.
     switched_off: Vec<Command>,
+    aimed_at: take_over::AimedAt,
     /// The nodes whose controllers vote, if the shell has named them.
     voting_nodes: BTreeSet<String>,
     observations: Observations,
@@ -417,6 +418,7 @@ impl Controller {
             quorum_lost: None,
             leaving: None,
             switched_off: Vec::new(),
+            aimed_at: BTreeMap::new(),
             voting_nodes: BTreeSet::new(),
             observations: Observations::default(),
             late_effects: LateEffects::default(),

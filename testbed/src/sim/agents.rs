@@ -54,9 +54,6 @@ const ATTRIBUTE_POLL_US: u64 = 5_000;
 /// Counts runs of agents; also stands for their process.
 pub(super) type RunNumber = u64;
 
-/// Time for which a fence device may still act after its agent was killed.
-const ACTS_LATE_US: u64 = 5_000_000;
-
 /// A run of an agent.
 #[derive(Clone, Debug)]
 pub(super) struct AgentRun {
@@ -310,7 +307,7 @@ impl World {
         match wrong {
             // Its effect came before, or never; a fence device's may come after all.
             Wrong::Hangs => {
-                let late = timeout_us + self.random.below(ACTS_LATE_US);
+                let late = timeout_us + self.random.below(5_000_000);
                 let effect = match kind {
                     0 => None,
                     1 if operation.task == FENCE && !is_unfencing(operation) => Some(late),
@@ -578,26 +575,18 @@ impl World {
         }
     }
 
-    /// An executor kills the agent of a run that a later order pre-empts. A fence device may have been told already.
+    /// An executor kills the agent of a run that a later order pre-empts. A fence agent is never killed.
     pub(super) fn cancel_run(&mut self, machine: MachineId, run: RunId) {
         let life = self.machines[machine].lives[Part::Executor as usize];
-        let is_it =
-            |agent: &AgentRun| (agent.machine, agent.life, agent.run) == (machine, life, run);
+        let is_it = |agent: &AgentRun| {
+            (agent.machine, agent.life, agent.run) == (machine, life, run)
+                && agent.operation.task != FENCE
+        };
         let Some(number) = self.runs.iter().find(|(_, agent)| is_it(agent)).map(|(at, _)| *at)
         else {
             return;
         };
-        let is_told = |agent: &AgentRun| {
-            agent.operation.task == FENCE && agent.steps.iter().any(|(_, it)| *it == Step::Effect)
-        };
-        if let Some(agent) = self.runs.remove(&number).filter(is_told)
-            && self.random.per_mille(500)
-        {
-            let steps = VecDeque::from([(self.random.below(ACTS_LATE_US), Step::Effect)]);
-            let number = self.number();
-            self.runs.insert(number, AgentRun { steps, over: true, ..agent });
-            self.next_step(number);
-        }
+        self.runs.remove(&number);
         let outcome = Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Cancelled, "");
         if let Some(executor) = self.machines[machine].executor.as_mut() {
             executor.inbox.push_back(Input::Ended { run, outcome });

@@ -8,8 +8,10 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use serde::{Deserialize, Serialize};
 
 use super::Controller;
+use super::repeats::recoveries_after;
 use crate::cluster::plans::action::{is_probe, resource};
 use crate::cluster::plans::transition::Transition;
+use crate::orders::OrderKey;
 
 /// Actions that have run for less than this are not worth a mention, in milliseconds.
 const NOTICEABLE_MS: u64 = 2_000;
@@ -57,6 +59,14 @@ impl Controller {
             (!waiting.is_empty()).then_some(HoldUp { action, waiting, delays_recovery, left_s })
         });
         hold_ups.collect()
+    }
+
+    /// The resources that are only started or promoted after an action of the present plan.
+    #[doc(hidden)]
+    pub fn behind(&self, order: OrderKey) -> Vec<String> {
+        let Some(plan) = self.cluster.transition() else { return Vec::new() };
+        let recoveries = plan.find(order).map(|synapse| recoveries_after(plan, synapse));
+        recoveries.into_iter().flatten().map(|recovery| recovery.resource).collect()
     }
 }
 

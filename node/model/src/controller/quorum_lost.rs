@@ -165,12 +165,12 @@ impl Controller {
     }
 
     /// The connections to close now, once for each loss of quorum. Executors follow the last leader until their
-    /// connections to it end, and refuse their own controllers meanwhile. That only matters with four voters or more:
-    /// otherwise two controllers have a quorum.
+    /// connections to it end, and refuse their own controllers meanwhile. Even in a pair, an executor may reach
+    /// a controller that its own one does not hear.
     pub(super) fn connections_to_release(&mut self, now: Moment) -> Vec<ConnectionId> {
         let has_led =
             self.cluster.leadership().is_some_and(|last| last.controller == self.settings.id);
-        let is_due = has_led && self.cluster.voter_count() > 3 && self.is_alone(now);
+        let is_due = has_led && self.is_alone(now);
         let Some(lost) = self.quorum_lost.as_mut().filter(|lost| is_due && !lost.has_released)
         else {
             return Vec::new();

@@ -64,8 +64,8 @@ struct Series {
 
 /// A start or a promotion.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Recovery {
-    resource: String,
+pub(super) struct Recovery {
+    pub(super) resource: String,
     task: String,
     node: String,
 }
@@ -251,7 +251,7 @@ impl Controller {
 }
 
 /// The starts and promotions that follow a synapse, directly or not.
-fn recoveries_after(plan: &Transition, synapse: u32) -> BTreeSet<Recovery> {
+pub(super) fn recoveries_after(plan: &Transition, synapse: u32) -> BTreeSet<Recovery> {
     let (mut open, mut found) = (vec![synapse], BTreeSet::new());
     while let Some(at) = open.pop() {
         open.extend(plan.followers(at).iter().filter(|next| found.insert(**next)));

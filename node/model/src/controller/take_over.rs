@@ -60,6 +60,9 @@ pub enum TakeOverAnswer {
     NoHalves,
 }
 
+/// The nodes that take-overs have tried to fence: each with its executor's process, and the end of that attempt.
+pub(super) type AimedAt = BTreeMap<String, (Option<u64>, u64)>;
+
 /// The progress of a controller's take-over.
 #[derive(Debug, Default)]
 pub(super) struct TakeOver {
@@ -196,6 +199,18 @@ impl Controller {
     /// Describes the progress of a take-over, or what prevents it.
     pub fn on_lost_quorum(&self) -> Option<String> {
         self.quorum_lost.as_ref()?.take_over.describe()
+    }
+
+    /// The nodes that take part again, although the fencing of a take-over may still hit them.
+    #[doc(hidden)]
+    pub fn threatened_nodes(&self, now: Moment) -> impl Iterator<Item = &str> {
+        let threatened = self.aimed_at.iter().filter(move |(node, (process, until_ms))| {
+            let record = self.cluster.nodes().get(*node);
+            self.has_quorum()
+                && now.monotonic_ms < *until_ms
+                && record.is_some_and(|it| it.online && Some(it.incarnation) == *process)
+        });
+        threatened.map(|(node, _)| node.as_str())
     }
 
     /// Continues the take-over. Returns whether `no-quorum-policy` has to wait for it.
@@ -345,17 +360,14 @@ impl Controller {
         let orders = targets.iter().filter_map(|target| target.order.as_ref());
         let patience = |order: &Order| assignment::patience_ms(&order.work, cluster_delay_ms);
         let patience_ms = orders.map(patience).max().unwrap_or_default();
+        let until_ms = now.monotonic_ms.saturating_add(patience_ms);
         let open = targets.iter().filter(|target| !target.is_off);
+        self.aimed_at.extend(open.clone().map(|it| (it.node.clone(), (it.incarnation, until_ms))));
         let nodes: Vec<String> = open.map(|target| target.node.clone()).collect();
         if !nodes.is_empty() {
             out.push(Effect::FencesToTakeOver { nodes });
         }
-        lost.take_over.stage = Stage::Fences(Fences {
-            attempt,
-            targets,
-            sent_ms: None,
-            until_ms: now.monotonic_ms.saturating_add(patience_ms),
-        });
+        lost.take_over.stage = Stage::Fences(Fences { attempt, targets, sent_ms: None, until_ms });
         lost.take_over.end_fencing(out);
     }
 

@@ -45,6 +45,9 @@ pub struct OwnFacts {
     /// The resources that wait, each with the fenced node that may still migrate it.
     #[doc(hidden)]
     pub senders: BTreeMap<String, String>,
+    /// For each of these resources, the others that wait for it.
+    #[doc(hidden)]
+    pub behind_senders: BTreeMap<String, Vec<String>>,
     /// The state of its links to the other controllers.
     pub links: Vec<ControllerLinks>,
     pub link_numbers: LinkNumbers,
@@ -64,20 +67,21 @@ impl OwnFacts {
             Wait::Sender { node, resource } => Some((resource.clone(), node.clone())),
             _ => None,
         });
+        let behind_senders = waiting.iter().filter_map(|(order, wait)| match wait {
+            Wait::Sender { resource, .. } => Some((resource.clone(), controller.behind(*order))),
+            _ => None,
+        });
         Self {
             node: node.to_owned(),
             senders: senders.collect(),
+            behind_senders: behind_senders.collect(),
             awaited: controller.awaited_nodes(now),
             unconnected: controller.unconnected_nodes(now),
             hold_ups: controller.hold_ups(now),
             spared: spared.collect(),
             held: waiting.iter().map(|(order, why)| (order.to_string(), why.to_string())).collect(),
             repeated: controller.repeated(),
-            remarks: if controller.is_in_charge() {
-                Remark::of_leader(controller)
-            } else {
-                Vec::new()
-            },
+            remarks: Remark::of_core(controller, node, now),
             ..Self::default()
         }
     }
@@ -157,9 +161,17 @@ impl Remark {
         Self { weight: Weight::Warning, headline, reason, advice, command: None }
     }
 
-    fn of_leader(controller: &Controller) -> Vec<Self> {
-        let excluded = controller.exclusions().into_iter();
-        excluded.map(|(node, why)| Self::of_exclusion(&node, why)).collect()
+    fn of_core(controller: &Controller, node: &str, now: Moment) -> Vec<Self> {
+        let excluded = controller.is_in_charge().then(|| controller.exclusions());
+        let excluded = excluded.into_iter().flatten().map(|(it, why)| Self::of_exclusion(&it, why));
+        let threatened = controller.threatened_nodes(now).map(|target| {
+            Self::warning(
+                format!("{node} has lost {target} for a moment, and had begun to fence it"),
+                format!("if a device was already called, {target} may still be reset"),
+                "check the network between them",
+            )
+        });
+        excluded.chain(threatened).collect()
     }
 
     fn of_exclusion(node: &str, why: Exclusion) -> Self {

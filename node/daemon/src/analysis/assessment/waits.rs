@@ -13,13 +13,19 @@ const SHOWN: usize = 3;
 
 pub(super) fn problems(known: &Knowledge, starting: &[String]) -> Vec<Problem> {
     let spared = known.facts.iter().flat_map(|facts| &facts.spared);
-    let senders = known.facts.iter().flat_map(|facts| &facts.senders);
+    let senders = known.facts.iter().flat_map(|facts| {
+        facts.senders.iter().map(|(resource, node)| {
+            let behind = facts.behind_senders.get(resource).map_or(&[][..], Vec::as_slice);
+            let waiting = starting.iter().filter(|name| *name == resource || behind.contains(name));
+            Problem { affects: waiting.cloned().collect(), ..unfinished_migration(resource, node) }
+        })
+    });
     let mut hold_ups: Vec<_> = known.facts.iter().flat_map(|facts| &facts.hold_ups).collect();
     hold_ups.sort_by_key(|hold_up| !hold_up.delays_recovery);
     let hold_ups = hold_ups.into_iter().take(SHOWN).map(held_up);
     spared
         .map(|(node, left_s)| postponed_fencing(node, *left_s, &known.voters))
-        .chain(senders.map(|(resource, node)| unfinished_migration(resource, node, starting)))
+        .chain(senders)
         .chain(hold_ups)
         .collect()
 }
@@ -73,14 +79,10 @@ fn postponed_fencing(node: &str, left_s: Option<u64>, voters: &Voters) -> Proble
         .helped_by(format!("lockstep node fence {}", quoted(node)))
 }
 
-fn unfinished_migration(resource: &str, node: &str, starting: &[String]) -> Problem {
-    let problem = Problem::new(Severity::Error, format!("{resource} waits until {node} is back or off"))
+fn unfinished_migration(resource: &str, node: &str) -> Problem {
+    Problem::new(Severity::Error, format!("{resource} waits until {node} is back or off"))
         .because(&format!("{node} was fenced during a migration of {resource}, and has only lost its storage. It may still complete that migration"))
         .at(node)
         .advised(format!("reboot {node}; or switch it off, and confirm that:"))
-        .helped_by(format!("lockstep node confirm-down {}", quoted(node)));
-    Problem {
-        affects: starting.iter().filter(|name| *name == resource).cloned().collect(),
-        ..problem
-    }
+        .helped_by(format!("lockstep node confirm-down {}", quoted(node)))
 }

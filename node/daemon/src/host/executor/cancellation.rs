@@ -23,6 +23,7 @@ pub(super) struct Cancellable {
     cancelled: oneshot::Receiver<()>,
     agent: Agent,
     scope: KillScope,
+    is_fencing: bool,
 }
 
 /// The process of a run's agent: the latest one, if several run one after the other.
@@ -48,7 +49,14 @@ impl Agent {
 impl Cancellable {
     pub(super) fn new(scope: KillScope) -> (Cancel, Self) {
         let (cancel, cancelled) = oneshot::channel();
-        (Cancel(cancel), Self { cancelled, agent: Agent::default(), scope })
+        (Cancel(cancel), Self { cancelled, agent: Agent::default(), scope, is_fencing: false })
+    }
+
+    /// The same for a fencing, which can only be cancelled until its first agent starts. Afterwards, one of a
+    /// machine's power supplies might stay off.
+    pub(super) fn for_fencing(scope: KillScope) -> (Cancel, Self) {
+        let (cancel, run) = Self::new(scope);
+        (cancel, Self { is_fencing: true, ..run })
     }
 
     /// The place to note the agent's process.
@@ -59,13 +67,17 @@ impl Cancellable {
     /// Waits until the run has ended or is cancelled. It does not wait for a killed agent to disappear: one that
     /// hangs in the kernel, for example on a lost file server, would hold up the stop that is to release it.
     /// [`super::survivors`] keeps track of it instead.
-    pub(super) async fn ended(self, run: Pending<Outcome>) -> Outcome {
-        let Self { cancelled, agent, scope } = self;
+    pub(super) async fn ended(self, mut run: Pending<Outcome>) -> Outcome {
+        let Self { cancelled, agent, scope, is_fencing } = self;
         tokio::select! {
-            outcome = run => outcome,
+            outcome = &mut run => outcome,
             Ok(()) = cancelled => {
+                if is_fencing && agent.group().is_some() {
+                    tracing::warn!("a fencing has reached its device, and cannot be taken back");
+                    return run.await;
+                }
                 let was_running = agent.kill(scope);
-                tracing::info!(was_running, "cancelled a run because of a later order");
+                tracing::info!(was_running, "cancelled a run that is no longer needed");
                 Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Cancelled, "")
             }
         }

@@ -217,8 +217,7 @@ impl Dialer {
 
     async fn connect(&self) -> Result<Line, GreetingError> {
         let connect = async {
-            // A large order that is lost would block all later ones, and get a healthy node fenced.
-            let stream = self.links.routes.connect_with_small_packets(&self.address).await?;
+            let stream = self.links.routes.connect(&self.address).await?;
             // Each message matters now.
             stream.set_nodelay(true)?;
             self.dialling.credentials.connect_for_any(stream, ANY_MEMBER, &[TENANTS, NODES]).await

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use lockstep_base::clock::Clock;
 use lockstep_base::process::Process;
 use lockstep_model::executor::{Input, Orphan, Record, RunId, StartRun};
-use lockstep_model::orders::{Order, Status, Work};
+use lockstep_model::orders::{FENCE, Order, Status, Work};
 use tokio::sync::mpsc;
 
 use super::cancellation::{Agent, Cancel, Cancellable};
@@ -34,7 +34,10 @@ impl Runner {
             let (resource, task) = (&operation.resource, &operation.task);
             tracing::info!(order, %resource, %task, agent = %operation.agent, "begins");
         }
-        let (cancel, cancellable) = Cancellable::new(operation.kill_scope());
+        let (cancel, cancellable) = match operation.task.as_str() {
+            FENCE => Cancellable::for_fencing(operation.kill_scope()),
+            _ => Cancellable::new(operation.kill_scope()),
+        };
         let (runner, agent, clock) = (self.clone(), cancellable.agent(), Clock::start());
         let ended = match fencing {
             Some(fencing) => self.agents.fence(fencing, self.about(run, &order, &agent)),

@@ -219,7 +219,7 @@ impl Forwarder {
     /// Whether a message of this size reaches a controller; `None` if not even a small one does. The trial has a
     /// connection of its own, because a lost packet holds up everything behind it.
     pub(super) async fn carries(&self, id: NodeId, address: &str, bytes: usize) -> Option<bool> {
-        let stream = self.links().others.routes.connect(address);
+        let stream = self.links().others.routes.connect_with_large_packets(address);
         let mut link = connect(id, stream, self.dialling.heartbeat, &self.dialling).await.ok()?;
         let mut arrives = async |number, bytes| {
             let asked = PeerRequest::Padding(bytes).encode();

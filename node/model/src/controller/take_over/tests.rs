@@ -91,6 +91,30 @@ fn acts(effects: &[Effect]) -> bool {
     effects.iter().any(policy)
 }
 
+/// The other controller may not hear this one, although its executor is connected.
+#[test]
+fn a_former_leader_releases_the_other_executor_for_its_take_over() {
+    let mut sim = follower(&cib("", "fence_ipmilan"));
+    sim.commit(Command::Lead { controller: 1, term: 2 });
+    let other = sim.link_of(0, "n2");
+    sim.deliver(0, Input::Quorum { has: false });
+    assert!(sim.pass_time(3_000).contains(&Effect::Close(other)));
+}
+
+#[test]
+fn a_fencing_is_remembered_for_a_time_after_the_quorum_has_returned() {
+    let mut sim = follower(&cib("", "fence_ipmilan"));
+    let threatened = |sim: &Sim| sim.controller(0).threatened_nodes(sim.now()).count();
+    lose_other(&mut sim);
+    sim.pass_time(1_000);
+    prepared(&mut sim, 7);
+    assert_eq!(threatened(&sim), 0);
+    sim.deliver(0, Input::Quorum { has: true });
+    assert_eq!(threatened(&sim), 1);
+    sim.stand_still(1_000_000);
+    assert_eq!(threatened(&sim), 0);
+}
+
 #[test]
 fn one_of_two_has_the_other_switched_off_and_takes_over() {
     let mut sim = follower(&cib("", "fence_ipmilan"));

@@ -34,3 +34,19 @@ async fn a_hung_monitor_is_killed_and_its_run_ends() {
     };
     tokio::time::timeout(Duration::from_secs(10), gone).await.expect("the agent is killed");
 }
+
+#[tokio::test]
+async fn a_fencing_is_only_cancelled_before_its_first_agent() {
+    for (has_begun, status) in [(false, Status::Cancelled), (true, Status::Done)] {
+        let (cancel, cancellable) = Cancellable::for_fencing(KillScope::Group);
+        if has_begun {
+            cancellable.agent().started(Process { id: u32::MAX, started: 0 });
+        }
+        cancel.now();
+        let run = async {
+            tokio::task::yield_now().await;
+            Outcome::new(ResultCode::OK, Status::Done, "")
+        };
+        assert_eq!(cancellable.ended(Box::pin(run)).await.status, status);
+    }
+}
