@@ -564,6 +564,7 @@ impl Controller {
             Input::Health(report) => return Ok(Vec::from_iter(self.hear_of_health(now, *report))),
             Input::Tick => {
                 self.tell_health(now, &mut out);
+                self.excuse_absences(now);
                 self.cure(now, &mut out);
                 self.announce_machine(now, &mut out);
                 self.announce_spared(now, &mut out);

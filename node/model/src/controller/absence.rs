@@ -20,6 +20,8 @@ const ASK_AGAIN_MS: u64 = 1_000;
 const LEAST_ANSWER_MS: u64 = 1_000;
 /// The least time for an executor whose machine is known to run.
 const STALLED_EXECUTOR_MS: u64 = 5_000;
+/// The longest time for which a pausing disk explains an executor's silence. A blocked executor ends by itself then.
+const PAUSE_MS: u64 = 30_000;
 
 /// An executor whose connection has ended.
 #[derive(Clone, Copy, Debug)]
@@ -28,6 +30,8 @@ pub(super) struct Absence {
     power: Power,
     /// Whether the controller on the same machine still answers.
     has_controller: bool,
+    /// For how long that controller has said that its disk pauses, counted from the end of the connection.
+    paused_ms: u64,
 }
 
 /// What is known of a silent machine. While that is nothing, a question is due at a time, and needs time for its answer.
@@ -84,7 +88,7 @@ impl Absence {
             ask_at_ms: now.monotonic_ms.saturating_add(ASK_AFTER_MS),
             needs_ms: LEAST_ANSWER_MS,
         };
-        Self { since_ms: now.monotonic_ms, power, has_controller: false }
+        Self { since_ms: now.monotonic_ms, power, has_controller: false, paused_ms: 0 }
     }
 
     pub(super) fn is_off(self) -> bool {
@@ -92,10 +96,11 @@ impl Absence {
     }
 
     pub(super) fn lost_at_ms(self, node_lost_ms: u64) -> u64 {
+        let after_pause_ms = node_lost_ms.max(STALLED_EXECUTOR_MS).saturating_add(self.paused_ms);
         self.since_ms.saturating_add(match (self.has_controller, self.power) {
-            (true, _) => node_lost_ms.max(STALLED_EXECUTOR_MS),
             (false, Power::Off) => 0,
-            (false, _) => node_lost_ms,
+            (false, _) if self.paused_ms == 0 => node_lost_ms,
+            _ => after_pause_ms,
         })
     }
 }
@@ -154,6 +159,15 @@ impl Controller {
             && absence.power == (Power::Asked { at_ms: query.at_ms })
         {
             absence.power = power;
+        }
+    }
+
+    /// Gives more time to the executors whose machines' disks pause. They are silent because they wait for a write.
+    pub(super) fn excuse_absences(&mut self, now: Moment) {
+        for (node, absence) in &mut self.absences {
+            if self.observations.is_pausing(node, now) {
+                absence.paused_ms = now.monotonic_ms.saturating_sub(absence.since_ms).min(PAUSE_MS);
+            }
         }
     }
 

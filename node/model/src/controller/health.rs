@@ -228,6 +228,11 @@ impl Observations {
         std::iter::once(&self.own).chain(others.map(|(report, _)| report))
     }
 
+    /// Whether the controller of a node says at present that its disk pauses.
+    pub(super) fn is_pausing(&self, node: &str, now: Moment) -> bool {
+        self.fresh(now).any(|report| report.node == node && report.disk == Disk::Pauses)
+    }
+
     fn unsteady(&self, now: Moment) -> BTreeSet<String> {
         let all = self.breaks.iter().filter(|(_, breaks)| breaks.are_frequent(now));
         all.map(|(node, _)| node.clone()).take(MAX_NAMED).collect()

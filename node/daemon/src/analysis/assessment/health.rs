@@ -101,7 +101,7 @@ fn narrow(paths: &BTreeSet<Path>) -> Option<Problem> {
     let problem = of_paths(paths, "Large packets are lost")?;
     Some(
         problem
-            .because("small ones arrive, so the machines seem well, but cannot confirm each other's entries")
+            .because("small ones arrive, so the machines seem well, but the services' longer transfers can hang")
             .advised("repair the network: give interfaces, switches and tunnels the same MTU. This shows the addresses:"),
     )
 }

@@ -424,6 +424,9 @@ impl Shell {
     async fn handle(&mut self, event: Event) -> Result<(), StartError> {
         match event {
             Event::Input(input) => {
+                let Some(input) = self.watcher.screen(input, self.clock.monotonic_ms()) else {
+                    return Ok(());
+                };
                 self.take(input).await?;
                 for input in self.watcher.follow(&self.core) {
                     self.take(input).await?;
@@ -512,7 +515,7 @@ impl Shell {
     }
 
     fn start(&mut self, start: StartRun) {
-        self.watcher.run_begins(start.run, &start.operation);
+        self.watcher.run_begins(&start);
         let force = self.watcher.force_for(&start.operation);
         self.running.insert(start.run, self.runner.start(start, force, self.clock.unix_s()));
     }

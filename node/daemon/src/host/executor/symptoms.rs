@@ -4,6 +4,7 @@
 //! is found by polling. Only a health check decides by itself.
 
 mod health_checks;
+mod held_failures;
 mod kernel;
 mod pid_files;
 mod processes;
@@ -16,7 +17,7 @@ use std::path::{Path, PathBuf};
 use lockstep_base::process::Process;
 use lockstep_model::checks::is_libvirt;
 use lockstep_model::cluster::base_name;
-use lockstep_model::executor::{Executor, Input, RunId};
+use lockstep_model::executor::{Executor, Input, RunId, StartRun};
 use lockstep_model::orders::OrderKey;
 use lockstep_model::watching::Watching;
 use tokio::io::Interest;
@@ -26,6 +27,7 @@ use tokio::task::JoinSet;
 
 use self::health_checks::HealthChecks;
 pub(super) use self::health_checks::WarmUps;
+use self::held_failures::HeldFailures;
 use super::leftovers::Force;
 use crate::host::agent::{Agents, BUNDLED_PROVIDER, Ending, Operation};
 
@@ -40,6 +42,8 @@ pub(super) type Settings = BTreeMap<String, Watching>;
 pub(super) enum Symptom {
     /// A process or the unit of this resource has ended.
     Ended(String, Ending),
+    /// No process of this resource has ended since its monitor failed.
+    Lingers(String),
     /// The health check that belongs to this order of a monitor fails, or passes again.
     Checked {
         resource: String,
@@ -57,7 +61,7 @@ impl Symptom {
         let own = operation.parameters.iter().filter(|(name, _)| !name.starts_with("CRM_meta_"));
         let mut values = own.map(|(_, value)| value.as_str());
         match self {
-            Self::Ended(resource, _) | Self::Checked { resource, .. } => {
+            Self::Ended(resource, _) | Self::Lingers(resource) | Self::Checked { resource, .. } => {
                 operation.resource == *resource
             }
             Self::AddressGone(address) => values
@@ -86,6 +90,7 @@ pub(super) struct Watcher {
     symptoms: mpsc::Receiver<Symptom>,
     settings: watch::Receiver<Settings>,
     health_checks: HealthChecks,
+    held_failures: HeldFailures,
     /// The resources whose health checks fail, until they are stopped.
     unresponsive: BTreeSet<String>,
     /// The runs that may leave processes behind, each with the agent's process once there is one.
@@ -107,6 +112,7 @@ impl Watcher {
             symptoms,
             settings,
             health_checks: HealthChecks::default(),
+            held_failures: HeldFailures::default(),
             unresponsive: BTreeSet::new(),
             runs: BTreeMap::new(),
             of_processes: BTreeMap::new(),
@@ -136,6 +142,12 @@ impl Watcher {
         let settings = self.settings.borrow();
         let is_watched =
             |resource: &str| settings.get(base_name(resource)).is_none_or(|it| !it.is_off);
+        let held = match &symptom {
+            Some(Symptom::Ended(resource, _) | Symptom::Lingers(resource)) => {
+                self.held_failures.release(resource)
+            }
+            _ => None,
+        };
         match symptom {
             Some(Symptom::Checked { resource, order, .. })
                 if !self.health_checks.is_current(&resource, order) => {}
@@ -147,14 +159,30 @@ impl Watcher {
                 return Input::Checked { resource, failure };
             }
             Some(Symptom::Ended(resource, Ending::InOrder)) if is_watched(&resource) => {
+                self.held_failures.alert(now_ms);
                 core.spare_monitors(now_ms, &resource);
             }
-            Some(symptom) => core.hasten_monitors(now_ms, |monitor| {
-                is_watched(&monitor.resource) && symptom.concerns(monitor)
-            }),
-            None => {}
+            Some(Symptom::Lingers(_)) | None => {}
+            Some(symptom) => {
+                self.held_failures.alert(now_ms);
+                core.hasten_monitors(now_ms, |monitor| {
+                    is_watched(&monitor.resource) && symptom.concerns(monitor)
+                });
+            }
         }
-        Input::Tick
+        held.unwrap_or(Input::Tick)
+    }
+
+    /// Returns an input, unless it is a failure that the end of a daemon may yet excuse.
+    pub(super) fn screen(&mut self, input: Input, now_ms: u64) -> Option<Input> {
+        let has_daemon = |resource: &str| {
+            self.settings.borrow().get(base_name(resource)).is_none_or(|it| !it.is_off)
+                && self.of_processes.get_mut(resource).is_some_and(|tasks| {
+                    while tasks.try_join_next().is_some() {}
+                    !tasks.is_empty()
+                })
+        };
+        self.held_failures.screen(input, now_ms, has_daemon, &self.reporter.0)
     }
 
     /// Begins and ends health checks, after a step of the core. Returns the inputs that it has to take.
@@ -174,7 +202,8 @@ impl Watcher {
         }
     }
 
-    pub(super) fn run_begins(&mut self, run: RunId, operation: &Operation) {
+    pub(super) fn run_begins(&mut self, start: &StartRun) {
+        let &StartRun { run, ref order, ref operation, .. } = start;
         let Operation { resource, agent, .. } = operation;
         if agent.class == "stonith" || agent.provider.as_deref() == Some(BUNDLED_PROVIDER) {
             return;
@@ -190,7 +219,11 @@ impl Watcher {
             }
         } else if operation.changes_state() {
             self.runs.insert(run, (operation.clone(), None));
-        } else if operation.interval_ms > 0 && !self.of_units.contains_key(resource) {
+        } else if operation.interval_ms > 0 && order.is_empty() {
+            self.held_failures.monitor_begins(run, resource);
+        }
+        if operation.interval_ms > 0 && !is_libvirt(agent) && !self.of_units.contains_key(resource)
+        {
             let watch = self.agents.watch_unit(agent, self.on_end(resource));
             self.of_units
                 .extend(watch.map(|watch| (resource.clone(), JoinSet::from_iter([watch]))));

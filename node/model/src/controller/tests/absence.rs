@@ -42,6 +42,20 @@ fn a_machine_that_is_off_is_lost_at_once() {
 }
 
 #[test]
+fn a_pausing_disk_gives_an_executor_more_time_within_a_limit() {
+    for (pause_s, lost_after_s) in [(20, 25), (60, 35)] {
+        let mut sim = silent("fence_x", 5_000);
+        let lost = (1..=60).find(|second| {
+            let disk = if *second <= pause_s { "Pauses" } else { "HasPaused" };
+            let report = serde_json::json!({ "node": "n3", "disk": disk });
+            sim.deliver(0, Input::Health(serde_json::from_value(report).unwrap()));
+            is_lost_after(&mut sim, 1_000)
+        });
+        assert_eq!(lost, Some(lost_after_s));
+    }
+}
+
+#[test]
 fn an_answer_about_an_earlier_absence_does_not_count() {
     let mut sim = silent("fence_ipmilan", 30_000);
     let earlier = queries_after(&mut sim, 500).remove(0);
