@@ -37,7 +37,7 @@ fn nodes_are_put_on_standby_and_fenced() {
 fn commands_name_the_services_that_a_node_has_left_running() {
     for (fencing, follows) in [("true", "that node will be fenced"), ("false", "it will run twice")]
     {
-        let cluster = TestCluster::shop();
+        let cluster = TestCluster::with_cib(SHOP, &["n1", "n2", "n3"], &[], None);
         let on_n2 = |command| cluster.at(1, command);
         cluster.ok(&format!("lockstep option set fencing-enabled={fencing}"));
         cluster.ok("lockstep option set maintenance-mode=true");

@@ -98,7 +98,9 @@ fn a_former_leader_releases_the_other_executor_for_its_take_over() {
     sim.commit(Command::Lead { controller: 1, term: 2 });
     let other = sim.link_of(0, "n2");
     sim.deliver(0, Input::Quorum { has: false });
-    assert!(sim.pass_time(3_000).contains(&Effect::Close(other)));
+    sim.stand_still(3_000);
+    let effects = sim.deliver(0, Input::Answering { nodes: ["n2".to_owned()].into() });
+    assert!(effects.contains(&Effect::Close(other)), "{effects:?}");
 }
 
 #[test]

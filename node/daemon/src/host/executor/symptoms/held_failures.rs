@@ -32,7 +32,7 @@ impl HeldFailures {
         self.monitors.insert(run, resource.to_owned());
     }
 
-    /// Takes in a symptom after which a failure is no surprise.
+    /// Takes in a symptom after which a failure is expected.
     pub(super) fn alert(&mut self, now_ms: u64) {
         self.alert_until_ms = now_ms.saturating_add(ALERT_MS);
     }
