@@ -8,7 +8,9 @@ use lockstep_engine::time::Timestamp;
 
 use crate::cluster::life::Phase;
 use crate::cluster::plans::policy::{Reached, guarded};
+use crate::cluster::view::left_behind::{self, Fate, LeftBehind};
 use crate::cluster::{Cluster, Refusal, base_name, status};
+use crate::edit::is_true;
 use crate::orders::Remains;
 use crate::orders::tenure::Services;
 
@@ -80,13 +82,17 @@ impl Cluster {
         let remote = self.derived.remote_nodes.iter().filter(|(_, how)| **how == Reached::Remote);
         let remote: Vec<&String> = remote.map(|(node, _)| node).collect();
         let is_new = |node: &str| status::with_deleted_connection(&self.cib).all(|it| it != node);
-        for &node in remote.iter().filter(|node| is_guarded && is_new(node)) {
-            let services = match self.lives.get(node).map(|life| &life.phase) {
-                _ if kept.contains_key(node) => continue,
+        for &node in remote.iter().filter(|node| is_guarded && !kept.contains_key(**node)) {
+            let mut services = match self.lives.get(node).map(|life| &life.phase) {
                 None | Some(Phase::Down | Phase::Fenced) => continue,
+                _ if !is_new(node) => Services::new(),
                 Some(Phase::Up) => self.unmanaged_services(node),
                 Some(Phase::Lost | Phase::Parked(_)) => self.known_services(node),
             };
+            // A deleted connection may not have stopped yet when a later change makes a service unmanaged.
+            let earlier = self.stranded_services(node, &self.cib);
+            let stranded = self.stranded_services(node, &after).into_iter();
+            services.extend(stranded.filter(|(name, _)| !earlier.contains_key(name)));
             if !services.is_empty() {
                 return Err(Refusal::MayRunServices {
                     node: node.clone(),
@@ -99,6 +105,21 @@ impl Cluster {
             status::mark_deletion(&mut self.cib, node, !kept.contains_key(node));
         }
         Ok(())
+    }
+
+    /// The services of a remote node that a configuration would leave running while it stops the node's connection.
+    fn stranded_services(&self, node: &str, cib: &Document) -> Services {
+        let services = self.known_services(node);
+        if services.is_empty() || status::option(cib, "maintenance-mode").is_some_and(is_true) {
+            return Services::new();
+        }
+        let left = services.keys().map(|name| LeftBehind { node, service: base_name(name) });
+        let fates = left_behind::fates(&Vec::from_iter(left), cib, Timestamp::utc(self.clock));
+        let with_fates = services.into_iter().zip(fates.unwrap_or_default());
+        with_fates
+            .filter(|(_, fate)| *fate == Fate::LeftAlone)
+            .map(|(service, _)| service)
+            .collect()
     }
 
     /// Deletes the histories that would make a node which has signed off look busy: of resources that it has stopped

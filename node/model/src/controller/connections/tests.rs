@@ -98,6 +98,19 @@ fn the_connection_to_a_node_that_may_run_a_service_cannot_be_deleted() {
 }
 
 #[test]
+fn no_service_becomes_unmanaged_with_or_after_the_deletion_of_its_connection() {
+    let without = cib(r#"<primitive id="power" class="stonith" type="fence_story"/>"#, "");
+    let option = r#"<meta_attributes id="m"><nvpair id="i" name="is-managed" value="false"/></meta_attributes>"#;
+    let unmanaged = without.replace("<operations>", &format!("{option}<operations>"));
+    for changes in [vec![&unmanaged], vec![&without, &unmanaged]] {
+        let mut sim = with_remote_node();
+        changes.iter().for_each(|change| sim.configure_as(change));
+        sim.play();
+        assert!(!sim.leading().cluster().cib().to_xml().contains("is-managed"), "{changes:?}");
+    }
+}
+
+#[test]
 fn a_remote_node_that_was_stopped_in_order_is_connected_when_it_returns() {
     let mut sim = with_stopped_remote_node();
     assert_eq!(sim.leading().cluster().connection("n4"), None);
