@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use lockstep_engine::graph::GraphAction;
 
-use super::Leading;
+use super::{Leading, knows};
 use crate::cluster::Cluster;
 use crate::cluster::plans::action::{is_on_connection, migration_target};
 use crate::cluster::plans::transition::Transition;
@@ -101,6 +101,8 @@ impl Controller {
             let Expectation { stored, told } = &mut following.expectation;
             if *told.as_ref().unwrap_or(stored) != services
                 && let Some(peer) = self.peers.get(node).filter(|peer| peer.tenure.is_some())
+                // The log forgets the arrivals on a fenced node. Only its executor still knows what it has to stop.
+                && knows(&self.cluster, &peer.executor)
             {
                 *told = Some(services.clone());
                 out.push(tell(peer.connection, ToExecutor::Expect { term: self.term, services }));
