@@ -101,6 +101,8 @@ pub struct Health {
     absent: BTreeMap<String, u64>,
     /// The controllers that only get small packets.
     narrow: BTreeSet<String>,
+    /// The errors of the disks with which other controllers have ended. These send their last reports only once.
+    failed_disks: BTreeMap<String, String>,
     /// The nodes whose connections keep breaking.
     unsteady: BTreeSet<String>,
     /// Whether it has stopped services for lack of a quorum within the last minutes.
@@ -233,6 +235,14 @@ impl Observations {
         self.fresh(now).any(|report| report.node == node && report.disk == Disk::Pauses)
     }
 
+    fn failed_disks(&self) -> BTreeMap<String, String> {
+        let failed = self.others.iter().filter_map(|(node, (report, _))| match &report.disk {
+            Disk::Fails(error) => Some((node.clone(), error.clone())),
+            _ => None,
+        });
+        failed.take(MAX_NAMED).collect()
+    }
+
     fn unsteady(&self, now: Moment) -> BTreeSet<String> {
         let all = self.breaks.iter().filter(|(_, breaks)| breaks.are_frequent(now));
         all.map(|(node, _)| node.clone()).take(MAX_NAMED).collect()
@@ -284,6 +294,7 @@ impl Controller {
             may_lead: self.eligible && self.leaving.is_none() && self.own_node.is_some(),
             silent: missing_for(&mut seen.silent, self.voting_nodes.iter().filter(is_silent), now),
             absent: missing_for(&mut seen.absent, absent, now),
+            failed_disks: seen.failed_disks(),
             unsteady: seen.unsteady(now),
             has_stopped: seen.stopped_ms.is_some_and(|at_ms| is_within(MEMORY_MS, at_ms, now)),
             version: self.version,

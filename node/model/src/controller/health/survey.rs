@@ -95,9 +95,11 @@ impl Controller {
             survey.add(report, &fresh);
         }
         survey.narrow.retain(|path| !survey.broken.contains(path));
-        for (node, (report, _)) in &self.observations.others {
-            if matches!(report.disk, Disk::Fails(_)) && self.voting_nodes.contains(node) {
-                survey.disks.insert(node.clone(), report.disk.clone());
+        let told = fresh.values().flat_map(|report| report.failed_disks.clone());
+        let told = told.filter(|(node, _)| !fresh.contains_key(node.as_str()));
+        for (node, error) in told.chain(self.observations.failed_disks()) {
+            if self.voting_nodes.contains(&node) {
+                survey.disks.insert(node, Disk::Fails(error));
             }
         }
         self.survey_clocks(now, &mut survey);
