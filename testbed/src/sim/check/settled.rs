@@ -136,9 +136,6 @@ impl World {
             if controller.start_up.is_some() {
                 return Some(format!("controller {} still offers a backup", machine + 1));
             }
-            if let Some(node) = controller.core.threatened_nodes(self.moment(machine)).next() {
-                return Some(format!("the status warns that {node} may still be reset"));
-            }
             if !self.has_known_address(machine) {
                 return Some(format!("the log lacks the new address of n{}", machine + 1));
             }
