@@ -34,7 +34,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(arguments: Args) -> Outcome {
-    arguments.logging.start()?;
+    let _log = arguments.logging.start()?;
     let config = arguments.file.read()?;
     data_owner::check(&arguments.file.config)?;
     let program = std::env::current_exe().map_err(|error| {

@@ -1,8 +1,26 @@
 //! The log of a controller or an executor.
 
+mod backlog;
+
+use std::time::Duration;
+
 use lockstep_base::exit::Exit;
 
-use super::failure::{Failure, Outcome};
+use self::backlog::Backlog;
+use super::failure::Failure;
+
+/// The longest time for which an error, or the end of the process, waits for the log.
+const PATIENCE: Duration = Duration::from_millis(100);
+
+/// Writes the last lines when it is dropped.
+#[must_use]
+pub(crate) struct Log(Backlog);
+
+impl Drop for Log {
+    fn drop(&mut self) {
+        self.0.flush();
+    }
+}
 
 // How to log.
 #[derive(Clone, Debug, clap::Args)]
@@ -16,19 +34,19 @@ pub(crate) struct Logging {
 }
 
 impl Logging {
-    pub(crate) fn start(&self) -> Outcome {
+    pub(crate) fn start(&self) -> Result<Log, Failure> {
         let filter = tracing_subscriber::EnvFilter::try_new(with_daemon(&self.log))
             .map_err(|error| Failure::new(Exit::Usage, format!("--log {}: {error}", self.log)))?;
+        let backlog = Backlog::before(std::io::stderr(), PATIENCE).map_err(|error| {
+            Failure::new(Exit::OsError, format!("cannot start threads: {error}"))
+        })?;
         let logs = tracing_subscriber::fmt()
             .with_env_filter(filter)
-            .with_writer(std::io::stderr)
+            .with_writer(backlog.clone())
             .with_ansi(false)
-            .with_target(false)
-            // Otherwise it reports failed writes on standard error, and panics when that fails,
-            // too: on a full disk, every thread that logs would die.
-            .log_internal_errors(false);
+            .with_target(false);
         let started = if self.log_json { logs.json().try_init() } else { logs.try_init() };
-        started.map_err(|error| Failure::new(Exit::Software, error))
+        started.map(|()| Log(backlog)).map_err(|error| Failure::new(Exit::Software, error))
     }
 }
 

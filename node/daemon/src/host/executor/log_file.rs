@@ -28,7 +28,7 @@ pub(crate) fn rotate_if_long(data_dir: &Path) {
         return;
     }
     let rotated = {
-        // Other threads wait with their lines, so that none is lost.
+        // New lines wait, so that none is lost.
         let _writers = io::stderr().lock();
         let copied = fs::copy(&path, path.with_extension("log.1"));
         // Without room for the copy, the journal needs the space all the more.

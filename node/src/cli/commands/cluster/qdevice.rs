@@ -21,7 +21,7 @@ pub(super) struct Qdevice {
 }
 
 pub(super) fn qdevice(Qdevice { file, logging }: &Qdevice) -> Outcome {
-    logging.start()?;
+    let _log = logging.start()?;
     runtime(1)?
         .block_on(client::run(&file.config))
         .map_err(|error| Failure::new(error.exit(), error))
@@ -42,7 +42,7 @@ pub(super) struct Qnetd {
 }
 
 pub(super) fn qnetd(Qnetd { port, data_dir, logging }: &Qnetd) -> Outcome {
-    logging.start()?;
+    let _log = logging.start()?;
     runtime(1)?
         .block_on(server::run(*port, data_dir))
         .map_err(|error| Failure::new(error.exit(), error))

@@ -41,7 +41,7 @@ pub(crate) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
         );
         return Err(Failure::new(Exit::Usage, message));
     }
-    arguments.logging.start()?;
+    let _log = arguments.logging.start()?;
     if arguments.exit_with_stdin {
         exit_with_stdin();
     }
