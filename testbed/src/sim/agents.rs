@@ -67,6 +67,9 @@ pub(super) struct AgentRun {
     /// The steps that are still to come, each with its delay after the one before. A step waits for
     /// the one before, so that none overtakes another when the machine stands still.
     steps: VecDeque<(u64, Step)>,
+    /// The level that a fencing has reached, and whether its executor wants no further one.
+    level: usize,
+    is_last_level: bool,
     /// The change of an attribute that the agent waits for, and until when.
     attribute: Option<(u64, u64)>,
     /// Whether the agent was given up. A fence device may act all the same.
@@ -78,11 +81,16 @@ pub(super) struct AgentRun {
 /// A step of an agent's run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Step {
-    /// The service, or the fence device, does what it was told.
-    Effect,
+    /// The service, or the fence device of this level, does what it was told.
+    Effect(usize),
+    /// A fencing goes on with this level.
+    Level(usize),
     /// The agent ends.
     End,
 }
+
+/// The steps before the end of a run with their times, the time of the end, and the result.
+type Course = (Vec<(u64, Step)>, u64, Ending);
 
 /// The result of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -135,7 +143,7 @@ impl World {
             Some(fencing) => self.play_in_turn(machine, &fencing),
             None => {
                 let (effect, ends, ended) = self.play(machine, &operation);
-                (Vec::from_iter(effect), ends, ended)
+                (Vec::from_iter(effect.map(|at| (at, Step::Effect(0)))), ends, ended)
             }
         };
         let process = OsProcess { id: number as u32, started: number };
@@ -148,7 +156,9 @@ impl World {
                 operation,
                 ended,
                 began_at: self.date(machine),
-                steps: steps(&effects, ends),
+                steps: steps(effects, ends),
+                level: 0,
+                is_last_level: false,
                 attribute: None,
                 over: false,
                 troubles: Vec::new(),
@@ -221,12 +231,13 @@ impl World {
     }
 
     /// One fence device after the other, until one says that it did it.
-    fn play_in_turn(&mut self, machine: MachineId, fencing: &Fencing) -> (Vec<u64>, u64, Ending) {
+    fn play_in_turn(&mut self, machine: MachineId, fencing: &Fencing) -> Course {
         let (mut effects, mut over) = (Vec::new(), 0);
         let mut last = Ending::Honest;
-        for attempt in fencing.attempts() {
+        for (level, attempt) in fencing.attempts().enumerate() {
+            effects.extend((level > 0).then_some((over, Step::Level(level))));
             let (effect, ends, ended) = self.play(machine, &attempt.operation);
-            effects.extend(effect.map(|at| over + at));
+            effects.extend(effect.map(|at| (over + at, Step::Effect(level))));
             over += ends;
             last = ended;
             if last == Ending::Honest {
@@ -237,17 +248,19 @@ impl World {
     }
 
     /// Levels of devices that switch one plug each. The only effect is the moment at which both plugs are off.
-    fn play_levels(&mut self, machine: MachineId, fencing: &Fencing) -> (Vec<u64>, u64, Ending) {
+    fn play_levels(&mut self, machine: MachineId, fencing: &Fencing) -> Course {
         let (mut effects, mut over, mut last) = (Vec::new(), 0, Ending::Honest);
-        for level in &fencing.levels {
+        for (level, attempts) in fencing.levels.iter().enumerate() {
+            effects.extend((level > 0).then_some((over, Step::Level(level))));
             let mut off = BTreeSet::new();
             last = Ending::Honest;
-            for Attempt { operation, required } in level {
+            for Attempt { operation, required } in attempts {
                 let (effect, ends, ended) = self.play(machine, operation);
                 let action = operation.parameter("action");
                 if effect.is_some() && action != Some("on") {
                     off.insert(&operation.resource);
-                    effects.extend(effect.filter(|_| off.len() == 2).map(|at| over + at));
+                    let effect = effect.filter(|_| off.len() == 2);
+                    effects.extend(effect.map(|at| (over + at, Step::Effect(level))));
                 }
                 if action != Some("off") {
                     off.remove(&operation.resource);
@@ -361,11 +374,14 @@ impl World {
             return;
         };
         let step = run.steps.pop_front();
+        if let Some((_, Step::Level(level))) = step {
+            run.reach(level);
+        }
         let run = run.clone();
         match step {
-            Some((_, Step::Effect)) => self.agent_effect(number, &run),
+            Some((_, Step::Effect(_))) => self.agent_effect(number, &run),
             Some((_, Step::End)) => self.agent_end(number, &run),
-            None => {}
+            Some((_, Step::Level(_))) | None => {}
         }
         self.next_step(number);
     }
@@ -575,22 +591,31 @@ impl World {
         }
     }
 
-    /// An executor kills the agent of a run that a later order pre-empts. A fence agent is never killed.
+    /// An executor kills the agent of a run that a later order pre-empts. A fencing ends after its present level.
     pub(super) fn cancel_run(&mut self, machine: MachineId, run: RunId) {
         let life = self.machines[machine].lives[Part::Executor as usize];
-        let is_it = |agent: &AgentRun| {
-            (agent.machine, agent.life, agent.run) == (machine, life, run)
-                && agent.operation.task != FENCE
-        };
-        let Some(number) = self.runs.iter().find(|(_, agent)| is_it(agent)).map(|(at, _)| *at)
+        let mut runs = self.runs.iter_mut();
+        let Some((&number, agent)) =
+            runs.find(|(_, it)| (it.machine, it.life, it.run) == (machine, life, run))
         else {
             return;
         };
+        if agent.operation.task == FENCE {
+            agent.is_last_level = true;
+            return;
+        }
         self.runs.remove(&number);
-        let outcome = Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Cancelled, "");
+        let outcome = cancelled();
         if let Some(executor) = self.machines[machine].executor.as_mut() {
             executor.inbox.push_back(Input::Ended { run, outcome });
         }
+    }
+
+    /// Whether a fence device has got an order that it is still going to carry out.
+    pub(super) fn is_device_late(&self) -> bool {
+        self.runs.values().any(|run| {
+            run.operation.task == FENCE && run.steps.iter().any(|(_, step)| run.has_ordered(*step))
+        })
     }
 
     /// Whether a machine's agents do something that was ordered.
@@ -600,6 +625,30 @@ impl World {
             run.machine == machine && !run.over && !repeats
         })
     }
+}
+
+impl AgentRun {
+    fn has_ordered(&self, step: Step) -> bool {
+        matches!(step, Step::Effect(level) if level <= self.level)
+    }
+
+    /// Begins a level of a fencing, or ends it. The devices of earlier levels may still act.
+    fn reach(&mut self, level: usize) {
+        if !self.is_last_level {
+            self.level = level;
+            return;
+        }
+        let timed = self.steps.iter().scan(0, |at, (wait, step)| {
+            *at += wait;
+            Some((*at, *step))
+        });
+        self.steps = steps(timed.filter(|(_, step)| self.has_ordered(*step)).collect(), 0);
+        self.ended = Ending::Says(cancelled());
+    }
+}
+
+fn cancelled() -> Outcome {
+    Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Cancelled, "")
 }
 
 /// The result of an agent that fails.
@@ -616,10 +665,9 @@ fn is_stateful(operation: &Operation) -> bool {
     operation.agent.kind.ends_with(STATEFUL)
 }
 
-/// The steps of a run in order, from the times of its effects and of its end.
-fn steps(effects: &[u64], ends: u64) -> VecDeque<(u64, Step)> {
-    let effects = effects.iter().map(|at| (*at, Step::Effect));
-    let mut times: Vec<_> = effects.chain([(ends, Step::End)]).collect();
+/// The steps of a run in order, from their times and that of its end.
+fn steps(mut times: Vec<(u64, Step)>, ends: u64) -> VecDeque<(u64, Step)> {
+    times.push((ends, Step::End));
     times.sort_unstable();
     let mut before = 0;
     let step = |(at, step)| (at - std::mem::replace(&mut before, at), step);

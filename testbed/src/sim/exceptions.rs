@@ -64,6 +64,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "fences",
     ),
     (
+        "A fence device may act late on an order that it already has. The aftermath begins after that.",
+        Unknowable,
+        "agents.rs",
+        "is_device_late",
+    ),
+    (
         "A node may still unfence itself after its fencing, by an earlier order. What runs there is checked.",
         Unknowable,
         "check/lives.rs",

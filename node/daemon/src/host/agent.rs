@@ -303,7 +303,17 @@ impl Agents {
     }
 
     /// Fences a node.
-    pub fn fence(&self, mut fencing: Fencing, run: Run) -> Pending<Outcome> {
+    pub fn fence(&self, fencing: Fencing, run: Run) -> Pending<Outcome> {
+        self.fence_in_levels(fencing, run, || ())
+    }
+
+    /// The same, with a call before each level. Until the next agent starts, the fencing can be dropped without harm.
+    pub(crate) fn fence_in_levels(
+        &self,
+        mut fencing: Fencing,
+        run: Run,
+        at_rest: impl Fn() + Send + Sync + 'static,
+    ) -> Pending<Outcome> {
         // Another device may do without.
         for attempt in fencing.levels.iter_mut().flatten() {
             if let Err(outcome) = secrets::reveal(&mut attempt.operation) {
@@ -311,7 +321,7 @@ impl Agents {
             }
         }
         let fence = self.fence.clone();
-        Box::pin(async move { fence.carry_out(fencing, run).await })
+        Box::pin(async move { fence.carry_out(fencing, run, &at_rest).await })
     }
 
     /// The meta-data of an agent, as text and as understood.

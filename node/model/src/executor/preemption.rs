@@ -41,7 +41,7 @@ impl Executor {
     }
 
     /// Cancels the fencings that were ordered without a quorum. There is a leader again, and their targets may be part of
-    /// its quorum. The shell only ends those that have not called a device yet.
+    /// its quorum. The shell lets a level finish that has called a device.
     pub(super) fn cancel_take_over(&mut self, out: &mut Effects) {
         let is_take_over =
             |order: &Order| order.work.task() == FENCE && self.alone.contains(&order.key);

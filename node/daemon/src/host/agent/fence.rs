@@ -22,7 +22,7 @@ mod input;
 mod reach;
 mod switch;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -330,7 +330,7 @@ impl Agent for Fence {
                 "monitor" if !started() => done(ResultCode::NOT_RUNNING),
                 "monitor" | "validate-all" => self.call(&operation, &operation.task, &run).await,
                 // The executor has waited for its start.
-                FENCE => self.fence(&operation, 0, &run).await,
+                FENCE => self.fence(&operation, 0, &run, None).await,
                 task => Outcome::not_supported(format!("fence devices have no task '{task}'")),
             }
         })

@@ -1,10 +1,8 @@
 //! Kills the agent of a run that a later order pre-empts.
 
-use std::sync::{Arc, Mutex, PoisonError};
-
 use lockstep_base::process::{KillScope, Process};
 use lockstep_model::orders::{Outcome, ResultCode, Status};
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 
 use crate::host::agent::Pending;
 
@@ -28,20 +26,25 @@ pub(super) struct Cancellable {
 
 /// The process of a run's agent: the latest one, if several run one after the other.
 #[derive(Clone, Default)]
-pub(super) struct Agent(Arc<Mutex<Option<Process>>>);
+pub(super) struct Agent(watch::Sender<Option<Process>>);
 
 impl Agent {
     pub(super) fn started(&self, process: Process) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(process);
+        self.0.send_replace(Some(process));
+    }
+
+    /// Notes that no agent runs, and that none has left its work half done.
+    pub(super) fn rests(&self) {
+        self.0.send_replace(None);
     }
 
     /// Its process group.
     pub(super) fn group(&self) -> Option<u32> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).map(|process| process.id)
+        self.0.borrow().map(|process| process.id)
     }
 
     pub(super) fn kill(&self, scope: KillScope) -> bool {
-        let process = *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let process = *self.0.borrow();
         process.is_some_and(|process| process.kill_agent(scope))
     }
 }
@@ -52,8 +55,8 @@ impl Cancellable {
         (Cancel(cancel), Self { cancelled, agent: Agent::default(), scope, is_fencing: false })
     }
 
-    /// The same for a fencing, which can only be cancelled until its first agent starts. Afterwards, one of a
-    /// machine's power supplies might stay off.
+    /// The same for a fencing, which can only be cancelled while its agent [rests](Agent::rests). Within a level,
+    /// one of a machine's power supplies might stay off.
     pub(super) fn for_fencing(scope: KillScope) -> (Cancel, Self) {
         let (cancel, run) = Self::new(scope);
         (cancel, Self { is_fencing: true, ..run })
@@ -69,17 +72,23 @@ impl Cancellable {
     /// [`super::survivors`] keeps track of it instead.
     pub(super) async fn ended(self, mut run: Pending<Outcome>) -> Outcome {
         let Self { cancelled, agent, scope, is_fencing } = self;
+        let may_end = async {
+            cancelled.await.ok()?;
+            if is_fencing && agent.group().is_some() {
+                tracing::warn!("a fencing has reached its device, and ends after this level");
+                agent.0.subscribe().wait_for(Option::is_none).await.ok()?;
+            }
+            Some(())
+        };
         tokio::select! {
-            outcome = &mut run => outcome,
-            Ok(()) = cancelled => {
-                if is_fencing && agent.group().is_some() {
-                    tracing::warn!("a fencing has reached its device, and cannot be taken back");
-                    return run.await;
-                }
+            // A run that has just come to rest must not go on.
+            biased;
+            Some(()) = may_end => {
                 let was_running = agent.kill(scope);
                 tracing::info!(was_running, "cancelled a run that is no longer needed");
                 Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Cancelled, "")
             }
+            outcome = &mut run => outcome,
         }
     }
 }

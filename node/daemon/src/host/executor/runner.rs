@@ -40,7 +40,10 @@ impl Runner {
         };
         let (runner, agent, clock) = (self.clone(), cancellable.agent(), Clock::start());
         let ended = match fencing {
-            Some(fencing) => self.agents.fence(fencing, self.about(run, &order, &agent)),
+            Some(fencing) => {
+                let (about, agent) = (self.about(run, &order, &agent), agent.clone());
+                self.agents.fence_in_levels(fencing, about, move || agent.rests())
+            }
             None => self.clone().operate(run, order.clone(), operation.clone(), agent.clone()),
         };
         let ended = self.clone().in_turn(operation.clone(), force, ended);

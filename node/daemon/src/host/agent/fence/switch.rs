@@ -19,18 +19,33 @@ use crate::host::agent::ocf::complete_reason;
 const HARMLESS: [&str; 7] =
     ["on", "status", "monitor", "list", "list-status", "metadata", "validate-all"];
 
+/// Is called before a level switches anything. The caller may then drop the fencing.
+type AtRest<'a> = &'a (dyn Fn() + Sync);
+
 impl Fence {
     /// Fences with one device, after the delay that the cluster wants besides the device's own. The reason of a failure
     /// begins with the name of the device.
-    pub(super) async fn fence(&self, operation: &Operation, delay_ms: u64, run: &Run) -> Outcome {
-        let mut outcome = self.attempt(operation, delay_ms, run).await;
+    pub(super) async fn fence(
+        &self,
+        operation: &Operation,
+        delay_ms: u64,
+        run: &Run,
+        at_rest: Option<AtRest<'_>>,
+    ) -> Outcome {
+        let mut outcome = self.attempt(operation, delay_ms, run, at_rest).await;
         if outcome.code != ResultCode::OK {
             outcome.reason = format!("{}: {}", operation.resource, outcome.reason);
         }
         outcome
     }
 
-    async fn attempt(&self, operation: &Operation, delay_ms: u64, run: &Run) -> Outcome {
+    async fn attempt(
+        &self,
+        operation: &Operation,
+        delay_ms: u64,
+        run: &Run,
+        at_rest: Option<AtRest<'_>>,
+    ) -> Outcome {
         let device = Device::new(&operation.parameters);
         let mut action = device.last("action").unwrap_or("reboot");
         let target = device.last(TARGET).unwrap_or_default();
@@ -54,6 +69,10 @@ impl Fence {
         if takes_power && HARMLESS.contains(&of_agent) {
             let reason = format!("pcmk_{action}_action={of_agent} does not fence a node");
             return Outcome::error(reason);
+        }
+        if let Some(at_rest) = at_rest {
+            at_rest();
+            tokio::task::yield_now().await;
         }
         if takes_power {
             let (base_ms, max_ms) = device.delay_ms(target);
@@ -136,7 +155,12 @@ impl Fence {
     }
 
     /// Fences with one device after the other.
-    pub(in crate::host::agent) async fn carry_out(&self, fencing: Fencing, run: Run) -> Outcome {
+    pub(in crate::host::agent) async fn carry_out(
+        &self,
+        fencing: Fencing,
+        run: Run,
+        at_rest: AtRest<'_>,
+    ) -> Outcome {
         let mut failures: Vec<String> = Vec::new();
         let mut last = Outcome::new(ResultCode::UNKNOWN_ERROR, Status::NoFenceDevice, "");
         for level in &fencing.levels {
@@ -147,7 +171,8 @@ impl Fence {
                     continue;
                 }
                 let delay_ms = operation.start_delay_ms;
-                let outcome = self.fence(operation, delay_ms, &run).await;
+                let at_rest = done.is_empty().then_some(at_rest);
+                let outcome = self.fence(operation, delay_ms, &run, at_rest).await;
                 let succeeded = outcome.code == ResultCode::OK;
                 done.push(outcome.reason.clone());
                 if !succeeded {

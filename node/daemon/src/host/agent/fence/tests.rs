@@ -36,20 +36,7 @@ impl Shed {
     /// Agents with these actions, whose meta-data names the plug like this.
     fn new(actions: &str, plug: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let fence = folder.path().join("fence");
-        std::fs::create_dir(&fence).unwrap();
-        for name in ["fence_a", "fence_b"] {
-            let path = fence.join(name);
-            std::fs::write(&path, SCRIPT).unwrap();
-            std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).unwrap();
-        }
-        let actions: String =
-            actions.split(' ').map(|action| format!("<action name=\"{action}\"/>")).collect();
-        let metadata = format!(
-            "<?xml version=\"1.0\" ?>\n<resource-agent name=\"fence_a\"><parameters><parameter \
-             name=\"{plug}\"/></parameters><actions>{actions}</actions></resource-agent>"
-        );
-        std::fs::write(fence.join("metadata"), metadata).unwrap();
+        install(folder.path(), actions, plug);
         let agents = Agents::new(site(folder.path()));
         Self { folder, agents }
     }
@@ -75,6 +62,29 @@ impl Shed {
     }
 }
 
+fn install(folder: &Path, actions: &str, plug: &str) {
+    let fence = folder.join("fence");
+    std::fs::create_dir(&fence).unwrap();
+    for name in ["fence_a", "fence_b"] {
+        let path = fence.join(name);
+        std::fs::write(&path, SCRIPT).unwrap();
+        std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).unwrap();
+    }
+    let actions: String =
+        actions.split(' ').map(|action| format!("<action name=\"{action}\"/>")).collect();
+    let metadata = format!(
+        "<?xml version=\"1.0\" ?>\n<resource-agent name=\"fence_a\"><parameters><parameter \
+             name=\"{plug}\"/></parameters><actions>{actions}</actions></resource-agent>"
+    );
+    std::fs::write(fence.join("metadata"), metadata).unwrap();
+}
+
+/// A node with the agents `fence_a` and `fence_b`.
+pub(crate) fn site_with_devices(folder: &Path) -> Site {
+    install(folder, "on off reboot", "plug");
+    site(folder)
+}
+
 fn site(folder: &Path) -> Site {
     Site {
         node: "n1".into(),
@@ -94,7 +104,7 @@ fn quiet() -> Run {
 }
 
 /// Fencing of n2 by a device.
-fn fence(kind: &str, action: &str, parameters: &[(&str, &str)]) -> Operation {
+pub(crate) fn fence(kind: &str, action: &str, parameters: &[(&str, &str)]) -> Operation {
     let given = [("action", action), (TARGET, "n2")];
     let all = parameters.iter().chain(&given);
     let all = all.map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
