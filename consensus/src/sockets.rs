@@ -18,6 +18,15 @@ pub struct Socket {
     pub is_unanswered: bool,
 }
 
+/// The numbers of a socket's packets with data, since it was opened.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Packets {
+    pub sent: u32,
+    /// Those that were repeated, and did not arrive twice. So the packets for a machine that pauses do not count.
+    pub lost: u32,
+}
+
 /// `SOCK_DIAG_BY_FAMILY` of the kernel's headers.
 const BY_FAMILY: u16 = 20;
 /// `NLM_F_REQUEST` of the kernel's headers.
@@ -32,6 +41,15 @@ const TIMER_AT: usize = HEADER_BYTES + 2;
 /// The offset of the user in `inet_diag_msg`; the inode comes next.
 const UID_AT: usize = HEADER_BYTES + 4 + SOCKET_BYTES + 12;
 
+/// The offset of the attributes that follow `inet_diag_msg`.
+const ATTRIBUTES_AT: usize = UID_AT + 8;
+/// `INET_DIAG_INFO`: the attribute with `tcp_info`.
+const INFO: u16 = 2;
+/// The offsets of `tcpi_total_retrans`, `tcpi_data_segs_out` and `tcpi_dsack_dups` in it.
+const REPEATED_AT: usize = 100;
+const SENT_AT: usize = 156;
+const DOUBLED_AT: usize = 216;
+
 /// The timer by which data is sent again.
 const REPEATS_DATA: u8 = 1;
 /// The timer by which a system that takes nothing is asked whether it does again.
@@ -39,7 +57,17 @@ const PROBES_WINDOW: u8 = 4;
 
 /// The socket with the first address that is connected to the second. `None` if there is no answer,
 /// or none about it.
-pub fn find((near, far): (SocketAddr, SocketAddr)) -> Option<Socket> {
+pub fn find(ends: (SocketAddr, SocketAddr)) -> Option<Socket> {
+    ask(&question(ends, 0), read)
+}
+
+/// The packets of that socket. `None` also while they are unanswered, because their fate is open.
+#[doc(hidden)]
+pub fn packets(ends: (SocketAddr, SocketAddr)) -> Option<Packets> {
+    ask(&question(ends, 1 << (INFO - 1)), read_packets)
+}
+
+fn ask<T>(question: &[u8], read: fn(&[u8]) -> Option<T>) -> Option<T> {
     let socket = socket_with(
         AddressFamily::NETLINK,
         SocketType::DGRAM,
@@ -47,15 +75,15 @@ pub fn find((near, far): (SocketAddr, SocketAddr)) -> Option<Socket> {
         Some(netlink::SOCK_DIAG),
     );
     let socket = socket.ok()?;
-    send(&socket, &question((near, far)), SendFlags::empty()).ok()?;
-    let mut answer = [0; 512];
+    send(&socket, question, SendFlags::empty()).ok()?;
+    let mut answer = [0; 1024];
     // The kernel has answered when the question is sent.
     let (_, length) = recv(&socket, &mut answer, RecvFlags::DONTWAIT).ok()?;
     read(answer.get(..length)?)
 }
 
 /// `nlmsghdr` and `inet_diag_req_v2`.
-fn question((near, far): (SocketAddr, SocketAddr)) -> Vec<u8> {
+fn question((near, far): (SocketAddr, SocketAddr), extensions: u8) -> Vec<u8> {
     let [near_ip, far_ip] = [near, far].map(|end| end.ip().to_canonical());
     let family = match near_ip {
         IpAddr::V4(_) => AddressFamily::INET,
@@ -71,8 +99,7 @@ fn question((near, far): (SocketAddr, SocketAddr)) -> Vec<u8> {
     let tcp = rustix::net::ipproto::TCP.as_raw().get();
     bytes.push(family.as_raw() as u8);
     bytes.push(tcp as u8);
-    // No extensions.
-    bytes.extend([0; 2]);
+    bytes.extend([extensions, 0]);
     let any_state = u32::MAX;
     bytes.extend(any_state.to_ne_bytes());
     for end in [near, far] {
@@ -94,20 +121,35 @@ fn question((near, far): (SocketAddr, SocketAddr)) -> Vec<u8> {
 
 /// Reads `nlmsghdr` and `inet_diag_msg`.
 fn read(answer: &[u8]) -> Option<Socket> {
-    let kind = u16::from_ne_bytes(answer.get(4..6)?.try_into().ok()?);
-    let word = |at: usize| {
-        let bytes = answer.get(at..at + 4)?;
-        Some(u32::from_ne_bytes(bytes.try_into().ok()?))
-    };
     // An error, as for a socket that is not there, has another kind.
-    (kind == BY_FAMILY).then_some(())?;
+    (half_word(answer, 4)? == BY_FAMILY).then_some(())?;
     let is_unanswered = match (*answer.get(TIMER_AT)?, *answer.get(TIMER_AT + 1)?) {
         (REPEATS_DATA, times) => times > 0,
         // The last one may just be under way, and one may have been lost.
         (PROBES_WINDOW, times) => times > 2,
         _ => false,
     };
-    Some(Socket { uid: word(UID_AT)?, inode: word(UID_AT + 4)?, is_unanswered })
+    Some(Socket { uid: word(answer, UID_AT)?, inode: word(answer, UID_AT + 4)?, is_unanswered })
+}
+
+fn read_packets(answer: &[u8]) -> Option<Packets> {
+    read(answer).filter(|socket| !socket.is_unanswered)?;
+    let mut rest = answer.get(ATTRIBUTES_AT..)?;
+    // Each attribute begins with its length and its kind.
+    while half_word(rest, 2)? != INFO {
+        rest = rest.get(usize::from(half_word(rest, 0)?).max(1).next_multiple_of(4)..)?;
+    }
+    let info = rest.get(4..usize::from(half_word(rest, 0)?))?;
+    let lost = word(info, REPEATED_AT)?.saturating_sub(word(info, DOUBLED_AT)?);
+    Some(Packets { sent: word(info, SENT_AT)?, lost })
+}
+
+fn half_word(bytes: &[u8], at: usize) -> Option<u16> {
+    Some(u16::from_ne_bytes(*bytes.get(at..)?.first_chunk()?))
+}
+
+fn word(bytes: &[u8], at: usize) -> Option<u32> {
+    Some(u32::from_ne_bytes(*bytes.get(at..)?.first_chunk()?))
 }
 
 #[cfg(test)]
@@ -136,6 +178,10 @@ mod tests {
         let own = rustix::process::geteuid().as_raw();
         assert_eq!((found.uid, found.is_unanswered), (own, false));
         assert!(found.inode > 0);
+        assert!(
+            packets((near.local_addr().expect("it is open"), address))
+                .is_some_and(|it| it.sent > 0)
+        );
     }
 
     #[test]
@@ -149,6 +195,20 @@ mod tests {
             let found = read(&answer).expect("it is an answer");
             assert_eq!(found.is_unanswered, is_unanswered, "timer {timer}, {times} times");
         }
+    }
+
+    #[test]
+    fn a_packet_that_arrived_twice_was_not_lost() {
+        let mut answer = vec![0; ATTRIBUTES_AT];
+        answer[4..6].copy_from_slice(&BY_FAMILY.to_ne_bytes());
+        let mut info = [0; 232];
+        for (at, number) in [(SENT_AT, 50_u32), (REPEATED_AT, 7), (DOUBLED_AT, 2)] {
+            info[at..at + 4].copy_from_slice(&number.to_ne_bytes());
+        }
+        answer.extend([5, 8, 0, 0, 236, INFO].map(u16::to_ne_bytes).concat());
+        answer.extend(info);
+        assert_eq!(read_packets(&answer), Some(Packets { sent: 50, lost: 5 }));
+        assert!((0..answer.len()).all(|end| read_packets(&answer[..end]).is_none()));
     }
 
     #[test]

@@ -29,6 +29,8 @@ const COMPACT_RUNNING_FROM: u64 = 48 << 10;
 const DISK_RETRY_US: u64 = 200_000;
 /// Number of such attempts before the executor ends.
 const DISK_RETRIES: u32 = 15;
+/// Number of such pauses after which an executor ends whose write has not returned.
+const STALL_LOOKS: u32 = 150;
 
 /// An executor that runs.
 pub(super) struct ExecutorProcess {
@@ -60,6 +62,9 @@ impl World {
         }
         if self.has_tenure_ended(machine) || self.machines[machine].left {
             return;
+        }
+        if self.greys.has_frozen_journal(machine) || self.greys.has_read_only_journal(machine) {
+            return self.after(500_000, Event::StartExecutor(machine));
         }
         self.machines[machine].lives[Part::Executor as usize] += 1;
         let process = self.process(machine, Part::Executor);
@@ -353,6 +358,12 @@ impl World {
             return;
         }
         let machine = process.machine;
+        if self.greys.has_frozen_journal(machine) {
+            return self.write_again(process, STALL_LOOKS, "the disk has not answered");
+        }
+        if self.greys.has_read_only_journal(machine) {
+            return self.write_again(process, DISK_RETRIES, "Read-only file system");
+        }
         let Some(executor) = self.executor(machine) else {
             return;
         };
@@ -363,22 +374,13 @@ impl World {
         match executor.journal.append(&effects.records, durable) {
             Ok(()) => executor.failures = 0,
             Err(JournalError::Io { error, .. })
-                if error.kind() == std::io::ErrorKind::StorageFull
-                    && executor.failures < DISK_RETRIES =>
+                if error.kind() == std::io::ErrorKind::StorageFull =>
             {
-                executor.failures += 1;
                 executor.writing = Some(effects);
                 self.summary.full_disks += 1;
-                self.after(DISK_RETRY_US, Event::JournalWritten(process));
-                return;
+                return self.write_again(process, DISK_RETRIES, "the disk is full");
             }
-            Err(error) => {
-                note!(self, "executor n{} stops: {error}", machine + 1);
-                self.end_process(machine, Part::Executor, true);
-                let wait = 200_000 + self.random.below(1_000_000);
-                self.after(wait, Event::StartExecutor(machine));
-                return;
-            }
+            Err(error) => return self.write_again(process, 0, &error.to_string()),
         }
         if executor.journal.size() > COMPACT_RUNNING_FROM {
             let checkpoint = executor.core.checkpoint();
@@ -389,6 +391,20 @@ impl World {
         self.store_tenancy(machine, tenancy);
         self.executor_does(machine, effects);
         self.pump_executor(machine);
+    }
+
+    /// Tries a write later, or ends the executor after this many attempts.
+    fn write_again(&mut self, process: Process, attempts: u32, why: &str) {
+        let machine = process.machine;
+        let Some(executor) = self.executor(machine) else { return };
+        if executor.failures < attempts {
+            executor.failures += 1;
+            return self.after(DISK_RETRY_US, Event::JournalWritten(process));
+        }
+        note!(self, "executor n{} stops: {why}", machine + 1);
+        self.end_process(machine, Part::Executor, true);
+        let wait = 200_000 + self.random.below(1_000_000);
+        self.after(wait, Event::StartExecutor(machine));
     }
 
     fn executor_does(&mut self, machine: MachineId, effects: Effects) {

@@ -17,6 +17,8 @@ use super::world::{Event, MachineId, Part, World, note};
 
 /// Runs of the mixed mode with such faults during their trouble, per thousand.
 const SHARE: u64 = 300;
+/// Runs in which a bad disk also has the executor's journal, and ports are closed instead of paths, per thousand.
+const HARSH: u64 = 400;
 /// The mean time between two of them, and the longest time that one lasts, in microseconds.
 const EVERY_US: u64 = 15_000_000;
 const LONGEST_US: u64 = 25_000_000;
@@ -38,6 +40,8 @@ pub(super) enum Grey {
     },
     ReadOnly(MachineId),
     BrokenPath(MachineId, MachineId),
+    /// No other machine can connect to this one's controller. Its own connections work.
+    ClosedPort(MachineId),
     /// Only small messages between controllers reach this machine, or leave it.
     SmallPackets(MachineId),
     /// This machine is out of reach for most of a second, again and again.
@@ -63,6 +67,7 @@ pub(super) struct Greys {
     active: Vec<(Grey, u64)>,
     /// Whether there has been any. Until then, there is nothing to measure.
     is_used: bool,
+    is_harsh: bool,
 }
 
 impl Greys {
@@ -76,6 +81,7 @@ impl Greys {
             random,
             active: Vec::new(),
             is_used: false,
+            is_harsh: Random::new(simulation.seed ^ 0x04a2_5400).per_mille(HARSH),
         }
     }
 
@@ -89,6 +95,14 @@ impl Greys {
 
     pub(super) fn frozen_since(&self, machine: MachineId) -> Option<u64> {
         self.since(|grey| matches!(grey, Grey::Frozen { first, count } if (first..first + count).contains(&machine)))
+    }
+
+    pub(super) fn has_frozen_journal(&self, machine: MachineId) -> bool {
+        self.is_harsh && self.frozen_since(machine).is_some()
+    }
+
+    pub(super) fn has_read_only_journal(&self, machine: MachineId) -> bool {
+        self.is_harsh && self.has(Grey::ReadOnly(machine))
     }
 
     fn narrow_since(&self, ends: [MachineId; 2]) -> Option<u64> {
@@ -119,7 +133,7 @@ pub(super) fn world(simulation: &Simulation, setup: Setup) -> World {
 impl World {
     /// Chooses a state for the machines of these controllers.
     pub(super) fn some_grey(&mut self, controllers: usize) -> Grey {
-        let random = &mut self.greys.random;
+        let Greys { random, is_harsh, .. } = &mut self.greys;
         let mut below = |limit: usize| random.below(limit as u64) as usize;
         let machine = below(controllers);
         match below(6) {
@@ -128,6 +142,7 @@ impl World {
                 Grey::Frozen { first: machine.min(controllers - count), count }
             }
             1 => Grey::ReadOnly(machine),
+            2 if *is_harsh => Grey::ClosedPort(machine),
             2 => Grey::BrokenPath(machine, (machine + 1 + below(controllers - 1)) % controllers),
             3 => Grey::SmallPackets(machine),
             4 => Grey::Lossy(machine),
@@ -184,6 +199,7 @@ impl World {
         self.summary.grey_faults += 1;
         match grey {
             Grey::BrokenPath(a, b) => self.network.cut(&path(a, b)),
+            Grey::ClosedPort(machine) => self.network.close_port(machine),
             Grey::Lossy(machine) => self.after(1, Event::Grey(GreyEvent::Drop(machine))),
             Grey::NoExecutor(machine) => self.end_process(machine, Part::Executor, true),
             Grey::Frozen { .. } | Grey::ReadOnly(_) | Grey::SmallPackets(_) => {}
@@ -198,6 +214,7 @@ impl World {
         self.greys.active.retain(|(other, _)| *other != grey);
         match grey {
             Grey::BrokenPath(a, b) => self.network.mend(&path(a, b)),
+            Grey::ClosedPort(machine) => self.network.open_port(machine),
             Grey::NoExecutor(machine) => self.after(1_000, Event::StartExecutor(machine)),
             _ => {}
         }
@@ -267,11 +284,28 @@ impl World {
         let lines =
             self.machines[machine].controller.iter().flat_map(|it| it.lines.keys().copied());
         let arrives =
-            |to: &MachineId| self.knows_tenures(*to) && self.network.connects(machine, *to);
+            |to: &MachineId| self.knows_tenures(*to) && self.network.can_call(machine, *to, true);
         for to in Vec::from_iter(lines.filter(|_| self.knows_tenures(machine)).filter(arrives)) {
             let event = Event::Health(self.process(to, Part::Controller), Box::new(report.clone()));
             self.after(REPORT_US, event);
         }
+    }
+
+    /// A report arrives, and may get one as its answer.
+    pub(super) fn hear_health(&mut self, machine: MachineId, report: Box<Health>) {
+        let controller = self.machines[machine].controller.as_ref();
+        let answer = controller.and_then(|it| it.core.health_in_return(&report));
+        let has_called = |from: &MachineId| {
+            let caller = self.machines[*from].controller.as_ref();
+            caller.is_some_and(|it| it.lines.contains_key(&machine))
+                && self.network.can_call(*from, machine, true)
+                && !self.stands_still(machine, Part::Controller)
+        };
+        if let Some((from, answer)) = self.machine_of(report.node()).filter(has_called).zip(answer)
+        {
+            self.after(REPORT_US, Event::Health(self.process(from, Part::Controller), answer));
+        }
+        self.core_hears(machine, Input::Health(report));
     }
 
     pub(super) fn hand_over(&mut self, machine: MachineId, to: &str, why: &str) {

@@ -27,6 +27,8 @@ pub(super) struct Network {
     cut: BTreeMap<(MachineId, MachineId), u32>,
     /// Links that are cut only for messages between controllers; counted as well.
     cut_between_controllers: BTreeMap<(MachineId, MachineId), u32>,
+    /// The machines that accept no connections from others.
+    closed: BTreeSet<MachineId>,
 }
 
 /// Ways to cut, or to repair: directions, and whether only controllers are concerned.
@@ -55,6 +57,14 @@ impl Network {
         }
     }
 
+    pub(super) fn close_port(&mut self, machine: MachineId) {
+        self.closed.insert(machine);
+    }
+
+    pub(super) fn open_port(&mut self, machine: MachineId) {
+        self.closed.remove(&machine);
+    }
+
     pub(super) fn heal(&mut self) {
         self.cut.clear();
         self.cut_between_controllers.clear();
@@ -66,7 +76,29 @@ impl Network {
 
     /// Whether two machines can ask each other.
     pub(super) fn connects(&self, a: MachineId, b: MachineId) -> bool {
-        self.is_open(a, b, true) && self.is_open(b, a, true)
+        self.can_call(a, b, true) && self.admits(b, a)
+    }
+
+    /// Whether the first machine can open a connection to the second one.
+    pub(super) fn can_call(
+        &self,
+        from: MachineId,
+        to: MachineId,
+        between_controllers: bool,
+    ) -> bool {
+        self.admits(from, to)
+            && self.is_open(from, to, between_controllers)
+            && self.is_open(to, from, between_controllers)
+    }
+
+    fn admits(&self, caller: MachineId, callee: MachineId) -> bool {
+        caller == callee || !self.closed.contains(&callee)
+    }
+
+    /// Whether data of a connection gets from one of its machines to the other one.
+    fn passes(&self, link: &Link, from: MachineId, to: MachineId) -> bool {
+        self.admits(link.ends[0].machine, link.ends[1].machine)
+            && self.is_open(from, to, link.is_between_controllers())
     }
 
     fn is_open(&self, from: MachineId, to: MachineId, between_controllers: bool) -> bool {
@@ -128,6 +160,7 @@ impl World {
         let (sender, receiver) = (message.from as usize - 1, message.to as usize - 1);
         let is_open = receiver < self.scenario.controllers
             && self.network.is_open(sender, receiver, true)
+            && self.network.admits(sender, receiver)
             && self.carries_packets(sender, receiver);
         let swallowed = self.is_half_open(sender, receiver);
         if swallowed && !message.is_snapshot() {
@@ -190,6 +223,9 @@ impl World {
                 continue;
             }
             for (at, peer) in [(here, other), (there, machine)] {
+                if !self.network.admits(at.machine, peer) {
+                    continue;
+                }
                 let delay = 200 + self.random.below(50_000);
                 if self.is_half_open(at.machine, peer) {
                     if self.bug == Some(Bug::KeepHalfOpen) {
@@ -226,8 +262,7 @@ impl World {
         let between = caller.part == Part::Controller;
         let reachable = self.lives(callee)
             && (caller.machine == to || self.has_known_address(to))
-            && self.network.is_open(caller.machine, to, between)
-            && self.network.is_open(to, caller.machine, between)
+            && self.network.can_call(caller.machine, to, between)
             && !self.stands_still(to, Part::Controller)
             && !self.stands_still(caller.machine, caller.part);
         let Some(cable) = self.working_cable(caller.machine, to).filter(|_| reachable) else {
@@ -286,7 +321,7 @@ impl World {
             || !self.lives(to)
             || self.stands_still(to.machine, to.part)
             || !self.carries(link.cable, from.machine, to.machine)
-            || !self.network.is_open(from.machine, to.machine, link.is_between_controllers())
+            || !self.network.passes(link, from.machine, to.machine)
         {
             return None;
         }
@@ -408,7 +443,7 @@ impl World {
             && self.lives(there)
             && !self.stands_still(there.machine, there.part)
             && self.carries(link.cable, there.machine, here.machine)
-            && self.network.is_open(there.machine, here.machine, link.is_between_controllers());
+            && self.network.passes(link, there.machine, here.machine);
         // A process that stood still has not listened: messages that came meanwhile wait for it.
         let listens = !self.stands_still(here.machine, here.part);
         let now = self.now;

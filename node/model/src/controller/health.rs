@@ -6,6 +6,7 @@
 
 mod clocks;
 mod cures;
+mod losses;
 mod survey;
 #[cfg(test)]
 mod tests;
@@ -18,6 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use self::clocks::Reading;
 pub(super) use self::cures::Cures;
+use self::losses::Losses;
 pub use self::survey::{Path, Survey, path};
 use super::{Controller, Effect};
 use crate::cluster::nodes::unsteady::UNSTEADY;
@@ -78,6 +80,12 @@ pub enum Measured {
         node: String,
         is_narrow: bool,
     },
+    /// The packets for this node's executor since the last measurement, if any were lost.
+    Losses {
+        node: String,
+        sent: u32,
+        lost: u32,
+    },
     /// A link to another controller has just failed, and a second one works. Connections move to that one.
     LinkLost,
 }
@@ -99,11 +107,13 @@ pub struct Health {
     silent: BTreeMap<String, u64>,
     /// The same for the online nodes whose executors are not connected.
     absent: BTreeMap<String, u64>,
+    /// The silent voters whose executors get their orders from this controller, as their leader.
+    led: BTreeSet<String>,
     /// The controllers that only get small packets.
     narrow: BTreeSet<String>,
     /// The errors of the disks with which other controllers have ended. These send their last reports only once.
     failed_disks: BTreeMap<String, String>,
-    /// The nodes whose connections keep breaking.
+    /// The nodes whose connections keep breaking, or lose many packets.
     unsteady: BTreeSet<String>,
     /// Whether it has stopped services for lack of a quorum within the last minutes.
     has_stopped: bool,
@@ -122,6 +132,7 @@ pub(super) struct Observations {
     silent: BTreeMap<String, u64>,
     absent: BTreeMap<String, u64>,
     breaks: BTreeMap<String, Breaks>,
+    losses: Losses,
     /// The reports by node, each with the time of its arrival.
     others: BTreeMap<String, (Health, u64)>,
     /// The latest tick, and the latest one that followed a pause or found no quorum.
@@ -139,6 +150,8 @@ struct Breaks {
     /// The process of the executor, and the last two times that it had to connect again, the later one first.
     executor: Option<u64>,
     reconnected_ms: [Option<u64>; 2],
+    /// When it was last found to lose many packets.
+    lossy_ms: Option<u64>,
     /// Whether the present period is the executor's restart.
     is_restart: bool,
     /// Whether the node has the leader's mark for them.
@@ -151,6 +164,12 @@ impl Breaks {
         let is_recent = |at_ms: &u64| is_within(BREAKS_WITHIN_MS, *at_ms, now);
         self.ended_ms.get(BREAKS - 1).is_some_and(is_recent)
             && self.reconnected_ms[1].as_ref().is_some_and(is_recent)
+            || self.lossy_ms.as_ref().is_some_and(is_recent)
+    }
+
+    fn clear(&mut self) {
+        self.ended_ms.clear();
+        self.lossy_ms = None;
     }
 }
 
@@ -200,6 +219,14 @@ impl Observations {
         }
     }
 
+    fn count_losses(&mut self, node: &str, sent: u32, lost: u32, now: Moment) {
+        if self.losses.add(node, sent, lost, now)
+            && let Some(breaks) = self.breaks.get_mut(node)
+        {
+            breaks.lossy_ms = Some(now.monotonic_ms);
+        }
+    }
+
     /// Counts a break for each node that was missed, and whose controller and executor are both heard again.
     fn count_breaks(&mut self, latest: &Health, now: Moment) {
         for node in self.own.unheard().difference(&latest.unheard()) {
@@ -218,7 +245,7 @@ impl Observations {
             breaks.is_marked =
                 breaks.are_frequent(now) && attributes::transient(cib, node, UNSTEADY).is_some();
             if was_marked && !breaks.is_marked && breaks.are_frequent(now) {
-                breaks.ended_ms.clear();
+                breaks.clear();
             }
         }
     }
@@ -264,6 +291,9 @@ impl Controller {
             Measured::Executor(last_words) => own.executor = last_words,
             Measured::Path { node, is_narrow: true } => drop(own.narrow.insert(node)),
             Measured::Path { node, is_narrow: false } => drop(own.narrow.remove(&node)),
+            Measured::Losses { node, sent, lost } => {
+                return self.observations.count_losses(&node, sent, lost, now);
+            }
             Measured::LinkLost => return self.observations.excuse_connections(now),
         }
         if *own != before {
@@ -279,6 +309,11 @@ impl Controller {
         let is_silent = |voter: &&String| *voter != node && !self.answering.contains(*voter);
         let online = self.cluster.nodes().iter().filter(|(_, record)| record.online);
         let absent = online.map(|(node, _)| node).filter(|node| !self.peers.contains_key(*node));
+        let is_led = |voter: &&String| {
+            self.is_in_charge() && self.has_joined(voter) && self.cluster.nodes()[*voter].online
+        };
+        let led = self.voting_nodes.iter().filter(is_silent).filter(is_led).take(MAX_NAMED);
+        let led = led.cloned().collect();
         let seen = &mut self.observations;
         if self.quorum_lost.is_some() || !is_within(GAP_MS, seen.ticked_ms, now) {
             seen.troubled_ms = now.monotonic_ms;
@@ -294,6 +329,7 @@ impl Controller {
             may_lead: self.eligible && self.leaving.is_none() && self.own_node.is_some(),
             silent: missing_for(&mut seen.silent, self.voting_nodes.iter().filter(is_silent), now),
             absent: missing_for(&mut seen.absent, absent, now),
+            led,
             failed_disks: seen.failed_disks(),
             unsteady: seen.unsteady(now),
             has_stopped: seen.stopped_ms.is_some_and(|at_ms| is_within(MEMORY_MS, at_ms, now)),
@@ -328,7 +364,7 @@ impl Controller {
         if known.is_none_or(|known| known.process != report.process) {
             // It may have booted with a wrong date.
             seen.told_ms = None;
-            seen.breaks.get_mut(&report.node).into_iter().for_each(|it| it.ended_ms.clear());
+            seen.breaks.get_mut(&report.node).into_iter().for_each(Breaks::clear);
         }
         let is_apart = |third: &Health| {
             third.silent.contains_key(&report.node) || report.silent.contains_key(&third.node)
@@ -340,6 +376,21 @@ impl Controller {
             seen.others.retain(|_, (_, at_ms)| is_within(FRESH_MS, *at_ms, now));
         }
         relayed
+    }
+
+    /// This controller's report as the answer to another one's, if it cannot send its own there. That happens behind a
+    /// firewall, which only lets connections out.
+    #[doc(hidden)]
+    pub fn health_in_return(&self, report: &Health) -> Option<Box<Health>> {
+        let own = &self.observations.own;
+        (!report.is_relayed && own.silent.contains_key(&report.node)).then(|| Box::new(own.clone()))
+    }
+
+    /// Whether a leader says at present that it is in charge of this node's executor. Then the node has a quorum,
+    /// although its controller has none.
+    pub(super) fn is_led_by_another(&self, now: Moment) -> bool {
+        let own = &self.observations.own;
+        self.observations.fresh(now).any(|report| report.led.contains(&own.node))
     }
 
     /// Whether only pausing disks keep a majority that answers from deciding. Then no other controllers can decide

@@ -53,6 +53,7 @@ impl World {
             }
             Grey::ReadOnly(machine) => ("Read-only file system", vec![machine]),
             Grey::BrokenPath(a, b) => ("The network is broken", vec![a, b]),
+            Grey::ClosedPort(machine) => ("The network is broken", vec![machine]),
             Grey::SmallPackets(machine) => ("Large packets are lost", vec![machine]),
             Grey::Lossy(machine) => ("keeps dropping out", vec![machine]),
             Grey::NoExecutor(machine) => ("does not start", vec![machine]),
@@ -61,7 +62,8 @@ impl World {
             return;
         }
         // It takes a third controller to tell a broken path from a dead machine, and two to blame a machine.
-        let needs_third = matches!(grey, Grey::BrokenPath(..) | Grey::Lossy(_));
+        let needs_third =
+            matches!(grey, Grey::BrokenPath(..) | Grey::ClosedPort(_) | Grey::Lossy(_));
         if needs_third && before.voters.len() < 3 {
             return;
         }
@@ -92,11 +94,11 @@ impl World {
         }
     }
 
-    /// A broken path and pausing disks cost no service. A watchdog has to reset a machine that cannot decide.
+    /// A broken path, a closed port and pausing disks cost no service. A watchdog has to reset a machine that cannot decide.
     fn check_mildest_cure(&mut self, grey: Grey, before: &Before) {
         let is_harmless = match grey {
             Grey::BrokenPath(..) => true,
-            Grey::Frozen { .. } => self.has_fence_devices(),
+            Grey::Frozen { .. } | Grey::ClosedPort(_) => self.has_fence_devices(),
             _ => false,
         };
         let is_changed = |at: &MachineId| {

@@ -3,7 +3,7 @@
 use lockstep_consensus::group;
 use lockstep_consensus::message::Message;
 use lockstep_node::controller::health::Health;
-use lockstep_node::controller::{Input, PowerQuery};
+use lockstep_node::controller::PowerQuery;
 
 use super::super::agents::RunNumber;
 use super::super::ambushes::Ambush;
@@ -150,7 +150,7 @@ impl World {
             Event::Wear(kind) => self.strike_once(&WEAR[kind]),
             Event::Grey(event) => self.grey_happens(event),
             Event::Health(process, report) if self.lives(process) => {
-                self.core_hears(process.machine, Input::Health(report));
+                self.hear_health(process.machine, report);
             }
             Event::Health(..) => {}
             Event::Fault => self.strike(),

@@ -92,7 +92,7 @@ fn broken(paths: &BTreeSet<Path>) -> Option<Problem> {
     let problem = of_paths(paths, "The network is broken")?;
     Some(
         problem
-            .because("the controllers run, and hear each other only through a third one")
+            .because("the controllers run, but their connections fail in one direction or in both")
             .advised("repair the network: check routes and firewalls. This shows the addresses:"),
     )
 }
@@ -110,7 +110,7 @@ fn flapping(paths: &BTreeSet<Path>) -> Option<Problem> {
     Some(
         of_paths(paths, "The network keeps dropping out")?
             .because(
-                "connections broke three times within a minute, and no single machine is the cause",
+                "connections lost many packets or broke repeatedly, and no single machine is the cause",
             )
             .advised("repair the network: look for lost packets. This shows the addresses:"),
     )
@@ -127,7 +127,7 @@ fn of_paths(paths: &BTreeSet<Path>, what: &str) -> Option<Problem> {
 
 fn dropping_out(known: &Knowledge, node: &str) -> Problem {
     let problem = Problem::new(Severity::Warning, format!("{node} keeps dropping out")).at(node);
-    let cause = "its connections broke three times within a minute";
+    let cause = "its connections lost many packets or broke repeatedly";
     let advice = "repair the network: look for lost packets, and for pauses of the machine";
     if !unsteady::is_emptied(&known.cib, node) {
         return problem

@@ -43,9 +43,11 @@ impl DrillConditions {
     /// Counts only the votes that would really be cast.
     #[doc(hidden)]
     pub fn learn_from_health(&mut self, health: &Survey) {
-        self.silent.retain(|node| !health.heard.contains(node));
-        self.silent.extend(health.without_vote().filter(|it| self.voters.contains(*it)).cloned());
         self.cuts = health.cuts();
+        // A controller that runs and does not answer only counts once its broken paths are known.
+        let has_cut = |node: &String| self.cuts.iter().any(|(a, b)| a == node || b == node);
+        self.silent.retain(|node| !(health.heard.contains(node) && has_cut(node)));
+        self.silent.extend(health.without_vote().filter(|it| self.voters.contains(*it)).cloned());
     }
 
     /// The conditions of a cluster with these timers, in which nothing has been measured.

@@ -154,11 +154,16 @@ async fn attend(
     }
     let controller = about.id;
     fabric::welcome(&mut stream, &Welcome::Yes { controller }).await?;
+    let socket = stream.get_ref().0;
+    let ends = socket.local_addr().ok().zip(socket.peer_addr().ok());
     let link = Link::new(stream, about.heartbeat);
     // Aborted when the connection ends.
-    let mut announcing = JoinSet::new();
-    announcing.spawn(announce(about.core.links().own.subscribe(), link.send.downgrade()));
+    let mut tasks = JoinSet::new();
+    tasks.spawn(announce(about.core.links().own.subscribe(), link.send.downgrade()));
     if let Greeter::Executor { node, journal, incarnation, acknowledged } = greeter {
+        if let Some(ends) = ends {
+            tasks.spawn(about.core.clone().watch_packets(node.clone(), ends));
+        }
         let executor = Joined { node, journal, incarnation, acknowledged };
         attend_executor(link, connection, (executor, tenure), key, restrictions, about).await;
     } else {

@@ -431,7 +431,10 @@ impl Core {
             }
             Effect::Close(connection) => drop(self.connections.remove(&connection)),
             Effect::TellHealth(report) => {
-                self.others.get().inspect(|others| others.tell_all(&PeerRequest::Health(report)));
+                let request = PeerRequest::Health(report);
+                for answer in self.others.get().into_iter().flat_map(|all| all.ask_all(&request)) {
+                    self.runtime.spawn(super::health::hear_in_return(answer, self.inbox.clone()));
+                }
             }
             Effect::HandOver { to, why } => {
                 hand_over::to_node(&to, why, &self.group, &self.runtime)

@@ -3,19 +3,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::OpenOptions;
 use std::io::{self, Write};
+use std::net::SocketAddr;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use lockstep_consensus::log::Damage;
+use lockstep_consensus::sockets::{self, Packets};
 use lockstep_model::controller::Input;
-use lockstep_model::controller::health::{Disk, Measured, STALL_MS};
+use lockstep_model::controller::health::{Disk, Health, Measured, STALL_MS};
+use tokio::sync::{mpsc, oneshot};
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
 use super::handle::{CoreHandle, Message};
 use super::proposer::Forwarder;
+use crate::host::fabric::Answer;
 
 /// The file in the data folder that is written.
 const PROBE: &str = "disk-probe";
@@ -32,10 +36,23 @@ const LOSSES: u32 = 4;
 /// Pause between two looks at the links. A link is lost if both find it down.
 const LINK_PAUSE: Duration = Duration::from_millis(300);
 
+/// Time after which the answer to a report is out of date.
+const RETURN_TIME: Duration = Duration::from_secs(1);
+
+/// Pause between two looks at the packets of an executor's connection.
+const PACKETS_PAUSE: Duration = Duration::from_millis(500);
+
 impl CoreHandle {
     /// Tells the core a measurement. Returns `false` if it has ended.
     pub(crate) async fn measured(&self, measured: Measured) -> bool {
         self.send(Message::Input(Input::Measured(measured))).await
+    }
+
+    /// Passes another controller's report to the core. Returns this one's, if it has no other way there.
+    pub(crate) async fn answer_health(&self, report: Box<Health>) -> Option<Answer> {
+        self.send(Message::Input(Input::Health(report.clone()))).await;
+        let own = self.ask(move |view| view.core.controller.health_in_return(&report)).await??;
+        Some(Answer { code: 200, body: serde_json::to_vec(&own).ok()? })
     }
 
     /// Writes to the data folder until the core ends. In a trial, a pause says nothing about a machine.
@@ -90,6 +107,23 @@ impl CoreHandle {
         down.map(|link| link.address).collect()
     }
 
+    /// Reports the packets that are lost on their way to a node's executor, until the core ends.
+    pub(crate) async fn watch_packets(self, node: String, ends: (SocketAddr, SocketAddr)) {
+        let mut earlier = Packets::default();
+        loop {
+            sleep(PACKETS_PAUSE).await;
+            let Some(now) = sockets::packets(ends) else { continue };
+            // A repetition counts as a loss until the other side says that it was needless.
+            let (sent, lost) =
+                (now.sent.wrapping_sub(earlier.sent), now.lost.saturating_sub(earlier.lost));
+            earlier = Packets { lost: earlier.lost + lost, ..now };
+            if lost > 0 && !self.measured(Measured::Losses { node: node.clone(), sent, lost }).await
+            {
+                return;
+            }
+        }
+    }
+
     /// Sends large messages to the other controllers until the core ends.
     pub(crate) async fn watch_paths(self, others: Forwarder) {
         let mut losses: BTreeMap<String, u32> = BTreeMap::new();
@@ -118,6 +152,19 @@ impl CoreHandle {
                 }
             }
         }
+    }
+}
+
+/// Waits for the answer to a report, and passes it to the core if it is a report, too.
+pub(super) async fn hear_in_return(
+    answer: oneshot::Receiver<Answer>,
+    core: mpsc::WeakSender<Message>,
+) {
+    if let Ok(Ok(Answer { code: 200, body })) = timeout(RETURN_TIME, answer).await
+        && let Ok(report) = serde_json::from_slice(&body)
+        && let Some(core) = core.upgrade()
+    {
+        let _ = core.send(Message::Input(Input::Health(report))).await;
     }
 }
 

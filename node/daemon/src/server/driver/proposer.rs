@@ -234,12 +234,10 @@ impl Forwarder {
         Some(tokio::time::timeout(ANSWER_TIME, arrives(2, bytes)).await == Ok(Some(())))
     }
 
-    /// Sends a request to all other controllers that are connected, and waits for no answer.
-    pub(super) fn tell_all(&self, request: &PeerRequest) {
+    /// Sends a request to all other controllers that are connected.
+    pub(super) fn ask_all(&self, request: &PeerRequest) -> Vec<oneshot::Receiver<Answer>> {
         let ids: Vec<NodeId> = lock(&self.others).keys().copied().collect();
-        for id in ids {
-            self.question(id, request.clone());
-        }
+        ids.into_iter().filter_map(|id| self.question(id, request.clone())).collect()
     }
 
     /// Forwards a proposal to another controller.

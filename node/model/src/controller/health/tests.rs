@@ -14,6 +14,8 @@ struct Machines {
     controllers: Vec<Controller>,
     /// The pairs that do not hear each other.
     cuts: Vec<[usize; 2]>,
+    /// The one that accepts no connections.
+    closed: Option<usize>,
     now_ms: u64,
 }
 
@@ -27,8 +29,12 @@ impl Machines {
             Controller::new(settings(at as u64 + 1), Arc::new(Engine))
                 .on_node(&name(at), Patience::default())
         };
-        let mut all =
-            Self { controllers: (0..count).map(controller).collect(), cuts: Vec::new(), now_ms: 0 };
+        let mut all = Self {
+            controllers: (0..count).map(controller).collect(),
+            cuts: Vec::new(),
+            closed: None,
+            now_ms: 0,
+        };
         for at in 0..count {
             all.step(at, Input::VotingNodes { nodes: (0..count).map(name).collect() });
         }
@@ -40,7 +46,9 @@ impl Machines {
     }
 
     fn reached_by(&self, at: usize) -> Vec<usize> {
-        let is_cut = |other: &usize| self.cuts.contains(&[at.min(*other), at.max(*other)]);
+        let is_cut = |other: &usize| {
+            self.closed == Some(*other) || self.cuts.contains(&[at.min(*other), at.max(*other)])
+        };
         (0..self.controllers.len()).filter(|other| *other != at && !is_cut(other)).collect()
     }
 
@@ -48,9 +56,12 @@ impl Machines {
         let now = self.now();
         for effect in self.controllers[at].step(now, input).unwrap() {
             if let Effect::TellHealth(report) = effect {
-                self.reached_by(at)
-                    .into_iter()
-                    .for_each(|to| self.step(to, Input::Health(report.clone())));
+                for to in self.reached_by(at) {
+                    self.step(to, Input::Health(report.clone()));
+                    if let Some(answer) = self.controllers[to].health_in_return(&report) {
+                        self.step(at, Input::Health(answer));
+                    }
+                }
             }
         }
     }
@@ -106,6 +117,15 @@ fn all_controllers_name_a_broken_path_and_none_takes_a_dead_machine_for_one() {
 }
 
 #[test]
+fn a_controller_behind_a_closed_port_learns_the_cause_from_the_answers() {
+    let mut all = Machines::new(3);
+    all.closed = Some(2);
+    all.run(8);
+    let broken = BTreeSet::from([(name(0), name(2)), (name(1), name(2))]);
+    assert!(all.surveys().iter().all(|survey| survey.broken == broken), "{:?}", all.surveys());
+}
+
+#[test]
 fn a_failed_disk_is_remembered_after_its_controller_has_ended() {
     let mut all = Machines::new(3);
     all.step(2, Input::Measured(Measured::Disk(Disk::Fails("read-only".into()))));
@@ -151,6 +171,40 @@ fn a_node_is_only_blamed_for_breaks_that_most_others_see() {
         let paths = breaks.iter().filter(|_| is_network).map(|[a, b]| (name(*a), name(*b)));
         let paths: BTreeSet<Path> = paths.collect();
         assert!(all.surveys().iter().all(|survey| survey.flapping == paths), "{breaks:?}");
+        all.run(60);
+        assert!(all.surveys().iter().all(|it| it.unsteady.is_empty() && it.flapping.is_empty()));
+    }
+}
+
+#[test]
+fn a_node_is_only_blamed_for_lasting_losses_that_others_do_not_have() {
+    let of_third = [[0, 2], [1, 2], [2, 0], [2, 1]];
+    let everywhere = [&of_third[..], &[[0, 1], [1, 0]]].concat();
+    // Each second has one measurement of these ways.
+    for (ways, seconds, sent, lost, blamed) in [
+        (&of_third[..], 4, 8, 2, &[2][..]),
+        (&of_third, 2, 30, 30, &[]),
+        (&of_third, 20, 900, 5, &[]),
+        (&everywhere, 20, 8, 2, &[]),
+        (&[[0, 2], [2, 0]], 20, 8, 2, &[]),
+    ] {
+        let mut all = Machines::new(3);
+        for &[at, node] in &everywhere {
+            let now = all.now();
+            all.controllers[at].observations.connected(&name(node), 1, now);
+        }
+        for _ in 0..seconds {
+            all.run(1);
+            for &[at, node] in ways {
+                all.step(at, Input::Measured(Measured::Losses { node: name(node), sent, lost }));
+            }
+        }
+        all.run(2);
+        let blamed: BTreeSet<String> = blamed.iter().copied().map(name).collect();
+        assert!(
+            all.surveys().iter().all(|survey| survey.unsteady == blamed),
+            "{ways:?}, {lost} of {sent}"
+        );
         all.run(60);
         assert!(all.surveys().iter().all(|it| it.unsteady.is_empty() && it.flapping.is_empty()));
     }

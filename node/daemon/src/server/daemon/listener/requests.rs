@@ -1,11 +1,8 @@
 //! Passes each request of an executor or another controller to the code that answers it.
 
-use lockstep_model::controller::Input;
-
 use super::{About, admit_guest};
 use crate::host::fabric::Answer;
 use crate::host::fabric::peer_request::{Decoded, PeerRequest};
-use crate::server::driver::handle::Message;
 use crate::server::http::{self, checks};
 
 /// Answers the executor of a node, or an agent there.
@@ -44,8 +41,7 @@ pub(super) async fn answer_controller(request: Decoded, about: &About) -> Answer
     let Decoded::Peer(request) = request else { return unknown() };
     match request {
         PeerRequest::Health(report) => {
-            about.core.send(Message::Input(Input::Health(report))).await;
-            received()
+            about.core.answer_health(report).await.unwrap_or_else(received)
         }
         PeerRequest::Padding(_) => received(),
         PeerRequest::OwnFacts => about.core.answer_with_facts().await,
