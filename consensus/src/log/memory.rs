@@ -156,7 +156,13 @@ impl MemoryFolder {
         self.lock().fails_next_sync = true;
     }
 
-    /// The same for names: they are written once another name has changed.
+    /// Takes that back, if no sync has happened since.
+    #[doc(hidden)]
+    pub fn spare_next_sync(&self) {
+        self.lock().fails_next_sync = false;
+    }
+
+    /// Like [`Self::fail_next_sync`], for names: they are written once another name has changed.
     pub fn fail_next_names_sync(&self) {
         self.lock().fails_next_names_sync = true;
     }

@@ -98,6 +98,11 @@ impl World {
     }
 
     fn begin_damage(&mut self) {
+        // A fault of the trouble that has found no write since would be a second damage.
+        for machine in &self.machines {
+            machine.log_disk.spare_next_sync();
+            machine.journal_disk.spare_next_sync();
+        }
         let was_promised =
             self.bug == Some(Bug::StaleReserve) && self.promise_of_survival().is_some();
         let until_us = self.now + self.do_damage();

@@ -79,6 +79,10 @@ impl Disk {
         self.inner.fail_next_sync();
     }
 
+    pub(super) fn spare_next_sync(&self) {
+        self.inner.spare_next_sync();
+    }
+
     /// Lets the process die in the middle of its next write, after this many changes.
     pub(super) fn die_after(&self, changes: u64) {
         self.inner.die_after(changes);

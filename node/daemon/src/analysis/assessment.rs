@@ -41,7 +41,7 @@ use lockstep_model::cluster::event::Event;
 use lockstep_model::controller::health::Survey;
 use lockstep_model::controller::{Controller, Outlook};
 
-use crate::analysis::problems::{self, Overview, Past, Problem};
+use crate::analysis::problems::{self, Overview, Past, Problem, missing_remote};
 use crate::api::types::{Headline, MachineReserve, Reserve, Status, TroubleText};
 
 /// Everything that an assessment is made from, besides the placement.
@@ -147,6 +147,9 @@ impl Knowledge {
         all.extend(waits::pauses(self, &starting));
         all.extend(waits::problems(self, &starting));
         all.extend(clocks::problems(self));
+        if self.no_quorum.is_none() {
+            all.extend(placement.silent_remote_nodes().map(|it| missing_remote(it).at(it)));
+        }
         for (node, left_s) in self.facts.iter().flat_map(|facts| &facts.awaited) {
             placement.mark_unknown(node);
             all.push(controllers::awaited(node, *left_s, &starting, &placement));

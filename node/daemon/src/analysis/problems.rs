@@ -40,6 +40,7 @@ use crate::api::types::{TroubleText, severity_text};
 pub(crate) use causes::as_advice;
 pub(crate) use checks::{little_space, lost_keys};
 pub(crate) use loops::{duration, repeated};
+pub(crate) use nodes::missing_remote;
 pub use past::Past;
 pub(crate) use stalled::failed_plans;
 

@@ -101,6 +101,8 @@ pub struct Health {
     is_relayed: bool,
     leads: bool,
     may_lead: bool,
+    /// Whether its node is to leave in order.
+    leaves: bool,
     disk: Disk,
     executor: Option<String>,
     /// The voters that do not answer, each with the milliseconds since then.
@@ -113,8 +115,12 @@ pub struct Health {
     narrow: BTreeSet<String>,
     /// The errors of the disks with which other controllers have ended. These send their last reports only once.
     failed_disks: BTreeMap<String, String>,
-    /// The nodes whose connections keep breaking, or lose many packets.
+    /// The nodes whose connections keep breaking.
     unsteady: BTreeSet<String>,
+    /// The nodes whose packets are lost, while those of the others arrive.
+    lossy: BTreeSet<String>,
+    /// The nodes whose packets are lost, if that concerns most of them. Then this controller can blame none.
+    all_lossy: BTreeSet<String>,
     /// Whether it has stopped services for lack of a quorum within the last minutes.
     has_stopped: bool,
     clock: Option<Reading>,
@@ -150,8 +156,6 @@ struct Breaks {
     /// The process of the executor, and the last two times that it had to connect again, the later one first.
     executor: Option<u64>,
     reconnected_ms: [Option<u64>; 2],
-    /// When it was last found to lose many packets.
-    lossy_ms: Option<u64>,
     /// Whether the present period is the executor's restart.
     is_restart: bool,
     /// Whether the node has the leader's mark for them.
@@ -164,12 +168,6 @@ impl Breaks {
         let is_recent = |at_ms: &u64| is_within(BREAKS_WITHIN_MS, *at_ms, now);
         self.ended_ms.get(BREAKS - 1).is_some_and(is_recent)
             && self.reconnected_ms[1].as_ref().is_some_and(is_recent)
-            || self.lossy_ms.as_ref().is_some_and(is_recent)
-    }
-
-    fn clear(&mut self) {
-        self.ended_ms.clear();
-        self.lossy_ms = None;
     }
 }
 
@@ -219,14 +217,6 @@ impl Observations {
         }
     }
 
-    fn count_losses(&mut self, node: &str, sent: u32, lost: u32, now: Moment) {
-        if self.losses.add(node, sent, lost, now)
-            && let Some(breaks) = self.breaks.get_mut(node)
-        {
-            breaks.lossy_ms = Some(now.monotonic_ms);
-        }
-    }
-
     /// Counts a break for each node that was missed, and whose controller and executor are both heard again.
     fn count_breaks(&mut self, latest: &Health, now: Moment) {
         for node in self.own.unheard().difference(&latest.unheard()) {
@@ -238,16 +228,24 @@ impl Observations {
         }
     }
 
-    /// Erases the breaks of each node whose mark has been removed, by an operator for example.
+    /// Erases the breaks and losses of each node whose mark has been removed, by an operator for example.
     fn forgive(&mut self, cib: &Document, now: Moment) {
         for (node, breaks) in &mut self.breaks {
             let was_marked = breaks.is_marked;
-            breaks.is_marked =
-                breaks.are_frequent(now) && attributes::transient(cib, node, UNSTEADY).is_some();
-            if was_marked && !breaks.is_marked && breaks.are_frequent(now) {
-                breaks.clear();
+            let is_suspect = breaks.are_frequent(now) || self.own.lossy.contains(node);
+            breaks.is_marked = is_suspect && attributes::transient(cib, node, UNSTEADY).is_some();
+            if was_marked && !breaks.is_marked && is_suspect {
+                breaks.ended_ms.clear();
+                self.losses.forget(node);
             }
         }
+    }
+
+    /// Erases all breaks and losses, because this machine has caused them. Together with those that the next unsteady
+    /// machine causes, they would blame a healthy one.
+    fn take_blame(&mut self) {
+        self.breaks.values_mut().for_each(|breaks| breaks.ended_ms.clear());
+        self.losses = Losses::default();
     }
 
     /// The reports that describe the present, this controller's own first.
@@ -292,7 +290,9 @@ impl Controller {
             Measured::Path { node, is_narrow: true } => drop(own.narrow.insert(node)),
             Measured::Path { node, is_narrow: false } => drop(own.narrow.remove(&node)),
             Measured::Losses { node, sent, lost } => {
-                return self.observations.count_losses(&node, sent, lost, now);
+                let others =
+                    self.cluster.nodes().len().max(self.voting_nodes.len()).saturating_sub(1);
+                return self.observations.losses.add(node, sent, lost, others, now);
             }
             Measured::LinkLost => return self.observations.excuse_connections(now),
         }
@@ -314,7 +314,11 @@ impl Controller {
         };
         let led = self.voting_nodes.iter().filter(is_silent).filter(is_led).take(MAX_NAMED);
         let led = led.cloned().collect();
+        let is_blamed = self.is_blamed(node, now);
         let seen = &mut self.observations;
+        if is_blamed {
+            seen.take_blame();
+        }
         if self.quorum_lost.is_some() || !is_within(GAP_MS, seen.ticked_ms, now) {
             seen.troubled_ms = now.monotonic_ms;
         }
@@ -325,6 +329,7 @@ impl Controller {
             process: self.settings.incarnation,
             age_ms: now.monotonic_ms.saturating_sub(self.started_ms.unwrap_or_default()),
             leads: self.leading.is_some(),
+            leaves: self.leaving.is_some(),
             // A witness has no node.
             may_lead: self.eligible && self.leaving.is_none() && self.own_node.is_some(),
             silent: missing_for(&mut seen.silent, self.voting_nodes.iter().filter(is_silent), now),
@@ -332,6 +337,8 @@ impl Controller {
             led,
             failed_disks: seen.failed_disks(),
             unsteady: seen.unsteady(now),
+            lossy: seen.losses.lossy(now),
+            all_lossy: seen.losses.all_lossy(now),
             has_stopped: seen.stopped_ms.is_some_and(|at_ms| is_within(MEMORY_MS, at_ms, now)),
             version: self.version,
             clock: Some(self.clock.into()),
@@ -364,7 +371,7 @@ impl Controller {
         if known.is_none_or(|known| known.process != report.process) {
             // It may have booted with a wrong date.
             seen.told_ms = None;
-            seen.breaks.get_mut(&report.node).into_iter().for_each(Breaks::clear);
+            seen.breaks.get_mut(&report.node).into_iter().for_each(|it| it.ended_ms.clear());
         }
         let is_apart = |third: &Health| {
             third.silent.contains_key(&report.node) || report.silent.contains_key(&third.node)

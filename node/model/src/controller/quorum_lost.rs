@@ -391,6 +391,11 @@ impl Controller {
                 return Some(format!("no-quorum-policy will be applied to {node} in {seconds} s"));
             }
         };
+        if !lost.has_ended && !self.peers.contains_key(node) {
+            return Some(format!(
+                "the executor of {node} is not connected, so its services may still run, and cannot be stopped"
+            ));
+        }
         let done = if steps.stops() { "stopped" } else { "demoted" };
         Some(match (&lost.failure, steps.all.is_empty()) {
             (Some(why), _) => format!("{node} has to fence itself: {why}"),

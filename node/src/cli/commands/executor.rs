@@ -34,7 +34,10 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(arguments: Args) -> Outcome {
-    let _log = arguments.logging.start()?;
+    arguments.logging.during(|| run_executor(&arguments))
+}
+
+fn run_executor(arguments: &Args) -> Outcome {
     let config = arguments.file.read()?;
     data_owner::check(&arguments.file.config)?;
     let program = std::env::current_exe().map_err(|error| {

@@ -7,20 +7,12 @@ use std::time::Duration;
 use lockstep_base::exit::Exit;
 
 use self::backlog::Backlog;
-use super::failure::Failure;
+use super::failure::{Failure, Outcome};
+use super::output;
 
-/// The longest time for which an error, or the end of the process, waits for the log.
+/// The longest time for which an error waits for the log, and the same for the end of the process.
 const PATIENCE: Duration = Duration::from_millis(100);
-
-/// Writes the last lines when it is dropped.
-#[must_use]
-pub(crate) struct Log(Backlog);
-
-impl Drop for Log {
-    fn drop(&mut self) {
-        self.0.flush();
-    }
-}
+const LAST_WORDS: Duration = Duration::from_secs(2);
 
 // How to log.
 #[derive(Clone, Debug, clap::Args)]
@@ -34,7 +26,22 @@ pub(crate) struct Logging {
 }
 
 impl Logging {
-    pub(crate) fn start(&self) -> Result<Log, Failure> {
+    /// Does a daemon's work with a log, and prints its failure. The process can end even if that blocks.
+    pub(crate) fn during(&self, work: impl FnOnce() -> Outcome) -> Outcome {
+        let backlog = self.start()?;
+        let mut outcome = work();
+        let message = outcome.as_mut().err().map(|failure| std::mem::take(&mut failure.message));
+        let (done, is_done) = std::sync::mpsc::channel::<()>();
+        std::thread::spawn(move || {
+            backlog.flush(LAST_WORDS);
+            message.iter().filter(|it| !it.is_empty()).for_each(|it| output::remark(it));
+            drop(done);
+        });
+        let _ = is_done.recv_timeout(LAST_WORDS);
+        outcome
+    }
+
+    fn start(&self) -> Result<Backlog, Failure> {
         let filter = tracing_subscriber::EnvFilter::try_new(with_daemon(&self.log))
             .map_err(|error| Failure::new(Exit::Usage, format!("--log {}: {error}", self.log)))?;
         let backlog = Backlog::before(std::io::stderr(), PATIENCE).map_err(|error| {
@@ -46,7 +53,7 @@ impl Logging {
             .with_ansi(false)
             .with_target(false);
         let started = if self.log_json { logs.json().try_init() } else { logs.try_init() };
-        started.map(|()| Log(backlog)).map_err(|error| Failure::new(Exit::Software, error))
+        started.map(|()| backlog).map_err(|error| Failure::new(Exit::Software, error))
     }
 }
 

@@ -2,8 +2,8 @@
 
 use lockstep_consensus::group;
 use lockstep_consensus::message::Message;
-use lockstep_node::controller::health::Health;
 use lockstep_node::controller::PowerQuery;
+use lockstep_node::controller::health::Health;
 
 use super::super::agents::RunNumber;
 use super::super::ambushes::Ambush;

@@ -6,7 +6,7 @@ use lockstep_base::text::listed;
 use lockstep_engine::Severity;
 use lockstep_engine::explain::quoted;
 use lockstep_model::cluster::nodes::unsteady;
-use lockstep_model::controller::health::{Disk, Path, STALL_MS};
+use lockstep_model::controller::health::{Disk, Path, STALL_MS, Survey};
 
 use super::{Knowledge, controllers};
 use crate::analysis::problems::Problem;
@@ -21,12 +21,17 @@ pub(super) fn add(known: &Knowledge, all: &mut Vec<Problem>) {
     let disks = health.disks.iter().filter_map(|(node, disk)| of_disk(node, disk));
     let executors = health.executors.iter().map(|(node, words)| without_executor(node, words));
     let causes: Vec<Problem> = disks.chain(executors).collect();
+    let broken = broken(health);
     for problem in all.iter_mut().filter(|problem| problem.starts_lockstep()) {
         let is_about_it = |cause: &&Problem| {
             cause.severity == Severity::Error
                 && problem.nodes.iter().any(|it| cause.nodes.contains(it))
         };
-        if let Some(cause) = causes.iter().find(is_about_it) {
+        let runs = |node: &String| {
+            health.heard.contains(node) && health.broken.iter().any(|(a, b)| a == node || b == node)
+        };
+        let path = broken.as_ref().filter(|_| problem.nodes.iter().any(runs));
+        if let Some(cause) = causes.iter().find(is_about_it).or(path) {
             problem.take_remedy_of(cause);
         }
     }
@@ -35,7 +40,7 @@ pub(super) fn add(known: &Knowledge, all: &mut Vec<Problem>) {
         health.unsteady.iter().map(String::as_str).chain(marked).collect();
     let found = causes
         .into_iter()
-        .chain(broken(&health.broken))
+        .chain(broken)
         .chain(narrow(&health.narrow))
         .chain(flapping(&health.flapping))
         .chain(dropping.into_iter().map(|node| dropping_out(known, node)))
@@ -88,11 +93,19 @@ fn without_executor(node: &str, last_words: &str) -> Problem {
         ))
 }
 
-fn broken(paths: &BTreeSet<Path>) -> Option<Problem> {
-    let problem = of_paths(paths, "The network is broken")?;
+fn broken(health: &Survey) -> Option<Problem> {
+    let problem = of_paths(&health.broken, "The network is broken")?;
+    let cause = if health.closed.is_empty() {
+        "the controllers run, and hear each other only through a third one".to_owned()
+    } else {
+        let nodes = listed(&Vec::from_iter(health.closed.iter().cloned()));
+        format!(
+            "connections from {nodes} work, but none gets there, so a firewall may close the port"
+        )
+    };
     Some(
         problem
-            .because("the controllers run, but their connections fail in one direction or in both")
+            .because(&cause)
             .advised("repair the network: check routes and firewalls. This shows the addresses:"),
     )
 }

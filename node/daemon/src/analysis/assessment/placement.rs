@@ -110,10 +110,18 @@ impl Observation {
             let (online, connected) = if node.kind == NodeKind::Cluster {
                 (self.online.get(&node.name) == Some(&true), self.connected.contains(&node.name))
             } else {
-                (node.online, node.online)
+                (node.online, node.online && self.online.get(&node.name) != Some(&false))
             };
+            // In maintenance, no monitor tells the engine that a remote node is lost.
+            let is_silent = node.kind == NodeKind::Remote && online && !connected;
             let held = self.held.contains(&node.name).then_some("held");
-            let states = node.states.into_iter().chain(held).map(str::to_owned).collect();
+            let states = node
+                .states
+                .into_iter()
+                .chain(held)
+                .chain(is_silent.then_some(UNKNOWN))
+                .map(str::to_owned)
+                .collect();
             let capacities = node.capacities.into_iter();
             let capacities = capacities
                 .map(|view::Capacity { name, total, used }| CapacityStatus { name, total, used });
@@ -166,6 +174,17 @@ impl Placement {
     pub(super) fn devices(&self) -> impl Iterator<Item = &str> {
         let devices = self.resources.iter().filter(|one| one.agent.starts_with("stonith:"));
         devices.map(|device| device.id.as_str())
+    }
+
+    /// The remote nodes that do not answer, although the engine takes them for online.
+    pub(super) fn silent_remote_nodes(&self) -> impl Iterator<Item = &str> {
+        let is_silent =
+            |node: &&NodeStatus| !node.connected && node.states.iter().any(|it| it == UNKNOWN);
+        self.remote_nodes
+            .iter()
+            .filter(|node| node.online)
+            .filter(is_silent)
+            .map(|node| node.name.as_str())
     }
 
     pub(super) fn mark_unknown(&mut self, name: &str) {

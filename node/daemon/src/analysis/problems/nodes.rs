@@ -59,12 +59,7 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
     // A remote node or a guest is missing if its connection does not run, and that is a resource.
     let is_member = node.kind == "cluster node";
     if is_missing_remote(seen, name) {
-        return Some(
-            Problem::new(Severity::Warning, format!("{name} does not answer"))
-                .because("there is no connection to this remote node")
-                .advised(format!("to bring it back, on {name}:"))
-                .helped_by("systemctl start lockstep-executor"),
-        );
+        return Some(missing_remote(name));
     }
     // A node that is away does not return by the end of its standby.
     if is_member && facts().any(|fact| matches!(fact, NodeFact::Offline)) {
@@ -103,6 +98,13 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
     })
 }
 
+pub(crate) fn missing_remote(name: &str) -> Problem {
+    Problem::new(Severity::Warning, format!("{name} does not answer"))
+        .because("there is no connection to this remote node")
+        .advised(format!("to bring it back, on {name}:"))
+        .helped_by("systemctl start lockstep-executor")
+}
+
 /// A member whose latest unfencing has failed. Nothing that needs it starts there.
 fn not_unfenced(seen: &Seen<'_>, name: &str, past: &Past) -> Option<Problem> {
     status::member_since(seen.cib, name)?;
@@ -132,6 +134,10 @@ fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
             .helped_by("systemctl start lockstep")
             .advised(format!("to bring it back, on {name}:"))
     };
+    if status::is_expected(seen.cib, name) && !seen.cluster.config.options.fencing_enabled {
+        let problem = Problem::new(Severity::Warning, format!("{name} was lost"));
+        return start(problem.because("fencing is disabled, so its services may still run there"));
+    }
     // A node that left in order keeps its history; fencing deletes it.
     let latest = past.fencings_of(name).next_back();
     let Some(fencing) = latest.filter(|_| !status::has_history(seen.cib, name)) else {

@@ -6,9 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_base::moment::Moment;
 
 use super::{Disk, FRESH_MS, Health, MEMORY_MS, is_within};
+use crate::cluster::attributes::shutdown_asked;
 use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::nodes::unsteady::{UNSTEADY, marked};
+use crate::controller::departure::shutdown_request;
 use crate::controller::{Controller, Effect, is_report_due, propose};
 
 /// All controllers notice the loss of a machine within this time of each other, in milliseconds. Only a later report
@@ -27,6 +29,7 @@ pub(in crate::controller) struct Cures {
     /// When each node was last found unsteady.
     unsteady_ms: BTreeMap<String, u64>,
     marked_ms: Option<u64>,
+    shut_down_ms: Option<u64>,
     /// When each node was last seen with its mark. Reports from before the removal of a mark do not renew it.
     had_mark_ms: BTreeMap<String, u64>,
 }
@@ -69,6 +72,20 @@ impl Controller {
             let unsteady = self.unsteady_nodes(now);
             out.extend(self.hand_over(now, &unsteady));
             self.mark_unsteady(now, unsteady, out);
+            self.shut_down_led_nodes(now, out);
+        }
+    }
+
+    /// Asks for the shutdown of each leaving node whose own controller cannot, because it does not get the log.
+    fn shut_down_led_nodes(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let (seen, cib) = (&self.observations, self.cluster.cib());
+        let leaving = seen.fresh(now).filter(|it| it.leaves && seen.own.led.contains(&it.node));
+        let nodes = Vec::from_iter(
+            leaving.map(Health::node).filter(|node| shutdown_asked(cib, node).is_none()),
+        );
+        let Some(leading) = self.leading.as_mut().filter(|_| !nodes.is_empty()) else { return };
+        if is_report_due(&mut leading.cures.shut_down_ms, now) {
+            out.extend(nodes.into_iter().map(|node| propose(now, shutdown_request(node, now))));
         }
     }
 

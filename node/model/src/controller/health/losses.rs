@@ -1,21 +1,33 @@
 //! Finds a node whose packets are lost at random. Its connections would break sooner or later, but it is better emptied
 //! while they still work.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use lockstep_base::moment::Moment;
 
-use super::is_within;
+use super::{BREAKS_WITHIN_MS, MAX_NAMED, is_within};
 
 /// A node is lossy after this many lost packets, in this many measurements, within this many milliseconds. One short
 /// outage is not enough.
-const PACKETS: u32 = 8;
+const PACKETS: u64 = 6;
 const MEASUREMENTS: usize = 3;
 const WITHIN_MS: u64 = 8_000;
+/// Losses are widespread if most nodes have this many within that time.
+const SOME_PACKETS: u64 = 3;
 /// A measurement only counts if one in this many packets was lost. A busy connection loses some on any network.
 const ONE_IN: u32 = 10;
+/// Time for which a node then counts as lossy, in milliseconds. Other controllers find it out at other times.
+const LOSSY_FOR_MS: u64 = 15_000;
 
-/// The latest measurements with losses, the oldest first.
 #[derive(Debug, Default)]
-pub(super) struct Losses(Vec<Loss>);
+pub(super) struct Losses {
+    /// The latest measurements with losses.
+    latest: Vec<Loss>,
+    /// When each node was last found lossy.
+    found_ms: BTreeMap<String, u64>,
+    /// The nodes with losses when that last concerned most of them, and that time.
+    widespread: (BTreeSet<String>, u64),
+}
 
 #[derive(Debug)]
 struct Loss {
@@ -25,16 +37,45 @@ struct Loss {
 }
 
 impl Losses {
-    /// Adds a measurement. Returns whether the node is lossy now. If others lose half as much, the cause may be this
-    /// machine or the network.
-    pub(super) fn add(&mut self, node: &str, sent: u32, lost: u32, now: Moment) -> bool {
-        self.0.retain(|loss| is_within(WITHIN_MS, loss.at_ms, now));
+    /// Adds a measurement about one of this many nodes. If the others lose half as much, the cause may be this machine or
+    /// the network.
+    pub(super) fn add(&mut self, node: String, sent: u32, lost: u32, nodes: usize, now: Moment) {
         if lost.saturating_mul(ONE_IN) < sent {
-            return false;
+            return;
         }
-        self.0.push(Loss { node: node.to_owned(), packets: lost, at_ms: now.monotonic_ms });
-        let (own, others): (Vec<&Loss>, Vec<&Loss>) = self.0.iter().partition(|it| it.node == node);
-        let sum = |losses: &[&Loss]| losses.iter().map(|it| u64::from(it.packets)).sum::<u64>();
-        own.len() >= MEASUREMENTS && sum(&own) >= PACKETS.into() && sum(&own) > 2 * sum(&others)
+        self.latest.retain(|loss| is_within(WITHIN_MS, loss.at_ms, now));
+        self.found_ms.retain(|_, at_ms| is_within(LOSSY_FOR_MS, *at_ms, now));
+        self.latest.push(Loss { node: node.clone(), packets: lost, at_ms: now.monotonic_ms });
+        let mut packets: BTreeMap<&String, u64> = BTreeMap::new();
+        for loss in &self.latest {
+            *packets.entry(&loss.node).or_default() += u64::from(loss.packets);
+        }
+        let (own, all) = (packets[&node], packets.values().sum::<u64>());
+        packets.retain(|_, lost| *lost >= SOME_PACKETS);
+        if packets.len() > 1 && packets.len() * 2 > nodes {
+            self.widespread =
+                (packets.into_keys().take(MAX_NAMED).cloned().collect(), now.monotonic_ms);
+        }
+        let measurements = self.latest.iter().filter(|loss| loss.node == node).count();
+        if measurements >= MEASUREMENTS && own >= PACKETS && own > 2 * (all - own) {
+            self.found_ms.insert(node, now.monotonic_ms);
+        }
+    }
+
+    /// Widespread losses are remembered for as long as the breaks that they cause.
+    pub(super) fn all_lossy(&self, now: Moment) -> BTreeSet<String> {
+        let (nodes, at_ms) = &self.widespread;
+        if is_within(BREAKS_WITHIN_MS, *at_ms, now) { nodes.clone() } else { BTreeSet::new() }
+    }
+
+    pub(super) fn forget(&mut self, node: &str) {
+        self.latest.retain(|loss| loss.node != node);
+        self.found_ms.remove(node);
+    }
+
+    pub(super) fn lossy(&self, now: Moment) -> BTreeSet<String> {
+        let recent =
+            self.found_ms.iter().filter(|(_, at_ms)| is_within(LOSSY_FOR_MS, **at_ms, now));
+        recent.map(|(node, _)| node.clone()).take(MAX_NAMED).collect()
     }
 }

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_base::moment::Moment;
 
 use super::{Disk, Health};
+use crate::cluster::nodes::unsteady::UNSTEADY;
+use crate::cluster::status::attributes;
 use crate::controller::Controller;
 
 /// A path is broken after this long a silence, in milliseconds. A controller that restarts is back sooner.
@@ -35,6 +37,8 @@ pub struct Survey {
     pub executors: BTreeMap<String, String>,
     /// The paths that carry nothing, although both controllers run.
     pub broken: BTreeSet<Path>,
+    /// The nodes that others cannot call, although they can call these.
+    pub closed: BTreeSet<String>,
     /// The paths that only carry small packets.
     pub narrow: BTreeSet<Path>,
     /// The nodes that keep dropping out.
@@ -76,10 +80,19 @@ impl Survey {
         let runs = |other: &str| all.get(other).is_some_and(|it| it.age_ms >= CONNECTED_AFTER_MS);
         let path = |other: &String| path(node, other);
         let silent = report.silent.iter().filter(|(_, for_ms)| **for_ms >= BROKEN_AFTER_MS);
-        self.broken.extend(silent.map(|(other, _)| other).filter(|it| runs(it)).map(path));
+        for other in silent.map(|(other, _)| other).filter(|it| runs(it)) {
+            self.broken.insert(path(other));
+            self.closed
+                .extend((!all[other.as_str()].silent.contains_key(node)).then(|| other.clone()));
+        }
         self.narrow.extend(report.narrow.iter().filter(|it| runs(it)).map(path));
         let is_blameless = |end: &String| !self.unsteady.contains(end);
-        let flapping = report.unsteady.iter().filter(|it| *it != node && is_blameless(it));
+        let flapping = report
+            .unsteady
+            .iter()
+            .chain(&report.lossy)
+            .chain(&report.all_lossy)
+            .filter(|it| *it != node && is_blameless(it));
         self.flapping.extend(flapping.filter(|_| is_blameless(node)).map(path));
     }
 }
@@ -106,13 +119,26 @@ impl Controller {
         survey
     }
 
-    /// The nodes whose connections keep breaking at most of the other voters, and at two at least. A single controller
-    /// may be the cause itself. If that concerns half of the voters, no machine is to blame.
+    /// The nodes whose connections keep breaking, or lose many packets.
     pub(super) fn unsteady_nodes(&self, now: Moment) -> BTreeSet<String> {
+        &self.accused(now, |report| &report.unsteady) | &self.accused(now, |report| &report.lossy)
+    }
+
+    /// Whether a node is certainly the cause of its trouble. One that loses packets may not have learned of its mark.
+    pub(super) fn is_blamed(&self, node: &str, now: Moment) -> bool {
+        self.accused(now, |report| &report.lossy).contains(node)
+            || self.accused(now, |report| &report.unsteady).contains(node)
+                && attributes::transient(self.cluster.cib(), node, UNSTEADY).is_some()
+    }
+
+    /// The nodes that most of the other voters name, and two at least. A single controller may be the cause itself. If
+    /// that concerns half of the voters, no machine is to blame.
+    fn accused(&self, now: Moment, named: fn(&Health) -> &BTreeSet<String>) -> BTreeSet<String> {
         let voters = &self.voting_nodes;
         let mut witnesses: BTreeMap<&String, usize> = BTreeMap::new();
-        for report in self.observations.fresh(now).filter(|it| voters.contains(&it.node)) {
-            for node in report.unsteady.iter().filter(|node| **node != report.node) {
+        let is_witness = |it: &&Health| voters.contains(&it.node) && it.all_lossy.is_empty();
+        for report in self.observations.fresh(now).filter(is_witness) {
+            for node in named(report).iter().filter(|node| **node != report.node) {
                 *witnesses.entry(node).or_default() += 1;
             }
         }

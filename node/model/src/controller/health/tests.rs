@@ -122,7 +122,13 @@ fn a_controller_behind_a_closed_port_learns_the_cause_from_the_answers() {
     all.closed = Some(2);
     all.run(8);
     let broken = BTreeSet::from([(name(0), name(2)), (name(1), name(2))]);
-    assert!(all.surveys().iter().all(|survey| survey.broken == broken), "{:?}", all.surveys());
+    assert!(
+        all.surveys()
+            .iter()
+            .all(|survey| survey.broken == broken && survey.closed == [name(2)].into()),
+        "{:?}",
+        all.surveys()
+    );
 }
 
 #[test]
@@ -189,10 +195,6 @@ fn a_node_is_only_blamed_for_lasting_losses_that_others_do_not_have() {
         (&[[0, 2], [2, 0]], 20, 8, 2, &[]),
     ] {
         let mut all = Machines::new(3);
-        for &[at, node] in &everywhere {
-            let now = all.now();
-            all.controllers[at].observations.connected(&name(node), 1, now);
-        }
         for _ in 0..seconds {
             all.run(1);
             for &[at, node] in ways {
@@ -207,6 +209,48 @@ fn a_node_is_only_blamed_for_lasting_losses_that_others_do_not_have() {
         );
         all.run(60);
         assert!(all.surveys().iter().all(|it| it.unsteady.is_empty() && it.flapping.is_empty()));
+    }
+}
+
+#[test]
+fn no_node_is_blamed_for_breaks_while_packets_are_lost_everywhere() {
+    let mut all = Machines::new(3);
+    all.flap(&[[0, 2], [1, 2]], |all| {
+        for (at, node) in (0..3).flat_map(|at| [(at, (at + 1) % 3), (at, (at + 2) % 3)]) {
+            let now = all.now();
+            all.controllers[at].observations.connected(&name(node), 1, now);
+            all.step(at, Input::Measured(Measured::Losses { node: name(node), sent: 4, lost: 1 }));
+        }
+    });
+    assert!(all.surveys().iter().all(|it| it.unsteady.is_empty() && it.flapping.len() == 3));
+}
+
+#[test]
+fn two_machines_that_lose_packets_one_after_the_other_do_not_blame_the_third() {
+    let mut all = Machines::new(3);
+    for lossy in [2, 1] {
+        let others = (0..3).filter(|other| *other != lossy);
+        let paths =
+            Vec::from_iter(others.clone().map(|other| [other.min(lossy), other.max(lossy)]));
+        for _ in 0..2 {
+            all.flap(&paths, |all| {
+                for other in others.clone() {
+                    let now = all.now();
+                    all.controllers[lossy].observations.connected(&name(other), 1, now);
+                    all.step(
+                        other,
+                        Input::Measured(Measured::Losses { node: name(lossy), sent: 4, lost: 2 }),
+                    );
+                }
+            });
+        }
+        all.run(5);
+        assert!(
+            all.surveys().iter().all(|it| it.unsteady == [name(lossy)].into()),
+            "{:?}",
+            all.surveys()
+        );
+        all.run(8);
     }
 }
 

@@ -21,10 +21,11 @@ pub(super) struct Qdevice {
 }
 
 pub(super) fn qdevice(Qdevice { file, logging }: &Qdevice) -> Outcome {
-    let _log = logging.start()?;
-    runtime(1)?
-        .block_on(client::run(&file.config))
-        .map_err(|error| Failure::new(error.exit(), error))
+    logging.during(|| {
+        runtime(1)?
+            .block_on(client::run(&file.config))
+            .map_err(|error| Failure::new(error.exit(), error))
+    })
 }
 
 /// Run witnesses for clusters that have this machine as their quorum device; run by the unit corosync-qnetd
@@ -42,8 +43,9 @@ pub(super) struct Qnetd {
 }
 
 pub(super) fn qnetd(Qnetd { port, data_dir, logging }: &Qnetd) -> Outcome {
-    let _log = logging.start()?;
-    runtime(1)?
-        .block_on(server::run(*port, data_dir))
-        .map_err(|error| Failure::new(error.exit(), error))
+    logging.during(|| {
+        runtime(1)?
+            .block_on(server::run(*port, data_dir))
+            .map_err(|error| Failure::new(error.exit(), error))
+    })
 }

@@ -41,12 +41,15 @@ pub(crate) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
         );
         return Err(Failure::new(Exit::Usage, message));
     }
-    let _log = arguments.logging.start()?;
+    arguments.logging.during(|| run_controller(&arguments, &policy))
+}
+
+fn run_controller(arguments: &Args, policy: &Arc<dyn Policy>) -> Outcome {
     if arguments.exit_with_stdin {
         exit_with_stdin();
     }
     corosync::ensure_member(&arguments.file.config, &arguments.corosync_conf)?;
-    let executor = executor_program(&arguments)?;
+    let executor = executor_program(arguments)?;
     loop {
         let config = arguments.file.read()?;
         let ended = daemon_runtime(&config, arguments.exit_with_stdin)?.block_on(async {

@@ -20,7 +20,7 @@ pub(super) struct Backlog(Arc<Shared>);
 struct Shared {
     state: Mutex<State>,
     changed: Condvar,
-    /// The longest wait for the destination.
+    /// The longest time for which an error waits for the destination.
     patience: Duration,
 }
 
@@ -56,12 +56,11 @@ impl Backlog {
         Ok(backlog)
     }
 
-    /// Waits until all lines are written, unless the destination is stuck.
-    pub(super) fn flush(&self) {
+    /// Waits until all lines are written, but no longer than this.
+    pub(super) fn flush(&self, limit: Duration) {
         let state = self.state();
         let accepted = state.accepted;
-        let is_due = |state: &mut State| state.written < accepted && !state.is_stuck;
-        let waited = self.0.changed.wait_timeout_while(state, self.0.patience, is_due);
+        let waited = self.0.changed.wait_timeout_while(state, limit, |it| it.written < accepted);
         let (mut state, wait) = waited.unwrap_or_else(PoisonError::into_inner);
         state.is_stuck |= wait.timed_out();
     }
@@ -119,8 +118,8 @@ impl<'b> MakeWriter<'b> for Backlog {
 impl Write for Line<'_> {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         self.backlog.push(line);
-        if self.is_urgent {
-            self.backlog.flush();
+        if self.is_urgent && !self.backlog.state().is_stuck {
+            self.backlog.flush(self.backlog.0.patience);
         }
         Ok(line.len())
     }
