@@ -123,9 +123,11 @@ impl Cluster {
         let ahead = |action| Carried::ahead_of(number, action);
         carried.extend(self.inquire(now, &carried).into_iter().map(ahead));
         self.retire_marks(now);
-        let input = self.derived.inputs.share(&self.cib);
         let level = self.versions.level();
-        let planned = self.policy.plan(&self.cib, number, now, level);
+        let (input, planned) =
+            self.with_suspects_running(|Self { derived, cib, policy, .. }| {
+                (derived.inputs.share(cib), policy.plan(cib, number, now, level))
+            });
         let digest = planned.as_ref().ok().map(|planned| planned.digest);
         let index = self.index;
         let saved = SavedPlan {

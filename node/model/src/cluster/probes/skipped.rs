@@ -1,15 +1,18 @@
-//! Services that may run where the configuration forbids a probe.
+//! Services that may run where no probe can look for them.
 //!
 //! The cluster marks a resource whose state it does not know, and leaves the rest to the next plan's probe. With
-//! `resource-discovery` or `enable-startup-probes=false`, the engine would take the resource for stopped instead.
+//! `resource-discovery` or `enable-startup-probes=false`, and on a lost node, the engine would take the resource for
+//! stopped instead.
 
 use std::collections::BTreeSet;
 
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::Graph;
+use lockstep_engine::parse::ElementId;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::boolean;
 
+use crate::cluster::life::Phase;
 use crate::cluster::plans::action::{is_probe, resource};
 use crate::cluster::{Cluster, base_name, status};
 use crate::edit;
@@ -28,7 +31,7 @@ impl Cluster {
 
     /// Before a plan: makes the marked resources count as running that the plan would not probe.
     pub(in crate::cluster) fn assume_unprobed_run(&mut self, now: Timestamp) {
-        let marked = self.marked_resources();
+        let marked = self.marked_resources(|_, state| status::is_member(&self.cib, state));
         if marked.is_empty() || !self.may_skip_probes() {
             return;
         }
@@ -49,11 +52,42 @@ impl Cluster {
         }
     }
 
-    /// The resources on members that may be running and wait for a probe, each with its node and its agent.
-    fn marked_resources(&self) -> Vec<(String, String, AgentName)> {
+    /// Does `work` while the marked resources of lost nodes count as running. Then whatever they depend on only stops
+    /// after the fencing. Afterwards they are marks again, because a node that returns is probed.
+    pub(in crate::cluster) fn with_suspects_running<T>(
+        &mut self,
+        work: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        let is_lost =
+            |node: &str| self.lives.get(node).is_some_and(|life| life.phase == Phase::Lost);
+        let marked = self.marked_resources(|node, _| is_lost(node) && self.is_guarded(node));
+        let nodes = self.nodes.keys().filter(|_| !marked.is_empty());
+        let known = nodes.flat_map(|node| self.known_services(node).into_keys());
+        let mut placed: BTreeSet<String> = known.map(|name| base_name(&name).to_owned()).collect();
+        let mut shown = Vec::new();
+        for (node, name, agent) in marked {
+            let remains = Remains { task: "start".into(), agent, parameters: Vec::new() };
+            // A second place would make the engine restart the resource.
+            if !remains.is_device() && placed.insert(base_name(&name).to_owned()) {
+                self.show_as_running(&node, &name, &remains);
+                shown.push((node, name, remains.agent));
+            }
+        }
+        let result = work(self);
+        for (node, name, agent) in shown {
+            status::suspect(&mut self.cib, &node, &name, &agent);
+        }
+        result
+    }
+
+    /// The resources on these nodes that may be running and wait for a probe, each with its node and its agent.
+    fn marked_resources(
+        &self,
+        is_meant: impl Fn(&str, ElementId) -> bool,
+    ) -> Vec<(String, String, AgentName)> {
         let cib = &self.cib;
-        let members = status::states(cib).filter(|(_, state)| status::is_member(cib, *state));
-        let marked = members.flat_map(|(node, state)| {
+        let nodes = status::states(cib).filter(|(node, state)| is_meant(node, *state));
+        let marked = nodes.flat_map(|(node, state)| {
             let traces = status::histories(cib, state).filter(|(_, it)| status::is_trace(cib, *it));
             traces.filter_map(move |(name, trace)| {
                 Some((node.to_owned(), name.to_owned(), status::agent_of(cib, trace)?))

@@ -68,6 +68,23 @@ fn a_lost_node_is_fenced_and_recovered_during_an_unrelated_stop() {
 }
 
 #[test]
+fn what_a_starting_service_needs_only_stops_after_the_fencing_of_its_node() {
+    let order = ORDER.replace("Optional", "Mandatory");
+    let mut sim = started(&cib(&order, ""));
+    sim.play_but("start web");
+    sim.power_off("n3");
+    sim.configure_as(&cib(&order, STOPPED));
+    for _ in 0..100 {
+        sim.pass_time(100);
+        while sim.play_one_but("n3") {}
+    }
+    assert!(sim.fencing_of("n3").is_some());
+    assert_eq!(runs_on(&sim, "db"), ["n1"]);
+    assert_at_rest(&mut sim);
+    assert!(runs_on(&sim, "db").is_empty());
+}
+
+#[test]
 fn a_related_service_waits_but_the_fencing_does_not() {
     let mut sim = stopping(ORDER);
     sim.power_off("n3");
