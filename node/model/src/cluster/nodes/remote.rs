@@ -180,7 +180,12 @@ impl Cluster {
         let node = connection.id.clone();
         let succeeded = self.meaning(outcome.code).0 == expected_code(&action);
         let is_new = match action.to_task() {
-            Task::Start if succeeded => self.begin_connection(&node),
+            Task::Start if succeeded => {
+                // A connection that has ended with its host goes on, but the node may have booted since this plan.
+                let life = self.lives.get(&node);
+                let is_later_tenure = life.is_some_and(|life| key.transition <= life.joined_after);
+                self.begin_connection(&node) || is_later_tenure
+            }
             Task::Stop if succeeded && !self.has_moved(&node, &host.name) => {
                 self.end_connection(&node);
                 false

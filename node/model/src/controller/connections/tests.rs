@@ -111,6 +111,27 @@ fn no_service_becomes_unmanaged_with_or_after_the_deletion_of_its_connection() {
 }
 
 #[test]
+fn a_remote_node_that_boots_while_its_connection_moves_is_probed_again() {
+    let stopped = r#"<meta_attributes id="m"><nvpair id="t" name="target-role" value="Stopped"/></meta_attributes>
+        <operations><op id="db-monitor""#;
+    let mut sim = cluster(&cib(REMOTE, "").replace(r#"<operations><op id="db-monitor""#, stopped));
+    sim.boot("n4", 1);
+    sim.play();
+    sim.power_off("n1");
+    sim.power_off("n4");
+    sim.configure_as(&cib(REMOTE, ""));
+    sim.play_but("");
+    sim.events.clear();
+    sim.boot("n4", 2);
+    sim.play_but("");
+    let there = sim.events.iter().filter_map(|what| match what {
+        What::Done { key, node, .. } if node == "n4" => Some(key.as_str()),
+        _ => None,
+    });
+    assert_eq!(Vec::from_iter(there), ["db_monitor_0", "db_start_0", "db_monitor_2000"]);
+}
+
+#[test]
 fn a_remote_node_that_was_stopped_in_order_is_connected_when_it_returns() {
     let mut sim = with_stopped_remote_node();
     assert_eq!(sim.leading().cluster().connection("n4"), None);

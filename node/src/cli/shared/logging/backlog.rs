@@ -145,10 +145,11 @@ mod tests {
             let mut urgent = Line { backlog: &backlog, is_urgent: true };
             urgent.write_all(format!("{}\n", line(number)).as_bytes()).unwrap();
         }
-        let (kept, dropped) = (backlog.state().accepted, backlog.state().dropped);
-        assert!(dropped > 0 && backlog.state().waiting.len() <= MAX_BYTES);
+        let state = backlog.state();
+        assert!(state.dropped > 0 && state.waiting.len() <= MAX_BYTES);
+        drop(state);
         let read = BufReader::new(reader).lines().map(Result::unwrap);
-        assert!(read.take(MAX_BYTES / 1024).eq((0..kept).map(line).take(MAX_BYTES / 1024)));
+        assert!(read.take(MAX_BYTES / 1024).eq((0..MAX_BYTES as u64 / 1024).map(line)));
     }
 
     #[test]
