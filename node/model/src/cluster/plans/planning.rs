@@ -181,13 +181,20 @@ impl Cluster {
         }
     }
 
+    /// The removed nodes whose connections are still configured.
+    fn removed_remote_nodes(&self) -> Vec<String> {
+        let is_gone = |node: &&String| self.has_lives() && self.is_removed(node);
+        self.remote_names().filter(is_gone).cloned().collect()
+    }
+
     /// Completes actions that only concern this state, and detects the end of the plan.
     pub(in crate::cluster) fn advance(&mut self, news: &mut Vec<What>) {
+        let removed = self.removed_remote_nodes();
         let Some(transition) = &mut self.transition else {
             return;
         };
         let (mut went_down, mut clearings, mut erased) = (Vec::new(), Vec::new(), None);
-        while let Some(synapse) = transition.next_own(&self.lives) {
+        while let Some(synapse) = transition.next_own(&self.lives, &removed) {
             let action = transition.action(synapse).clone();
             if carry_out_here(&mut self.cib, &action) {
                 erased = Some(action.clone());
@@ -223,17 +230,24 @@ impl Cluster {
 }
 
 impl Transition {
-    fn next_own(&self, lives: &BTreeMap<String, Life>) -> Option<u32> {
-        let needs_no_order = |action| is_own(action) || unfences_too_early(action, lives);
+    fn next_own(&self, lives: &BTreeMap<String, Life>, removed: &[String]) -> Option<u32> {
+        let needs_no_order = |action| is_own(action) || unfences_too_early(action, lives, removed);
         self.due_elsewhere().find(|synapse| needs_no_order(self.action(*synapse)))
     }
 }
 
 /// Whether an action would give a node its storage back while services from before its fencing may run there. The engine
 /// unfences a remote node before it connects to it. That is left out: the plan after the connection has it again.
-fn unfences_too_early(action: &GraphAction, lives: &BTreeMap<String, Life>) -> bool {
-    let life = action.node.as_ref().and_then(|node| lives.get(&node.name));
+/// A removed node has no life any more that would tell of its services.
+fn unfences_too_early(
+    action: &GraphAction,
+    lives: &BTreeMap<String, Life>,
+    removed: &[String],
+) -> bool {
+    let is_cut_off = |node: &String| {
+        lives.get(node).map_or_else(|| removed.contains(node), |life| life.phase == Phase::Fenced)
+    };
     action.to_task() == Task::Fence
         && !is_switching_off(action)
-        && life.is_some_and(|life| life.phase == Phase::Fenced)
+        && action.node.as_ref().is_some_and(|node| is_cut_off(&node.name))
 }
