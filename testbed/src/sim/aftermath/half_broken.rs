@@ -62,8 +62,7 @@ impl World {
             return;
         }
         // It takes a third controller to tell a broken path from a dead machine, and two to blame a machine.
-        let needs_third =
-            matches!(grey, Grey::BrokenPath(..) | Grey::ClosedPort(_) | Grey::Lossy(_));
+        let needs_third = matches!(grey, Grey::BrokenPath(..) | Grey::Lossy(_));
         if needs_third && before.voters.len() < 3 {
             return;
         }
