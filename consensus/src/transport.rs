@@ -1,7 +1,8 @@
 //! Sends and receives messages of peers.
 //!
 //! Each member connects to every other one, and sends over that connection; it receives over the
-//! connections that it accepted. All of them use mutual TLS ([`crate::tls`]). A connection begins
+//! connections that it accepted. If only one of two members can call, its connection serves both
+//! (`way_back`). All connections use mutual TLS ([`crate::tls`]). A connection begins
 //! with a `handshake` (protocol version, cluster, both members, data folder), and then carries
 //! [`frame`]s, which are limited in size, versioned and checksummed. Connections that violate the
 //! protocol are closed, counted, and logged once per burst.
@@ -21,6 +22,9 @@ mod handshake;
 mod inbound;
 mod outbound;
 mod queue;
+mod receiver;
+mod sender;
+mod way_back;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -319,7 +323,7 @@ impl Shared {
 
     /// The queue to a node of this cluster that connected. A node that is not a member (yet) gets
     /// answers, too, unless there are too many such nodes: this member may be the one that is behind.
-    fn way_back(self: &Arc<Self>, id: NodeId) -> Option<Arc<Queue>> {
+    fn queue_to(self: &Arc<Self>, id: NodeId) -> Option<Arc<Queue>> {
         let mut peers = self.lock();
         let guests = peers.values().filter(|peer| !peer.is_member).count();
         if !peers.contains_key(&id) && guests >= MAX_GUESTS {
@@ -351,6 +355,8 @@ mod times {
     /// Time limit for a system to answer a call. It would be repeated less and less often: a new
     /// one comes sooner.
     pub(super) const CALL: Duration = Duration::from_secs(1);
+    /// Time for a call to a peer that has just been heard. Then the peer's own connection is used.
+    pub(super) const CALL_BACK: Duration = Duration::from_millis(100);
     /// Between attempts to connect: from, and at most.
     pub(super) const BACKOFF: (Duration, Duration) =
         (Duration::from_millis(20), Duration::from_millis(500));

@@ -10,9 +10,11 @@ use super::frame::{self, Frame, FrameError, Hello, MAX_GREETING_BYTES, Refusal};
 use crate::types::{MAX_CLUSTER_ID_BYTES, NodeId};
 
 /// The oldest and the newest protocol version that this program speaks.
-pub const VERSIONS: (u16, u16) = (1, 2);
+pub const VERSIONS: (u16, u16) = (1, 3);
 /// The first version in which both sides tell the number of their process.
 const PROCESSES: u16 = 2;
+/// The first version in which the caller reads frames, too.
+const BOTH_WAYS: u16 = 3;
 
 /// Why a connection was not established.
 #[derive(Debug, Error)]
@@ -39,6 +41,8 @@ pub(super) struct Caller {
     pub(super) address: String,
     /// The number of its process. Older versions do not say it.
     pub(super) process: Option<u64>,
+    /// Whether it reads frames from this connection.
+    pub(super) reads: bool,
 }
 
 fn not_a_peer(error: FrameError) -> HandshakeError {
@@ -132,7 +136,12 @@ pub(super) async fn receive<S: AsyncRead + AsyncWrite + Unpin>(
                 say_process(stream, shared).await?;
                 process = Some(hear_process(stream).await?);
             }
-            Ok(Caller { id: hello.from, address: hello.address, process })
+            Ok(Caller {
+                id: hello.from,
+                address: hello.address,
+                process,
+                reads: version >= BOTH_WAYS,
+            })
         }
         Err(refusal) => {
             frame::write(stream, &Frame::Refused(refusal.clone())).await?;

@@ -3,22 +3,20 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use tokio::io::{AsyncRead, BufReader};
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsStream;
 
 use super::attentive::Attentive;
-use super::frame::{self, Frame, MAX_FRAME_BYTES};
 use super::handshake::{Caller, HandshakeError, receive};
 use super::queue::Arrival;
+use super::receiver::receive_all;
+use super::way_back::WayBack;
 use super::{NetworkEvent, Shared, times};
-use crate::message::{Body, Message};
 use crate::tls::port::{Accepted, Connections};
 use crate::tls::{self, member_name};
-use crate::types::{NodeId, Snapshot, SnapshotMeta};
 
 /// Connections that have not introduced themselves yet; further ones wait.
 const MAX_UNKNOWN: usize = 64;
@@ -42,9 +40,9 @@ pub(super) async fn accept(shared: Arc<Shared>, mut connections: Connections) {
             let greeted = timeout(times::CONNECT, greeting).await;
             drop(place);
             match greeted {
-                Ok(Ok(Caller { id, address, process })) => {
-                    let arrival = Arrival { at, process };
-                    attend(stream, &shared, id, reachable(address, ip), arrival).await;
+                Ok(Ok(caller)) => {
+                    let caller = Caller { address: reachable(caller.address, ip), ..caller };
+                    attend(stream, &shared, caller, at).await;
                 }
                 Ok(Err(HandshakeError::Refused(refusal))) => {
                     shared.counters.refused(&from, &refusal.to_string());
@@ -60,14 +58,10 @@ pub(super) async fn accept(shared: Arc<Shared>, mut connections: Connections) {
 
 /// Listens to a peer until the connection is over: also when it has made a newer one, because then
 /// no process uses this connection any more, whether or not its end could be announced.
-async fn attend(
-    stream: TlsStream<TcpStream>,
-    shared: &Arc<Shared>,
-    peer: NodeId,
-    address: String,
-    arrival: Arrival,
-) {
-    let queue = shared.way_back(peer);
+async fn attend(stream: TlsStream<TcpStream>, shared: &Arc<Shared>, caller: Caller, at: Instant) {
+    let Caller { id: peer, address, process, reads } = caller;
+    let arrival = Arrival { at, process };
+    let queue = shared.queue_to(peer);
     if let Some(queue) = &queue {
         if !queue.arrives(arrival, address.clone()) {
             return;
@@ -80,9 +74,17 @@ async fn attend(
             None => std::future::pending().await,
         }
     };
+    let (reader, way_back, _is_open) = WayBack::of(stream);
+    let heard = || queue.iter().filter(|_| reads).for_each(|queue| queue.offer(&way_back));
     let mut roster = shared.roster.subscribe();
     tokio::select! {
-        () = receive_all(stream, shared, peer) => {}
+        // Also after several pings did not come: the machine is gone, or the way to it.
+        _ = receive_all(Attentive::new(reader, times::SILENCE), shared, peer, heard) => {
+            // Then the end of that connection tells when the peer is gone.
+            if queue.as_ref().is_some_and(|queue| queue.is_answered()) {
+                return;
+            }
+        }
         // It learns this when it connects again.
         _ = roster.wait_for(|roster| roster.has_removed(peer)) => {}
         newer = newer => {
@@ -102,91 +104,5 @@ fn reachable(address: String, ip: IpAddr) -> String {
             SocketAddr::new(ip, listens.port()).to_string()
         }
         _ => address,
-    }
-}
-
-/// Passes on what a peer says, until the connection ends.
-async fn receive_all<S: AsyncRead + Unpin>(stream: S, shared: &Shared, peer: NodeId) {
-    let stream = Attentive::new(stream, times::SILENCE);
-    let mut reader = BufReader::with_capacity(64 << 10, stream);
-    let mut assembly = None;
-    loop {
-        let taken = match frame::read(&mut reader, MAX_FRAME_BYTES).await {
-            Ok(frame) => take(frame, shared, peer, &mut assembly),
-            Err(error) if !error.is_closed() => Err(error.to_string()),
-            // Also after several pings did not come: the machine is gone, or the way to it.
-            Err(_) => break,
-        };
-        match taken {
-            Ok(Some(message)) => {
-                if shared.events.send(NetworkEvent::Message(message)).await.is_err() {
-                    return;
-                }
-            }
-            Ok(None) => {}
-            Err(what) => {
-                shared.counters.garbage(peer, &what);
-                break;
-            }
-        }
-    }
-}
-
-/// A snapshot that is coming in.
-struct Assembly {
-    term: u64,
-    meta: SnapshotMeta,
-    len: u64,
-    sum: u32,
-    data: Vec<u8>,
-}
-
-/// Turns a frame into a message. `None` if the frame carries only a part of one, or nothing.
-fn take(
-    frame: Frame,
-    shared: &Shared,
-    peer: NodeId,
-    assembly: &mut Option<Assembly>,
-) -> Result<Option<Message>, String> {
-    let message = |term, body| Message { from: peer, to: shared.config.node_id, term, body };
-    match frame {
-        Frame::Ping => Ok(None),
-        Frame::Message { term, plain } => Ok(Some(message(term, Body::Plain(plain)))),
-        Frame::Muster { term, muster } => Ok(Some(message(term, Body::Muster(muster)))),
-        Frame::Snapshot { term, meta, len, sum } => {
-            let limit = shared.config.max_snapshot_bytes;
-            if len > limit {
-                return Err(format!(
-                    "a snapshot of {len} bytes, where at most {limit} are allowed"
-                ));
-            }
-            // A new one takes the place of one that was given up.
-            *assembly = Some(Assembly { term, meta, len, sum, data: Vec::new() });
-            Ok(None)
-        }
-        Frame::Chunk { offset, data } => {
-            let Some(open) = assembly else {
-                return Err("a chunk of no snapshot".into());
-            };
-            let end = open.data.len() as u64 + data.len() as u64;
-            if offset != open.data.len() as u64 || end > open.len {
-                return Err("a chunk that does not fit its snapshot".into());
-            }
-            open.data.extend_from_slice(&data);
-            if end < open.len {
-                return if data.is_empty() { Err("an empty chunk".into()) } else { Ok(None) };
-            }
-            let Some(whole) = assembly.take() else {
-                return Ok(None);
-            };
-            if crc32fast::hash(&whole.data) != whole.sum {
-                return Err("a snapshot whose checksum does not match".into());
-            }
-            let snapshot = Snapshot { meta: whole.meta, data: whole.data.into() };
-            Ok(Some(message(whole.term, Body::Snapshot(snapshot))))
-        }
-        Frame::Hello(_) | Frame::Welcome { .. } | Frame::Refused(_) | Frame::Process { .. } => {
-            Err("an introduction in the middle of a connection".into())
-        }
     }
 }

@@ -1,11 +1,13 @@
 //! Messages for one peer, and its possible addresses.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
+use super::way_back::WayBack;
 use crate::message::Message;
 
 const MAX_MESSAGES: usize = 4_096;
@@ -22,6 +24,10 @@ pub(super) struct Queue {
     refused: Mutex<Option<String>>,
     /// The newest connection that the peer made.
     newest: watch::Sender<Option<Arrival>>,
+    /// The peer's connection on which it was last heard, if it reads that one, too.
+    offered: watch::Sender<Weak<WayBack>>,
+    /// Whether the peer sends over this member's connection, instead of its own.
+    is_answered: AtomicBool,
 }
 
 /// A connection that a peer made.
@@ -141,6 +147,28 @@ impl Queue {
             self.hurry();
         }
         is_newest
+    }
+
+    /// The peer was heard on a connection that it has made.
+    pub(super) fn offer(&self, way: &Arc<WayBack>) {
+        self.offered.send_replace(Arc::downgrade(way));
+        self.set_answered(false);
+    }
+
+    /// Waits until that happens the next time.
+    pub(super) async fn next_offer(&self) -> Weak<WayBack> {
+        let mut offered = self.offered.subscribe();
+        // The sender is in this queue.
+        let _ = offered.changed().await;
+        offered.borrow().clone()
+    }
+
+    pub(super) fn is_answered(&self) -> bool {
+        self.is_answered.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn set_answered(&self, is_answered: bool) {
+        self.is_answered.store(is_answered, Ordering::Relaxed);
     }
 
     /// Waits until the peer has made a newer connection than this one.

@@ -199,7 +199,7 @@ impl World {
         self.summary.grey_faults += 1;
         match grey {
             Grey::BrokenPath(a, b) => self.network.cut(&path(a, b)),
-            Grey::ClosedPort(machine) => self.network.close_port(machine),
+            Grey::ClosedPort(machine) => self.network.close_port(machine, self.now),
             Grey::Lossy(machine) => self.after(1, Event::Grey(GreyEvent::Drop(machine))),
             Grey::NoExecutor(machine) => self.end_process(machine, Part::Executor, true),
             Grey::Frozen { .. } | Grey::ReadOnly(_) | Grey::SmallPackets(_) => {}

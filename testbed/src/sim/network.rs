@@ -16,6 +16,8 @@ use super::world::{Event, MachineId, Part, Process, World};
 pub(super) const SILENCE_US: u64 = 600_000;
 /// Pause before a lost connection is made again.
 const REDIAL_US: u64 = 50_000;
+/// Time until a group's messages to a closed port go over the connections that its machine has made.
+const WAY_BACK_US: u64 = 1_300_000;
 
 pub(super) type LinkId = u64;
 
@@ -27,8 +29,8 @@ pub(super) struct Network {
     cut: BTreeMap<(MachineId, MachineId), u32>,
     /// Links that are cut only for messages between controllers; counted as well.
     cut_between_controllers: BTreeMap<(MachineId, MachineId), u32>,
-    /// The machines that accept no connections from others.
-    closed: BTreeSet<MachineId>,
+    /// The machines that accept no connections from others, each with the time since when.
+    closed: BTreeMap<MachineId, u64>,
 }
 
 /// Ways to cut, or to repair: directions, and whether only controllers are concerned.
@@ -57,8 +59,8 @@ impl Network {
         }
     }
 
-    pub(super) fn close_port(&mut self, machine: MachineId) {
-        self.closed.insert(machine);
+    pub(super) fn close_port(&mut self, machine: MachineId, now_us: u64) {
+        self.closed.insert(machine, now_us);
     }
 
     pub(super) fn open_port(&mut self, machine: MachineId) {
@@ -92,7 +94,7 @@ impl Network {
     }
 
     fn admits(&self, caller: MachineId, callee: MachineId) -> bool {
-        caller == callee || !self.closed.contains(&callee)
+        caller == callee || !self.closed.contains_key(&callee)
     }
 
     /// Whether data of a connection gets from one of its machines to the other one.
@@ -155,12 +157,23 @@ impl Link {
 }
 
 impl World {
+    /// Whether one controller's group has a connection on which it can send to another one. The older program only uses
+    /// its own.
+    fn has_connection(&self, sender: MachineId, receiver: MachineId) -> bool {
+        self.network.closed.get(&receiver).is_none_or(|since_us| {
+            self.now - since_us >= WAY_BACK_US
+                && self.network.admits(receiver, sender)
+                && self.knows_tenures(sender)
+                && self.knows_tenures(receiver)
+        })
+    }
+
     /// A message of one group's member to another's.
     pub(super) fn send_packet(&mut self, from: Process, message: Message) {
         let (sender, receiver) = (message.from as usize - 1, message.to as usize - 1);
         let is_open = receiver < self.scenario.controllers
             && self.network.is_open(sender, receiver, true)
-            && self.network.admits(sender, receiver)
+            && self.has_connection(sender, receiver)
             && self.carries_packets(sender, receiver);
         let swallowed = self.is_half_open(sender, receiver);
         if swallowed && !message.is_snapshot() {
@@ -223,7 +236,7 @@ impl World {
                 continue;
             }
             for (at, peer) in [(here, other), (there, machine)] {
-                if !self.network.admits(at.machine, peer) {
+                if !self.has_connection(at.machine, peer) {
                     continue;
                 }
                 let delay = 200 + self.random.below(50_000);

@@ -12,7 +12,7 @@ use super::bugs::Bug;
 use super::controller::ELECTION_MS;
 use super::moments::Moment;
 use super::shared_disks::Disks;
-use super::world::{Event, MachineId, Part, World, note};
+use super::world::{Event, Machine, MachineId, Part, World, note};
 
 /// The least time that the others wait for a reset.
 pub(super) const WAIT: &str = "10s";
@@ -100,6 +100,10 @@ impl self_fencing::Device for Device {
         Ok(())
     }
 
+    fn was_left_running(&mut self) -> bool {
+        self.timer.reset_at.take().is_some() && !self.is_open
+    }
+
     fn check_outlasts_process(&self) -> Result<(), String> {
         Ok(())
     }
@@ -167,9 +171,16 @@ impl World {
         self.machines[machine].controller.as_ref().is_some_and(|own| own.self_fencing.is_let_go())
     }
 
+    /// Whether a machine has given itself up, or an earlier process of its controller has left its watchdog running.
+    fn has_unfed_watchdog(&self, machine: MachineId) -> bool {
+        let Machine { watchdog, controller, .. } = &self.machines[machine];
+        let is_own = controller.as_ref().is_some_and(|own| own.self_fencing.is_armed());
+        self.awaits_reset(machine) || watchdog.reset_at.is_some() && !is_own
+    }
+
     /// Tells a controller's self-fencing how recent its state is, and asks the group for the current decisions.
     pub(super) fn keep_in_touch(&mut self, machine: MachineId) {
-        let is_needed = !self.has_fence_devices() || self.awaits_reset(machine);
+        let is_needed = !self.has_fence_devices() || self.has_unfed_watchdog(machine);
         if !is_needed || self.stands_still(machine, Part::Controller) {
             return;
         }

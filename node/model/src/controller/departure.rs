@@ -79,7 +79,7 @@ struct Facts {
     services: Services,
     /// Whether the log shows this node as online, or lacks its sign-off.
     is_online: bool,
-    /// Whether no leader is in charge of this node, and an election would be over.
+    /// Whether there is no leader, and an election would be over.
     is_alone: bool,
     is_overdue: bool,
     others_leave: bool,
@@ -117,16 +117,6 @@ pub(super) struct Leaving {
     /// Whether the executor is known to have left.
     has_stopped: bool,
     next: Departure,
-}
-
-/// The command with which the cluster empties a node, and lets it leave.
-pub(super) fn shutdown_request(node: &str, since: Moment) -> Command {
-    Command::SetAttribute {
-        node: node.to_owned(),
-        name: SHUTDOWN.to_owned(),
-        value: Some(since.at.max(1).to_string()),
-        lifetime: Lifetime::Transient,
-    }
 }
 
 impl Controller {
@@ -214,7 +204,13 @@ impl Controller {
             && self.is_online(node)
             && !self.is_leaving(node);
         if has_to_ask && self.quorum_lost.is_none() && is_report_due(proposed_ms, now) {
-            out.push(propose(now, shutdown_request(node, *since)));
+            let command = Command::SetAttribute {
+                node: node.clone(),
+                name: SHUTDOWN.to_owned(),
+                value: Some(since.at.max(1).to_string()),
+                lifetime: Lifetime::Transient,
+            };
+            out.push(propose(now, command));
         }
         self.leaving = Some(leaving);
     }
@@ -257,7 +253,7 @@ impl Controller {
         Facts {
             services: self.services(leaving, now),
             is_online: self.is_online(node) || self.sign_off_command(node).is_some(),
-            is_alone: self.is_alone(now) && !self.is_led_by_another(now),
+            is_alone: self.is_alone(now),
             is_overdue: now.monotonic_ms >= self.deadline_ms(leaving),
             others_leave: self.others(node).any(|other| self.is_leaving(other)),
             others_may_follow: is_needed

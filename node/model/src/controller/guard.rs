@@ -111,6 +111,10 @@ impl Guard {
         self
     }
 
+    pub(super) fn node(&self) -> &str {
+        &self.node
+    }
+
     /// Sets the time after which a silent node counts as lost. A term of trust lasts at least that long.
     pub fn set_node_lost_ms(&mut self, node_lost_ms: u64) {
         self.node_lost_ms = node_lost_ms;

@@ -101,16 +101,12 @@ pub struct Health {
     is_relayed: bool,
     leads: bool,
     may_lead: bool,
-    /// Whether its node is to leave in order.
-    leaves: bool,
     disk: Disk,
     executor: Option<String>,
     /// The voters that do not answer, each with the milliseconds since then.
     silent: BTreeMap<String, u64>,
     /// The same for the online nodes whose executors are not connected.
     absent: BTreeMap<String, u64>,
-    /// The silent voters whose executors get their orders from this controller, as their leader.
-    led: BTreeSet<String>,
     /// The controllers that only get small packets.
     narrow: BTreeSet<String>,
     /// The errors of the disks with which other controllers have ended. These send their last reports only once.
@@ -187,6 +183,11 @@ impl Health {
     /// The nodes whose controllers or executors it does not hear.
     fn unheard(&self) -> BTreeSet<&str> {
         self.silent.keys().chain(self.absent.keys()).map(String::as_str).collect()
+    }
+
+    /// Whether it cannot call another controller, which can call it.
+    fn is_shut_out_by(&self, other: &Self) -> bool {
+        self.silent.contains_key(&other.node) && !other.silent.contains_key(&self.node)
     }
 
     fn misses_more_than(&self, earlier: &Self) -> bool {
@@ -309,11 +310,6 @@ impl Controller {
         let is_silent = |voter: &&String| *voter != node && !self.answering.contains(*voter);
         let online = self.cluster.nodes().iter().filter(|(_, record)| record.online);
         let absent = online.map(|(node, _)| node).filter(|node| !self.peers.contains_key(*node));
-        let is_led = |voter: &&String| {
-            self.is_in_charge() && self.has_joined(voter) && self.cluster.nodes()[*voter].online
-        };
-        let led = self.voting_nodes.iter().filter(is_silent).filter(is_led).take(MAX_NAMED);
-        let led = led.cloned().collect();
         let is_blamed = self.is_blamed(node, now);
         let seen = &mut self.observations;
         if is_blamed {
@@ -329,12 +325,10 @@ impl Controller {
             process: self.settings.incarnation,
             age_ms: now.monotonic_ms.saturating_sub(self.started_ms.unwrap_or_default()),
             leads: self.leading.is_some(),
-            leaves: self.leaving.is_some(),
             // A witness has no node.
             may_lead: self.eligible && self.leaving.is_none() && self.own_node.is_some(),
             silent: missing_for(&mut seen.silent, self.voting_nodes.iter().filter(is_silent), now),
             absent: missing_for(&mut seen.absent, absent, now),
-            led,
             failed_disks: seen.failed_disks(),
             unsteady: seen.unsteady(now),
             lossy: seen.losses.lossy(now),
@@ -391,13 +385,6 @@ impl Controller {
     pub fn health_in_return(&self, report: &Health) -> Option<Box<Health>> {
         let own = &self.observations.own;
         (!report.is_relayed && own.silent.contains_key(&report.node)).then(|| Box::new(own.clone()))
-    }
-
-    /// Whether a leader says at present that it is in charge of this node's executor. Then the node has a quorum,
-    /// although its controller has none.
-    pub(super) fn is_led_by_another(&self, now: Moment) -> bool {
-        let own = &self.observations.own;
-        self.observations.fresh(now).any(|report| report.led.contains(&own.node))
     }
 
     /// Whether only pausing disks keep a majority that answers from deciding. Then no other controllers can decide

@@ -6,8 +6,7 @@
 //! that plan, in order. It waits a while first, because an election is not a loss of quorum. What a
 //! plan would only move stays in place, because no other node could be told to start it. Half of
 //! the controllers first try to continue without the others ([`super::take_over`]). Nothing is stopped
-//! while only pausing disks are in the way, or while a leader reports that it is in charge of this node
-//! ([`super::health`]).
+//! while only pausing disks are in the way ([`super::health`]).
 //!
 //! The executor accepts such an order only while it follows no other leader. It answers a repeated
 //! order with its result, unless it followed a leader since, which may have started the resource
@@ -209,9 +208,8 @@ impl Controller {
             lost.majority.elects_until_ms = now.monotonic_ms.saturating_add(ELECTION_MS);
         }
         lost.await_election(now, has_majority);
-        let is_deferred = self.may_take_over() && self.act_for_all(now, out)
-            || self.may_await_disks(now)
-            || self.is_led_by_another(now);
+        let is_deferred =
+            self.may_take_over() && self.act_for_all(now, out) || self.may_await_disks(now);
         let (goal, is_alone) = (self.goal(), self.is_alone(now));
         let (Some(node), Some(lost)) = (&self.own_node, &mut self.quorum_lost) else {
             return;
@@ -380,11 +378,6 @@ impl Controller {
             None if self.goal() == Goal::Leave => return Some(format!("{node} is shutting down")),
             None if self.awaits_disks(now) => {
                 return Some(format!("the services on {node} keep running while disks pause"));
-            }
-            None if self.is_led_by_another(now) => {
-                return Some(format!(
-                    "the services on {node} keep running, because its executor reaches the leader"
-                ));
             }
             None => {
                 let seconds = left_ms.div_ceil(1_000);

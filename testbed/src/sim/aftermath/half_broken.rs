@@ -96,8 +96,8 @@ impl World {
     /// A broken path, a closed port and pausing disks cost no service. A watchdog has to reset a machine that cannot decide.
     fn check_mildest_cure(&mut self, grey: Grey, before: &Before) {
         let is_harmless = match grey {
-            Grey::BrokenPath(..) => true,
-            Grey::Frozen { .. } | Grey::ClosedPort(_) => self.has_fence_devices(),
+            Grey::BrokenPath(..) | Grey::ClosedPort(_) => true,
+            Grey::Frozen { .. } => self.has_fence_devices(),
             _ => false,
         };
         let is_changed = |at: &MachineId| {

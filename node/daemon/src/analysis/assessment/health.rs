@@ -27,9 +27,7 @@ pub(super) fn add(known: &Knowledge, all: &mut Vec<Problem>) {
             cause.severity == Severity::Error
                 && problem.nodes.iter().any(|it| cause.nodes.contains(it))
         };
-        let runs = |node: &String| {
-            health.heard.contains(node) && health.broken.iter().any(|(a, b)| a == node || b == node)
-        };
+        let runs = |node: &String| health.runs_behind_broken_path(node);
         let path = broken.as_ref().filter(|_| problem.nodes.iter().any(runs));
         if let Some(cause) = causes.iter().find(is_about_it).or(path) {
             problem.take_remedy_of(cause);

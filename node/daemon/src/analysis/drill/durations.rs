@@ -45,8 +45,7 @@ impl DrillConditions {
     pub fn learn_from_health(&mut self, health: &Survey) {
         self.cuts = health.cuts();
         // A controller that runs and does not answer only counts once its broken paths are known.
-        let has_cut = |node: &String| self.cuts.iter().any(|(a, b)| a == node || b == node);
-        self.silent.retain(|node| !(health.heard.contains(node) && has_cut(node)));
+        self.silent.retain(|node| !health.runs_behind_broken_path(node));
         self.silent.extend(health.without_vote().filter(|it| self.voters.contains(*it)).cloned());
     }
 

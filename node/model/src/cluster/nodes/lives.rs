@@ -52,7 +52,7 @@ impl Cluster {
         self.configured && self.is_fencing_enabled() && is_ours
     }
 
-    pub(in crate::cluster) fn is_fencing_enabled(&self) -> bool {
+    pub(crate) fn is_fencing_enabled(&self) -> bool {
         status::option(&self.cib, "fencing-enabled").and_then(boolean) != Some(false)
     }
 

@@ -6,11 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_base::moment::Moment;
 
 use super::{Disk, FRESH_MS, Health, MEMORY_MS, is_within};
-use crate::cluster::attributes::shutdown_asked;
 use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::nodes::unsteady::{UNSTEADY, marked};
-use crate::controller::departure::shutdown_request;
 use crate::controller::{Controller, Effect, is_report_due, propose};
 
 /// All controllers notice the loss of a machine within this time of each other, in milliseconds. Only a later report
@@ -29,7 +27,6 @@ pub(in crate::controller) struct Cures {
     /// When each node was last found unsteady.
     unsteady_ms: BTreeMap<String, u64>,
     marked_ms: Option<u64>,
-    shut_down_ms: Option<u64>,
     /// When each node was last seen with its mark. Reports from before the removal of a mark do not renew it.
     had_mark_ms: BTreeMap<String, u64>,
 }
@@ -38,6 +35,8 @@ pub(in crate::controller) struct Cures {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Handicap {
     cannot_write: bool,
+    /// It keeps its vote, but the executors of other machines cannot call it.
+    is_closed: bool,
     is_unsteady: bool,
     unheard: usize,
     narrow: usize,
@@ -45,9 +44,15 @@ struct Handicap {
 }
 
 impl Handicap {
-    fn of(report: &Health, unsteady: &BTreeSet<String>) -> Self {
+    fn of<'h>(
+        report: &Health,
+        mut all: impl Iterator<Item = &'h Health>,
+        unsteady: &BTreeSet<String>,
+    ) -> Self {
         Self {
             cannot_write: !report.disk.can_write(),
+            is_closed: all
+                .any(|it| it.is_shut_out_by(report) && report.absent.contains_key(&it.node)),
             is_unsteady: unsteady.contains(&report.node),
             unheard: report.unheard().len(),
             narrow: report.narrow.len(),
@@ -58,6 +63,7 @@ impl Handicap {
     fn reason(self, better: Self) -> &'static str {
         match self {
             Self { cannot_write: true, .. } => "its disk does not write",
+            Self { is_closed: true, .. } => "its port is closed",
             Self { is_unsteady: true, .. } => "it keeps dropping out",
             _ if self.unheard > better.unheard => "another controller hears more nodes",
             _ if self.narrow > better.narrow => "its large packets are lost",
@@ -72,29 +78,17 @@ impl Controller {
             let unsteady = self.unsteady_nodes(now);
             out.extend(self.hand_over(now, &unsteady));
             self.mark_unsteady(now, unsteady, out);
-            self.shut_down_led_nodes(now, out);
-        }
-    }
-
-    /// Asks for the shutdown of each leaving node whose own controller cannot, because it does not get the log.
-    fn shut_down_led_nodes(&mut self, now: Moment, out: &mut Vec<Effect>) {
-        let (seen, cib) = (&self.observations, self.cluster.cib());
-        let leaving = seen.fresh(now).filter(|it| it.leaves && seen.own.led.contains(&it.node));
-        let nodes = Vec::from_iter(
-            leaving.map(Health::node).filter(|node| shutdown_asked(cib, node).is_none()),
-        );
-        let Some(leading) = self.leading.as_mut().filter(|_| !nodes.is_empty()) else { return };
-        if is_report_due(&mut leading.cures.shut_down_ms, now) {
-            out.extend(nodes.into_iter().map(|node| propose(now, shutdown_request(node, now))));
         }
     }
 
     /// The transfer of the lead to the healthiest other voter, if that is healthier than this one.
     fn hand_over(&mut self, now: Moment, unsteady: &BTreeSet<String>) -> Option<Effect> {
         let seen = &self.observations;
+        let handicap = |report| Handicap::of(report, seen.fresh(now), unsteady);
+        let own = handicap(&seen.own);
         let is_sure_ms = |(node, since_ms): (&String, &u64)| {
-            let answers = self.answering.contains(node);
-            since_ms.saturating_add(if answers { RECONNECTED_MS } else { NOTICED_BY_ALL_MS })
+            let may_restart = self.answering.contains(node) && !own.is_closed;
+            since_ms.saturating_add(if may_restart { RECONNECTED_MS } else { NOTICED_BY_ALL_MS })
         };
         let sure_ms = seen.silent.iter().chain(&seen.absent).map(is_sure_ms).max().unwrap_or(0);
         let candidates = seen.others.values().filter(|(report, at_ms)| {
@@ -102,13 +96,12 @@ impl Controller {
                 && (report.may_lead && self.voting_nodes.contains(&report.node))
                 && self.answering.contains(&report.node)
         });
-        let rated = candidates.map(|(report, _)| (Handicap::of(report, unsteady), &report.node));
-        let own = Handicap::of(&seen.own, unsteady);
+        let rated = candidates.map(|(report, _)| (handicap(report), &report.node));
         let (best, to) = rated.min().filter(|(best, _)| *best < own && !best.cannot_write)?;
         let handed_over_ms = &mut self.leading.as_mut()?.cures.handed_over_ms;
         handed_over_ms.retain(|_, at_ms| is_within(AGAIN_MS, *at_ms, now));
-        // Of two voters, each needs the other one anyway.
-        if self.voting_nodes.len() < 3 || handed_over_ms.contains_key(to) {
+        // Of two voters, each needs the other one anyway. But only one of them may hear both executors.
+        if self.voting_nodes.len() < 3 && !own.is_closed || handed_over_ms.contains_key(to) {
             return None;
         }
         handed_over_ms.insert(to.clone(), now.monotonic_ms);

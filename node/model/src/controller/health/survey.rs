@@ -35,8 +35,10 @@ pub struct Survey {
     pub disks: BTreeMap<String, Disk>,
     /// The last words of executors that do not start.
     pub executors: BTreeMap<String, String>,
-    /// The paths that carry nothing, although both controllers run.
+    /// The paths on which calls fail, although both controllers run.
     pub broken: BTreeSet<Path>,
+    /// Those of them on which one of the two can call. They still carry entries.
+    pub one_way: BTreeSet<Path>,
     /// The nodes that others cannot call, although they can call these.
     pub closed: BTreeSet<String>,
     /// The paths that only carry small packets.
@@ -63,7 +65,12 @@ impl Survey {
 
     /// The paths that carry no entries.
     pub fn cuts(&self) -> BTreeSet<Path> {
-        &self.broken | &self.narrow
+        &(&self.broken - &self.one_way) | &self.narrow
+    }
+
+    /// Whether a node's controller runs, and a path to it is known to be broken.
+    pub fn runs_behind_broken_path(&self, node: &str) -> bool {
+        self.heard.contains(node) && self.broken.iter().any(|(a, b)| a == node || b == node)
     }
 
     fn add(&mut self, report: &Health, all: &BTreeMap<&str, &Health>) {
@@ -82,8 +89,10 @@ impl Survey {
         let silent = report.silent.iter().filter(|(_, for_ms)| **for_ms >= BROKEN_AFTER_MS);
         for other in silent.map(|(other, _)| other).filter(|it| runs(it)) {
             self.broken.insert(path(other));
-            self.closed
-                .extend((!all[other.as_str()].silent.contains_key(node)).then(|| other.clone()));
+            if report.is_shut_out_by(all[other.as_str()]) {
+                self.one_way.insert(path(other));
+                self.closed.insert(other.clone());
+            }
         }
         self.narrow.extend(report.narrow.iter().filter(|it| runs(it)).map(path));
         let is_blameless = |end: &String| !self.unsteady.contains(end);
@@ -107,7 +116,7 @@ impl Controller {
         for report in fresh.values() {
             survey.add(report, &fresh);
         }
-        survey.narrow.retain(|path| !survey.broken.contains(path));
+        survey.narrow.retain(|path| !survey.broken.contains(path) || survey.one_way.contains(path));
         let told = fresh.values().flat_map(|report| report.failed_disks.clone());
         let told = told.filter(|(node, _)| !fresh.contains_key(node.as_str()));
         for (node, error) in told.chain(self.observations.failed_disks()) {

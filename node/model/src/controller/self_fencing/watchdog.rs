@@ -26,6 +26,10 @@ pub trait Device {
     fn disarm(&mut self) -> Result<(), String>;
     /// Takes over a device that an earlier process could not disarm.
     fn take_up(&mut self) -> Result<(), String>;
+    /// Whether an earlier process has left the device running. Only the first call may say so.
+    fn was_left_running(&mut self) -> bool {
+        false
+    }
     /// Refuses a device that stops when its process dies.
     fn check_outlasts_process(&self) -> Result<(), String>;
 }
@@ -75,7 +79,7 @@ impl<W: Device> Watchdog<W> {
         asked_ms: u64,
     ) -> Result<Option<Command>, String> {
         match self.guard.in_touch(cluster, asked_ms) {
-            None if cluster.counts_on_watchdogs().is_none() => self.device.take_up().map(|()| None),
+            None if cluster.counts_on_watchdogs().is_none() => self.inherit(cluster).map(|()| None),
             None => Ok(None),
             Some(GuardAct::Say(command)) => Ok(Some(*command)),
             Some(GuardAct::Disarm) => self.disarm().map(|()| None),
@@ -98,6 +102,20 @@ impl<W: Device> Watchdog<W> {
                 Ok(None)
             }
         }
+    }
+
+    /// Deals with a device that an earlier process has armed, while the cluster does not rely on it. A node that the
+    /// cluster trusts gets services, so it must not be reset. If it has to be fenced, the cluster does that.
+    fn inherit(&mut self, cluster: &Cluster) -> Result<(), String> {
+        self.device.take_up()?;
+        let node = self.guard.node();
+        let is_needless = cluster.is_trusted(node) && cluster.off_within_ms(node).is_none();
+        if is_needless && self.device.was_left_running() && cluster.is_fencing_enabled() {
+            // Only an open device can be disarmed.
+            self.device.arm()?;
+            self.disarm()?;
+        }
+        Ok(())
     }
 
     /// Disarms the watchdog, because the node left the cluster in order.

@@ -56,13 +56,20 @@ pub(in crate::server::driver) struct Device {
     sys: PathBuf,
     /// The open device, while it is armed.
     open: Option<Open>,
-    /// Whether it was checked that no earlier process left it running.
+    /// Whether it was checked that no earlier process left it running for good, and at all.
     looked: bool,
+    was_asked: bool,
 }
 
 impl Device {
     pub(super) fn new(path: &Path) -> Self {
-        Self { path: path.to_owned(), sys: "/sys".into(), open: None, looked: false }
+        Self {
+            path: path.to_owned(),
+            sys: "/sys".into(),
+            open: None,
+            looked: false,
+            was_asked: false,
+        }
     }
 
     /// The same, with another folder instead of `/sys`.
@@ -142,6 +149,10 @@ impl Device {
         }
     }
 
+    fn is_active(&self) -> bool {
+        self.says("state").is_ok_and(|says| says.trim() == "active")
+    }
+
     fn runs_for_good(&self) -> bool {
         self.says("nowayout").is_ok_and(|says| says.trim() == "1")
     }
@@ -196,15 +207,15 @@ impl self_fencing::Device for Device {
     }
 
     fn take_up(&mut self) -> Result<(), String> {
-        let is_running = |device: &Self| {
-            let state = device.says("state").unwrap_or_default();
-            state.trim() == "active" && device.runs_for_good()
-        };
-        if !std::mem::replace(&mut self.looked, true) && is_running(self) {
+        if !std::mem::replace(&mut self.looked, true) && self.is_active() && self.runs_for_good() {
             self.arm()
         } else {
             Ok(())
         }
+    }
+
+    fn was_left_running(&mut self) -> bool {
+        !std::mem::replace(&mut self.was_asked, true) && self.open.is_none() && self.is_active()
     }
 
     fn check_outlasts_process(&self) -> Result<(), String> {
