@@ -89,6 +89,7 @@ pub fn all() -> Vec<Scenario> {
         "resynchronise", "a controller misses changes of the configuration", everyday::resynchronise;
         "pause", "hosts with the timers of a cloud are frozen for 10 s: nothing moves", harmless::pause;
         "link-cut", "each of two links is cut during a plan: nothing else moves", harmless::link_cut;
+        "closed-port", "a firewall closes the port of one host after the other: nothing moves", harmless::closed_port;
         "hasty", "all are asked to stop and started, and asked again within the second", members::hasty;
         "rolling-upgrade", "hosts are upgraded one by one, from --program to this one", members::rolling_upgrade;
         "mixture", "faults of any kind, while clients change the configuration", load::mixture;
@@ -110,6 +111,7 @@ pub fn all() -> Vec<Scenario> {
         "two-survivor", "one of two hosts dies; the survivor is started again, alone", two_nodes::survivor_restarts;
         "two-pause", "each of two hosts is frozen for 10 s, with the timers of a cloud", harmless::pause;
         "two-link-cut", "each of two links between two hosts is cut during a plan", harmless::link_cut;
+        "two-closed-port", "a firewall closes the port of each of two hosts in turn", harmless::closed_port;
     };
     all.extend(of_two.into_iter().map(|scenario| Scenario { nodes: Some(2), ..scenario }));
     let with_witness = written! {

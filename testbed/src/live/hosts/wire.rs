@@ -302,6 +302,9 @@ impl Switch {
         let now_ms = self.clock.monotonic_ms();
         for to in to {
             let link = locked(&self.links).get(&(from, to)).cloned().unwrap_or_default();
+            if link.closed && frame::is_for_listener(frame) {
+                continue;
+            }
             let line = self.lines.entry((from, to)).or_default();
             for at_ms in line.arrivals(&link, frame.len(), now_ms, &mut self.random) {
                 if at_ms <= now_ms {

@@ -1,4 +1,4 @@
-//! Faults that must do no harm: a host pauses, or one of two links is cut.
+//! Faults that must do no harm: a host pauses, one of two links is cut, or a firewall closes a port.
 
 use std::time::Duration;
 
@@ -7,7 +7,8 @@ use nix::sys::signal::Signal;
 use super::cib::DATABASE;
 use super::everyday::runs_on;
 use super::story::{Broken, SETTLES_WITHIN, Story, Told, ensure};
-use crate::live::hosts::wire::address_on;
+use crate::live::faults::network::Shape;
+use crate::live::hosts::wire::{Link, address_on};
 use crate::record::witness::Testimony;
 
 /// The length of a live migration.
@@ -58,6 +59,29 @@ pub(super) async fn link_cut(story: &mut Story) -> Told {
     story.start_controller(1)?;
     story.settled().await?;
     ensure_actions(story, before, &[])
+}
+
+/// A firewall closes the port of the leader, and then of a follower. Each of them still takes commands.
+pub(super) async fn closed_port(story: &mut Story) -> Told {
+    for after_leader in [0, 1] {
+        let number = 1 + (story.leader().await? - 1 + after_leader) % story.count();
+        let before = story.witnessed()?;
+        story.step(format!("a firewall closes the port of n{number}"));
+        let closed = Link { closed: true, ..Link::default() };
+        Shape::To(number).apply(&story.machines.wire, story.count(), &closed);
+        until_all_say(story, |status| status.split_whitespace().any(|word| word == "firewall"))
+            .await?;
+        tokio::time::sleep(CUT).await;
+        let from = runs_on(story, DATABASE).await?;
+        let to = format!("n{}", 1 + from % story.count());
+        story.operator(number, &["resource", "move", DATABASE, &to]).await?;
+        story.settled().await?;
+        story.machines.wire.heal();
+        until_all_say(story, |status| !status.contains("The network is broken")).await?;
+        let moved = [format!("stop {DATABASE} n{from}"), format!("start {DATABASE} {to}")];
+        ensure_actions(story, before, &moved)?;
+    }
+    Ok(())
 }
 
 /// Cuts a link while the database stops. The result of that action, and a command, are sent into the dead link.

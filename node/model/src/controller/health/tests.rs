@@ -123,9 +123,9 @@ fn a_controller_behind_a_closed_port_learns_the_cause_from_the_answers() {
     all.run(8);
     let broken = BTreeSet::from([(name(0), name(2)), (name(1), name(2))]);
     assert!(
-        all.surveys()
-            .iter()
-            .all(|survey| survey.broken == broken && survey.closed == [name(2)].into()),
+        all.surveys().iter().all(|survey| survey.broken == broken
+            && survey.closed == [name(2)].into()
+            && survey.cuts().is_empty()),
         "{:?}",
         all.surveys()
     );

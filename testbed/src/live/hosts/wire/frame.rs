@@ -9,6 +9,8 @@ const IPV4: [u8; 2] = [0x08, 0x00];
 const ARP: [u8; 2] = [0x08, 0x06];
 const TCP: u8 = 6;
 const UDP: u8 = 17;
+/// The lowest port that Linux gives to a caller.
+const FIRST_CALLING_PORT: u16 = 32_768;
 
 /// A host's hardware address: always the same, so that no neighbour has to forget an old one.
 pub(super) fn address(host: usize) -> [u8; 6] {
@@ -34,6 +36,16 @@ pub(super) fn subnet(frame: &[u8]) -> Option<[u8; 3]> {
         _ => return None,
     };
     frame.get(at..)?.first_chunk().copied()
+}
+
+/// Whether a frame has a TCP packet for a port on which programs listen.
+pub(super) fn is_for_listener(frame: &[u8]) -> bool {
+    let port = || {
+        let packet = frame.get(ETHERNET..).filter(|_| frame.get(12..14) == Some(&IPV4[..]))?;
+        let (header, ..) = ipv4(packet).filter(|(.., protocol)| *protocol == TCP)?;
+        packet.get(header + 2..)?.first_chunk().copied().map(u16::from_be_bytes)
+    };
+    port().is_some_and(|port| port < FIRST_CALLING_PORT)
 }
 
 /// Fills in the checksum of TCP and UDP over IPv4: kernels leave it to the network card, which a

@@ -138,3 +138,21 @@ fn one_that_cannot_be_disarmed_is_put_off_for_good_also_by_the_next_process() {
         assert_eq!(next.device.is_armed(), state == "active");
     }
 }
+
+#[test]
+fn the_next_process_disarms_a_running_one_once_the_cluster_trusts_its_node() {
+    let rig = Rig::ready(&Scripted::new(Vec::new()));
+    for (node, state, expected) in
+        [("n1", "active", "V"), ("n1", "inactive", ""), ("n9", "active", "")]
+    {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let sys = tempfile::tempdir().unwrap();
+        let device = with_kernel(file.path(), sys.path()).device;
+        std::fs::write(sys.path().join("dev/char/0:0/state"), state).unwrap();
+        let mut next = Watchdog::new(device, Guard::new(node, 1_000));
+        for asked_ms in [0, 250] {
+            next.in_touch(rig.cluster(), asked_ms).unwrap();
+        }
+        assert_eq!(std::fs::read_to_string(file.path()).unwrap(), expected, "{node}, {state}");
+    }
+}
