@@ -112,6 +112,7 @@ pub fn all() -> Vec<Scenario> {
         "two-pause", "each of two hosts is frozen for 10 s, with the timers of a cloud", harmless::pause;
         "two-link-cut", "each of two links between two hosts is cut during a plan", harmless::link_cut;
         "two-closed-port", "a firewall closes the port of each of two hosts in turn", harmless::closed_port;
+        "two-closed-alone", "one of two hosts has a closed port; the other one leaves, dies, and returns", two_nodes::closed_and_alone;
     };
     all.extend(of_two.into_iter().map(|scenario| Scenario { nodes: Some(2), ..scenario }));
     let with_witness = written! {

@@ -293,17 +293,18 @@ impl World {
 
     /// A report arrives, and may get one as its answer.
     pub(super) fn hear_health(&mut self, machine: MachineId, report: Box<Health>) {
-        let controller = self.machines[machine].controller.as_ref();
-        let answer = controller.and_then(|it| it.core.health_in_return(&report));
+        let (controller, now) = (self.machines[machine].controller.as_ref(), self.moment(machine));
+        let answers = controller.map(|it| it.core.health_in_return(now, &report));
         let has_called = |from: &MachineId| {
             let caller = self.machines[*from].controller.as_ref();
             caller.is_some_and(|it| it.lines.contains_key(&machine))
                 && self.network.can_call(*from, machine, true)
                 && !self.stands_still(machine, Part::Controller)
         };
-        if let Some((from, answer)) = self.machine_of(report.node()).filter(has_called).zip(answer)
-        {
-            self.after(REPORT_US, Event::Health(self.process(from, Part::Controller), answer));
+        if let Some(from) = self.machine_of(report.node()).filter(has_called) {
+            for answer in answers.into_iter().flatten().map(Box::new) {
+                self.after(REPORT_US, Event::Health(self.process(from, Part::Controller), answer));
+            }
         }
         self.core_hears(machine, Input::Health(report));
     }

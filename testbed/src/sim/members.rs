@@ -74,12 +74,13 @@ impl World {
     /// Asks the leader to make one of two voters a learner, so that the other voter can decide alone.
     pub(super) fn give_vote_back(&mut self, machine: MachineId) {
         let controller = self.machines[machine].controller.as_ref();
-        if let Some(leader) = controller.and_then(|controller| controller.role.leader) {
+        let leader = controller.and_then(|own| {
+            let leader = own.role.leader? as MachineId - 1;
+            (leader == machine || own.lines.contains_key(&leader)).then_some(leader)
+        });
+        if let Some(leader) = leader {
             let (id, address, name) = (machine as NodeId + 1, String::new(), String::new());
-            self.change_members(
-                leader as MachineId - 1,
-                MemberStep::AddLearner { id, address, name },
-            );
+            self.change_members(leader, MemberStep::AddLearner { id, address, name });
         }
     }
 

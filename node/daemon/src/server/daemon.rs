@@ -530,7 +530,7 @@ impl Running {
             _ = stop.wait_for(|signals| *signals > 1) => End::Interrupted,
         };
         let outcome = leave::outcome(&end, core.is_watchdog_armed().await);
-        leave::hand_over(group).await;
+        leave::hand_over(group, &membership.silent()).await;
         if why == Why::ForGood {
             leave::leave_for_good(config, membership, end == End::InOrder).await?;
         } else if end == End::InOrder {

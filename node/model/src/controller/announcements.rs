@@ -17,8 +17,11 @@ impl Controller {
     /// A single voter stays alone while an online node is to be fenced: that node may just have lost its vote.
     pub fn may_promote(&self, learner: ControllerId) -> bool {
         let announced = self.leading.as_ref().and_then(|leading| leading.announced.get(&learner));
-        announced.is_some_and(|version| *version >= self.version_to_announce())
-            && !self.is_alone_and_fencing()
+        announced.is_some_and(|version| self.may_promote_with(*version))
+    }
+
+    pub(super) fn may_promote_with(&self, version: u16) -> bool {
+        version >= self.version_to_announce() && !self.is_alone_and_fencing()
     }
 
     fn is_alone_and_fencing(&self) -> bool {

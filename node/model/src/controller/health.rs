@@ -33,6 +33,10 @@ const ALERT_MS: u64 = 100;
 const ALERT_FOR_MS: u64 = 1_000;
 /// A report that is older than this says nothing about the present, in milliseconds.
 const FRESH_MS: u64 = 2_500;
+/// A path is broken after this long a silence, in milliseconds. A controller that restarts is back sooner.
+const BROKEN_AFTER_MS: u64 = 3_000;
+/// Time within which the others connect to a controller that has started, in milliseconds.
+const CONNECTED_AFTER_MS: u64 = 5_000;
 /// A node is unsteady after this many breaks of its connection within [`BREAKS_WITHIN_MS`].
 const BREAKS: usize = 3;
 const BREAKS_WITHIN_MS: u64 = 60_000;
@@ -80,6 +84,11 @@ pub enum Measured {
         node: String,
         is_narrow: bool,
     },
+    /// Whether the controller of this node accepts no new connection, although an older one works.
+    Calls {
+        node: String,
+        fail: bool,
+    },
     /// The packets for this node's executor since the last measurement, if any were lost.
     Losses {
         node: String,
@@ -109,6 +118,8 @@ pub struct Health {
     absent: BTreeMap<String, u64>,
     /// The controllers that only get small packets.
     narrow: BTreeSet<String>,
+    /// The controllers that answer, and accept no new connection. Most firewalls keep the established ones.
+    closed: BTreeSet<String>,
     /// The errors of the disks with which other controllers have ended. These send their last reports only once.
     failed_disks: BTreeMap<String, String>,
     /// The nodes whose connections keep breaking.
@@ -185,9 +196,24 @@ impl Health {
         self.silent.keys().chain(self.absent.keys()).map(String::as_str).collect()
     }
 
+    fn cannot_call(&self, node: &str) -> bool {
+        self.silent.contains_key(node) || self.closed.contains(node)
+    }
+
     /// Whether it cannot call another controller, which can call it.
     fn is_shut_out_by(&self, other: &Self) -> bool {
-        self.silent.contains_key(&other.node) && !other.silent.contains_key(&self.node)
+        self.cannot_call(&other.node) && !other.cannot_call(&self.node)
+    }
+
+    /// The controllers that it has been unable to call for longer than a restart takes.
+    fn failed_calls(&self) -> impl Iterator<Item = &String> {
+        let silent = self.silent.iter().filter(|(_, for_ms)| **for_ms >= BROKEN_AFTER_MS);
+        silent.map(|(node, _)| node).chain(&self.closed)
+    }
+
+    /// Whether the others have had the time to connect to it.
+    fn is_established(&self) -> bool {
+        self.age_ms >= CONNECTED_AFTER_MS
     }
 
     fn misses_more_than(&self, earlier: &Self) -> bool {
@@ -290,6 +316,8 @@ impl Controller {
             Measured::Executor(last_words) => own.executor = last_words,
             Measured::Path { node, is_narrow: true } => drop(own.narrow.insert(node)),
             Measured::Path { node, is_narrow: false } => drop(own.narrow.remove(&node)),
+            Measured::Calls { node, fail: true } => drop(own.closed.insert(node)),
+            Measured::Calls { node, fail: false } => drop(own.closed.remove(&node)),
             Measured::Losses { node, sent, lost } => {
                 let others =
                     self.cluster.nodes().len().max(self.voting_nodes.len()).saturating_sub(1);
@@ -379,12 +407,28 @@ impl Controller {
         relayed
     }
 
-    /// This controller's report as the answer to another one's, if it cannot send its own there. That happens behind a
-    /// firewall, which only lets connections out.
+    /// The answer to a report, if this controller cannot send its own there. That happens behind a firewall, which
+    /// only lets connections out. The answer also has the reports of those that the sender cannot call.
     #[doc(hidden)]
-    pub fn health_in_return(&self, report: &Health) -> Option<Box<Health>> {
+    pub fn health_in_return(&self, now: Moment, report: &Health) -> Vec<Health> {
         let own = &self.observations.own;
-        (!report.is_relayed && own.silent.contains_key(&report.node)).then(|| Box::new(own.clone()))
+        if report.is_relayed || !own.silent.contains_key(&report.node) {
+            return Vec::new();
+        }
+        let others = self.observations.fresh(now).skip(1);
+        let missed = others.filter(|it| !it.is_relayed && report.silent.contains_key(&it.node));
+        let relayed = missed.map(|it| Health { is_relayed: true, ..it.clone() });
+        std::iter::once(own.clone()).chain(relayed).collect()
+    }
+
+    /// The version of a controller that could lead, if this leader's port is closed to it. Neither its executor nor
+    /// its proposals get here then. A report from before the latest change may be of a machine that has been fenced.
+    pub(super) fn version_of_shut_out(&self, node: &str) -> Option<u16> {
+        let seen = &self.observations;
+        let (report, at_ms) = seen.others.get(node)?;
+        let is_current = !report.is_relayed && *at_ms > self.leading.as_ref()?.changed_at_ms;
+        let is_shut_out = report.failed_calls().any(|other| *other == seen.own.node);
+        (is_current && is_shut_out && report.may_lead).then_some(report.version)
     }
 
     /// Whether only pausing disks keep a majority that answers from deciding. Then no other controllers can decide

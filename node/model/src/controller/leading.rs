@@ -108,7 +108,7 @@ pub(super) struct Leading {
     /// When the last plan was made, or this leadership began.
     pub(super) planned_at_ms: u64,
     /// When something last happened that may affect the plan.
-    changed_at_ms: u64,
+    pub(super) changed_at_ms: u64,
     /// Failed fencings that will be repeated.
     pub(super) retries: Retries,
     pub(super) postponed: Postponed,
@@ -543,7 +543,10 @@ impl Controller {
             (self.started_ms.unwrap_or_default()).saturating_add(appears_within_ms);
         let patience_ms = self.settings.node_lost_ms;
         // While another controller was leader, an absence here did no harm, and there was no need to reconnect.
-        let reconnects_until_ms = leading.since_ms.saturating_add(patience_ms / 2);
+        let reconnects_until_ms = |node: &str| {
+            let least_ms = if self.may_be_connecting(node) { RECONNECTS_WITHIN_MS } else { 0 };
+            leading.since_ms.saturating_add(least_ms.max(patience_ms / 2))
+        };
         let lost_at_ms = |node: &str| {
             if self.peers.contains_key(node) {
                 // An executor that may not join is not the process with which its node is online.
@@ -553,12 +556,22 @@ impl Controller {
                 Some(absence) if absence.is_off() || self.cluster.is_leaving(node) => {
                     absence.since_ms
                 }
-                Some(absence) => absence.lost_at_ms(patience_ms).max(reconnects_until_ms),
-                None => appears_until_ms.max(reconnects_until_ms),
+                Some(absence) => absence.lost_at_ms(patience_ms).max(reconnects_until_ms(node)),
+                None => appears_until_ms.max(reconnects_until_ms(node)),
             })
         };
         let online = self.cluster.nodes().iter().filter(|(_, record)| record.online);
         online.filter_map(|(node, _)| lost_at_ms(node).map(|at_ms| (node.clone(), at_ms))).collect()
+    }
+
+    /// Whether a node's machine may run, so that its executor is about to connect. After a repair of the network, votes
+    /// arrive first. So a leader whom too few controllers answer owes its lead to one that seems silent.
+    fn may_be_connecting(&self, node: &str) -> bool {
+        let voters = &self.voting_nodes;
+        let answering = || {
+            voters.iter().filter(|it| self.is_answering(it) || self.own.node.as_ref() == Some(*it))
+        };
+        self.is_answering(node) || voters.contains(node) && answering().count() * 2 <= voters.len()
     }
 
     /// The nodes without which this leader makes no plan, each with the seconds until it counts as lost.

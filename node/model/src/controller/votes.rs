@@ -70,7 +70,14 @@ impl Controller {
     /// Decides about a learner on `node`, in a group with this number of voters.
     #[doc(hidden)]
     pub fn promotion(&self, learner: ControllerId, node: &str, voters: usize) -> Promotion {
-        if voters == 1 && self.cluster.nodes().get(node).is_some_and(|record| !record.online) {
+        // Its node can only join once it leads.
+        let version = self.version_of_shut_out(node);
+        if version.is_some_and(|it| self.may_promote_with(it))
+            && !self.cluster.is_to_be_fenced(node)
+        {
+            Promotion::Due
+        } else if voters == 1 && self.cluster.nodes().get(node).is_some_and(|record| !record.online)
+        {
             Promotion::IsAway
         } else if self.may_promote(learner) {
             Promotion::Due

@@ -66,11 +66,7 @@ pub(super) async fn closed_port(story: &mut Story) -> Told {
     for after_leader in [0, 1] {
         let number = 1 + (story.leader().await? - 1 + after_leader) % story.count();
         let before = story.witnessed()?;
-        story.step(format!("a firewall closes the port of n{number}"));
-        let closed = Link { closed: true, ..Link::default() };
-        Shape::To(number).apply(&story.machines.wire, story.count(), &closed);
-        until_all_say(story, |status| status.split_whitespace().any(|word| word == "firewall"))
-            .await?;
+        close_port(story, number).await?;
         tokio::time::sleep(CUT).await;
         let from = runs_on(story, DATABASE).await?;
         let to = format!("n{}", 1 + from % story.count());
@@ -82,6 +78,14 @@ pub(super) async fn closed_port(story: &mut Story) -> Told {
         ensure_actions(story, before, &moved)?;
     }
     Ok(())
+}
+
+/// Closes the port of a host, and waits until all hosts name that.
+pub(super) async fn close_port(story: &Story, number: usize) -> Told {
+    story.step(format!("a firewall closes the port of n{number}"));
+    let closed = Link { closed: true, ..Link::default() };
+    Shape::To(number).apply(&story.machines.wire, story.count(), &closed);
+    until_all_say(story, |status| status.split_whitespace().any(|word| word == "firewall")).await
 }
 
 /// Cuts a link while the database stops. The result of that action, and a command, are sent into the dead link.

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use super::cib::{DATABASE, SHOP_MEMBERS, STORE, WATCH};
-use super::everyday::{is_fencing, runs_on, started};
+use super::everyday::{is_fencing, nobody_fenced, runs_on, started, stop_controller};
 use super::founding::Part;
+use super::harmless::close_port;
 use super::story::{LOCKSTEP, SETTLES_WITHIN, Story, Told, ensure};
 use crate::live::faults::network::Shape;
 use crate::live::hosts::host::Off;
@@ -53,6 +54,22 @@ pub(super) async fn cut_without_delay(story: &mut Story) -> Told {
     let what = "a node is fenced";
     story.until_witnessed(what, before, SETTLES_WITHIN, is_fencing).await?;
     story.machines.wire.heal();
+    both_vote(story).await
+}
+
+/// A firewall closes the port of one of them. The other one leaves in order and returns, and then loses its power.
+pub(super) async fn closed_and_alone(story: &mut Story) -> Told {
+    let closed = story.random.between(1, 2);
+    let (open, before) = (other(closed), story.witnessed()?);
+    close_port(story, closed).await?;
+    stop_controller(story, open).await?;
+    votes(story, 1).await?;
+    story.start_controller(open)?;
+    both_vote(story).await?;
+    nobody_fenced(story, before)?;
+    let (was_busy, before) = (runs_on(story, DATABASE).await? == open, story.witnessed()?);
+    story.power_off(open, Off::LosingUnsynced)?;
+    goes_on(story, closed, before, was_busy).await?;
     both_vote(story).await
 }
 

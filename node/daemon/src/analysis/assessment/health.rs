@@ -93,12 +93,13 @@ fn without_executor(node: &str, last_words: &str) -> Problem {
 
 fn broken(health: &Survey) -> Option<Problem> {
     let problem = of_paths(&health.broken, "The network is broken")?;
-    let cause = if health.closed.is_empty() {
-        "the controllers run, and hear each other only through a third one".to_owned()
+    let cause = if health.one_way.is_empty() {
+        "the controllers run, but their calls to each other fail".to_owned()
     } else {
-        let nodes = listed(&Vec::from_iter(health.closed.iter().cloned()));
+        let (from, to): (BTreeSet<_>, BTreeSet<_>) = health.one_way.iter().cloned().unzip();
+        let [from, to] = [from, to].map(|nodes| listed(&Vec::from_iter(nodes)));
         format!(
-            "connections from {nodes} work, but none gets there, so a firewall may close the port"
+            "calls from {from} to {to} fail, and work the other way, so a firewall may block them"
         )
     };
     Some(

@@ -2,11 +2,13 @@
 //!
 //! The controller decides each step ([`Departure`]). This module waits for the result, and does what has to follow it.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use lockstep_base::lock;
 use lockstep_base::process::Process;
 use lockstep_consensus::runtime;
+use lockstep_consensus::types::NodeId;
 use lockstep_model::controller::{Departure, EXECUTOR_ENDS_MS};
 
 use super::DaemonError;
@@ -99,8 +101,10 @@ pub(super) fn outcome(end: &End, is_watchdog_armed: bool) -> Result<(), DaemonEr
 }
 
 /// Transfers leadership before this controller ends, which is faster than an election.
-pub(super) async fn hand_over(group: &runtime::Handle) {
-    let status = group.status();
+pub(super) async fn hand_over(group: &runtime::Handle, silent: &BTreeSet<NodeId>) {
+    let mut status = group.status();
+    // This controller still has requests, and could not send them through a closed port.
+    status.peers.retain(|peer| !silent.contains(&peer.id));
     if status.role != lockstep_consensus::types::Role::Leader {
         return;
     }

@@ -30,7 +30,7 @@ const PATH_PAUSE: Duration = Duration::from_secs(5);
 const PATH_AGAIN: Duration = Duration::from_millis(500);
 /// The size of a large message, in bytes. It fills a jumbo frame.
 const LARGE: usize = 10 << 10;
-/// Number of large messages in a row that have to be lost. A path that loses packets at random lets some through.
+/// Number of trials in a row that have to fail. A path that loses packets at random lets some through.
 const LOSSES: u32 = 4;
 
 /// Pause between two looks at the links. A link is lost if both find it down.
@@ -48,11 +48,11 @@ impl CoreHandle {
         self.send(Message::Input(Input::Measured(measured))).await
     }
 
-    /// Passes another controller's report to the core. Returns this one's, if it has no other way there.
+    /// Passes another controller's report to the core. Returns the reports that have no other way there.
     pub(crate) async fn answer_health(&self, report: Box<Health>) -> Option<Answer> {
         self.send(Message::Input(Input::Health(report.clone()))).await;
-        let own = self.ask(move |view| view.core.controller.health_in_return(&report)).await??;
-        Some(Answer { code: 200, body: serde_json::to_vec(&own).ok()? })
+        let all = self.ask(move |view| view.core.controller.health_in_return(view.now(), &report));
+        Some(Answer { code: 200, body: serde_json::to_vec(&all.await?).ok()? })
     }
 
     /// Writes to the data folder until the core ends. In a trial, a pause says nothing about a machine.
@@ -124,30 +124,32 @@ impl CoreHandle {
         }
     }
 
-    /// Sends large messages to the other controllers until the core ends.
+    /// Makes new connections to the other controllers, and sends large messages over them, until the core ends.
     pub(crate) async fn watch_paths(self, others: Forwarder) {
-        let mut losses: BTreeMap<String, u32> = BTreeMap::new();
+        let (mut narrow, mut closed) = (Failures::default(), Failures::default());
         loop {
-            let is_in_doubt = losses.values().any(|count| (1..LOSSES).contains(count));
-            sleep(if is_in_doubt { PATH_AGAIN } else { PATH_PAUSE }).await;
+            sleep(if narrow.is_in_doubt() || closed.is_in_doubt() {
+                PATH_AGAIN
+            } else {
+                PATH_PAUSE
+            })
+            .await;
             let group = self.group();
             let members = group.members.addresses.iter().filter(|(id, _)| **id != group.node_id);
             let trials = members.map(async |(id, address)| {
                 let node = group.members.names.get(id).cloned().unwrap_or_default();
                 (node, others.carries(*id, address, LARGE).await)
             });
-            let earlier = std::mem::take(&mut losses);
-            for (node, carries) in join_all(trials).await {
-                if carries == Some(false) {
-                    losses.insert(
-                        node.clone(),
-                        earlier.get(&node).map_or(1, |it| LOSSES.min(it + 1)),
-                    );
-                }
-            }
-            for node in earlier.keys().chain(losses.keys()) {
-                let (node, is_narrow) = (node.clone(), losses.get(node) == Some(&LOSSES));
-                if !self.measured(Measured::Path { node, is_narrow }).await {
+            let results = join_all(trials).await;
+            let answering = self.silence.answering(&group.members);
+            let with = |result| results.iter().filter(move |it| it.1 == result).map(|it| &it.0);
+            let paths = narrow.count(with(Some(false)));
+            let calls = closed.count(with(None).filter(|node| answering.contains(*node)));
+            let paths =
+                paths.into_iter().map(|(node, is_narrow)| Measured::Path { node, is_narrow });
+            let calls = calls.into_iter().map(|(node, fail)| Measured::Calls { node, fail });
+            for measured in paths.chain(calls) {
+                if !self.measured(measured).await {
                     return;
                 }
             }
@@ -155,16 +157,37 @@ impl CoreHandle {
     }
 }
 
-/// Waits for the answer to a report, and passes it to the core if it is a report, too.
+/// The number of trials in a row that have failed, by node.
+#[derive(Default)]
+struct Failures(BTreeMap<String, u32>);
+
+impl Failures {
+    fn is_in_doubt(&self) -> bool {
+        self.0.values().any(|count| *count < LOSSES)
+    }
+
+    /// Counts a round of trials. Returns for the nodes that fail, or did before, whether their paths count as bad.
+    fn count<'n>(&mut self, failed: impl Iterator<Item = &'n String>) -> BTreeMap<String, bool> {
+        let earlier = std::mem::take(&mut self.0);
+        let count = |node| earlier.get(node).map_or(1, |count| LOSSES.min(count + 1));
+        self.0 = failed.map(|node| (node.clone(), count(node))).collect();
+        let nodes = earlier.keys().chain(self.0.keys());
+        nodes.map(|node| (node.clone(), self.0.get(node) == Some(&LOSSES))).collect()
+    }
+}
+
+/// Waits for the answer to a report, and passes the reports in it to the core.
 pub(super) async fn hear_in_return(
     answer: oneshot::Receiver<Answer>,
     core: mpsc::WeakSender<Message>,
 ) {
     if let Ok(Ok(Answer { code: 200, body })) = timeout(RETURN_TIME, answer).await
-        && let Ok(report) = serde_json::from_slice(&body)
+        && let Ok(reports) = serde_json::from_slice::<Vec<Box<Health>>>(&body)
         && let Some(core) = core.upgrade()
     {
-        let _ = core.send(Message::Input(Input::Health(report))).await;
+        for report in reports {
+            let _ = core.send(Message::Input(Input::Health(report))).await;
+        }
     }
 }
 

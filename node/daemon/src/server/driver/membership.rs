@@ -69,6 +69,19 @@ impl Membership {
         self.core.silent()
     }
 
+    /// Those of them that do not call this one either.
+    pub(crate) async fn missing(&self) -> BTreeSet<NodeId> {
+        let (mut silent, members) = (self.silent(), self.status().members);
+        if !silent.is_empty()
+            && let Ok(Some(health)) =
+                tokio::time::timeout(NEWS, self.core.ask(|view| view.health())).await
+        {
+            let name = |id: &NodeId| members.names.get(id).cloned().unwrap_or_default();
+            silent.retain(|id| !health.one_way.contains(&(name(&self.me), name(id))));
+        }
+        silent
+    }
+
     /// The level and the announced versions; `None` if the core does not answer in time.
     pub(crate) async fn versions(&self) -> Option<Versions> {
         self.core.versions().await

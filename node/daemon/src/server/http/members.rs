@@ -38,8 +38,8 @@ pub(super) fn routes() -> OpenApiRouter<Membership> {
 /// List the controllers
 #[utoipa::path(get, path = "/v1/members", extensions(("x-open" = json!(true))), responses((status = 200, body = MembersAnswer)))]
 async fn list(State(membership): State<Membership>) -> Response {
-    let versions = membership.versions().await;
-    Json(describe(&membership, versions.as_ref())).into_response()
+    let (versions, missing) = tokio::join!(membership.versions(), membership.missing());
+    Json(described(&membership.status(), &missing, versions.as_ref())).into_response()
 }
 
 /// The same for an agent.

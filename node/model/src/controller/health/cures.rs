@@ -35,9 +35,9 @@ pub(in crate::controller) struct Cures {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Handicap {
     cannot_write: bool,
+    is_unsteady: bool,
     /// It keeps its vote, but the executors of other machines cannot call it.
     is_closed: bool,
-    is_unsteady: bool,
     unheard: usize,
     narrow: usize,
     is_slow: bool,
@@ -46,16 +46,22 @@ struct Handicap {
 impl Handicap {
     fn of<'h>(
         report: &Health,
-        mut all: impl Iterator<Item = &'h Health>,
+        all: impl Iterator<Item = &'h Health> + Clone,
         unsteady: &BTreeSet<String>,
     ) -> Self {
+        let Health { node, absent, .. } = report;
+        // The others need a moment to connect to a controller. There is no time for that once it misses an executor.
+        let is_certain = |other: &Health| {
+            absent.contains_key(&other.node)
+                || report.is_established() && other.failed_calls().any(|it| it == node)
+        };
+        let narrow_to = all.clone().filter(|it| it.narrow.contains(node)).map(|it| &it.node);
         Self {
             cannot_write: !report.disk.can_write(),
-            is_closed: all
-                .any(|it| it.is_shut_out_by(report) && report.absent.contains_key(&it.node)),
-            is_unsteady: unsteady.contains(&report.node),
+            is_unsteady: unsteady.contains(node),
+            is_closed: all.clone().any(|other| other.is_shut_out_by(report) && is_certain(other)),
             unheard: report.unheard().len(),
-            narrow: report.narrow.len(),
+            narrow: BTreeSet::from_iter(narrow_to.chain(&report.narrow)).len(),
             is_slow: report.disk != Disk::Works,
         }
     }
@@ -63,8 +69,8 @@ impl Handicap {
     fn reason(self, better: Self) -> &'static str {
         match self {
             Self { cannot_write: true, .. } => "its disk does not write",
-            Self { is_closed: true, .. } => "its port is closed",
             Self { is_unsteady: true, .. } => "it keeps dropping out",
+            Self { is_closed: true, .. } => "its port is closed",
             _ if self.unheard > better.unheard => "another controller hears more nodes",
             _ if self.narrow > better.narrow => "its large packets are lost",
             _ => "its disk has paused",
@@ -95,6 +101,7 @@ impl Controller {
             (*at_ms >= sure_ms && is_within(FRESH_MS, *at_ms, now))
                 && (report.may_lead && self.voting_nodes.contains(&report.node))
                 && self.answering.contains(&report.node)
+                && !self.cluster.is_to_be_fenced(&report.node)
         });
         let rated = candidates.map(|(report, _)| (handicap(report), &report.node));
         let (best, to) = rated.min().filter(|(best, _)| *best < own && !best.cannot_write)?;

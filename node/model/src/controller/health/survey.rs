@@ -9,11 +9,6 @@ use crate::cluster::nodes::unsteady::UNSTEADY;
 use crate::cluster::status::attributes;
 use crate::controller::Controller;
 
-/// A path is broken after this long a silence, in milliseconds. A controller that restarts is back sooner.
-const BROKEN_AFTER_MS: u64 = 3_000;
-/// Time within which the others connect to a controller that has started, in milliseconds.
-const CONNECTED_AFTER_MS: u64 = 5_000;
-
 /// The nodes of two controllers, in alphabetical order.
 pub type Path = (String, String);
 
@@ -37,10 +32,8 @@ pub struct Survey {
     pub executors: BTreeMap<String, String>,
     /// The paths on which calls fail, although both controllers run.
     pub broken: BTreeSet<Path>,
-    /// Those of them on which one of the two can call. They still carry entries.
-    pub one_way: BTreeSet<Path>,
-    /// The nodes that others cannot call, although they can call these.
-    pub closed: BTreeSet<String>,
+    /// Those of them on which only the first node's calls to the second one fail. They still carry entries.
+    pub one_way: BTreeSet<(String, String)>,
     /// The paths that only carry small packets.
     pub narrow: BTreeSet<Path>,
     /// The nodes that keep dropping out.
@@ -65,7 +58,8 @@ impl Survey {
 
     /// The paths that carry no entries.
     pub fn cuts(&self) -> BTreeSet<Path> {
-        &(&self.broken - &self.one_way) | &self.narrow
+        let one_way = self.one_way.iter().map(|(from, to)| path(from, to)).collect();
+        &(&self.broken - &one_way) | &self.narrow
     }
 
     /// Whether a node's controller runs, and a path to it is known to be broken.
@@ -84,14 +78,12 @@ impl Survey {
             .extend((report.disk != Disk::Works).then(|| (node.clone(), report.disk.clone())));
         self.executors.extend(report.executor.clone().map(|words| (node.clone(), words)));
         self.stopped.extend(report.has_stopped.then(|| node.clone()));
-        let runs = |other: &str| all.get(other).is_some_and(|it| it.age_ms >= CONNECTED_AFTER_MS);
+        let runs = |other: &str| all.get(other).is_some_and(|it| it.is_established());
         let path = |other: &String| path(node, other);
-        let silent = report.silent.iter().filter(|(_, for_ms)| **for_ms >= BROKEN_AFTER_MS);
-        for other in silent.map(|(other, _)| other).filter(|it| runs(it)) {
+        for other in report.failed_calls().filter(|it| runs(it)) {
             self.broken.insert(path(other));
             if report.is_shut_out_by(all[other.as_str()]) {
-                self.one_way.insert(path(other));
-                self.closed.insert(other.clone());
+                self.one_way.insert((node.clone(), other.clone()));
             }
         }
         self.narrow.extend(report.narrow.iter().filter(|it| runs(it)).map(path));
@@ -116,7 +108,8 @@ impl Controller {
         for report in fresh.values() {
             survey.add(report, &fresh);
         }
-        survey.narrow.retain(|path| !survey.broken.contains(path) || survey.one_way.contains(path));
+        let narrow = std::mem::take(&mut survey.narrow);
+        survey.narrow = &narrow - &survey.cuts();
         let told = fresh.values().flat_map(|report| report.failed_disks.clone());
         let told = told.filter(|(node, _)| !fresh.contains_key(node.as_str()));
         for (node, error) in told.chain(self.observations.failed_disks()) {

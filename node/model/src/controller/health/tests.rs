@@ -14,8 +14,8 @@ struct Machines {
     controllers: Vec<Controller>,
     /// The pairs that do not hear each other.
     cuts: Vec<[usize; 2]>,
-    /// The one that accepts no connections.
-    closed: Option<usize>,
+    /// Those that accept no connections.
+    closed: Vec<usize>,
     now_ms: u64,
 }
 
@@ -32,7 +32,7 @@ impl Machines {
         let mut all = Self {
             controllers: (0..count).map(controller).collect(),
             cuts: Vec::new(),
-            closed: None,
+            closed: Vec::new(),
             now_ms: 0,
         };
         for at in 0..count {
@@ -47,7 +47,7 @@ impl Machines {
 
     fn reached_by(&self, at: usize) -> Vec<usize> {
         let is_cut = |other: &usize| {
-            self.closed == Some(*other) || self.cuts.contains(&[at.min(*other), at.max(*other)])
+            self.closed.contains(other) || self.cuts.contains(&[at.min(*other), at.max(*other)])
         };
         (0..self.controllers.len()).filter(|other| *other != at && !is_cut(other)).collect()
     }
@@ -58,8 +58,8 @@ impl Machines {
             if let Effect::TellHealth(report) = effect {
                 for to in self.reached_by(at) {
                     self.step(to, Input::Health(report.clone()));
-                    if let Some(answer) = self.controllers[to].health_in_return(&report) {
-                        self.step(at, Input::Health(answer));
+                    for answer in self.controllers[to].health_in_return(now, &report) {
+                        self.step(at, Input::Health(Box::new(answer)));
                     }
                 }
             }
@@ -117,18 +117,28 @@ fn all_controllers_name_a_broken_path_and_none_takes_a_dead_machine_for_one() {
 }
 
 #[test]
-fn a_controller_behind_a_closed_port_learns_the_cause_from_the_answers() {
-    let mut all = Machines::new(3);
-    all.closed = Some(2);
-    all.run(8);
-    let broken = BTreeSet::from([(name(0), name(2)), (name(1), name(2))]);
-    assert!(
-        all.surveys().iter().all(|survey| survey.broken == broken
-            && survey.closed == [name(2)].into()
-            && survey.cuts().is_empty()),
-        "{:?}",
-        all.surveys()
-    );
+fn controllers_behind_closed_ports_learn_the_cause_from_the_answers() {
+    let pairs = |all: &[(usize, usize)]| all.iter().map(|(a, b)| (name(*a), name(*b))).collect();
+    for (closed, one_way, cuts) in
+        [(vec![2], [(0, 2), (1, 2)], &[][..]), (vec![1, 2], [(0, 1), (0, 2)], &[(1, 2)])]
+    {
+        let mut all = Machines::new(3);
+        all.closed = closed;
+        all.run(8);
+        for survey in all.surveys() {
+            assert_eq!((survey.cuts(), survey.one_way), (pairs(cuts), pairs(&one_way)));
+        }
+    }
+}
+
+#[test]
+fn a_firewall_that_keeps_established_connections_is_named() {
+    let mut all = Machines::new(2);
+    for (fail, one_way) in [(true, vec![(name(1), name(0))]), (false, vec![])] {
+        all.step(1, Input::Measured(Measured::Calls { node: name(0), fail }));
+        all.run(8);
+        assert!(all.surveys().iter().all(|survey| survey.one_way.iter().eq(&one_way)));
+    }
 }
 
 #[test]

@@ -56,6 +56,22 @@ fn a_pausing_disk_gives_an_executor_more_time_within_a_limit() {
 }
 
 #[test]
+fn a_new_leader_waits_for_the_executor_of_a_machine_that_may_have_elected_it() {
+    let names = |nodes: &[&str]| nodes.iter().map(|node| (*node).to_owned()).collect();
+    for (answering, waits) in [(&["n1", "n2"][..], false), (&["n2"], true), (&["n2", "n3"], true)] {
+        let mut sim = silent("fence_x", 1_000);
+        sim.connect(0, "n3");
+        sim.deliver(1, Input::Timeouts { node_lost_ms: 1_000, quorum_lost_ms: 1_000 });
+        sim.deliver(1, Input::VotingNodes { nodes: names(&["n1", "n2", "n3"]) });
+        sim.deliver(1, Input::Answering { nodes: names(answering) });
+        (0..10).for_each(|_| drop(sim.pass_time(1_000)));
+        sim.elect(1);
+        let lost = (1..=10).find(|_| is_lost_after(&mut sim, 1_000));
+        assert_eq!(lost, Some(if waits { 5 } else { 1 }), "{answering:?}");
+    }
+}
+
+#[test]
 fn an_answer_about_an_earlier_absence_does_not_count() {
     let mut sim = silent("fence_ipmilan", 30_000);
     let earlier = queries_after(&mut sim, 500).remove(0);
