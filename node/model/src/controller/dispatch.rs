@@ -84,6 +84,9 @@ pub enum Wait {
     /// A device may still act on the last fencing of this node, and undo its unfencing.
     #[doc(hidden)]
     LateEffect { node: String },
+    /// This node may have stopped services without a quorum.
+    #[doc(hidden)]
+    News { node: String },
 }
 
 impl std::fmt::Display for Wait {
@@ -108,6 +111,9 @@ impl std::fmt::Display for Wait {
             Self::Target { node } => write!(f, "{node} has yet to record the migration"),
             Self::Quorum { node, .. } => write!(f, "the cluster has no quorum without {node}"),
             Self::Sender { node, .. } => write!(f, "{node} may still complete a migration"),
+            Self::News { node } => {
+                write!(f, "{node} has yet to report what it did without a leader")
+            }
             Self::LateEffect { node } => {
                 write!(
                     f,
@@ -125,6 +131,7 @@ struct Dispatch<'a> {
     voting_nodes: &'a BTreeSet<String>,
     answering: &'a BTreeSet<String>,
     late_effects: &'a LateEffects,
+    awaited: Option<&'a str>,
     limits: Limits<'a>,
 }
 
@@ -145,6 +152,11 @@ impl Dispatch<'_> {
         }
         if waits_for_probes(action) && transition.is_probing_for(synapse) {
             return Next::Wait(Wait::Probes);
+        }
+        let builds_on_others =
+            matches!(action.to_task(), Task::Start | Task::Promote | Task::MigrateTo);
+        if let Some(node) = self.awaited.filter(|_| builds_on_others) {
+            return Next::Wait(Wait::News { node: node.to_owned() });
         }
         if let Some(wait) = self.limits.hold(action, jobs, &leading.open_orders) {
             return Next::Wait(wait);
@@ -255,7 +267,8 @@ impl Controller {
         let capacities = &self.capacities;
         let bounds = Bounds::of(transition, &self.cluster);
         let jobs = Limits { transition, capacities, bounds: &bounds }.jobs(&leading.open_orders);
-        let round = Round::begin(now, transition, bounds, jobs, self.patience_ms());
+        let mut round = Round::begin(now, transition, bounds, jobs, self.patience_ms());
+        round.awaited = self.node_with_news();
         self.dispatch(now, round, None, out);
     }
 
@@ -284,6 +297,7 @@ impl Controller {
             voting_nodes: &self.voting_nodes,
             answering: &self.answering,
             late_effects: &self.late_effects,
+            awaited: round.awaited.as_deref(),
             limits,
         };
         while let Some(synapse) =
@@ -333,12 +347,14 @@ impl Controller {
         };
         let bounds = Bounds::of(transition, &self.cluster);
         let limits = Limits { transition, capacities: &self.capacities, bounds: &bounds };
+        let awaited = self.node_with_news();
         let dispatch = Dispatch {
             cluster: &self.cluster,
             peers: &self.peers,
             voting_nodes: &self.voting_nodes,
             answering: &self.answering,
             late_effects: &self.late_effects,
+            awaited: awaited.as_deref(),
             limits,
         };
         let jobs = limits.jobs(&leading.open_orders);

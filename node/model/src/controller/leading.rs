@@ -51,6 +51,10 @@ const RECONNECTS_WITHIN_MS: u64 = 5_000;
 struct Following {
     /// Whether the executor has reported its orders under way.
     standing: bool,
+    /// Whether it has done so at all on its present connection.
+    has_stood: bool,
+    /// Its highest report about an order that belongs to no plan.
+    unplanned: u64,
     /// The highest report that it sent.
     seen: u64,
     /// The highest proposed report.
@@ -391,9 +395,11 @@ impl Controller {
                 following.request_reports_again(now.monotonic_ms);
             }
             FromExecutor::Standing { under_way, reports, .. } => {
-                following.standing = true;
+                (following.standing, following.has_stood) = (true, true);
                 for key in under_way {
-                    let order = || OpenOrder::found(node.clone(), now);
+                    let action = self.cluster.transition().and_then(|plan| plan.action_of(key));
+                    let waited_ms = action.map_or(0, |it| leading.unanswered.take(&node, it, now));
+                    let order = || OpenOrder::found(node.clone(), now).after(waited_ms);
                     leading.open_orders.entry(key).or_insert_with(order);
                 }
                 // A journal from a backup would number its next reports like those that the log has already.
@@ -448,6 +454,9 @@ impl Controller {
         let record = self.cluster.nodes().get(node).filter(|record| record.journal == journal);
         let applied = record.map_or(peer.executor.acknowledged, |record| record.applied);
         following.seen = following.seen.max(report.sequence);
+        if !report.key.is_planned() {
+            following.unplanned = following.unplanned.max(report.sequence);
+        }
         if report.sequence <= applied {
             // It was repeated because an acknowledgement was lost.
             let message = ToExecutor::Acknowledge { upto: applied };
@@ -572,6 +581,29 @@ impl Controller {
             voters.iter().filter(|it| self.is_answering(it) || self.own.node.as_ref() == Some(*it))
         };
         self.is_answering(node) || voters.contains(node) && answering().count() * 2 <= voters.len()
+    }
+
+    /// A node that may have stopped services without a quorum, which the log does not say yet. The plan in force counts
+    /// on these services, so it starts nothing until then.
+    pub(super) fn node_with_news(&self) -> Option<String> {
+        let leading = self.leading.as_ref()?;
+        let has_news = |(node, peer): &(&String, &Peer)| {
+            let record = self.cluster.nodes().get(*node).filter(|it| is_of(it, &peer.executor));
+            record.is_some_and(|record| {
+                leading
+                    .nodes
+                    .get(*node)
+                    .is_none_or(|it| !it.has_stood || it.unplanned > record.applied)
+            })
+        };
+        let is_at_work = |(key, _): &(&OrderKey, &OpenOrder)| !key.is_planned();
+        let at_work = leading.open_orders.iter().find(is_at_work).map(|(_, it)| it.node.as_str());
+        self.peers
+            .iter()
+            .find(has_news)
+            .map(|(node, _)| node.as_str())
+            .or(at_work)
+            .map(str::to_owned)
     }
 
     /// The nodes without which this leader makes no plan, each with the seconds until it counts as lost.

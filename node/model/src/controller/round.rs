@@ -38,6 +38,8 @@ pub(super) struct Round {
     pub(super) cluster_delay_ms: u64,
     /// Whether the limit for the whole cluster kept the leader from looking at all candidates.
     pub(super) is_throttled: bool,
+    /// A node for whose reports all starts wait.
+    pub(super) awaited: Option<String>,
     was_probing: bool,
     /// The number of released synapses that the leader has looked at.
     released: usize,
@@ -58,6 +60,7 @@ impl Round {
             jobs,
             cluster_delay_ms,
             is_throttled: false,
+            awaited: None,
             was_probing: transition.is_probing(),
             released: transition.released().len(),
         }

@@ -46,6 +46,20 @@ fn a_connection_that_keeps_breaking_does_not_prolong_the_wait_for_a_result() {
 }
 
 #[test]
+fn nothing_starts_while_a_node_stops_services_for_lack_of_a_quorum() {
+    for (under_way, starts) in [(vec![], 1), (vec![OrderKey::unplanned(1, [0; 4])], 0)] {
+        let mut sim =
+            Sim::running(&[&[step("a_start_0", "n1", &[]), step("b_start_0", "n1", &[0])]]);
+        let message =
+            FromExecutor::Standing { term: sim.leading().term, under_way, reports: Vec::new() };
+        sim.deliver(0, Input::Heard { connection: sim.link_of(0, "n2"), message });
+        sim.play_one();
+        sim.pass_time(1_000);
+        assert_eq!(sim.running_orders().len(), starts);
+    }
+}
+
+#[test]
 fn a_batch_limit_is_kept() {
     let steps = ["a_start_0", "b_start_0", "c_start_0"].map(|key| step(key, "n1", &[]));
     let mut limited = graph(&steps);
