@@ -109,7 +109,12 @@ impl Cluster {
             Phase::Parked(_) => true,
             Phase::Lost if self.is_remote(node) => self.is_lost_with_services(node),
             Phase::Lost => self.is_guarded(node),
-            Phase::Up | Phase::Down | Phase::Fenced => false,
+            Phase::Up => {
+                self.is_remote(node)
+                    && !status::has_connection(&self.cib, node)
+                    && self.is_guarded(node)
+            }
+            Phase::Down | Phase::Fenced => false,
         })
     }
 

@@ -147,10 +147,10 @@ impl Controller {
             Task::Monitor if !is_there && self.is_connected(node) && in_time => None,
             Task::Monitor if interval_ms(action) > 0 => Some(outcome_of(is_there)),
             Task::Monitor => {
-                let connection = self.cluster.connection(node);
-                let host = connection.map(|connection| connection.host);
-                let asked = action.node.as_ref().map(|node| &node.name);
-                Some(outcome_of(is_there && host.as_ref() == asked))
+                let host = action.node.as_ref().filter(|_| is_there);
+                Some(outcome_of(
+                    host.is_some_and(|it| self.cluster.holds_connection(&it.name, node)),
+                ))
             }
             // The remote executor continues, whichever node holds the connection.
             Task::Stop | Task::MigrateTo | Task::Reload | Task::ReloadAgent => {

@@ -67,6 +67,28 @@ fn failed(task: &str, code: i32, said: &str) -> String {
 }
 
 #[test]
+fn an_unmanaged_service_on_two_nodes_is_an_error() {
+    let history = failed("start", 0, "").replace("web_last_failure_0", "web_last_0");
+    let state = |id| {
+        format!(
+            r#"<node_state id="{id}" uname="n{id}" {HERE}><lrm id="{id}"><lrm_resources>{history}</lrm_resources></lrm></node_state>"#
+        )
+    };
+    let text = format!(
+        r#"<cib validate-with="pacemaker-4.0" have-quorum="1" dc-uuid="1"><configuration>
+        <crm_config><cluster_property_set id="o">{}</cluster_property_set></crm_config>
+        <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes>
+        <resources>{WEB}{POWER}</resources><constraints/></configuration><status>{}{}</status></cib>"#,
+        pair("maintenance-mode", "true"),
+        state(1),
+        state(2)
+    );
+    let cib = Document::parse(text.as_bytes(), &Limits::default()).expect("it is XML");
+    let worst = problems(&cib, Timestamp::utc(NOW), &[]).remove(0);
+    assert_eq!((worst.severity, worst.headline()), (Severity::Error, "web runs on n1 and n2"));
+}
+
+#[test]
 fn what_the_cluster_is_about_to_do_is_not_amiss() {
     assert_eq!(Told::default().lines(&[]), [""; 0]);
 }

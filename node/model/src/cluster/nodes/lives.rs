@@ -45,7 +45,8 @@ impl Cluster {
     pub fn is_guarded(&self, node: &str) -> bool {
         let is_ours = match self.derived.remote_nodes.get(node) {
             None => !status::is_remote_state(&self.cib, node),
-            Some(Reached::Remote) => status::has_connection(&self.cib, node),
+            // Unmanaged services outlast the connection.
+            Some(Reached::Remote) => status::has_connection(&self.cib, node) || !self.is_idle(node),
             // The cluster itself stops such a machine.
             Some(Reached::Guest | Reached::Container) => false,
         };

@@ -55,6 +55,19 @@ impl Cluster {
         self.connections(node).next()
     }
 
+    /// Whether a probe of the connection to a node finds it on `host`. A cleanup leaves only a mark of it there.
+    pub(crate) fn holds_connection(&self, host: &str, node: &str) -> bool {
+        self.connection(node).map_or_else(
+            || {
+                self.has_lives()
+                    && status::has_connection(&self.cib, node)
+                    && status::history_or_trace(&self.cib, host, node)
+                        .is_some_and(|it| status::is_trace(&self.cib, it))
+            },
+            |connection| connection.host == host,
+        )
+    }
+
     /// Whether another member than `host` has the connection to a node. The stop after its migration does not end it.
     fn has_moved(&self, node: &str, host: &str) -> bool {
         self.has_lives() && self.connections(node).any(|connection| connection.host != host)

@@ -52,15 +52,19 @@ impl Cluster {
         }
     }
 
-    /// Does `work` while the marked resources of lost nodes count as running. Then whatever they depend on only stops
-    /// after the fencing. Afterwards they are marks again, because a node that returns is probed.
+    /// Does `work` while the marked resources count as running on the nodes that no probe reaches. Then they do not
+    /// start elsewhere, and whatever they depend on does not stop, before a fencing. Afterwards they are marks again,
+    /// because a node that returns is probed.
     pub(in crate::cluster) fn with_suspects_running<T>(
         &mut self,
         work: impl FnOnce(&mut Self) -> T,
     ) -> T {
-        let is_lost =
-            |node: &str| self.lives.get(node).is_some_and(|life| life.phase == Phase::Lost);
-        let marked = self.marked_resources(|node, _| is_lost(node) && self.is_guarded(node));
+        let is_unreached = |node: &str| match self.lives.get(node).map(|life| &life.phase) {
+            Some(Phase::Lost) => true,
+            Some(Phase::Up) => self.is_remote(node) && self.connection(node).is_none(),
+            _ => false,
+        };
+        let marked = self.marked_resources(|node, _| is_unreached(node) && self.is_guarded(node));
         let nodes = self.nodes.keys().filter(|_| !marked.is_empty());
         let known = nodes.flat_map(|node| self.known_services(node).into_keys());
         let mut placed: BTreeSet<String> = known.map(|name| base_name(&name).to_owned()).collect();

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use lockstep_engine::parse::Document;
 use lockstep_engine::places;
 
-use crate::cluster::command::{Command, Lifetime};
+use crate::cluster::command::{Cleanup, Command, Lifetime};
 use crate::cluster::event::What;
 use crate::cluster::plans::policy::Policy;
 use crate::cluster::{attributes, status};
@@ -108,6 +108,123 @@ fn no_service_becomes_unmanaged_with_or_after_the_deletion_of_its_connection() {
         sim.play();
         assert!(!sim.leading().cluster().cib().to_xml().contains("is-managed"), "{changes:?}");
     }
+}
+
+/// What an operator or the network does to a remote node that runs a service.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Step {
+    /// The service is left alone in this way, or no longer.
+    Hold(Option<Hold>),
+    Disable,
+    Refresh(Option<&'static str>),
+    CutOff,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Hold {
+    Service,
+    Cluster,
+}
+
+/// The configuration after these steps.
+fn cib_after(steps: &[Step]) -> String {
+    let pair = |name, value| format!(r#"<nvpair id="{name}" name="{name}" value="{value}"/>"#);
+    let with_meta = |cib: String, id: &str, pair: String| {
+        let operations = format!(r#"<operations><op id="{id}-monitor""#);
+        cib.replace(
+            &operations,
+            &format!(r#"<meta_attributes id="{id}-meta">{pair}</meta_attributes>{operations}"#),
+        )
+    };
+    let hold = steps
+        .iter()
+        .rev()
+        .find_map(|step| if let Step::Hold(it) = step { Some(*it) } else { None });
+    let text = match hold.flatten() {
+        None => cib(REMOTE, ""),
+        Some(Hold::Service) => with_meta(cib(REMOTE, ""), "db", pair("is-managed", "false")),
+        Some(Hold::Cluster) => cib(REMOTE, &pair("maintenance-mode", "true")),
+    };
+    if steps.contains(&Step::Disable) {
+        with_meta(text, "n4", pair("target-role", "Stopped"))
+    } else {
+        text
+    }
+}
+
+/// Takes the steps while no fencing ends. The agents fail the test if the service starts a second time.
+fn take(steps: &[Step], is_hasty: bool) -> Sim {
+    let mut sim = with_remote_node();
+    for (at, step) in steps.iter().enumerate() {
+        match step {
+            Step::Hold(_) | Step::Disable => sim.configure_as(&cib_after(&steps[..=at])),
+            Step::Refresh(resource) => {
+                let resource = resource.map(str::to_owned);
+                sim.propose(Command::Cleanup {
+                    what: Cleanup { resource, everything: true, ..Cleanup::default() },
+                });
+            }
+            Step::CutOff => sim.disconnect(|_, node| node == "n4"),
+        }
+        let seconds = if at + 1 == steps.len() { 3 } else { 2 * u8::from(!is_hasty) };
+        for _ in 0..seconds {
+            while sim.play_one_but("n4") {}
+            sim.pass_time(1_000);
+        }
+    }
+    while sim.play_one_but("n4") {}
+    sim
+}
+
+#[test]
+fn no_order_of_everyday_steps_makes_the_cluster_forget_a_service_on_a_remote_node() {
+    const ORDERS: [[usize; 3]; 6] =
+        [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]];
+    for hold in [None, Some(Hold::Service), Some(Hold::Cluster)] {
+        for (resource, is_cut) in
+            [(None, false), (None, true), (Some("db"), false), (Some("db"), true)]
+        {
+            for (order, is_hasty) in ORDERS.iter().flat_map(|it| [(it, false), (it, true)]) {
+                let middle =
+                    order.map(|at| [Step::Disable, Step::Refresh(resource), Step::CutOff][at]);
+                let middle = middle.into_iter().filter(|step| is_cut || *step != Step::CutOff);
+                let steps = Vec::from_iter(
+                    [Step::Hold(hold)].into_iter().chain(middle).chain([Step::Hold(None)]),
+                );
+                println!("{steps:?}, hasty: {is_hasty}");
+                let mut sim = take(&steps, is_hasty);
+                sim.play();
+                let places =
+                    Vec::from_iter(sim.services.iter().filter(|(_, service)| service == "db"));
+                assert!(places.len() <= 1, "{places:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_refresh_during_maintenance_finds_the_connection_and_its_services() {
+    let sim = take(&[Step::Hold(Some(Hold::Cluster)), Step::Refresh(None)], false);
+    let cluster = sim.leading().cluster();
+    assert!(cluster.connection("n4").is_some() && cluster.known_services("n4").contains_key("db"));
+}
+
+#[test]
+fn a_remote_node_that_leaves_an_unmanaged_service_is_only_fenced_once_that_is_managed() {
+    let mut sim = take(&[Step::Hold(Some(Hold::Service))], false);
+    set(&mut sim, "n4", attributes::SHUTDOWN, "1");
+    sim.disconnect(|_, node| node == "n4");
+    let wait = |sim: &mut Sim| {
+        for _ in 0..90 {
+            sim.pass_time(1_000);
+            sim.play();
+        }
+    };
+    wait(&mut sim);
+    assert!(runs(&sim, "n4", "db"));
+    sim.configure_as(&cib(REMOTE, ""));
+    wait(&mut sim);
+    assert!(!runs(&sim, "n4", "db") && ["n1", "n2", "n3"].iter().any(|it| runs(&sim, it, "db")));
 }
 
 #[test]

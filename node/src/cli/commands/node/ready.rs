@@ -10,6 +10,7 @@ use super::{ChangeArgs, switch};
 use crate::cli::shared::consent::Consent;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::{Live, POLL, node_name};
+use crate::cli::shared::output;
 
 /// Time for a node to return after Lockstep was restarted there, in milliseconds.
 const BACK_MS: u64 = 60_000;
@@ -26,7 +27,7 @@ pub(super) fn run(nodes: &[String], force: bool, then: &ChangeArgs) -> Outcome {
 /// before the node is back, the cluster would fence it, or start them elsewhere as well. A lost node has to be fenced
 /// anyway, so there is no need to wait for it.
 fn until_back(live: &Live, node: &str) -> Outcome {
-    let clock = Clock::start();
+    let (clock, mut is_told) = (Clock::start(), false);
     loop {
         let is_late = clock.until_ms(BACK_MS).is_zero();
         let present = match live.status() {
@@ -45,6 +46,12 @@ fn until_back(live: &Live, node: &str) -> Outcome {
         match present.behind {
             None if is_back => return Ok(()),
             Some(why) if is_late => return Err(Failure::new(Exit::TryLater, why)),
+            None if !std::mem::replace(&mut is_told, true) => {
+                let seconds = BACK_MS / 1_000;
+                output::remark(&format!(
+                    "waiting up to {seconds} s for {node}, which may still run services"
+                ));
+            }
             _ => {}
         }
         if is_late {

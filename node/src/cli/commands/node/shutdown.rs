@@ -47,7 +47,12 @@ pub(super) fn run(node: &str, force: bool, then: &StateChangeArgs) -> Outcome {
         live.confirm(&danger, force, Unattended::Proceeds)?;
     }
     let Some(known) = before.nodes.iter().find(|known| known.name == node) else {
-        return Err(Failure::new(Exit::NoSuch, format!("there is no node '{node}'")));
+        let text = if before.remote_nodes.iter().any(|remote| remote.name == node) {
+            format!("{node} is a remote node: run `systemctl stop lockstep-executor` there")
+        } else {
+            format!("there is no node '{node}'")
+        };
+        return Err(Failure::new(Exit::NoSuch, text));
     };
     if !known.online {
         refuse_if_lost(&live.cib()?, &node)?;

@@ -68,7 +68,7 @@ impl Cluster {
         let has_left = || {
             !status::has_connection(&self.cib, node)
                 && self.connection(node).is_none()
-                && self.is_idle(node)
+                && (self.is_idle(node) || self.is_left_alone(node))
         };
         let is_away = |life: &Life| match life.phase {
             Phase::Down | Phase::Fenced => true,
@@ -77,6 +77,12 @@ impl Cluster {
         };
         self.derived.remote_nodes.get(node) == Some(&Reached::Remote)
             && self.lives.get(node).is_some_and(is_away)
+    }
+
+    /// Whether an operator has asked that all services of a node stay as they are.
+    fn is_left_alone(&self, node: &str) -> bool {
+        let services = self.known_services(node);
+        !services.is_empty() && services == self.unmanaged_services(node)
     }
 
     /// Lets the engine connect to a node again, unless that is off or leaving.
