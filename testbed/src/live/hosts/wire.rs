@@ -47,14 +47,31 @@ const SUBNETS: [[u8; 3]; 2] = [[10, 77, 0], [10, 78, 0]];
 /// The state of all links, by sender and receiver.
 type Links = BTreeMap<(usize, usize), Link>;
 
+/// The frames that the switch drops on every link.
+#[derive(Debug, Default)]
+struct Filter {
+    /// The network that carries nothing.
+    network: Option<usize>,
+    /// The host whose listening ports a firewall closes.
+    closed: Option<usize>,
+}
+
+impl Filter {
+    fn drops(&self, frame: &[u8]) -> bool {
+        let is_closed =
+            |host| frame::receiver(frame) == Some(host) && frame::is_for_listener(frame);
+        self.network.is_some_and(|down| frame::subnet(frame) == Some(SUBNETS[down]))
+            || self.closed.is_some_and(is_closed)
+    }
+}
+
 /// The switch and its cables. Hosts are known by their numbers, from 1.
 #[derive(Debug)]
 pub struct Wire {
     /// Holds the network; ends when its standard input does.
     holder: Child,
     links: Arc<Mutex<Links>>,
-    /// The network that carries nothing.
-    down: Arc<Mutex<Option<usize>>>,
+    filter: Arc<Mutex<Filter>>,
     /// Interfaces changed: their numbers have to be looked up again.
     changed: Arc<AtomicBool>,
     stop: Arc<AtomicBool>,
@@ -75,7 +92,7 @@ impl Wire {
         let mut wire = Self {
             holder,
             links: Arc::default(),
-            down: Arc::default(),
+            filter: Arc::default(),
             changed: Arc::default(),
             stop: Arc::default(),
             switch: None,
@@ -89,12 +106,12 @@ impl Wire {
         }
         let network = File::open(format!("/proc/{}/ns/net", wire.holder.id()))?;
         let (links, changed, stop) = (wire.links.clone(), wire.changed.clone(), wire.stop.clone());
-        let down = wire.down.clone();
+        let filter = wire.filter.clone();
         let switch = std::thread::Builder::new().name("switch".into());
         wire.switch = Some(switch.spawn(move || {
             // Of this thread only.
             setns(&network, CloneFlags::CLONE_NEWNET)?;
-            Switch::new(links, down, changed, seed)?.run(&stop)
+            Switch::new(links, filter, changed, seed)?.run(&stop)
         })?);
         Ok(wire)
     }
@@ -136,13 +153,18 @@ impl Wire {
 
     /// Cuts network 0 or 1 between all hosts.
     pub(crate) fn cut_network(&self, network: usize) {
-        *locked(&self.down) = Some(network);
+        locked(&self.filter).network = Some(network);
+    }
+
+    /// Lets no connection reach a host. Those that it makes itself still work.
+    pub(crate) fn close_ports(&self, host: usize) {
+        locked(&self.filter).closed = Some(host);
     }
 
     /// All links are as they should be again.
     pub fn heal(&self) {
         locked(&self.links).clear();
-        *locked(&self.down) = None;
+        *locked(&self.filter) = Filter::default();
     }
 
     /// The links that are not as they should be.
@@ -189,7 +211,7 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 struct Switch {
     socket: OwnedFd,
     links: Arc<Mutex<Links>>,
-    down: Arc<Mutex<Option<usize>>>,
+    filter: Arc<Mutex<Filter>>,
     changed: Arc<AtomicBool>,
     /// The switch's end of each host's cable, by number of the host.
     ports: BTreeMap<usize, LinkAddr>,
@@ -204,7 +226,7 @@ struct Switch {
 impl Switch {
     fn new(
         links: Arc<Mutex<Links>>,
-        down: Arc<Mutex<Option<usize>>>,
+        filter: Arc<Mutex<Filter>>,
         changed: Arc<AtomicBool>,
         seed: u64,
     ) -> io::Result<Self> {
@@ -219,7 +241,7 @@ impl Switch {
         Ok(Self {
             socket,
             links,
-            down,
+            filter,
             changed,
             ports: BTreeMap::new(),
             hosts: BTreeMap::new(),
@@ -292,7 +314,7 @@ impl Switch {
     }
 
     fn forward(&mut self, from: usize, frame: &[u8]) {
-        if locked(&self.down).is_some_and(|down| frame::subnet(frame) == Some(SUBNETS[down])) {
+        if locked(&self.filter).drops(frame) {
             return;
         }
         let to: Vec<usize> = match frame::receiver(frame) {
@@ -302,9 +324,6 @@ impl Switch {
         let now_ms = self.clock.monotonic_ms();
         for to in to {
             let link = locked(&self.links).get(&(from, to)).cloned().unwrap_or_default();
-            if link.closed && frame::is_for_listener(frame) {
-                continue;
-            }
             let line = self.lines.entry((from, to)).or_default();
             for at_ms in line.arrivals(&link, frame.len(), now_ms, &mut self.random) {
                 if at_ms <= now_ms {

@@ -7,8 +7,7 @@ use nix::sys::signal::Signal;
 use super::cib::DATABASE;
 use super::everyday::runs_on;
 use super::story::{Broken, SETTLES_WITHIN, Story, Told, ensure};
-use crate::live::faults::network::Shape;
-use crate::live::hosts::wire::{Link, address_on};
+use crate::live::hosts::wire::address_on;
 use crate::record::witness::Testimony;
 
 /// The length of a live migration.
@@ -83,8 +82,7 @@ pub(super) async fn closed_port(story: &mut Story) -> Told {
 /// Closes the port of a host, and waits until all hosts name that.
 pub(super) async fn close_port(story: &Story, number: usize) -> Told {
     story.step(format!("a firewall closes the port of n{number}"));
-    let closed = Link { closed: true, ..Link::default() };
-    Shape::To(number).apply(&story.machines.wire, story.count(), &closed);
+    story.machines.wire.close_ports(number);
     until_all_say(story, |status| status.split_whitespace().any(|word| word == "firewall")).await
 }
 

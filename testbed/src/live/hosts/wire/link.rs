@@ -16,8 +16,6 @@ const QUEUE_MS: u64 = 200;
 pub struct Link {
     /// Whether nothing arrives.
     pub cut: bool,
-    /// Whether a firewall drops the packets for the ports on which the receiver listens.
-    pub closed: bool,
     /// Percentage of frames that are lost.
     pub loss_percent: u8,
     /// Percentage of frames that arrive twice.
