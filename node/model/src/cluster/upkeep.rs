@@ -118,7 +118,7 @@ impl Cluster {
         })
     }
 
-    fn is_lost_with_services(&self, node: &str) -> bool {
+    pub(super) fn is_lost_with_services(&self, node: &str) -> bool {
         let is_lost = self.lives.get(node).is_some_and(|life| life.phase == Phase::Lost);
         is_lost && self.is_guarded(node) && !self.is_idle(node)
     }

@@ -131,7 +131,9 @@ impl Cluster {
             return Some(Obstacle::Online);
         }
         let fences = status::option(&self.cib, "fencing-enabled").and_then(boolean) != Some(false);
-        let is_lost = self.has_to_stay(node) || self.connection(node).is_some();
+        let is_lost = self.has_to_stay(node) || self.connection(node).is_some()
+            // A connection that has failed is stopped before its node is fenced.
+            || self.is_remote(node) && self.is_lost_with_services(node);
         (fences && is_lost).then_some(Obstacle::Unfenced)
     }
 

@@ -203,6 +203,16 @@ fn no_order_of_everyday_steps_makes_the_cluster_forget_a_service_on_a_remote_nod
 }
 
 #[test]
+fn a_lost_remote_node_is_only_removed_after_its_fencing() {
+    let mut sim = take(&[Step::CutOff], false);
+    sim.propose(Command::RemoveNode { node: "n4".into() });
+    while sim.play_one_but("n4") {}
+    assert!(sim.leading().cluster().may_run_services("n4"));
+    sim.play();
+    assert!(sim.leading().cluster().life("n4").is_none() && !runs(&sim, "n4", "db"));
+}
+
+#[test]
 fn a_refresh_during_maintenance_finds_the_connection_and_its_services() {
     let sim = take(&[Step::Hold(Some(Hold::Cluster)), Step::Refresh(None)], false);
     let cluster = sim.leading().cluster();
