@@ -240,7 +240,10 @@ impl Controller {
     fn may_have_open_tenure(&self, node: &str) -> bool {
         match self.cluster.life(node) {
             Some(life) => life.phase.is_open() || self.has_outlived_fencing(&life),
-            None => self.own.executor.is_some() && !self.cluster.is_removed(node),
+            None => {
+                let has_forgotten = self.own_node.is_some() && self.observations.has_lost_log();
+                (self.own.executor.is_some() || has_forgotten) && !self.cluster.is_removed(node)
+            }
         }
     }
 

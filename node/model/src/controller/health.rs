@@ -282,6 +282,10 @@ impl Observations {
         std::iter::once(&self.own).chain(others.map(|(report, _)| report))
     }
 
+    pub(super) fn has_lost_log(&self) -> bool {
+        matches!(self.own.disk, Disk::Damaged(_))
+    }
+
     /// Whether the controller of a node says at present that its disk pauses.
     pub(super) fn is_pausing(&self, node: &str, now: Moment) -> bool {
         self.fresh(now).any(|report| report.node == node && report.disk == Disk::Pauses)

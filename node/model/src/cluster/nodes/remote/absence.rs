@@ -76,7 +76,10 @@ impl Cluster {
             Phase::Lost | Phase::Up | Phase::Parked(_) => self.is_removed(node),
         };
         self.derived.remote_nodes.get(node) == Some(&Reached::Remote)
-            && self.lives.get(node).is_some_and(is_away)
+            && self
+                .lives
+                .get(node)
+                .map_or_else(|| self.has_lives() && self.is_removed(node), is_away)
     }
 
     /// Whether an operator has asked that all services of a node stay as they are.
