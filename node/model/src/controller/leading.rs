@@ -576,11 +576,7 @@ impl Controller {
     /// Whether a node's machine may run, so that its executor is about to connect. After a repair of the network, votes
     /// arrive first. So a leader whom too few controllers answer owes its lead to one that seems silent.
     fn may_be_connecting(&self, node: &str) -> bool {
-        let voters = &self.voting_nodes;
-        let answering = || {
-            voters.iter().filter(|it| self.is_answering(it) || self.own.node.as_ref() == Some(*it))
-        };
-        self.is_answering(node) || voters.contains(node) && answering().count() * 2 <= voters.len()
+        self.is_answering(node) || self.voting_nodes.contains(node) && !self.hears_majority()
     }
 
     /// A node that may have stopped services without a quorum, which the log does not say yet. The plan in force counts

@@ -30,7 +30,6 @@ mod tests;
 use std::collections::BTreeSet;
 
 use lockstep_base::moment::Moment;
-use lockstep_engine::value::boolean;
 
 use self::inquiry::{Answer, Inquiry};
 use self::plan::Situation;
@@ -184,7 +183,7 @@ impl Controller {
         if self.leaving.is_some() { Goal::Leave } else { Goal::Policy }
     }
 
-    fn hears_majority(&self) -> bool {
+    pub(super) fn hears_majority(&self) -> bool {
         let answers =
             |node: &&String| self.is_answering(node) || self.own_node.as_ref() == Some(node);
         self.voting_nodes.iter().filter(answers).count() * 2 > self.voting_nodes.len()
@@ -302,7 +301,7 @@ impl Controller {
                 && status::is_expected(cib, node)
         };
         ["fence", "suicide"].iter().any(|word| policy.eq_ignore_ascii_case(word))
-            && status::option(cib, "fencing-enabled").and_then(boolean) != Some(false)
+            && self.cluster.is_fencing_enabled()
             && self.has_had_quorum
             && self.cluster.nodes().keys().any(is_missing)
     }

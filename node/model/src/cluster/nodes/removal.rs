@@ -8,7 +8,6 @@
 use std::collections::BTreeMap;
 
 use bincode::{Decode, Encode};
-use lockstep_engine::value::boolean;
 
 use crate::cluster::attributes::SHUTDOWN;
 use crate::cluster::command::{Command, Lifetime};
@@ -130,11 +129,10 @@ impl Cluster {
         if self.nodes.get(node).is_some_and(|record| record.online) {
             return Some(Obstacle::Online);
         }
-        let fences = status::option(&self.cib, "fencing-enabled").and_then(boolean) != Some(false);
         let is_lost = self.has_to_stay(node) || self.connection(node).is_some()
             // A connection that has failed is stopped before its node is fenced.
             || self.is_remote(node) && self.is_lost_with_services(node);
-        (fences && is_lost).then_some(Obstacle::Unfenced)
+        (self.is_fencing_enabled() && is_lost).then_some(Obstacle::Unfenced)
     }
 
     /// The command that admits a joining machine, if its name needs one. `replaces` says whether the machine takes the
