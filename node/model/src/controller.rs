@@ -69,6 +69,7 @@ use announcements::Soundings;
 use boot_grace::FollowedTerms;
 use departure::Leaving;
 use fencing::late_effects::LateEffects;
+use fencing::resets::Countdowns;
 use health::{Health, Measured, Observations};
 use leading::Leading;
 use namesakes::Namesake;
@@ -382,6 +383,7 @@ pub struct Controller {
     voting_nodes: BTreeSet<String>,
     observations: Observations,
     late_effects: LateEffects,
+    countdowns: Countdowns,
     inspections: u64,
 }
 
@@ -422,6 +424,7 @@ impl Controller {
             voting_nodes: BTreeSet::new(),
             observations: Observations::default(),
             late_effects: LateEffects::default(),
+            countdowns: Countdowns::default(),
             inspections: 0,
         }
     }
@@ -565,6 +568,7 @@ impl Controller {
             Input::Tick => {
                 self.tell_health(now, &mut out);
                 self.excuse_absences(now);
+                self.countdowns.update(&self.cluster, now);
                 self.cure(now, &mut out);
                 self.announce_machine(now, &mut out);
                 self.announce_spared(now, &mut out);

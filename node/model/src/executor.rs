@@ -327,7 +327,7 @@ impl Executor {
                     && !self.alone.contains(&key);
                 if may && !undone && self.leader.is_none_or(|leader| leader == from) {
                     self.alone.insert(key);
-                    self.take(now_ms, from, order, out);
+                    self.take(now_ms, from, self.with_arrival(order), out);
                 } else {
                     let refusal = OrderRefusal::NotAlone;
                     out.messages.push((from, FromExecutor::Refused { key, refusal }));

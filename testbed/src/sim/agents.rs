@@ -565,6 +565,9 @@ impl World {
         if run.operation.task == FENCE && self.switched(&run.operation).is_none() {
             return says(ResultCode::UNKNOWN_ERROR);
         }
+        if self.is_unfencing_refused(run.machine, &run.operation) {
+            return says(ResultCode::UNKNOWN_ERROR);
+        }
         let present = machine.services.get(&service(&run.operation));
         match (run.operation.task.as_str(), present) {
             ("monitor", _) if device && machine.devices.contains(resource) => says(ResultCode::OK),
@@ -576,6 +579,13 @@ impl World {
             ("migrate_to", Some(_)) => says(ResultCode::UNKNOWN_ERROR),
             _ => says(ResultCode::OK),
         }
+    }
+
+    /// Whether a machine without storage has tried in vain to unfence another one.
+    fn is_unfencing_refused(&self, by: MachineId, operation: &Operation) -> bool {
+        let target = self.switched(operation).filter(|_| is_unfencing(operation));
+        let lacks_storage = |machine: MachineId| !self.machines[machine].has_storage;
+        target.is_some_and(|it| it.machine != by && lacks_storage(by) && lacks_storage(it.machine))
     }
 
     /// An executor ends what an earlier one left running.

@@ -29,9 +29,9 @@ pub(super) use history::{
     last_change_failed, leave_trace, remove_entries, role_in, suspect,
 };
 pub use history::{forget_resource, has_result, resource_history};
-#[doc(hidden)]
-pub use node::Offline;
 pub use node::has_left_in_order;
+#[doc(hidden)]
+pub use node::{Offline, unlist};
 pub(super) use node::{
     connection_begins, connection_ends, forget_node, forget_unlisted, has_connection, is_member,
     is_remote_state, mark_deletion, mark_departure, member_is_remote, remote_is_fenced,

@@ -10,11 +10,7 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 
 use super::assignment::{self, Assignment};
-use super::fencing::{
-    self, last_vote,
-    late_effects::LateEffects,
-    resets::{self, Reset},
-};
+use super::fencing::{self, last_vote, late_effects::LateEffects, resets};
 use super::leading::Leading;
 use super::limits::{Bounds, Jobs, Limits};
 use super::open_orders::OpenOrder;
@@ -315,7 +311,7 @@ impl Controller {
                 Next::Wait(Wait::Quorum { node, .. }) => leading.postponed.note(node, now),
                 Next::Nothing | Next::Wait(_) => {}
                 Next::AwaitReset { node, wait_ms } => {
-                    leading.resets.insert(key, Reset::within(wait_ms, now));
+                    leading.resets.insert(key, self.countdowns.reset(key, wait_ms, now));
                     out.push(Effect::AwaitsReset { node, wait_ms });
                 }
                 Next::GiveUp(reason) => {

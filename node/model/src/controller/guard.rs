@@ -16,7 +16,7 @@
 //! because of 3. A term that began earlier ends within 4/5 T, and the machine is off at most T
 //! after that: within 9/5 T of the decision. If the controller ends meanwhile, Linux resets the
 //! timer once more when it closes the device, which makes 14/5 T. The node announces 3 T, and the
-//! others wait at least that long after their leader has applied the decision. The remaining fifth
+//! others wait at least that long after they have applied the decision. The remaining fifth
 //! of T allows for clocks that run at different speeds. Clocks are never compared.
 //!
 //! A node that has to be fenced before its watchdog was armed, because it has just started, for example, arms it then. It

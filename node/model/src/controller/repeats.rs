@@ -60,6 +60,8 @@ struct Series {
     failure: Option<String>,
     /// What waited for it in the latest plan that had it.
     waiting: BTreeSet<Recovery>,
+    /// Whether the pause after the latest result has been ended.
+    is_waived: bool,
 }
 
 /// A start or a promotion.
@@ -93,6 +95,12 @@ impl Series {
             && interval_ms(action) == self.interval_ms
     }
 
+    /// Whether the service has not yet run for long since its pause.
+    fn is_unsteady(&self, now_ms: u64) -> bool {
+        let restarted_ms = self.latest_ms.saturating_add(self.pause_ms().unwrap_or(0));
+        now_ms.saturating_sub(restarted_ms) < STEADY_MS
+    }
+
     fn pause_ms(&self) -> Option<u64> {
         let free = if self.failure.is_some() { FREE_FAILURES } else { FREE_SUCCESSES };
         let doublings = self.count.checked_sub(free)?;
@@ -109,17 +117,28 @@ impl ByResource {
         self.0.get_mut(resource(action)?)?.iter_mut().find(|series| series.is_of(action))
     }
 
-    /// Notes what waits for each repeated action. A service that fails together with it waits each time. Any other one
-    /// may not need it at all, so the pauses begin again.
-    fn note_waiting(&mut self, plan: &Transition) {
+    /// Notes what waits for each repeated action. A service that fails together with it waits each time, and so does an
+    /// instance that keeps crashing itself. Any other one may not need it at all, so the pauses begin again.
+    fn note_waiting(&mut self, plan: &Transition, crashing: &BTreeSet<(String, String)>) {
         for (at, synapse) in (0u32..).zip(&plan.graph.synapses) {
             let Some(series) = self.find_mut(&synapse.action) else { continue };
             let waiting = recoveries_after(plan, at);
-            if series.pause_ms().is_some() && !waiting.is_subset(&series.waiting) {
+            let is_sound =
+                |it: &Recovery| !crashing.contains(&(it.resource.clone(), it.node.clone()));
+            if series.pause_ms().is_some() && waiting.difference(&series.waiting).any(is_sound) {
                 series.count = 0;
             }
             series.waiting = waiting;
         }
+    }
+
+    /// The resources and nodes with more than one recent result.
+    fn repeating(&self, now_ms: u64) -> BTreeSet<(String, String)> {
+        let places = self.0.iter().flat_map(|(resource, all)| {
+            let recent = all.iter().filter(move |it| it.count > 1 && it.is_unsteady(now_ms));
+            recent.map(|series| (base_name(resource).to_owned(), series.node.clone()))
+        });
+        places.collect()
     }
 
     fn remove(&mut self, action: &GraphAction) -> Option<Series> {
@@ -131,10 +150,7 @@ impl ByResource {
     /// Counts a failure of a service that was running.
     fn add_crash(&mut self, resource: &str, node: &str, failure: String, now_ms: u64) {
         let all = self.0.entry(resource.to_owned()).or_default();
-        all.retain(|series| {
-            let restarted_ms = series.latest_ms.saturating_add(series.pause_ms().unwrap_or(0));
-            now_ms.saturating_sub(restarted_ms) < STEADY_MS
-        });
+        all.retain(|series| series.is_unsteady(now_ms));
         let before =
             all.iter().position(|series| series.node == node).map(|at| all.swap_remove(at));
         all.push(Series {
@@ -145,6 +161,7 @@ impl ByResource {
             latest_ms: now_ms,
             failure: Some(failure),
             waiting: before.map(|series| series.waiting).unwrap_or_default(),
+            is_waived: false,
         });
     }
 
@@ -162,6 +179,7 @@ impl ByResource {
             latest_ms: now_ms,
             failure,
             waiting: before.map(|series| series.waiting).unwrap_or_default(),
+            is_waived: false,
         });
     }
 }
@@ -202,13 +220,18 @@ impl Repeats {
         }
         if let Some(plan) = cluster.transition().filter(|plan| plan.number != self.plan) {
             self.plan = plan.number;
+            let crashing = self.crashes.repeating(now_ms);
             let repeated = [&mut self.failures, &mut self.crashes].into_iter();
-            repeated.filter(|it| !it.0.is_empty()).for_each(|it| it.note_waiting(plan));
+            repeated.filter(|it| !it.0.is_empty()).for_each(|it| it.note_waiting(plan, &crashing));
         }
         let is_settled =
             cluster.wanted().is_none() && cluster.transition().is_none_or(Transition::is_over);
         if !events.is_empty() && is_urgent(command) {
             *self = Self::default();
+        } else if !events.is_empty() && changes_nodes(command) {
+            (self.failures, self.successes) = Default::default();
+            // That does not repair a service. If it crashes once more, its pauses go on.
+            self.crashes.0.values_mut().flatten().for_each(|series| series.is_waived = true);
         } else if is_settled {
             (self.failures, self.successes) = Default::default();
         }
@@ -222,7 +245,8 @@ impl Repeats {
 
     fn pause_of(&self, action: &GraphAction) -> Option<(&Series, u64)> {
         let all = [&self.failures, &self.crashes, &self.successes].into_iter();
-        all.filter_map(|it| it.find(action)).find_map(|series| Some((series, series.pause_ms()?)))
+        let all = all.filter_map(|it| it.find(action));
+        all.filter(|series| !series.is_waived).find_map(|series| Some((series, series.pause_ms()?)))
     }
 }
 
@@ -305,12 +329,19 @@ fn is_urgent(command: &Command) -> bool {
         | Command::Cleanup { .. }
         | Command::Ticket { .. }
         | Command::Fail { .. }
-        | Command::Fence { .. }
-        | Command::Life { .. }
-        | Command::NodeUp { .. }
-        | Command::NodeLost { .. }
-        | Command::SwitchedOff { .. }
-        | Command::ConfirmFenced { .. } => true,
+        | Command::Fence { .. } => true,
         _ => false,
     }
+}
+
+/// Whether a command tells of a node that comes or goes.
+fn changes_nodes(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::Life { .. }
+            | Command::NodeUp { .. }
+            | Command::NodeLost { .. }
+            | Command::SwitchedOff { .. }
+            | Command::ConfirmFenced { .. }
+    )
 }

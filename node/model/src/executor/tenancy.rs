@@ -6,7 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Effects, Executor, KnownOrder};
 use crate::orders::tenure::{Dismissal, End, Services, SignOff, Tenant, Tenure};
-use crate::orders::{ConnectionId, FromExecutor, Operation, Order, OrderKey, ResultCode, Work};
+use crate::orders::{
+    ConnectionId, FromExecutor, Operation, Order, OrderKey, ResultCode, SENT_AS, Work,
+};
 
 #[cfg(test)]
 mod tests;
@@ -116,6 +118,17 @@ impl Executor {
     /// The services that other nodes may migrate here.
     pub(super) fn expected(&self) -> Services {
         self.tenancy.as_ref().map(|own| own.expected.clone()).unwrap_or_default()
+    }
+
+    /// Adds how its resource is being migrated here to an order. A controller without a quorum may have missed that plan.
+    pub(super) fn with_arrival(&self, mut order: Order) -> Order {
+        if let Work::Operate(operation) = &mut order.work
+            && let Some(sent) = self.expected().get(&operation.resource)
+        {
+            operation.parameters.retain(|(name, _)| name != SENT_AS);
+            operation.parameters.push((SENT_AS.to_owned(), sent.to_parameter()));
+        }
+        order
     }
 
     pub(super) fn set_expected(&mut self, services: Services) {

@@ -109,6 +109,9 @@ impl World {
             ["systemctl", "start" | "restart", "lockstep" | "lockstep-executor"] => {
                 problem.nodes.iter().for_each(|node| self.bring_back(node));
             }
+            ["lockstep", "cluster", "remove", node] => {
+                self.submit_soon(Command::RemoveNode { node: node.to_owned() });
+            }
             ["lockstep", "check"] => self.check_machines(),
             ["lockstep", "node", "confirm-down", node] => self.confirm_if_off(at, node),
             ["lockstep", "node", "online", node] => self.submit_soon(without(node, "standby")),
@@ -168,8 +171,16 @@ impl World {
     }
 
     fn confirm_if_off(&mut self, at: MachineId, node: &str) {
-        let is_unplugged = |machine: &MachineId| self.machines[*machine].unplugged_until > self.now;
-        let Some(machine) = self.machine_of(node).filter(is_unplugged) else { return };
+        let Some(machine) = self.machine_of(node) else { return };
+        let state = &mut self.machines[machine];
+        if state.unplugged_until <= self.now {
+            if state.controller.is_some() || state.executor.is_some() {
+                return;
+            }
+            // Lockstep does not run there, so the operator makes sure that the machine is off.
+            state.unplugged_until = self.now + self.scenario.settle_us;
+            self.power_off(machine);
+        }
         self.machines[machine].died_with.clear();
         let node = node.to_owned();
         if self.machines[at].controller.as_ref().is_some_and(|one| one.role.leader.is_none()) {

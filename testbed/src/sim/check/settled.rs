@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use lockstep_engine::graph::GraphAction;
-use lockstep_engine::parse::Document;
+use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::simulate;
 use lockstep_engine::time::Timestamp;
+use lockstep_node::cluster::Cluster;
 use lockstep_node::cluster::command::{Cleanup, Command, VERSION};
 use lockstep_node::cluster::policy::Policy;
 use lockstep_node::cluster::status;
@@ -73,8 +74,13 @@ impl World {
     /// Of two changes that an operator makes, the first may come last.
     fn end_late_maintenance(&mut self) {
         let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
-        if !self.waits_for_change()
-            && leader.is_some_and(|leader| is_maintained(leader.core.cluster().cib()))
+        let Some(cluster) = leader.map(|leader| leader.core.cluster()) else { return };
+        let is_removing = cluster.nodes().keys().any(|node| cluster.is_removed(node));
+        if is_removing && let Some(command) = managing_all(cluster) {
+            // An unmanaged service holds up the removal of its node, and each change that deletes its connection.
+            self.submit_soon(command);
+        } else if !self.waits_for_change()
+            && pairs(cluster.cib(), "maintenance-mode", "true").next().is_some()
         {
             self.configure_last();
         }
@@ -367,12 +373,20 @@ fn is_known(cib: &Document, node: &str, service: &str) -> bool {
     history.is_some_and(|history| cib.attr(history, "type") == Some(kind))
 }
 
-/// Whether a CIB has the whole cluster in maintenance.
-fn is_maintained(cib: &Document) -> bool {
-    let options = cib
-        .descendants(cib.root())
-        .filter(|e| cib.name(*e) == "nvpair" && cib.attr(*e, "name") == Some("maintenance-mode"));
-    options.into_iter().any(|e| cib.attr(e, "value") == Some("true"))
+fn pairs(cib: &Document, name: &str, value: &str) -> impl Iterator<Item = ElementId> {
+    let all = cib.descendants(cib.root()).filter(|it| cib.name(*it) == "nvpair");
+    all.filter(move |it| {
+        (cib.attr(*it, "name"), cib.attr(*it, "value")) == (Some(name), Some(value))
+    })
+}
+
+/// The change that only makes all resources managed, unless they are.
+fn managing_all(cluster: &Cluster) -> Option<Command> {
+    let unmanaged = pairs(cluster.cib(), "is-managed", "false");
+    let all = Vec::from_iter(unmanaged.chain(pairs(cluster.cib(), "maintenance-mode", "true")));
+    let mut cib = all.first().map(|_| cluster.cib().clone())?;
+    all.into_iter().for_each(|pair| cib.remove(pair));
+    Some(Command::ReplaceConfig { expected: Some(cluster.epoch()), cib: cib.to_xml().into_bytes() })
 }
 
 /// Active resources with node and role, as a CIB has them.

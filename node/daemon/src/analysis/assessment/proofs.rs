@@ -1,8 +1,11 @@
 //! Tries the remedies of services that are down, before an operator sees them.
 
+use std::borrow::Cow;
 use std::cell::Cell;
 
 use lockstep_engine::explain::{Proposal, quoted};
+use lockstep_engine::parse::Document;
+use lockstep_model::cluster::status;
 
 use super::{Assessment, Knowledge};
 use crate::analysis::problems::{Problem, as_advice};
@@ -21,6 +24,7 @@ impl Knowledge {
         let elements = self.cib.subtree(self.cib.root()).count();
         let plans_left = Cell::new((BUDGET / elements).min(MAX_PLANS));
         let has_time = || plans_left.replace(plans_left.get().saturating_sub(1)) > 0;
+        let cib = self.without_removed_nodes();
         for problem in assessment.problems.iter_mut().filter(|one| one.has_untried_remedy) {
             if plans_left.get() == 0 {
                 return;
@@ -28,8 +32,15 @@ impl Knowledge {
             let Some(id) = problem.resource.as_ref().or(problem.affects.first()).cloned() else {
                 continue;
             };
-            *problem = proved(problem.clone(), &id, &prove(&self.cib, self.now, &id, &has_time));
+            *problem = proved(problem.clone(), &id, &prove(&cib, self.now, &id, &has_time));
         }
+    }
+
+    /// No remedy may count on the return of a removed node.
+    fn without_removed_nodes(&self) -> Cow<'_, Document> {
+        let mut cib = Cow::Borrowed(&self.cib);
+        self.past.listed_again.iter().for_each(|node| status::unlist(cib.to_mut(), node));
+        cib
     }
 }
 

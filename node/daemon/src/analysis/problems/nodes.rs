@@ -61,6 +61,14 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
     if is_missing_remote(seen, name) {
         return Some(missing_remote(name));
     }
+    if past.listed_again.contains(name) {
+        return Some(
+            Problem::new(Severity::Warning, format!("{name} was removed, and cannot come back"))
+                .because("the configuration lists it again")
+                .advised("let a machine join under that name; or take it off the list:")
+                .helped_by(format!("lockstep cluster remove {}", quoted(name))),
+        );
+    }
     // A node that is away does not return by the end of its standby.
     if is_member && facts().any(|fact| matches!(fact, NodeFact::Offline)) {
         let is_standby = facts().any(|fact| matches!(fact, NodeFact::Standby));

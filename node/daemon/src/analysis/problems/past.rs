@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::event::{Event, What};
 use lockstep_model::cluster::fencing::cause::{BeforeFencing, FencingCause};
 use lockstep_model::cluster::fencing::loops::STREAK_GAP_S;
 use lockstep_model::cluster::fencing::records::FencingRecord;
 use lockstep_model::cluster::nodes::rollout::Rollout;
 use lockstep_model::cluster::plans::transition::Progress;
+use lockstep_model::cluster::{Cluster, status};
 
 /// Number of plans that one failure may abandon, without a complete plan in between, before that is a problem.
 const TOLERATED_FAILURES: usize = 3;
@@ -32,6 +32,8 @@ pub struct Past {
     pub(super) being_fenced: BTreeSet<String>,
     /// The nodes that were removed, and stay on the list because they may run services.
     pub(super) removed: BTreeSet<String>,
+    /// The nodes that were removed, and that a later configuration lists again.
+    pub(crate) listed_again: BTreeSet<String>,
     /// Whether the latest plan is complete, and no other is due.
     pub(super) is_idle: bool,
     pub(super) failed_plans: Option<FailedPlans>,
@@ -98,6 +100,10 @@ impl Past {
             being_started: cluster.being_started(),
             being_fenced: cluster.to_be_fenced().map(str::to_owned).collect(),
             removed: cluster.nodes().keys().filter(|it| cluster.is_removed(it)).cloned().collect(),
+            listed_again: status::node_names(cluster.cib())
+                .into_iter()
+                .filter(|it| cluster.is_removed(it) && !cluster.nodes().contains_key(it))
+                .collect(),
             is_idle: is_idle(cluster, now),
             failed_plans: failed_plans(cluster),
             rollout: cluster.rollout().clone(),

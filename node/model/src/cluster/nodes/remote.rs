@@ -23,12 +23,16 @@ use lockstep_engine::parse::{Document, ElementId};
 use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
+use crate::cluster::life::Phase;
 use crate::cluster::plans::action::{expected_code, is_on, meta};
 use crate::cluster::plans::policy::Reached;
 use crate::cluster::probes::migrations;
 use crate::cluster::probes::unasked::may_run;
 use crate::cluster::{Cluster, Refusal, status};
 use crate::orders::{AgentName, OrderKey, Outcome, Remains, Report, ResultCode, Status};
+
+/// The reason of a connection's failure.
+const LOST: &str = "Lost connection to remote executor";
 
 /// The host of a connection, and the connection's recurring monitor.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -124,9 +128,10 @@ impl Cluster {
 
     /// Settles what was left open for remote nodes whose connections have ended without a stop, with their hosts for
     /// example.
-    pub(in crate::cluster) fn settle_connections(&mut self) {
+    pub(in crate::cluster) fn settle_connections(&mut self, news: &mut Vec<What>) {
         for node in Vec::from_iter(self.derived.remote_nodes.keys().cloned()) {
-            if self.connection(&node).is_some() {
+            if let Some(connection) = self.connection(&node) {
+                self.fail_unwatched(&node, &connection, news);
                 // Its connection has failed, and is yet to be stopped.
                 if self.is_off(&node) && !self.is_removed(&node) {
                     attributes::set_transient(&mut self.cib, &node, SHUTDOWN, None);
@@ -136,6 +141,21 @@ impl Cluster {
             } else if self.is_off(&node) || !self.is_removed(&node) {
                 self.allow_connection(&node);
             }
+        }
+    }
+
+    /// Lets the connection to a lost node fail although it has no monitor. None may be configured, or maintenance has ended
+    /// it. Otherwise the engine would count on that node for ever.
+    fn fail_unwatched(&mut self, node: &str, connection: &Connection, news: &mut Vec<What>) {
+        let Connection { host, monitor: None } = connection else { return };
+        let history = status::resource_history(&self.cib, host, node);
+        if self.lives.get(node).is_some_and(|life| life.phase == Phase::Lost)
+            && history.is_some_and(|it| status::final_failure(&self.cib, it).is_none())
+            && !self.unmanaged_services(host).contains_key(node)
+            && !self.is_left_alone(node)
+        {
+            // The history that it needs was found above.
+            self.record_failure(host, node, LOST, news).ok();
         }
     }
 
@@ -262,11 +282,14 @@ impl Cluster {
     /// The executor of a remote node is disconnected: its connection has failed, and the engine
     /// decides what follows.
     pub(in crate::cluster) fn connection_lost(&mut self, node: &str, news: &mut Vec<What>) {
-        let Some(Connection { host, monitor: Some((key, interval_ms)) }) = self.connection(node)
-        else {
+        let Some(Connection { host, monitor }) = self.connection(node) else { return };
+        let Some((key, interval_ms)) = monitor else {
+            if self.has_lives() {
+                self.interrupt(&format!("node {node} was lost"), news);
+            }
             return;
         };
-        let mut outcome = Outcome::error("Lost connection to remote executor");
+        let mut outcome = Outcome::error(LOST);
         outcome.began_at = self.clock;
         let failure = Report {
             sequence: 0,

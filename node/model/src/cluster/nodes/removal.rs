@@ -189,15 +189,12 @@ impl Cluster {
         self.joined_after.remove(node);
         self.fencing_failures.remove(node);
         self.additions.fencing_loops.forget(node);
-        if let Some(state) = status::find_state(&self.cib, node) {
-            self.cib.remove(state);
-        }
-        match status::listed(&self.cib, node) {
-            Some(listed) => {
-                self.cib.remove(listed);
-                self.configuration_changed(news);
-            }
-            None => status::bump(&mut self.cib, "num_updates"),
+        let was_listed = status::listed(&self.cib, node).is_some();
+        status::unlist(&mut self.cib, node);
+        if was_listed {
+            self.configuration_changed(news);
+        } else {
+            status::bump(&mut self.cib, "num_updates");
         }
     }
 }

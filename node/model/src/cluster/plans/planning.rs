@@ -113,7 +113,7 @@ impl Cluster {
         self.hide_excuses_of_lost_nodes();
         let now = Timestamp { seconds: self.clock, offset: utc_offset };
         if self.has_lives() {
-            self.settle_connections();
+            self.settle_connections(news);
             self.settle_senders(news);
             self.show_failed_arrivals();
             self.show_all_parked_services();

@@ -51,7 +51,7 @@ impl Cluster {
             let synapse = transition.find(report.key)?;
             Some((synapse, transition.action(synapse).clone()))
         };
-        if self.is_outdated_unfencing(report.key) {
+        if self.is_outdated_unfencing(&report) {
             // Another executor has done it, or a late fencing may have undone it.
         } else if let Some((synapse, action)) = synapse_in(&self.transition) {
             self.result(node, synapse, &action, report.key, report.outcome, news);
@@ -62,6 +62,9 @@ impl Cluster {
         } else if report.task == FENCE && Feature::TakesOver.is_in(self.versions.level()) {
             // For example the fencing for a take-over, which is reported separately. It did not
             // change the device.
+            for target in self.possible_targets(report.key) {
+                self.doubt_unfencing(&target, news);
+            }
         } else {
             // Its graph is no longer saved, so its effect is unknown: the resource has to be
             // probed.
@@ -71,13 +74,17 @@ impl Cluster {
         Ok(())
     }
 
-    /// Whether an order is an unfencing for whose result no plan waits any more.
-    fn is_outdated_unfencing(&self, order: OrderKey) -> bool {
+    /// Whether a report is about an unfencing for whose result no plan waits any more. Only its success still counts,
+    /// unless there was another result before.
+    fn is_outdated_unfencing(&self, report: &Report) -> bool {
         let mut plans = self.transition.iter().chain(&self.previous);
-        let place = plans.find_map(|plan| Some((plan, plan.find(order)?)));
+        let place = plans.find_map(|plan| Some((plan, plan.find(report.key)?)));
         self.has_lives()
             && place.is_some_and(|(plan, synapse)| {
-                is_unfencing(plan.action(synapse)) && plan.progress(synapse) != Progress::Waiting
+                let is_old_failure =
+                    plan.number < self.planned && report.outcome.code != ResultCode::OK;
+                is_unfencing(plan.action(synapse))
+                    && (plan.progress(synapse) != Progress::Waiting || is_old_failure)
             })
     }
 

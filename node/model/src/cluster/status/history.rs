@@ -235,6 +235,10 @@ pub(in crate::cluster) fn role_in(cib: &Document, history: ElementId, level: u16
         ("start" | "migrate_from" | "demote" | "monitor", Some(0)) => Role::Started,
         ("promote", Some(0)) | ("monitor", Some(8)) => Role::Promoted,
         ("stop" | "migrate_to", Some(0)) | ("monitor", Some(7)) => Role::Stopped,
+        // Such a failure replaces the entry of the start, and may have left the instance promoted.
+        ("promote" | "demote", Some(code)) if code != 7 && Feature::HasLives.is_in(level) => {
+            Role::Promoted
+        }
         _ => role,
     })
 }

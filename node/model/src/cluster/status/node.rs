@@ -44,6 +44,14 @@ pub fn find_state(cib: &Document, name: &str) -> Option<ElementId> {
     places::node_state(cib, name)
 }
 
+/// Deletes a node from the configuration and from the status.
+#[doc(hidden)]
+pub fn unlist(cib: &mut Document, name: &str) {
+    for element in find_state(cib, name).into_iter().chain(super::listed(cib, name)) {
+        cib.remove(element);
+    }
+}
+
 /// Gives every `node_state` the id that its node has in the configuration. The engine identifies
 /// nodes by id, but only their names are permanent.
 pub fn renumber_states(cib: &mut Document) {

@@ -6,10 +6,10 @@ use crate::cluster::command::{Cleanup, Command, VERSION};
 use crate::cluster::event::What;
 use crate::cluster::plans::transition::Progress;
 use crate::cluster::testing::{
-    CIB, Rig, Scripted, cluster_step, graph, monitor_report, node_up, probe, step,
+    CIB, Rig, Scripted, cluster_step, graph, monitor_report, node_up, probe, report, step,
 };
 use crate::cluster::{Cluster, Refusal, attributes, status};
-use crate::orders::{OrderKey, REMAINS};
+use crate::orders::{FENCE, OrderKey, REMAINS, Report};
 
 #[test]
 fn an_unexpected_result_aborts_the_transition_and_asks_for_a_plan() {
@@ -328,6 +328,33 @@ fn a_node_that_was_let_in_is_here_and_known_to_be() {
     let told = |name| attributes::transient(cluster.cib(), "n2", name);
     assert!(told("#node-unfenced").is_some());
     assert_eq!(told("#digests-all"), Some("power:fence_x:1,"));
+}
+
+#[test]
+fn a_node_is_unfenced_again_after_a_second_executor_has_fenced_it_late() {
+    let mut rig = upgraded(vec![fencing("off"), fencing("on"), graph(&[]), graph(&[])]);
+    let is_unfenced =
+        |rig: &Rig| attributes::transient(rig.cluster().cib(), "n2", "#node-unfenced").is_some();
+    rig.plan();
+    rig.report("n1", (1, 1), 1).unwrap();
+    rig.plan();
+    rig.report("n1", (2, 1), 0).unwrap();
+    rig.plan();
+    assert!(is_unfenced(&rig));
+    let record = &rig.cluster().nodes()["n2"];
+    let report = Report { task: FENCE.into(), ..report(record.applied + 1, (1, 1), 0) };
+    rig.apply(Command::Report { node: "n2".into(), journal: record.journal, report }).unwrap();
+    assert!(!is_unfenced(&rig) && rig.cluster().wanted().is_some());
+}
+
+#[test]
+fn a_late_failure_of_an_unfencing_does_not_hide_the_success_of_the_next_one() {
+    let mut rig = upgraded(vec![fencing("on"), fencing("on")]);
+    rig.plan();
+    rig.plan();
+    rig.report("n1", (2, 1), 0).unwrap();
+    rig.report("n2", (1, 1), 1).unwrap();
+    assert_eq!(rig.cluster().fencing_failures(), 0);
 }
 
 #[test]

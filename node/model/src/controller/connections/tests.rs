@@ -601,3 +601,34 @@ fn a_bundle_may_be_containers_and_nothing_in_them() {
     }
     assert!(sim.leading().cluster().transition().unwrap().is_over());
 }
+
+#[test]
+fn a_lost_node_is_fenced_although_its_connection_has_no_monitor() {
+    let monitor = r#"<op id="n4-monitor" name="monitor" interval="5s"/>"#;
+    let mut sim = cluster(&cib(&REMOTE.replace(monitor, ""), ""));
+    sim.boot("n4", 1);
+    sim.play();
+    assert!(runs(&sim, "n4", "db"));
+    sim.power_off("n4");
+    sim.pass_time(1_100);
+    assert!(sim.fencing_of("n4").is_some());
+}
+
+#[test]
+fn a_node_that_is_lost_during_maintenance_is_fenced_after_it_whatever_was_asked_of_it() {
+    let maintenance = r#"<nvpair id="m" name="maintenance-mode" value="true"/>"#;
+    for attribute in [attributes::SHUTDOWN, "standby", "rack"] {
+        let mut sim = with_remote_node();
+        sim.configure_as(&cib(REMOTE, maintenance));
+        sim.play();
+        sim.power_off("n4");
+        sim.pass_time(10_000);
+        set(&mut sim, "n4", attribute, "1");
+        assert!(sim.leading().cluster().fencings().iter().next().is_none(), "{attribute}");
+        sim.configure_as(&cib(REMOTE, ""));
+        sim.play();
+        sim.pass_time(1_000);
+        sim.play();
+        assert!(["n1", "n2", "n3"].iter().any(|node| runs(&sim, node, "db")), "{attribute}");
+    }
+}

@@ -1,14 +1,15 @@
 //! Keeps an unfencing back while a device may still act on the fencing before it.
 //!
 //! A device can act after its agent's timeout, even if the next one has succeeded since. So it gets as much time again
-//! as the fencing has taken. Every controller keeps that time, because any of them may lead before it is over.
+//! as the fencing has taken. An interrupted fencing may just have begun, so it gets its timeout twice. Every controller
+//! keeps that time, because any of them may lead before it is over.
 
 use std::collections::BTreeMap;
 
 use lockstep_base::moment::Moment;
 use lockstep_engine::graph::GraphAction;
 
-use super::retry::target_of;
+use super::cluster_timeout_ms;
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
 use crate::cluster::fencing::self_fencing::is_unfencing;
@@ -30,13 +31,19 @@ impl LateEffects {
         self.0.retain(|_, until_ms| now.monotonic_ms < *until_ms);
         if let Command::Report { report, .. } = command
             && report.task == FENCE
-            && let Some((target, false)) = target_of(report.key, cluster)
         {
+            let took_ms = if report.outcome.is_interrupted() {
+                cluster_timeout_ms(cluster.cib()).saturating_mul(2)
+            } else {
+                report.outcome.exec_ms
+            };
             // Dates are whole seconds.
             let age_s = u64::try_from(now.at.saturating_sub(at).saturating_sub(1)).unwrap_or(0);
-            let left_ms = report.outcome.exec_ms.saturating_sub(age_s.saturating_mul(1_000));
-            let until_ms = self.0.entry(target.to_owned()).or_default();
-            *until_ms = (*until_ms).max(now.monotonic_ms.saturating_add(left_ms));
+            let left_ms = took_ms.saturating_sub(age_s.saturating_mul(1_000));
+            for target in cluster.possible_targets(report.key) {
+                let until_ms = self.0.entry(target).or_default();
+                *until_ms = (*until_ms).max(now.monotonic_ms.saturating_add(left_ms));
+            }
         }
     }
 

@@ -1,7 +1,7 @@
 //! Decides when a node counts as fenced that has no device.
 //!
-//! When its own watchdog has surely reset it. The leader waits for that itself, from when it has
-//! applied the plan that wants the node fenced; a new leader waits from the beginning.
+//! When its own watchdog has surely reset it. Every controller counts that time, from when it has applied the plan that
+//! wants the node fenced. So a new leader continues the wait, however often the lead changes.
 //! [`super::super::guard`] says why the time is enough.
 
 use std::collections::BTreeMap;
@@ -31,13 +31,31 @@ pub(in crate::controller) struct Reset {
 }
 
 impl Reset {
-    pub(in crate::controller) fn within(wait_ms: u64, now: Moment) -> Self {
-        let since_ms = now.monotonic_ms;
-        Self { since_ms, until_ms: since_ms.saturating_add(wait_ms), proposed: false }
-    }
-
     pub(in crate::controller) fn span(&self) -> Span {
         Span { since_ms: self.since_ms, until_ms: Some(self.until_ms) }
+    }
+}
+
+/// Since when this controller has known each due fencing that a watchdog carries out, in milliseconds.
+#[derive(Debug, Default)]
+pub(in crate::controller) struct Countdowns(BTreeMap<OrderKey, u64>);
+
+impl Countdowns {
+    pub(in crate::controller) fn update(&mut self, cluster: &Cluster, now: Moment) {
+        let earlier = std::mem::take(&mut self.0);
+        let Some(plan) = cluster.transition() else { return };
+        for synapse in plan.due_elsewhere() {
+            if wait_ms(plan.action(synapse), cluster, false).is_some() {
+                let key = plan.order_of(synapse);
+                self.0.insert(key, earlier.get(&key).copied().unwrap_or(now.monotonic_ms));
+            }
+        }
+    }
+
+    /// The wait for the reset that has this order.
+    pub(in crate::controller) fn reset(&self, key: OrderKey, wait_ms: u64, now: Moment) -> Reset {
+        let since_ms = self.0.get(&key).copied().unwrap_or(now.monotonic_ms);
+        Reset { since_ms, until_ms: since_ms.saturating_add(wait_ms), proposed: false }
     }
 }
 
@@ -49,12 +67,9 @@ pub(in crate::controller) fn wait_ms(
     cluster: &Cluster,
     lacks_device: bool,
 ) -> Option<u64> {
-    let target = &action.node.as_ref()?.name;
+    let target = &action.node.as_ref().filter(|_| is_switching_off(action))?.name;
     let least_ms = cluster.counts_on_watchdogs()?;
     let off_within_ms = cluster.off_within_ms(target)?;
-    if !is_switching_off(action) {
-        return None;
-    }
     let cib = cluster.cib();
     let devices = cluster.fence_devices();
     // It may say which nodes have a watchdog to count on.

@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use super::plan::seen_from;
 use super::*;
-use crate::cluster::command::{Command, Lifetime};
+use crate::cluster::command::{Command, Lifetime, VERSION};
 use crate::cluster::plans::policy::Policy;
 use crate::cluster::status;
 use crate::cluster::testing::{Scripted, Step as Written, cluster_step, graph, pseudo, step};
 use crate::controller::testing::Sim;
 use crate::controller::testing::follower::{PATIENCE, refusal, report};
-use crate::controller::{Input, Settings};
-use crate::orders::{AgentName, OrderKey, Outcome, Remains, ResultCode, Status};
+use crate::controller::{Input, Settings, TakeOverAnswer};
+use crate::orders::{AgentName, OrderKey, Outcome, Remains, Report, ResultCode, Status};
 use crate::policy::Engine;
 
 /// The orders for the own executor, and what becomes of the node.
@@ -400,4 +400,33 @@ fn an_executor_that_follows_a_leader_is_asked_until_it_has_lost_that_leader() {
     sim.inventory = Some(Inventory { newest_transition: 9, running });
     let expected = (vec!["stop vm".to_owned()], vec![WithoutQuorum::Acts(1)]);
     assert_eq!(after(&mut sim, AGAIN_MS), expected);
+}
+
+#[test]
+fn an_instance_whose_promotion_has_failed_is_demoted() {
+    const CIB: &str = r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config><cluster_property_set id="o">
+        <nvpair id="f" name="fencing-enabled" value="false"/><nvpair id="q" name="no-quorum-policy" value="demote"/>
+        </cluster_property_set></crm_config>
+        <nodes><node id="1" uname="n1"><instance_attributes id="i"><nvpair id="s" name="master-db" value="5"/></instance_attributes></node></nodes>
+        <resources><clone id="c"><meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/></meta_attributes>
+        <primitive id="db" class="ocf" provider="p" type="T"/></clone></resources><constraints/></configuration></cib>"#;
+    let build =
+        |settings| Controller::new(settings, Arc::new(Engine)).of_versions(VERSION, VERSION);
+    let mut sim = Sim::follower(build);
+    sim.deliver(0, Input::Quorum { has: true });
+    sim.commit(Command::ReplaceConfig { expected: None, cib: CIB.into() });
+    sim.commit_node_up("n1", 1, 1);
+    sim.commit_plan();
+    sim.commit_results_until("promote");
+    let cluster = sim.controller(0).cluster();
+    let plan = cluster.transition().unwrap();
+    let failure = report(plan.order_of(plan.ready().next().unwrap()), Outcome::error("no answer"));
+    let report = Report { sequence: cluster.nodes()["n1"].applied + 1, ..failure };
+    sim.commit(Command::Report { node: "n1".into(), journal: 1, report });
+    sim.commit_plan();
+    let running = [("db".to_owned(), inventory().running["db"].clone())].into();
+    sim.inventory = Some(Inventory { newest_transition: 0, running });
+    assert_eq!(lose_quorum(&mut sim), none());
+    let effects = sim.deliver(0, Input::TakeOver(TakeOverAnswer::NoHalves));
+    assert_eq!(shown(effects).0, ["demote db"]);
 }

@@ -210,3 +210,19 @@ fn a_pause_only_holds_up_what_fails_together_with_its_service() {
         assert_eq!(runs_on(&sim, "web").len(), usize::from(goes_on), "{kind}");
     }
 }
+
+#[test]
+fn a_node_that_joins_ends_one_pause_of_a_crashing_service() {
+    let monitor = r#"type="Dummy"><operations><op id="m" name="monitor" interval="1s"/></operations></primitive>"#;
+    let mut sim = started(&CIB.replacen(r#"type="Dummy"/>"#, monitor, 1));
+    let crashes_in = |sim: &mut Sim, seconds| {
+        let mut second = |_| {
+            sim.pass_time(1_000);
+            sim.play_failing(|_, operation| operation.interval_ms > 0)
+        };
+        (0..seconds).map(&mut second).sum::<usize>()
+    };
+    crashes_in(&mut sim, 40);
+    sim.boot("n2", 2);
+    assert_eq!(crashes_in(&mut sim, 20), 1);
+}

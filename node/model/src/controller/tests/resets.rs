@@ -51,10 +51,28 @@ fn a_lost_node_is_waited_for_until_it_has_reset_itself() {
 }
 
 #[test]
-fn who_leads_next_waits_from_the_beginning() {
+fn a_new_leader_continues_the_wait() {
+    let mut sim = cluster(&cib(WAIT, ""));
+    lose_n3(&mut sim);
+    sim.pass_time(1_100);
+    for leader in [1, 0, 1] {
+        sim.pass_time(3_000);
+        sim.elect(leader);
+    }
+    sim.pass_time(2_800);
+    assert!(sim.running_orders().is_empty());
+    sim.pass_time(500);
+    assert_eq!(sim.running_orders().len(), 1);
+}
+
+#[test]
+fn a_controller_that_restarts_waits_from_the_beginning() {
     let mut sim = cluster(&cib(WAIT, ""));
     lose_n3(&mut sim);
     sim.pass_time(11_000);
+    sim.kill_controller(1);
+    sim.start_controller(1);
+    ["n1", "n2"].into_iter().for_each(|node| sim.connect(1, node));
     sim.kill_controller(0);
     sim.elect(1);
     sim.pass_time(11_800);

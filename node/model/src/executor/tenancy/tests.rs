@@ -1,7 +1,7 @@
 use super::*;
 use crate::executor::{Identity, Input};
-use crate::orders::ToExecutor;
 use crate::orders::tenure::Reaction;
+use crate::orders::{AgentName, Remains, ToExecutor};
 
 const HERE: Host = Host { machine: 1, boot: 1 };
 
@@ -63,4 +63,21 @@ fn a_controller_acts_only_on_a_final_end_that_came_after_its_own_start() {
     assert_eq!(fenced.end_since(Some(&fenced)), None);
     assert_eq!(open.end_since(None), None);
     assert_eq!(stored_after(Some(Dismissal::StopServices)).end_since(None), None);
+}
+
+#[test]
+fn a_controller_that_has_missed_a_migration_stops_the_service_as_it_was_sent() {
+    let (mut executor, leader, own) = (start(1, None, HERE), ConnectionId(1), ConnectionId(2));
+    let agent = |kind: &str| AgentName { class: "ocf".into(), provider: None, kind: kind.into() };
+    let sent = Remains { task: "migrate_to".into(), agent: agent("new"), parameters: Vec::new() };
+    let expect = ToExecutor::Expect { term: 1, services: [("vm".to_owned(), sent)].into() };
+    for message in [ToExecutor::Lead { term: 1 }, expect] {
+        executor.step(0, Input::Message { from: leader, message });
+    }
+    executor.step(0, Input::Closed(leader));
+    let stop = Operation { resource: "vm".into(), ..Operation::alone(agent("old"), "stop") };
+    let order = Order { key: OrderKey::unplanned(0, [1; 4]), work: Work::Operate(stop) };
+    let effects =
+        executor.step(0, Input::Message { from: own, message: ToExecutor::Alone { order } });
+    assert_eq!(effects.runs[0].operation.agent, agent("new"));
 }

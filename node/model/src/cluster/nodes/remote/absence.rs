@@ -83,7 +83,7 @@ impl Cluster {
     }
 
     /// Whether an operator has asked that all services of a node stay as they are.
-    fn is_left_alone(&self, node: &str) -> bool {
+    pub(super) fn is_left_alone(&self, node: &str) -> bool {
         let services = self.known_services(node);
         !services.is_empty() && services == self.unmanaged_services(node)
     }
