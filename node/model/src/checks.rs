@@ -181,6 +181,11 @@ pub enum Verdict {
     LostKeys {
         missing: PathBuf,
     },
+    /// The executor's folder cannot be written.
+    #[doc(hidden)]
+    CannotWrite {
+        why: String,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

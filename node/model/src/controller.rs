@@ -569,6 +569,7 @@ impl Controller {
                 self.tell_health(now, &mut out);
                 self.excuse_absences(now);
                 self.countdowns.update(&self.cluster, now);
+                self.late_effects.watch(&self.cluster, now);
                 self.cure(now, &mut out);
                 self.announce_machine(now, &mut out);
                 self.announce_spared(now, &mut out);

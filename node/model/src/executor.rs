@@ -1,7 +1,8 @@
 //! The executor's state machine: decides which order runs when, and what is reported.
 //!
 //! [`Executor::step`] takes one input with the time and returns effects. The shell carries them out in this
-//! order: write the records durably, then kill and start runs, then send messages.
+//! order: write the records durably, then kill and start runs, then send messages. If the disk refuses the records,
+//! it goes on, but lets each run fail that [needs the journal](StartRun::needs_journal).
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -107,6 +108,14 @@ pub struct StartRun {
     /// All devices to try in turn, if the operation is only the first of several ways to fence a
     /// node.
     pub fencing: Option<Fencing>,
+}
+
+impl StartRun {
+    /// Whether the journal has to have its order. After a crash, nothing else would tell that the service runs.
+    #[doc(hidden)]
+    pub fn needs_journal(&self) -> bool {
+        matches!(self.operation.task.as_str(), "start" | "promote" | "migrate_from")
+    }
 }
 
 /// An order that this executor knows.

@@ -324,6 +324,7 @@ impl World {
                 let effect = match kind {
                     0 => None,
                     1 if operation.task == FENCE && !is_unfencing(operation) => Some(late),
+                    1 if operation.task == "migrate_to" => Some(late % timeout_us.max(1)),
                     _ => effect,
                 };
                 (effect, timeout_us, Ending::Says(timed_out))
@@ -391,6 +392,10 @@ impl World {
         if run.operation.agent.class == "stonith" {
             let resource = &run.operation.resource;
             match run.operation.task.as_str() {
+                FENCE if self.is_unfencing_refused(machine, &run.operation) => {
+                    let own = self.runs.get_mut(&number).filter(|it| it.ended == Ending::Honest);
+                    own.into_iter().for_each(|it| it.ended = Ending::Says(failure()));
+                }
                 FENCE => self.fence(machine, &run.operation),
                 "start" => drop(self.machines[machine].devices.insert(resource.clone())),
                 "stop" => drop(self.machines[machine].devices.remove(resource)),
@@ -565,9 +570,6 @@ impl World {
         if run.operation.task == FENCE && self.switched(&run.operation).is_none() {
             return says(ResultCode::UNKNOWN_ERROR);
         }
-        if self.is_unfencing_refused(run.machine, &run.operation) {
-            return says(ResultCode::UNKNOWN_ERROR);
-        }
         let present = machine.services.get(&service(&run.operation));
         match (run.operation.task.as_str(), present) {
             ("monitor", _) if device && machine.devices.contains(resource) => says(ResultCode::OK),
@@ -581,11 +583,10 @@ impl World {
         }
     }
 
-    /// Whether a machine without storage has tried in vain to unfence another one.
+    /// Whether a machine that is fenced itself tries to unfence another one. It has no say about others.
     fn is_unfencing_refused(&self, by: MachineId, operation: &Operation) -> bool {
         let target = self.switched(operation).filter(|_| is_unfencing(operation));
-        let lacks_storage = |machine: MachineId| !self.machines[machine].has_storage;
-        target.is_some_and(|it| it.machine != by && lacks_storage(by) && lacks_storage(it.machine))
+        target.is_some_and(|it| it.machine != by) && !self.machines[by].has_storage
     }
 
     /// An executor ends what an earlier one left running.

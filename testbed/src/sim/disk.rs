@@ -3,6 +3,8 @@
 
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use lockstep_consensus::log::folder::{Folder, FolderFile};
 use lockstep_consensus::log::memory::{MemoryFile, MemoryFolder};
@@ -25,6 +27,17 @@ enum Flaw {
 pub(super) struct Disk {
     inner: MemoryFolder,
     flaw: Flaw,
+    is_read_only: ReadOnly,
+}
+
+/// Shared by a disk and its open files.
+#[derive(Clone, Debug, Default)]
+struct ReadOnly(Arc<AtomicBool>);
+
+impl ReadOnly {
+    fn check(&self) -> io::Result<()> {
+        if self.0.load(Relaxed) { Err(io::ErrorKind::ReadOnlyFilesystem.into()) } else { Ok(()) }
+    }
 }
 
 /// An open file of a [`Disk`].
@@ -32,6 +45,7 @@ pub(super) struct Disk {
 pub(super) struct DiskFile {
     inner: MemoryFile,
     flaw: Flaw,
+    is_read_only: ReadOnly,
     /// Where to read the file, if it was there before it was opened.
     opened: Option<(MemoryFolder, String)>,
 }
@@ -44,14 +58,14 @@ impl Disk {
             Some(Bug::TrustCache) => Flaw::SkipsRewrites,
             _ => Flaw::None,
         };
-        Self { inner: MemoryFolder::new(), flaw }
+        Self { inner: MemoryFolder::new(), flaw, is_read_only: ReadOnly::default() }
     }
 
     /// The disk for an executor's journal.
     pub(super) fn for_journal(bug: Option<Bug>) -> Self {
         let trusts_cache = bug == Some(Bug::TrustCache);
         let flaw = if trusts_cache { Flaw::SkipsRewrites } else { Flaw::None };
-        Self { inner: MemoryFolder::new(), flaw }
+        Self { inner: MemoryFolder::new(), flaw, is_read_only: ReadOnly::default() }
     }
 
     /// The machine loses its power.
@@ -72,6 +86,10 @@ impl Disk {
     /// Leaves room for only this many more bytes; `None` for no limit.
     pub(super) fn set_room(&self, bytes: Option<u64>) {
         self.inner.set_capacity(bytes.map(|bytes| self.inner.used() + bytes));
+    }
+
+    pub(super) fn set_read_only(&self, is_read_only: bool) {
+        self.is_read_only.0.store(is_read_only, Relaxed);
     }
 
     /// Lets the next sync fail, after which the system takes what it should have written for written.
@@ -101,12 +119,15 @@ impl Folder for Disk {
     }
 
     fn create(&mut self, name: &str) -> io::Result<DiskFile> {
-        Ok(DiskFile { inner: self.inner.create(name)?, flaw: self.flaw, opened: None })
+        self.is_read_only.check()?;
+        let (flaw, is_read_only) = (self.flaw, self.is_read_only.clone());
+        Ok(DiskFile { inner: self.inner.create(name)?, flaw, is_read_only, opened: None })
     }
 
     fn open(&mut self, name: &str) -> io::Result<DiskFile> {
         let opened = Some((self.inner.clone(), name.to_owned()));
-        Ok(DiskFile { inner: self.inner.open(name)?, flaw: self.flaw, opened })
+        let (flaw, is_read_only) = (self.flaw, self.is_read_only.clone());
+        Ok(DiskFile { inner: self.inner.open(name)?, flaw, is_read_only, opened })
     }
 
     fn rename(&mut self, from: &str, to: &str) -> io::Result<()> {
@@ -137,6 +158,7 @@ impl DiskFile {
 
 impl FolderFile for DiskFile {
     fn write_at(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+        self.is_read_only.check()?;
         if self.flaw == Flaw::SkipsRewrites && self.has(offset as usize, bytes) {
             return Ok(());
         }
@@ -144,6 +166,7 @@ impl FolderFile for DiskFile {
     }
 
     fn set_len(&mut self, len: u64) -> io::Result<()> {
+        self.is_read_only.check()?;
         self.inner.set_len(len)
     }
 

@@ -64,6 +64,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "fences",
     ),
     (
+        "An order that starts nothing may run again after a crash, if the disk had refused to record it.",
+        Unknowable,
+        "check/orders.rs",
+        "is_unrecorded",
+    ),
+    (
         "A fence device may act late on an order that it already has. The aftermath begins after that.",
         Unknowable,
         "agents.rs",

@@ -3,12 +3,12 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use lockstep_node::agent::Operation;
+use lockstep_node::agent::{Operation, Outcome};
 use lockstep_node::controller::Joined;
 use lockstep_node::executor::journal::{Header, Journal, JournalError};
 use lockstep_node::executor::tenancy::Tenancy;
 use lockstep_node::executor::{
-    ConnectionId, Effects, Executor, Identity, Input, Record, ToExecutor, Work,
+    ConnectionId, Effects, Executor, Identity, Input, Record, StartRun, ToExecutor, Work,
 };
 use lockstep_node::fabric::ToController;
 use lockstep_node::orders::tenure::Dismissal;
@@ -27,7 +27,7 @@ const COMPACT_FROM: u64 = 16 << 10;
 const COMPACT_RUNNING_FROM: u64 = 48 << 10;
 /// Pause before a write to a full disk is tried again.
 const DISK_RETRY_US: u64 = 200_000;
-/// Number of such attempts before the executor ends.
+/// Number of such attempts before a start fails.
 const DISK_RETRIES: u32 = 15;
 /// Number of such pauses after which an executor ends whose write has not returned.
 const STALL_LOOKS: u32 = 150;
@@ -305,7 +305,7 @@ impl World {
                 return;
             };
             let is_stored = executor.core.tenancy().is_none_or(|own| Some(own) == tenancy.as_ref());
-            if effects.records.is_empty() && is_stored {
+            if effects.records.is_empty() && is_stored && !executor.journal.is_behind() {
                 self.executor_does(machine, effects);
                 continue;
             }
@@ -326,7 +326,9 @@ impl World {
         let Some(executor) = self.executor(machine) else {
             return;
         };
-        let Some(at) = executor.core.next_wake_ms() else {
+        let catch_up_ms =
+            executor.journal.is_behind().then(|| (now_ms + 1).next_multiple_of(1_000));
+        let Some(at) = executor.core.next_wake_ms().into_iter().chain(catch_up_ms).min() else {
             return;
         };
         if executor.wakes_at == Some(at) {
@@ -361,27 +363,30 @@ impl World {
         if self.greys.has_frozen_journal(machine) {
             return self.write_again(process, STALL_LOOKS, "the disk has not answered");
         }
-        if self.greys.has_read_only_journal(machine) {
-            return self.write_again(process, DISK_RETRIES, "Read-only file system");
-        }
-        let Some(executor) = self.executor(machine) else {
+        let (disk, is_read_only) = (
+            self.machines[machine].journal_disk.clone(),
+            self.greys.has_read_only_journal(machine),
+        );
+        let Machine { executor: Some(executor), tenancy, .. } = &mut self.machines[machine] else {
             return;
         };
         let Some(effects) = executor.writing.take() else {
             return;
         };
-        let durable = effects.records.iter().any(Record::is_urgent);
-        match executor.journal.append(&effects.records, durable) {
-            Ok(()) => executor.failures = 0,
-            Err(JournalError::Io { error, .. })
-                if error.kind() == std::io::ErrorKind::StorageFull =>
-            {
-                executor.writing = Some(effects);
-                self.summary.full_disks += 1;
-                return self.write_again(process, DISK_RETRIES, "the disk is full");
-            }
-            Err(error) => return self.write_again(process, 0, &error.to_string()),
+        let is_stored = executor.core.tenancy().is_none_or(|own| Some(own) == tenancy.as_ref());
+        let may_wait = effects.runs.iter().any(StartRun::needs_journal)
+            && (executor.failures > 0 || !executor.journal.is_behind());
+        disk.set_read_only(is_read_only);
+        let written = executor.journal.record(&effects.records, || executor.core.checkpoint());
+        disk.set_read_only(false);
+        if is_read_only && !is_stored
+            || written.is_err() && may_wait && executor.failures < DISK_RETRIES
+        {
+            executor.writing = Some(effects);
+            return self.write_again(process, DISK_RETRIES, "the disk cannot be written");
         }
+        executor.failures = 0;
+        self.summary.full_disks += u64::from(written.is_err());
         if executor.journal.size() > COMPACT_RUNNING_FROM {
             let checkpoint = executor.core.checkpoint();
             // The long journal is as good, until there is room for the short one.
@@ -411,8 +416,21 @@ impl World {
         for run in effects.kills {
             self.cancel_run(machine, run);
         }
-        for run in effects.runs {
-            self.begin_run(machine, run);
+        let is_behind = self.executor(machine).is_some_and(|it| it.journal.is_behind());
+        for start in effects.runs {
+            if is_behind && start.needs_journal() {
+                let (run, outcome) = (start.run, Outcome::error("cannot write the journal"));
+                let executor = self.executor(machine).into_iter();
+                executor.for_each(|it| {
+                    it.inbox.push_back(Input::Ended { run, outcome: outcome.clone() })
+                });
+                continue;
+            }
+            if is_behind {
+                let executor = self.process(machine, Part::Executor);
+                self.checks.orders.is_unrecorded(executor, &start.order);
+            }
+            self.begin_run(machine, start);
         }
         for (connection, message) in effects.messages {
             let parcel = Parcel::ToController(ToController::Executor(message));
@@ -432,8 +450,8 @@ impl World {
         };
         if let Some(effects) = executor.writing.take() {
             disk.die_after(changes);
-            let durable = effects.records.iter().any(Record::is_urgent);
-            let is_written = executor.journal.append(&effects.records, durable).is_ok();
+            let is_written =
+                executor.journal.record(&effects.records, || executor.core.checkpoint()).is_ok();
             let tenancy =
                 executor.core.tenancy().filter(|_| is_written && changes % 2 == 1).cloned();
             self.store_tenancy(machine, tenancy);

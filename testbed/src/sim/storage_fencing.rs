@@ -29,11 +29,8 @@ impl World {
         state.executors_since_boot.clear();
     }
 
-    /// Unfences a machine. A machine that is fenced itself has no say about others.
+    /// Unfences a machine.
     pub(super) fn give_storage(&mut self, by: MachineId, machine: MachineId) {
-        if by != machine && !self.machines[by].has_storage {
-            return;
-        }
         note!(self, "n{} gets its storage", machine + 1);
         self.machines[machine].has_storage = true;
         self.machines[machine].cut_off_process.take_if(|_| by != machine);

@@ -9,3 +9,4 @@ mod results;
 pub mod self_fencing;
 pub(super) mod senders;
 pub(super) mod shared_disks;
+pub(super) mod shut_out;

@@ -133,19 +133,6 @@ impl Cluster {
         if !self.nodes.get(node).is_some_and(|record| record.online) {
             return Err(Refusal::UnknownNode(node.to_owned()));
         }
-        self.record_failure(node, resource, "Simulated failure", news)?;
-        self.interrupt(&format!("{resource} is to count as failed"), news);
-        Ok(())
-    }
-
-    /// Records a failure that no operation has reported.
-    pub(in crate::cluster) fn record_failure(
-        &mut self,
-        node: &str,
-        resource: &str,
-        reason: &str,
-        news: &mut Vec<What>,
-    ) -> Result<(), Refusal> {
         let history = status::resource_history(&self.cib, node, resource);
         let text = |name| Some(self.cib.attr(history?, name)?.to_owned());
         let (Some(class), Some(kind)) = (text("class"), text("type")) else {
@@ -158,7 +145,7 @@ impl Cluster {
             parameters: Vec::new(),
         };
         let key = OrderKey { transition: self.planned(), action: 0 };
-        let mut outcome = Outcome::error(reason);
+        let mut outcome = Outcome::error("Simulated failure");
         outcome.began_at = self.clock;
         let result = ActionResult {
             rc: outcome.code.0,
@@ -182,6 +169,7 @@ impl Cluster {
             key: format!("{resource}_{}_0", failures::PLAYED),
             outcome,
         });
+        self.interrupt(&format!("{resource} is to count as failed"), news);
         Ok(())
     }
 

@@ -18,6 +18,7 @@ use super::round::Round;
 use super::{Controller, Effect, Peer, connections, propose, tell};
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
+use crate::cluster::fencing::records::POSTPONED;
 use crate::cluster::fencing::self_fencing::is_unfencing;
 use crate::cluster::plans::action::{is_own, migration_target, resource, waits_for_probes};
 use crate::cluster::plans::transition::Transition;
@@ -25,6 +26,9 @@ use crate::orders::{ConnectionId, Order, OrderKey, ToExecutor, Work};
 
 /// Time for which a fencing waits until its target has lost its vote, in milliseconds.
 const VOTE_TAKEN_WITHIN_MS: u64 = 3_000;
+
+/// Longest time for which a plan waits to unfence a node, in milliseconds.
+const UNFENCING_WAITS_MS: u64 = 2_000;
 
 /// What to do with an action that is due.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,7 +81,7 @@ pub enum Wait {
     /// This node was fenced but not switched off, and may still migrate the resource to another place.
     #[doc(hidden)]
     Sender { node: String, resource: String },
-    /// A device may still act on the last fencing of this node, and undo its unfencing.
+    /// A device may still act on the last fencing or unfencing of this node, and undo the opposite.
     #[doc(hidden)]
     LateEffect { node: String },
     /// This node may have stopped services without a quorum.
@@ -111,10 +115,7 @@ impl std::fmt::Display for Wait {
                 write!(f, "{node} has yet to report what it did without a leader")
             }
             Self::LateEffect { node } => {
-                write!(
-                    f,
-                    "the fencing of {node} was slow, so its device gets that time again to act"
-                )
+                write!(f, "a device may still act on an earlier order for {node}")
             }
         }
     }
@@ -188,11 +189,17 @@ impl Dispatch<'_> {
             {
                 return Next::Wait(Wait::Quorum { node: node.name.clone(), left_s });
             }
-            if self.late_effects.may_undo(action, now) {
-                return Next::Wait(Wait::LateEffect { node: node.name.clone() });
-            }
             if !self.may_fence(action, leading, now) {
                 return Next::Wait(Wait::FenceDevice);
+            }
+            match self.late_effects.left_ms(action, cluster, now) {
+                // After a failed unfencing, the plans go on without its node.
+                Some(left_ms @ UNFENCING_WAITS_MS..) if is_unfencing(action) => {
+                    let left_s = left_ms.div_ceil(1_000);
+                    return Next::GiveUp(format!("{POSTPONED}, for {left_s} s more"));
+                }
+                Some(_) => return Next::Wait(Wait::LateEffect { node: node.name.clone() }),
+                None => {}
             }
             let lacks_device = leading.retries.lacks_device(&node.name);
             if let Some(wait_ms) = resets::wait_ms(action, cluster, lacks_device) {
@@ -296,6 +303,7 @@ impl Controller {
             awaited: round.awaited.as_deref(),
             limits,
         };
+        let mut fencings = Vec::new();
         while let Some(synapse) =
             candidates.next_with_room(|node| limits.has_room(node, &round.jobs))
         {
@@ -325,12 +333,18 @@ impl Controller {
                     let order = OpenOrder::sent(node.clone(), now, patience_ms).after(waited_ms);
                     leading.open_orders.insert(key, order);
                     round.jobs.add(action);
+                    if action.to_task() == Task::Fence {
+                        fencings.push((node.clone(), key, action));
+                    }
                     let order = Order { key, work };
                     out.push(tell(connection, ToExecutor::Order { term: self.term, order }));
                     let name = action.key.clone();
                     out.push(Effect::Dispatched { order: key, key: name, node });
                 }
             }
+        }
+        for (node, key, action) in fencings {
+            self.late_effects.sent((&node, key), action, &self.cluster, now);
         }
         leading.round = Some(round);
     }

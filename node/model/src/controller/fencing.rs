@@ -209,9 +209,11 @@ fn operator(
     if able.len() > 1 {
         able.retain(|(name, _)| !cluster.is_remote(name));
     }
+    // The result would be lost with a node that is fenced itself. The choice for an unfencing must not change with that.
+    let doomed = Vec::from_iter(cluster.to_be_fenced().filter(|_| action != "on"));
     able.sort_by_key(|(name, levels)| {
         let most_levels = Reverse(levels.len());
-        (*name != target, !is_started(name), most_levels)
+        (*name != target, doomed.contains(name), !is_started(name), most_levels)
     });
     let failures = cluster.failed_fencings().get(target);
     let turn = failures.map_or(0, |failures| *failures as usize);

@@ -15,7 +15,8 @@
 //! results reach the log as those of an unknown plan, and the resources are probed.
 //!
 //! The log may be behind, so only the executor's word completes the policy. The controller keeps asking what runs, and
-//! plans again whenever the answer has something new.
+//! plans again whenever the answer has something new. No stop ends a migration that is on its way here, so the controller
+//! keeps probing until that has arrived.
 //!
 //! If a stop fails, or not everything is done in time, resources may still be running here, and the
 //! node has to fence itself. With the policy `fence`, it also does so after its stops.
@@ -38,12 +39,12 @@ use super::health::PAUSE_IS_KNOWN_MS;
 use super::take_over::TakeOver;
 use super::{Controller, Effect, tell};
 use crate::cluster::{PendingAction, status};
-use crate::orders::{
-    ConnectionId, FromExecutor, Inventory, Order, OrderRefusal, Remains, ToExecutor, Work,
-};
+use crate::orders::{ConnectionId, FromExecutor, Inventory, Order, OrderRefusal, ToExecutor, Work};
 
 /// Pause before an unanswered order is sent again, in milliseconds.
 const AGAIN_MS: u64 = 500;
+/// Pause between two looks for a service that is being migrated here, in milliseconds.
+const ARRIVAL_MS: u64 = 2_000;
 /// Number of plans after which a leaving node gives up. An executor of an older version completes none of them.
 const PLANS: u32 = 10;
 /// Time that a leaving node waits for an election, in milliseconds. Its watchdog may already be running out.
@@ -333,6 +334,8 @@ impl Controller {
                         }
                         Answer::Given(_) => false,
                     };
+                let awaited = lost.inquiry.on_their_way().find(|it| steps.has_stop_of(it));
+                let awaited = awaited.filter(|_| goal == Goal::Policy).map(str::to_owned);
                 let end = match end {
                     // The executor may have a quorum through a leader. This controller knows of nothing to stop.
                     WithoutQuorum::Done if is_led && !is_doomed => return Vec::new(),
@@ -342,6 +345,16 @@ impl Controller {
                     WithoutQuorum::Done if is_unconfirmed => return Vec::new(),
                     WithoutQuorum::Done if is_doomed => {
                         WithoutQuorum::FenceSelf("no-quorum-policy is fence".into())
+                    }
+                    WithoutQuorum::Done if is_late && awaited.is_some() => {
+                        let service = awaited.unwrap_or_default();
+                        WithoutQuorum::FenceSelf(format!(
+                            "another node may be migrating {service} here"
+                        ))
+                    }
+                    WithoutQuorum::Done if awaited.is_some() => {
+                        lost.look_again(now);
+                        return Vec::new();
                     }
                     end => end,
                 };
@@ -482,6 +495,15 @@ impl QuorumLost {
         (self.work, self.has_ended, self.failure) = (None, false, None);
     }
 
+    /// Begins the next attempt after a pause, because a service may have arrived since the latest one.
+    fn look_again(&mut self, now: Moment) {
+        if self.sent_ms.is_none_or(|sent| now.monotonic_ms.saturating_sub(sent) >= ARRIVAL_MS) {
+            self.plan_again();
+            // These plans do not count against a later departure.
+            self.plans = 1;
+        }
+    }
+
     /// Discards steps that were planned without the executor's latest answer. New ones get their full time.
     fn reconsider(&mut self, now: Moment) {
         let was_empty = self.work.as_ref().is_some_and(|steps| steps.all.is_empty());
@@ -526,8 +548,7 @@ impl QuorumLost {
 
     /// Whether the executor was told of a migration that has not arrived. No stop can end that service.
     fn expects_migration(&self) -> bool {
-        let Answer::Given(inventory) = self.inquiry.answer() else { return false };
-        inventory.running.values().any(Remains::is_on_its_way)
+        self.inquiry.on_their_way().next().is_some()
     }
 
     fn attempt(&self, incarnation: u64, transition: u64) -> Attempt {

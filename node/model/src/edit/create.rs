@@ -323,6 +323,12 @@ pub fn add_operations(cib: &mut Document, primitive: ElementId, new: &New<'_>) {
     if intervals.is_empty() {
         let action = advised.iter().find(|action| action.name == "monitor");
         add("monitor", default, action, None);
+        intervals.push(interval(default).ms);
+    }
+    // No other monitor watches a primary.
+    if is_promotable && !roles.contains(&Some("Promoted")) {
+        let longest_s = intervals.iter().max().map_or(0, |ms| ms / 1_000);
+        add("monitor", &format!("{}s", longest_s + 1), monitors().next(), Some("Promoted"));
     }
 }
 

@@ -216,7 +216,7 @@ impl Executor {
             Work::Operate(operation) => operation.interval_ms,
             _ => 0,
         };
-        let what = (order.work.resource().to_owned(), order.work.task().to_owned(), interval_ms);
+        let what = (order.work.subject(), order.work.task().to_owned(), interval_ms);
         let report = self.report(order.key, false, what, outcome, out);
         self.holdings.note(order, &report);
         self.settle_arrival(order, report.outcome.code);

@@ -2,7 +2,10 @@
 
 use bincode::{Decode, Encode};
 
-use super::{FENCE, Fencing, Operation, Outcome};
+use super::{FENCE, Fencing, Operation, Outcome, TARGET};
+
+/// The beginning of a report's resource, if its order was to switch off the node whose name follows. No id has a space.
+const SWITCHING_OFF: &str = "switching off ";
 
 /// The transition and the action of an order. Unique during the life of the cluster, because
 /// the replicated log assigns transition numbers.
@@ -75,6 +78,20 @@ impl Work {
         }
     }
 
+    /// What a report about it names as its resource.
+    pub(crate) fn subject(&self) -> String {
+        let first = match self {
+            Self::Operate(operation) => Some(operation),
+            Self::Fence(fencing) => fencing.attempts().next().map(|it| &it.operation),
+            Self::Cancel { .. } | Self::Forget { .. } | Self::Leave => None,
+        };
+        let fencing = first.filter(|it| it.task == FENCE && it.parameter("action") != Some("on"));
+        match fencing.and_then(|it| it.parameter(TARGET)) {
+            Some(target) => format!("{SWITCHING_OFF}{target}"),
+            None => self.resource().to_owned(),
+        }
+    }
+
     /// The name of the work, for logs and reports.
     pub fn task(&self) -> &str {
         match self {
@@ -103,4 +120,11 @@ pub struct Report {
     /// The interval in milliseconds; 0 unless the operation recurs.
     pub interval_ms: u64,
     pub outcome: Outcome,
+}
+
+impl Report {
+    /// The node that its order was to fence. Executors of earlier releases do not name it.
+    pub(crate) fn target(&self) -> Option<&str> {
+        self.resource.strip_prefix(SWITCHING_OFF)
+    }
 }

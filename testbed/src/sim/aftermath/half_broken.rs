@@ -93,10 +93,12 @@ impl World {
         }
     }
 
-    /// A broken path, a closed port and pausing disks cost no service. A watchdog has to reset a machine that cannot decide.
+    /// A broken path, a closed port and bad disks cost no service while there is a quorum. A watchdog has to reset a machine
+    /// that cannot decide.
     fn check_mildest_cure(&mut self, grey: Grey, before: &Before) {
         let is_harmless = match grey {
             Grey::BrokenPath(..) | Grey::ClosedPort(_) => true,
+            Grey::ReadOnly(_) => self.has_fence_devices() && before.voters.len() > 2,
             Grey::Frozen { .. } => self.has_fence_devices(),
             _ => false,
         };

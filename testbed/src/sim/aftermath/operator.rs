@@ -11,6 +11,7 @@ use lockstep_node::operation::{Operation, Scope};
 use lockstep_node::problems::Problem;
 
 use super::super::check::STATUS_RULE;
+use super::super::grey::Grey;
 use super::super::world::{Event, MachineId, Phase, World, note};
 use super::Stage;
 
@@ -160,9 +161,10 @@ impl World {
 
     fn bring_back(&mut self, node: &str) {
         let Some(machine) = self.machine_of(node) else { return };
-        if self.machines[machine].controller.is_none() && self.greys.frozen_since(machine).is_some()
-        {
-            // The start hangs on that machine's disk, in front of the operator.
+        let has_bad_disk =
+            self.greys.frozen_since(machine).is_some() || self.greys.has(Grey::ReadOnly(machine));
+        if self.machines[machine].controller.is_none() && has_bad_disk {
+            // The start hangs or fails on that machine's disk, in front of the operator.
             self.repair("repair the storage");
         }
         (self.machines[machine].unplugged_until, self.machines[machine].left) = (0, false);

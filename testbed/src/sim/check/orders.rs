@@ -14,6 +14,8 @@ pub(crate) struct OrderChecks {
     /// executor had heard.
     ordered: BTreeMap<String, Vec<(MachineId, u64, u64)>>,
     begun: BTreeMap<String, MachineId>,
+    /// The orders that these executors have run while their disks refused the journal.
+    unrecorded: BTreeMap<String, Process>,
     /// The executors that were told to stop all their services.
     dismissed: BTreeSet<Process>,
 }
@@ -49,6 +51,11 @@ impl OrderChecks {
         self.dismissed.insert(executor);
     }
 
+    /// An order that starts nothing is about to run without a record. Only a later process may run it again.
+    pub(crate) fn is_unrecorded(&mut self, executor: Process, order: &str) {
+        self.unrecorded.entry(order.to_owned()).or_insert(executor);
+    }
+
     /// An order is run.
     pub(crate) fn begins(
         &mut self,
@@ -62,6 +69,11 @@ impl OrderChecks {
         }
         let (machine, fences) = (executor.machine, task == FENCE);
         let before = self.begun.insert(order.to_owned(), machine);
+        let is_forgotten = self
+            .unrecorded
+            .get(order)
+            .is_some_and(|first| first.machine == machine && *first != executor);
+        let before = before.filter(|_| !is_forgotten);
         // The executor that operates a fence device may be lost; then another one does it.
         if let Some(before) = before.filter(|before| !fences || *before == machine) {
             let what = format!(

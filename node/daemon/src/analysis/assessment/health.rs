@@ -63,7 +63,7 @@ fn of_disk(node: &str, disk: &Disk) -> Option<Problem> {
             .advised(format!("wait for the end of a backup or a snapshot, or repair the storage of {node}")),
         Disk::Damaged(finding) => return Some(lost_log(node, finding)),
         Disk::Fails(error) => Problem::new(Severity::Error, format!("The disk of {node} cannot be written"))
-            .because(&format!("{error}; {WITHOUT_DISK}"))
+            .because(&format!("{error}; its controller has no vote"))
             .advised(format!("repair the storage of {node}; `journalctl --dmesg` shows the kernel's errors. Then, there:"))
             .helped_by("systemctl restart lockstep"),
     };

@@ -128,6 +128,14 @@ fn defect(
             fixed(problem, "synchronise the clocks")
         }
         (_, Verdict::LittleSpace { folder, bytes }) => little_space(&on, folder, *bytes),
+        (_, Verdict::CannotWrite { why }) => Problem::new(
+            Severity::Error,
+            format!("No service can start on {on}"),
+        )
+        .because(&format!(
+            "its disk cannot be written: {why}. Its services are still watched, and can be moved"
+        ))
+        .advised(format!("free some space on {on}, or repair its storage")),
         (_, Verdict::LostKeys { missing }) => lost_keys(&on, missing),
         _ => return None,
     };

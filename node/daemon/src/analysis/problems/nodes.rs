@@ -117,6 +117,12 @@ pub(crate) fn missing_remote(name: &str) -> Problem {
 fn not_unfenced(seen: &Seen<'_>, name: &str, past: &Past) -> Option<Problem> {
     status::member_since(seen.cib, name)?;
     let failed = past.failed_fencing(name).filter(|fencing| fencing.action == "on")?;
+    if failed.is_postponed() {
+        let problem = Problem::new(Severity::Error, format!("{name} is not unfenced yet"))
+            .because(&format!("{}; no service starts there", failed.detail))
+            .advised("wait: the cluster then continues by itself");
+        return Some(Problem { latest: Some(failed.at), ..problem });
+    }
     let detail = if failed.detail.is_empty() { "its fence device fails" } else { &failed.detail };
     let problem = Problem::new(Severity::Error, format!("{name} could not be unfenced"))
         .because(&format!("{detail}; no service that needs its storage starts there"))

@@ -5,7 +5,7 @@
 mod asking;
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use lockstep_base::clock::Clock;
@@ -16,6 +16,7 @@ use lockstep_model::checks::{
 };
 use serde::de::{DeserializeOwned, IgnoredAny};
 use tokio::sync::watch;
+use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::relay::Relay;
@@ -25,6 +26,7 @@ use crate::api::types::MAX_VALUE;
 use crate::host::fabric::peer_request::PeerRequest;
 use crate::host::security::SecurityError;
 use crate::host::security::files::Files;
+use lockstep_consensus::durable::{self, Access};
 
 /// Time from the last change of the configuration, or from a start, to the checks. An operator may still be copying
 /// files, and a machine that boots has more urgent work.
@@ -45,6 +47,10 @@ const ANSWER_TIME: Duration = Duration::from_secs(900);
 /// Pause between two looks at a worker's keys.
 const LOOK_AT_KEYS: Duration = Duration::from_secs(10);
 
+/// Pause between two writes to the file [`TRIAL`].
+const TRY_DISK: Duration = Duration::from_secs(5);
+const TRIAL: &str = "trial";
+
 /// Clocks may differ by this many seconds.
 const CLOCK_TOLERANCE_S: i64 = 5;
 
@@ -58,6 +64,8 @@ pub(super) struct Checker {
     keys: Option<Files>,
     /// The file without which the worker cannot start again, if that is missing.
     lost_keys: Option<PathBuf>,
+    /// Why the latest write to the folder has failed.
+    disk_error: Option<String>,
     /// The checks that have passed, each with its time.
     passed: BTreeMap<Subject, (Check, Instant)>,
     /// The report that the cluster has.
@@ -108,6 +116,7 @@ impl Checker {
             folder,
             keys: Some(files).filter(Files::is_worker),
             lost_keys: None,
+            disk_error: None,
             passed: BTreeMap::new(),
             sent: None,
             again: DEFECT_AGAIN,
@@ -137,6 +146,7 @@ impl Checker {
                 _ = leftovers.changed() => true,
                 _ = warm_ups.changed() => true,
                 () = watch_keys(self.keys.as_ref(), &mut self.lost_keys) => true,
+                () = watch_disk(&self.folder, &mut self.disk_error) => true,
             };
             if is_due {
                 let pause = self.check(schedule.known.request.clone()).await;
@@ -205,7 +215,8 @@ impl Checker {
             .filter(|bytes| *bytes < LITTLE_SPACE)
             .map(|bytes| Verdict::LittleSpace { folder: self.folder.display().to_string(), bytes });
         let keys = self.lost_keys.clone().map(|missing| Verdict::LostKeys { missing });
-        let verdicts = clock.into_iter().chain(space).chain(keys);
+        let disk = self.disk_error.clone().map(|why| Verdict::CannotWrite { why });
+        let verdicts = clock.into_iter().chain(space).chain(keys).chain(disk);
         let leftovers =
             self.runner.leftovers.borrow().clone().into_iter().map(|(scope, resource)| Finding {
                 subject: Subject::Service { resource },
@@ -234,6 +245,20 @@ async fn watch_keys(keys: Option<&Files>, lost: &mut Option<PathBuf>) {
         };
         if missing != *lost {
             *lost = missing;
+            return;
+        }
+    }
+}
+
+/// Returns once writes to a folder begin to fail, or work again.
+async fn watch_disk(folder: &Path, known: &mut Option<String>) {
+    loop {
+        sleep(TRY_DISK).await;
+        let path = folder.join(TRIAL);
+        let write = move || durable::replace(&path, b"\n", Access::Shared);
+        let error = spawn_blocking(write).await.ok().and_then(Result::err).map(|it| it.to_string());
+        if error.is_some() != known.is_some() {
+            *known = error;
             return;
         }
     }

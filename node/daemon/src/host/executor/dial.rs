@@ -190,10 +190,13 @@ impl Dialer {
                     let controller = line.controller;
                     tracing::info!(controller, address = %self.address, "connected");
                     (pause, complained) = (RECONNECT_FIRST, false);
+                    // A controller that is ending may close each connection at once.
+                    let earliest = tokio::time::sleep(RECONNECT_FIRST);
                     if !self.attend(connection, line, ended).await {
                         return;
                     }
                     tracing::info!(controller, address = %self.address, "connection ended");
+                    earliest.await;
                 }
                 Err(GreetingError::Removed) => {
                     // When there is no receiver any more, the executor ends anyway.

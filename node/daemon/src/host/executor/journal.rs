@@ -9,6 +9,10 @@
 //! Behind the last frame are zeros: room that was taken while there was some. So an executor whose disk
 //! fills up can go on for some hundred orders, and among them are those that move services away.
 //!
+//! If the disk takes nothing at all, the journal [falls behind](Journal::record), and is written anew later. The executor
+//! starts nothing meanwhile, so the file still lists all that may run. Its successor is a new process, which gets no
+//! orders from a leader of a forgotten term.
+//!
 //! The folder is a parameter: the real one ([`PrivateFolder`]), or one in memory that treats its
 //! user as badly as a disk may.
 
@@ -116,6 +120,8 @@ pub struct Journal<F: Folder = PrivateFolder> {
     is_distrusted: bool,
     /// Whether a crash may bring back the file that this one replaced.
     unsynced_name: bool,
+    /// Whether records are missing, because the disk has refused them.
+    is_behind: bool,
     header: Header,
     /// The checksum of the bytes before `end`.
     written: blake3::Hasher,
@@ -167,6 +173,7 @@ impl<F: Folder> Journal<F> {
             not_durable: Vec::new(),
             is_distrusted: false,
             unsynced_name: false,
+            is_behind: false,
             header,
             written: hasher_of(&bytes[..whole as usize]),
         };
@@ -225,6 +232,29 @@ impl<F: Folder> Journal<F> {
             self.not_durable.extend(frame);
         }
         Ok(())
+    }
+
+    /// Appends the records of a step. After an error the journal is behind, until it has been replaced by a
+    /// `checkpoint`, which includes these records. Each call tries that.
+    #[doc(hidden)]
+    pub fn record(
+        &mut self,
+        records: &[Record],
+        checkpoint: impl FnOnce() -> Vec<Record>,
+    ) -> Result<(), JournalError> {
+        let written = if self.is_behind {
+            // The append makes the name of the new file durable.
+            self.compact(&checkpoint()).and_then(|()| self.append(&[], true))
+        } else {
+            self.append(records, records.iter().any(Record::is_urgent))
+        };
+        self.is_behind = written.is_err();
+        written
+    }
+
+    #[doc(hidden)]
+    pub fn is_behind(&self) -> bool {
+        self.is_behind
     }
 
     /// Writes what there is to a new file, and trusts that one.
@@ -315,6 +345,7 @@ impl<F: Folder> Journal<F> {
             not_durable: Vec::new(),
             is_distrusted: false,
             unsynced_name: false,
+            is_behind: false,
             header,
             written: hasher_of(&bytes),
         })

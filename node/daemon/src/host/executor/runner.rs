@@ -66,6 +66,13 @@ impl Runner {
         cancel
     }
 
+    /// Lets a run fail without its agent.
+    pub(super) fn refuse(&self, start: &StartRun, reason: String) {
+        tracing::warn!(order = start.order, reason, "fails");
+        let (events, run, outcome) = (self.events.clone(), start.run, Outcome::error(reason));
+        tokio::spawn(async move { events.send(Event::Input(Input::Ended { run, outcome })).await });
+    }
+
     /// Lets a run begin once no check is in its way.
     fn in_turn(
         self,

@@ -1,10 +1,8 @@
 //! Sockets, clock, disk and processes around the executor's core.
 //!
 //! One task owns core and journal and does everything in the order that the core demands: records
-//! first, durably, then runs and messages. Where the journal cannot be written it waits a moment with
-//! all that in hand, and then ends: nothing is run or told that is not written, and an executor that
-//! only waited would look alive while its services are not monitored. Where the disk does not even fail, it is
-//! ended ([`super::stall`]).
+//! first, durably, then runs and messages. Where the journal cannot be written, services are still watched and stopped,
+//! but their starts fail. Where the disk does not even fail, the executor is ended ([`super::stall`]).
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -50,8 +48,10 @@ const COMPACT_FROM: u64 = 1 << 20;
 const COMPACT_RUNNING_FROM: u64 = 16 << 20;
 /// Pause before a failed write to the journal is tried again.
 const DISK_RETRY: Duration = Duration::from_millis(200);
-/// Number of such attempts before the executor ends.
+/// Number of such attempts before a start fails.
 const DISK_RETRIES: u32 = 15;
+/// Longest pause between two attempts to write a journal that is behind.
+const CATCH_UP: Duration = Duration::from_secs(1);
 /// Pause between two reports of this machine's load to the leader. The first comes after one such
 /// pause: a machine that has just started is busy with that.
 const LOOK_AT_LOAD: Duration = Duration::from_secs(30);
@@ -449,6 +449,7 @@ impl Shell {
 
     fn next_wake(&self) -> impl Future<Output = ()> + use<> {
         let wake = self.core.next_wake_ms().map(|at| self.clock.until_ms(at));
+        let wake = wake.into_iter().chain(self.store.journal.is_behind().then_some(CATCH_UP)).min();
         async move {
             match wake {
                 Some(wait) => tokio::time::sleep(wait).await,
@@ -472,12 +473,12 @@ impl Shell {
         }
         let effects = self.core.step(self.clock.monotonic_ms(), input);
         let Effects { records, kills, runs, messages, leave } = effects;
-        if !records.is_empty() {
-            self.write(&records).await?;
-        }
+        let obstacle = self.write(&records, runs.iter().any(StartRun::needs_journal)).await.err();
         let (file, tenancy) = (&mut self.store.tenancy, self.core.tenancy());
         if file.stored.as_ref() != tenancy {
-            write_patiently(|| file.store(tenancy)).await?;
+            write_patiently(|| file.store(tenancy)).await.inspect_err(|error| {
+                tracing::error!(%error, "cannot record the tenure: this executor ends, and its node is lost");
+            })?;
         }
         for run in kills {
             if let Some(cancel) = self.running.remove(&run) {
@@ -485,7 +486,12 @@ impl Shell {
             }
         }
         for run in runs {
-            self.start(run);
+            match obstacle.as_ref().filter(|_| run.needs_journal()) {
+                Some(error) => {
+                    self.runner.refuse(&run, format!("cannot write the journal: {error}"))
+                }
+                None => self.start(run),
+            }
         }
         for (connection, message) in messages {
             self.tell(connection, message);
@@ -500,10 +506,26 @@ impl Shell {
         Ok(())
     }
 
-    /// Writes records. After an error none of what follows from them may happen, nor anything else.
-    async fn write(&mut self, records: &[Record]) -> Result<(), JournalError> {
-        let durable = records.iter().any(Record::is_urgent);
-        write_patiently(|| self.store.journal.append(records, durable)).await?;
+    /// Writes records, and those that the disk has refused before. Only if they are needed, it tries more than once.
+    async fn write(&mut self, records: &[Record], is_needed: bool) -> Result<(), JournalError> {
+        let was_behind = self.store.journal.is_behind();
+        if records.is_empty() && !was_behind {
+            return Ok(());
+        }
+        let mut write = || self.store.journal.record(records, || self.core.checkpoint());
+        let written = if is_needed && !was_behind {
+            write_patiently(write).await
+        } else {
+            tokio::task::block_in_place(&mut write)
+        };
+        match &written {
+            Err(error) if !was_behind => {
+                tracing::error!(%error, "cannot write the journal: no service starts here until it can");
+            }
+            Ok(()) if was_behind => tracing::info!("the journal can be written again"),
+            _ => {}
+        }
+        written?;
         if self.store.journal.size() > COMPACT_RUNNING_FROM {
             let checkpoint = self.core.checkpoint();
             // The long journal is as good, until there is room for the short one.
@@ -574,27 +596,13 @@ impl Shell {
 async fn write_patiently(
     mut write: impl FnMut() -> Result<(), JournalError>,
 ) -> Result<(), JournalError> {
-    let mut failures = 0;
-    loop {
-        match tokio::task::block_in_place(&mut write) {
-            Ok(()) => break,
-            Err(error) if failures == DISK_RETRIES => {
-                tracing::error!(%error, "cannot write the journal: this executor ends, and its node is lost until it can");
-                return Err(error);
-            }
-            Err(error) => {
-                if failures == 0 {
-                    tracing::error!(%error, "cannot write the journal: nothing runs until it can");
-                }
-                failures += 1;
-                tokio::time::sleep(DISK_RETRY).await;
-            }
+    for _ in 0..DISK_RETRIES {
+        if tokio::task::block_in_place(&mut write).is_ok() {
+            return Ok(());
         }
+        tokio::time::sleep(DISK_RETRY).await;
     }
-    if failures > 0 {
-        tracing::info!("the journal can be written again");
-    }
-    Ok(())
+    tokio::task::block_in_place(write)
 }
 
 fn greeter(core: &Executor) -> Greeter {

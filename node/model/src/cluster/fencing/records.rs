@@ -1,6 +1,6 @@
 //! The latest fencings, and their results.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use bincode::{Decode, Encode};
 use lockstep_engine::action::Task;
@@ -12,10 +12,12 @@ use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Target;
 use crate::cluster::plans::action::{is_on, parameter};
 use crate::cluster::{Cluster, Refusal, attributes, status};
-use crate::orders::{OrderKey, fencing_device};
+use crate::orders::fencing_device;
 
 /// The detail in the history of fencings for a node that an operator confirmed as down.
 pub(crate) const CONFIRMED: &str = "confirmed by an operator";
+/// The beginning of the detail of an unfencing that the leader has put off.
+pub(crate) const POSTPONED: &str = "a device may still act on its last fencing";
 
 /// Number of fencings to keep.
 const KEPT: usize = 100;
@@ -51,6 +53,12 @@ impl FencingRecord {
     #[doc(hidden)]
     pub fn is_confirmed_for_take_over(&self) -> bool {
         self.is_off() && self.by.is_some() && self.detail == CONFIRMED
+    }
+
+    /// Whether no device was asked, because an earlier fencing may still take effect.
+    #[doc(hidden)]
+    pub fn is_postponed(&self) -> bool {
+        self.by.is_none() && self.detail.starts_with(POSTPONED)
     }
 
     /// The device that did it, if one did.
@@ -154,20 +162,6 @@ impl Cluster {
         }
         attributes::set_transient(&mut self.cib, node, UNFENCED, Some(&at));
         true
-    }
-
-    /// The nodes that an order to fence may have switched off. If its plan is no longer known, two executors have had
-    /// it. So its target is among the nodes with a result since that plan.
-    pub(crate) fn possible_targets(&self, order: OrderKey) -> BTreeSet<String> {
-        let mut plans = self.transition.iter().chain(&self.previous);
-        if let Some(action) = plans.find_map(|plan| plan.action_of(order)) {
-            let target = action.node.iter().filter(|_| is_switching_off(action));
-            return target.map(|node| node.name.clone()).collect();
-        }
-        let plan = self.history.records().find(|it| it.head.transition == order.transition);
-        let since = plan.map_or(i64::MIN, |it| it.head.now);
-        let recent = self.fencings.iter().filter(|it| it.at >= since && it.action != "on");
-        recent.filter(|_| order.is_planned()).map(|it| it.target.clone()).collect()
     }
 
     /// Has a node unfenced again after a fencing that does not count. Its device may still have taken the node's storage,

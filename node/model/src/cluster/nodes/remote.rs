@@ -31,8 +31,8 @@ use crate::cluster::probes::unasked::may_run;
 use crate::cluster::{Cluster, Refusal, status};
 use crate::orders::{AgentName, OrderKey, Outcome, Remains, Report, ResultCode, Status};
 
-/// The reason of a connection's failure.
-const LOST: &str = "Lost connection to remote executor";
+/// The interval of the monitor that is assumed for a connection without one, in milliseconds.
+const ASSUMED_MS: u64 = 30_000;
 
 /// The host of a connection, and the connection's recurring monitor.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -131,7 +131,11 @@ impl Cluster {
     pub(in crate::cluster) fn settle_connections(&mut self, news: &mut Vec<What>) {
         for node in Vec::from_iter(self.derived.remote_nodes.keys().cloned()) {
             if let Some(connection) = self.connection(&node) {
-                self.fail_unwatched(&node, &connection, news);
+                let is_lost = self.lives.get(&node).is_some_and(|life| life.phase == Phase::Lost);
+                if is_lost && connection.monitor.is_none() {
+                    // It was lost during maintenance.
+                    self.connection_lost(&node, news);
+                }
                 // Its connection has failed, and is yet to be stopped.
                 if self.is_off(&node) && !self.is_removed(&node) {
                     attributes::set_transient(&mut self.cib, &node, SHUTDOWN, None);
@@ -141,21 +145,6 @@ impl Cluster {
             } else if self.is_off(&node) || !self.is_removed(&node) {
                 self.allow_connection(&node);
             }
-        }
-    }
-
-    /// Lets the connection to a lost node fail although it has no monitor. None may be configured, or maintenance has ended
-    /// it. Otherwise the engine would count on that node for ever.
-    fn fail_unwatched(&mut self, node: &str, connection: &Connection, news: &mut Vec<What>) {
-        let Connection { host, monitor: None } = connection else { return };
-        let history = status::resource_history(&self.cib, host, node);
-        if self.lives.get(node).is_some_and(|life| life.phase == Phase::Lost)
-            && history.is_some_and(|it| status::final_failure(&self.cib, it).is_none())
-            && !self.unmanaged_services(host).contains_key(node)
-            && !self.is_left_alone(node)
-        {
-            // The history that it needs was found above.
-            self.record_failure(host, node, LOST, news).ok();
         }
     }
 
@@ -251,6 +240,9 @@ impl Cluster {
         for (resource, agent) in open.iter().filter(|_| is_new) {
             status::suspect(&mut self.cib, node, resource, agent);
         }
+        if is_new && !open.is_empty() {
+            self.suspect_unasked();
+        }
         is_new
     }
 
@@ -283,13 +275,10 @@ impl Cluster {
     /// decides what follows.
     pub(in crate::cluster) fn connection_lost(&mut self, node: &str, news: &mut Vec<What>) {
         let Some(Connection { host, monitor }) = self.connection(node) else { return };
-        let Some((key, interval_ms)) = monitor else {
-            if self.has_lives() {
-                self.interrupt(&format!("node {node} was lost"), news);
-            }
+        let Some((key, interval_ms)) = monitor.or_else(|| self.assume_monitor(&host, node)) else {
             return;
         };
-        let mut outcome = Outcome::error(LOST);
+        let mut outcome = Outcome::error("Lost connection to remote executor");
         outcome.began_at = self.clock;
         let failure = Report {
             sequence: 0,
@@ -301,6 +290,26 @@ impl Cluster {
             outcome,
         };
         self.observe(&host, &failure, news);
+    }
+
+    /// Records a monitor that can report the loss of a node, unless an operator wants that left alone. None may be
+    /// configured, or maintenance has ended it. The engine would count on such a node for ever.
+    fn assume_monitor(&mut self, host: &str, node: &str) -> Option<(OrderKey, u64)> {
+        let history = status::resource_history(&self.cib, host, node)?;
+        if self.lives.get(node)?.phase != Phase::Lost
+            || status::final_failure(&self.cib, history).is_some()
+            || self.unmanaged_services(host).contains_key(node)
+            || self.is_left_alone(node)
+        {
+            return None;
+        }
+        let parameters = vec![("CRM_meta_interval".to_owned(), ASSUMED_MS.to_string())];
+        let agent = status::agent_of(&self.cib, history)?;
+        let monitor = Remains { task: "monitor".to_owned(), agent, parameters };
+        let key = OrderKey { transition: self.planned(), action: 0 };
+        let result = self.assumed_success(host, key, ResultCode::OK.0);
+        self.record_remaining(host, node, &monitor, key, &result);
+        Some((key, ASSUMED_MS))
     }
 
     /// The released levels only mark a node's state once its connection has started.

@@ -178,6 +178,17 @@ impl Cluster {
         }
     }
 
+    /// Keeps the engine from fencing a removed machine that a later configuration lists again. It may have another use.
+    pub(in crate::cluster) fn show_removed_as_down(&mut self) {
+        let removals = self.additions.removals.iter();
+        for (node, _) in removals.filter(|(_, removal)| **removal == Removal::Complete) {
+            let is_unseen = status::find_state(&self.cib, node).is_none() && !self.is_remote(node);
+            if let Some(id) = status::node_id(&self.cib, node).filter(|_| is_unseen) {
+                status::node_left(&mut self.cib, &id, node, true);
+            }
+        }
+    }
+
     fn forget_removed(&mut self, node: &str, news: &mut Vec<What>) {
         if !self.nodes.contains_key(node) && status::node_id(&self.cib, node).is_none() {
             return;

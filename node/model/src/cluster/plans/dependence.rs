@@ -20,6 +20,7 @@ use lockstep_engine::value::boolean;
 use self::relations::{REMOVED, Relations, Service, Visited};
 use super::action::{meta, resource};
 use super::policy::Policy;
+use crate::cluster::fencing::self_fencing::is_unfencing;
 use crate::cluster::status;
 
 /// With the name of a node, the task of the ordering point between the stops there and the starts that need capacity.
@@ -189,7 +190,10 @@ impl<'a> Search<'a> {
         if matches!(action.to_task(), Task::Fence | Task::Shutdown) {
             subjects.extend(nodes(action).map(Subject::Node));
         }
-        let is_fencing = action.to_task() == Task::Fence && action.kind == GraphActionKind::Cluster;
+        // An unfencing that keeps failing is part of every plan.
+        let is_fencing = action.to_task() == Task::Fence
+            && action.kind == GraphActionKind::Cluster
+            && !is_unfencing(action);
         subjects.extend((is_fencing && self.fences_in_turn).then_some(Subject::Fencing));
         let unforeseen = self
             .arrival(action)

@@ -17,6 +17,7 @@ use super::transition::Transition;
 use crate::cluster::command::Running;
 use crate::cluster::event::What;
 use crate::cluster::fencing::self_fencing::is_switching_off;
+use crate::cluster::fencing::shut_out;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::{Life, Phase};
 use crate::cluster::probes::duplicates;
@@ -115,6 +116,7 @@ impl Cluster {
         if self.has_lives() {
             self.settle_connections(news);
             self.settle_senders(news);
+            self.show_removed_as_down();
             self.show_failed_arrivals();
             self.show_all_parked_services();
             self.assume_unprobed_run(now);
@@ -124,10 +126,17 @@ impl Cluster {
         carried.extend(self.inquire(now, &carried).into_iter().map(ahead));
         self.retire_marks(now);
         let level = self.versions.level();
+        let unfencings = self.failed_unfencings();
         let (input, planned) =
             self.with_suspects_running(|Self { derived, cib, policy, .. }| {
-                (derived.inputs.share(cib), policy.plan(cib, number, now, level))
+                let cib = shut_out::hide(cib, &unfencings);
+                (derived.inputs.share(&cib), policy.plan(&cib, number, now, level))
             });
+        for unfencing in unfencings {
+            if carried.iter().all(|it| it.action().key != unfencing.key) {
+                carried.push(ahead(unfencing));
+            }
+        }
         let digest = planned.as_ref().ok().map(|planned| planned.digest);
         let index = self.index;
         let saved = SavedPlan {

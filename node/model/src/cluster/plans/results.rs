@@ -61,9 +61,9 @@ impl Cluster {
             self.interrupt(&format!("{} ended late", action.key), news);
         } else if report.task == FENCE && Feature::TakesOver.is_in(self.versions.level()) {
             // For example the fencing for a take-over, which is reported separately. It did not
-            // change the device.
-            for target in self.possible_targets(report.key) {
-                self.doubt_unfencing(&target, news);
+            // change the device. But a planned one may have been given to two executors.
+            if let Some(target) = report.target().filter(|_| report.key.is_planned()) {
+                self.doubt_unfencing(target, news);
             }
         } else {
             // Its graph is no longer saved, so its effect is unknown: the resource has to be

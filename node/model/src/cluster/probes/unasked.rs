@@ -88,7 +88,7 @@ impl Cluster {
     }
 
     /// Whether no service runs on a node, is suspected there, or is being started there.
-    pub(in crate::cluster) fn is_idle(&self, node: &str) -> bool {
+    pub(crate) fn is_idle(&self, node: &str) -> bool {
         let cib = &self.cib;
         let is_service = |agent: Option<AgentName>| agent.is_none_or(|it| it.class != "stonith");
         let is_suspected = |(resource, history): (&str, ElementId)| {

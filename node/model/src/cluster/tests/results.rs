@@ -342,7 +342,8 @@ fn a_node_is_unfenced_again_after_a_second_executor_has_fenced_it_late() {
     rig.plan();
     assert!(is_unfenced(&rig));
     let record = &rig.cluster().nodes()["n2"];
-    let report = Report { task: FENCE.into(), ..report(record.applied + 1, (1, 1), 0) };
+    let (task, resource) = (FENCE.into(), "switching off n2".into());
+    let report = Report { task, resource, ..report(record.applied + 1, (1, 1), 0) };
     rig.apply(Command::Report { node: "n2".into(), journal: record.journal, report }).unwrap();
     assert!(!is_unfenced(&rig) && rig.cluster().wanted().is_some());
 }

@@ -611,7 +611,13 @@ fn a_lost_node_is_fenced_although_its_connection_has_no_monitor() {
     assert!(runs(&sim, "n4", "db"));
     sim.power_off("n4");
     sim.pass_time(1_100);
-    assert!(sim.fencing_of("n4").is_some());
+    sim.play();
+    assert_eq!(sim.leading().cluster().fencings().iter().count(), 1);
+    assert!(["n1", "n2", "n3"].iter().any(|node| runs(&sim, node, "db")));
+    sim.wipe("n4");
+    sim.boot("n4", 2);
+    sim.play();
+    assert!(runs(&sim, "n4", "db"));
 }
 
 #[test]

@@ -112,7 +112,7 @@ impl Retries {
 }
 
 /// The target of the fencing with this order, and whether it is unfencing.
-fn target_of(order: OrderKey, cluster: &Cluster) -> Option<(&str, bool)> {
+pub(super) fn target_of(order: OrderKey, cluster: &Cluster) -> Option<(&str, bool)> {
     let action = cluster.transition()?.action_of(order)?;
     Some((action.node.as_ref()?.name.as_str(), is_unfencing(action)))
 }

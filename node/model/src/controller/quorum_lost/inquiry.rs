@@ -55,6 +55,16 @@ impl Inquiry {
         matches!(self.answer, Answer::Given(_))
     }
 
+    /// The services that other nodes are migrating here, and that are not known to have arrived.
+    pub(super) fn on_their_way(&self) -> impl Iterator<Item = &str> {
+        let inventory = match &self.answer {
+            Answer::Given(inventory) => Some(inventory),
+            Answer::Awaited | Answer::Refused => None,
+        };
+        let all = inventory.into_iter().flat_map(|inventory| &inventory.running);
+        all.filter(|(_, service)| service.is_on_its_way()).map(|(name, _)| name.as_str())
+    }
+
     pub(super) fn is_overdue(&self) -> bool {
         self.questions > QUESTIONS
     }

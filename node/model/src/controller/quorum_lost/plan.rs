@@ -90,11 +90,16 @@ impl Situation<'_> {
         }
         let again = Again::of(&graph);
         let mut steps = Steps::of(&graph, attempt, node, |action| again.is_less(action));
+        // Only a probe tells the executor that a migration has arrived.
+        let arriving =
+            inventory.iter().flat_map(|it| &it.running).filter(|(_, it)| it.is_on_its_way());
+        let arriving = arriving.filter(|_| goal == Goal::Policy).map(|(name, _)| name.clone());
+        let may_have_arrived: BTreeSet<_> = may_have_arrived.into_keys().chain(arriving).collect();
         steps.probe_first(|resource| {
             trusted.is_some_and(|inventory| !inventory.running.contains_key(resource))
-                || may_have_arrived.contains_key(resource)
+                || may_have_arrived.contains(resource)
         });
-        steps.may_have_arrived = may_have_arrived.into_keys().collect();
+        steps.may_have_arrived = may_have_arrived;
         // A service that is unmanaged here may be managed for the others. They would count on this node's watchdog.
         let leaves_unknown_service = inventory.is_some_and(|inventory| {
             inventory.newest_transition > cluster.planned()

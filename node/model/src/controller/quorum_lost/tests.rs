@@ -430,3 +430,21 @@ fn an_instance_whose_promotion_has_failed_is_demoted() {
     let effects = sim.deliver(0, Input::TakeOver(TakeOverAnswer::NoHalves));
     assert_eq!(shown(effects).0, ["demote db"]);
 }
+
+#[test]
+fn the_policy_waits_for_a_migration_that_is_on_its_way() {
+    let mut sim = vm_on_n2();
+    let sent = Remains { task: "migrate_to".into(), ..inventory().running["db"].clone() };
+    sim.inventory = Some(Inventory { newest_transition: 9, running: [("vm".into(), sent)].into() });
+    let probe_says = |sim: &mut Sim, code| {
+        let steps = sim.controller(0).quorum_lost.as_ref().unwrap().work.as_ref().unwrap();
+        let key = steps.under_way().next().map(|step| step.key);
+        let outcome = Outcome::new(code, Status::Done, "");
+        shown(sim.answer(FromExecutor::Report(report(key.unwrap(), outcome))))
+    };
+    assert_eq!(lose_quorum(&mut sim).0, ["monitor vm"]);
+    assert_eq!(probe_says(&mut sim, ResultCode::NOT_RUNNING), none());
+    after(&mut sim, ARRIVAL_MS);
+    assert_eq!(after(&mut sim, AGAIN_MS).0, ["monitor vm"]);
+    assert!(probe_says(&mut sim, ResultCode::OK).0.contains(&"stop vm".to_owned()));
+}

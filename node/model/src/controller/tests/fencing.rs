@@ -1,6 +1,8 @@
 //! Fencing when the controller that ordered it or the node that carries it out is lost, and unfencing.
 
 use super::*;
+use crate::controller::testing::loops::runs_on;
+use crate::orders::Operation;
 use crate::policy::Engine;
 
 pub(super) const CIB: &str = r#"<cib><configuration><crm_config/><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/>
@@ -149,7 +151,76 @@ fn a_node_that_returns_after_a_fencing_without_a_result_is_unfenced_again() {
         sim.pass_time(1_100);
         sim.play();
     }
+    assert_eq!(unfencings(&sim), before, "the device may still act");
+    for _ in 0..180 {
+        sim.pass_time(1_000);
+        sim.play();
+    }
     assert_eq!(unfencings(&sim), before + 1);
+}
+
+/// db runs on n1, and web on n3.
+fn with_services() -> Sim {
+    let services = r#"<primitive id="db" class="ocf" provider="x" type="y"/><primitive id="web" class="ocf" provider="x" type="y">
+        <meta_attributes id="wm"><nvpair id="wi" name="is-managed" value="true"/></meta_attributes></primitive></resources>"#;
+    let places = r#"<constraints><rsc_location id="d" rsc="db" node="n1" score="100"/>
+        <rsc_location id="w" rsc="web" node="n3" score="100"/></constraints>"#;
+    let mut sim = with_unfencing();
+    let cib = sim.leading().cluster().cib().to_xml();
+    sim.configure_as(&cib.replace("</resources>", services).replace("<constraints/>", places));
+    sim.play();
+    sim
+}
+
+#[test]
+fn a_node_that_cannot_be_unfenced_holds_up_no_other_one() {
+    let mut sim = with_services();
+    sim.power_off("n3");
+    sim.pass_time(1_100);
+    sim.play();
+    sim.wipe("n3");
+    sim.boot("n3", 2);
+    let pass = |sim: &mut Sim| {
+        for _ in 0..5 {
+            sim.play_failing(|_, it| it.parameter("action") == Some("on"));
+            sim.pass_time(1_000);
+        }
+    };
+    pass(&mut sim);
+    assert_eq!(runs_on(&sim, "web").len(), 1, "it prefers n3");
+    sim.propose(Command::Fail { node: "n1".into(), resource: "db".into() });
+    pass(&mut sim);
+    assert_eq!(runs_on(&sim, "db"), ["n1"]);
+    sim.pass_time(60_000);
+    sim.play();
+    assert_eq!(runs_on(&sim, "web"), ["n3"]);
+    sim.assert_equal_states();
+}
+
+#[test]
+fn a_node_with_a_service_is_not_fenced_while_it_may_still_be_unfenced() {
+    let mut sim = with_services();
+    let cib = sim.leading().cluster().cib().to_xml();
+    sim.configure_as(
+        &cib.replace(r#"name="is-managed" value="true""#, r#"name="is-managed" value="false""#),
+    );
+    sim.disconnect(|_, node| node == "n3");
+    sim.pass_time(1_100);
+    let (by, order) = sim.fencing_of("n3").expect("it is fenced");
+    sim.end(&by, &order, 1);
+    (0..3).for_each(|controller| sim.connect(controller, "n3"));
+    sim.pass_time(1_100);
+    while sim.play_one_but("n3") {}
+    sim.pass_time(200);
+    assert_eq!(sim.fencing_of("n3").expect("it is being unfenced").0, "n3");
+    sim.disconnect(|_, node| node == "n3");
+    let is_off =
+        |_: &str, it: &Operation| it.task == "fence" && it.parameter("action") != Some("on");
+    let is_fenced = |sim: &Sim| sim.find_agent(&is_off).is_some();
+    sim.pass_time(55_000);
+    assert!(!is_fenced(&sim));
+    sim.pass_time(10_000);
+    assert!(is_fenced(&sim));
 }
 
 #[test]

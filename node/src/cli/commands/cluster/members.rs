@@ -204,7 +204,7 @@ pub(super) fn leave(arguments: &Leave) -> Outcome {
         return review::departure(&live, &config.node, false, Consent::ROUTINE);
     }
     let leaving = Leaving::begin(&config)?;
-    output::print("leaving: what runs here is moved to other nodes\n")?;
+    output::print("leaving: managed services are moved to other nodes\n")?;
     let id = leaving.finish()?;
     output::print(&format!("controller {id} is not a member any more\n"))
 }

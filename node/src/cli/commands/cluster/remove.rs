@@ -88,7 +88,9 @@ fn report_rest(node: &str, answer: RemovalAnswer) -> Outcome {
     let rest = match (revoked, stays) {
         (true, None) => return Ok(()),
         (true, Some(StaysText::Online)) => {
-            format!("'{node}' stays on the list of nodes until its services have moved")
+            format!(
+                "'{node}' stays on the list of nodes until its services have moved; unmanaged ones stay there"
+            )
         }
         (true, Some(StaysText::Unfenced)) => {
             format!(

@@ -1,0 +1,51 @@
+//! Keeps nodes that cannot be unfenced out of the plans.
+//!
+//! The engine only probes a node after its unfencing, and starts nothing anywhere before all probes. So one device that
+//! fails for one node would hold up every recovery. Instead, the engine does not see that node until the unfencing has
+//! succeeded, and each plan repeats it from the one before. Nothing runs there, as before the node had joined.
+
+use std::borrow::Cow;
+
+use lockstep_engine::graph::GraphAction;
+use lockstep_engine::parse::Document;
+
+use super::self_fencing::is_unfencing;
+use crate::cluster::attributes::{self, SHUTDOWN, TERMINATE};
+use crate::cluster::life::Phase;
+use crate::cluster::plans::action::is_on;
+use crate::cluster::{Cluster, status};
+
+impl Cluster {
+    /// The unfencings that have failed, and whose nodes the next plan does without.
+    pub(in crate::cluster) fn failed_unfencings(&self) -> Vec<GraphAction> {
+        let nodes = self.fencing_failures.keys();
+        let unfencings = nodes.filter_map(|node| {
+            let synapses = self.transition.iter().flat_map(|plan| &plan.graph.synapses);
+            let mut actions = synapses.map(|synapse| &synapse.action);
+            actions.find(|it| is_unfencing(it) && is_on(it, node)).filter(|_| self.may_hide(node))
+        });
+        unfencings.cloned().collect()
+    }
+
+    fn may_hide(&self, node: &str) -> bool {
+        let is_asked = |name| attributes::transient(&self.cib, node, name).is_some();
+        self.lives.get(node).is_some_and(|life| life.phase == Phase::Up)
+            && self.is_idle(node)
+            && self.is_guarded(node)
+            && !self.is_remote(node)
+            && ![SHUTDOWN, TERMINATE].into_iter().any(is_asked)
+            && self.fence_devices().iter().any(|it| it.unfences && it.can_fence(node))
+    }
+}
+
+/// A CIB in which the targets of these unfencings have left.
+pub(in crate::cluster) fn hide<'c>(
+    cib: &'c Document,
+    unfencings: &[GraphAction],
+) -> Cow<'c, Document> {
+    let mut cib = Cow::Borrowed(cib);
+    for node in unfencings.iter().filter_map(|action| action.node.as_ref()) {
+        status::node_left(cib.to_mut(), &node.uuid, &node.name, true);
+    }
+    cib
+}
