@@ -9,7 +9,7 @@
 //! Behind the last frame are zeros: room that was taken while there was some. So an executor whose disk
 //! fills up can go on for some hundred orders, and among them are those that move services away.
 //!
-//! If the disk takes nothing at all, the journal [falls behind](Journal::record), and is written anew later. The executor
+//! If the disk takes nothing at all, the journal [falls behind](Journal::record), and is replaced later. The executor
 //! starts nothing meanwhile, so the file still lists all that may run. Its successor is a new process, which gets no
 //! orders from a leader of a forgotten term.
 //!

@@ -243,6 +243,10 @@ impl Cluster {
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
         let mut services = self.known_services(node);
+        if said.tenant.tenure.is_none() {
+            // An executor of an earlier release does not say what it leaves behind.
+            services.extend(self.doubtful_services(node));
+        }
         services.retain(|resource, _| !said.stopped.contains(resource));
         services.extend(said.running.clone());
         self.live(node, &Event::SignOff { tenant: said.tenant, services })?;

@@ -11,8 +11,12 @@ use crate::cluster::plans::policy::{Reached, guarded};
 use crate::cluster::view::left_behind::{self, Fate, LeftBehind};
 use crate::cluster::{Cluster, Refusal, base_name, status};
 use crate::edit::is_true;
-use crate::orders::Remains;
 use crate::orders::tenure::Services;
+use crate::orders::{Remains, ResultCode};
+
+/// The failures after which the engine takes a service for stopped.
+const ABSENT: [ResultCode; 3] =
+    [ResultCode::NOT_RUNNING, ResultCode::NOT_INSTALLED, ResultCode::INVALID_PARAMETER];
 
 impl Cluster {
     /// The services that run on a node according to its history, or that were migrated there.
@@ -25,6 +29,21 @@ impl Cluster {
                 .map(|(_, name, sent)| (name.to_owned(), sent)),
         );
         services
+    }
+
+    /// The services whose latest operation on a node has failed without showing that they are stopped.
+    pub(super) fn doubtful_services(&self, node: &str) -> Services {
+        let cib = &self.cib;
+        let state = status::find_state(cib, node).into_iter();
+        let is_doubtful = |history| {
+            let code = status::final_failure(cib, history).and_then(|entry| entry.code());
+            code.is_some_and(|code| !ABSENT.contains(&ResultCode(code)))
+        };
+        let histories = state.flat_map(|state| status::histories(cib, state));
+        let services = histories
+            .filter(|(_, history)| is_doubtful(*history))
+            .filter_map(|(name, history)| Some((name.to_owned(), service_of(cib, history)?)));
+        services.filter(|(_, service)| !service.is_device()).collect()
     }
 
     fn active_resources(&self, node: &str) -> Services {

@@ -216,7 +216,7 @@ fn a_node_with_a_service_is_not_fenced_while_it_may_still_be_unfenced() {
     sim.disconnect(|_, node| node == "n3");
     let is_off =
         |_: &str, it: &Operation| it.task == "fence" && it.parameter("action") != Some("on");
-    let is_fenced = |sim: &Sim| sim.find_agent(&is_off).is_some();
+    let is_fenced = |sim: &Sim| sim.find_agent(is_off).is_some();
     sim.pass_time(55_000);
     assert!(!is_fenced(&sim));
     sim.pass_time(10_000);

@@ -214,3 +214,22 @@ fn what_executors_say_out_of_turn_is_harmless() {
     assert_eq!(sim.planned(), 1);
     sim.assert_equal_states();
 }
+
+#[test]
+fn a_removed_machine_is_not_fenced_when_the_configuration_lists_it_again() {
+    use crate::controller::testing::loops::{CIB, fencings};
+
+    let mut sim = Sim::with(vec![Arc::new(crate::policy::Engine) as Arc<dyn Policy>; 3]);
+    sim.elect(0);
+    sim.upgrade();
+    sim.configure_as(CIB);
+    ["n1", "n2", "n3"].into_iter().for_each(|node| sim.boot(node, 1));
+    sim.play();
+    sim.propose(Command::RemoveNode { node: "n3".into() });
+    sim.play();
+    assert!(!sim.leading().cluster().nodes().contains_key("n3"));
+    sim.configure_as(CIB);
+    sim.pass_time(60_000);
+    sim.play();
+    assert_eq!(fencings(&sim), 0);
+}

@@ -160,6 +160,17 @@ fn a_former_name_of_a_parameter_will_do() {
     assert_eq!(created(&[]), Err("stonith:fence_x needs ip".to_owned()));
 }
 
+#[test]
+fn a_primary_is_monitored_although_its_agent_advises_nothing() {
+    let (mut cib, agent) = (empty(), "ocf:test:db".parse().expect("it is an agent"));
+    let (none, place) = (&BTreeMap::new(), Place::Promotable);
+    let new =
+        New { id: "db", agent: &agent, metadata: None, parameters: none, options: none, place };
+    create(&mut cib, &new).expect("it is made");
+    let text = resources(&cib);
+    assert!(text.contains(r#"name="monitor" interval="11s" role="Promoted""#), "{text}");
+}
+
 /// The database's agent sets the others' scores when its promoted instance is monitored.
 #[test]
 fn a_promoted_instance_is_monitored_whatever_intervals_its_agent_advises() {

@@ -179,6 +179,25 @@ fn on_a_full_disk_it_goes_on_for_a_while_and_then_does_not_start_until_there_is_
 }
 
 #[test]
+fn a_journal_that_has_missed_records_takes_no_later_ones_before_a_checkpoint() {
+    let folder = MemoryFolder::new();
+    let (mut journal, _) = Journal::open(folder.clone(), header()).unwrap();
+    let on_disk = || Journal::open(folder.crash(&mut Random::new(1)), header()).unwrap().1;
+    journal.record(&[Record::Term(1)], || unreachable!()).unwrap();
+    folder.fail_next_sync();
+    journal.record(&[Record::Term(2)], || unreachable!()).unwrap_err();
+    folder.set_capacity(Some(folder.used()));
+    journal.record(&[Record::Newest(3)], || vec![Record::Term(2), Record::Newest(3)]).unwrap_err();
+    assert!(journal.is_behind());
+
+    folder.set_capacity(None);
+    let all = vec![Record::Term(2), Record::Newest(3)];
+    journal.record(&[], || all.clone()).unwrap();
+    assert!(!journal.is_behind());
+    assert_eq!(on_disk(), all);
+}
+
+#[test]
 fn on_a_nearly_full_disk_it_takes_the_room_that_there_is() {
     let folder = MemoryFolder::new();
     // Enough to start, and less than is taken ahead where there is room.
