@@ -125,13 +125,16 @@ impl Cluster {
         let history = status::resource_history(cib, node, resource);
         let role = history.map_or(Role::Stopped, |history| status::role_in(cib, history, level));
         let is_promoted = remains.task == "promote" || self.is_being_promoted(node, resource);
+        // The engine would recover a failure in its own way, or overlook one that has expired.
+        let has_failed = role == Role::Promoted && status::last_change_failed(cib, node, resource);
         let task = match role {
+            Role::Promoted if has_failed => "promote",
             Role::Promoted => return,
             _ if is_promoted => "promote",
             Role::Stopped => "start",
             _ => return,
         };
-        if role == Role::Stopped {
+        if role == Role::Stopped || has_failed {
             status::forget_resource(cib, node, resource);
         }
         let key = OrderKey { transition: self.planned(), action: 0 };

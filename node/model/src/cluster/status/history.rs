@@ -210,7 +210,7 @@ pub(in crate::cluster) fn suspect(
 }
 
 /// Whether anything is known about a resource on a node except notifications.
-pub(in crate::cluster) fn is_role_known(cib: &Document, node: &str, resource: &str) -> bool {
+pub(crate) fn is_role_known(cib: &Document, node: &str, resource: &str) -> bool {
     let history = resource_history(cib, node, resource);
     history.is_some_and(|history| entries(cib, history).any(|entry| entry.task() != "notify"))
 }

@@ -117,7 +117,7 @@ impl Situation<'_> {
     /// Whether a resource may have been promoted here without this controller's knowledge. The executor does not tell roles.
     fn may_have_promoted(&self, name: &str) -> bool {
         let (cluster, cib) = (self.cluster, self.cluster.cib());
-        if self.has_missed_plans() {
+        if self.has_missed_plans() || !status::is_role_known(cib, self.node, name) {
             return edit::resource(cib, base_name(name))
                 .is_some_and(|it| edit::is_promotable(cib, it));
         }
