@@ -379,7 +379,10 @@ impl World {
         disk.set_read_only(is_read_only);
         let written = executor.journal.record(&effects.records, || executor.core.checkpoint());
         disk.set_read_only(false);
+        // The older version does nothing without a record.
+        let is_older = executor.core.tenancy().is_none();
         if is_read_only && !is_stored
+            || written.is_err() && is_older
             || written.is_err() && may_wait && executor.failures < DISK_RETRIES
         {
             executor.writing = Some(effects);
