@@ -215,7 +215,10 @@ impl World {
         let Some(change) = self.client.changes.get(&number) else {
             return;
         };
-        if self.now > change.until_us && !change.insists {
+        // An operator who has switched a machine on does not confirm again that it is down.
+        let is_untrue = matches!(&change.command, Command::ConfirmFenced { node }
+            if self.machine_of(node).is_some_and(|at| self.machines[at].on));
+        if is_untrue || self.now > change.until_us && !change.insists {
             self.client.changes.remove(&number);
             return;
         }
