@@ -230,11 +230,11 @@ impl World {
 
     /// Whether a service on a machine is of no use, although it runs: no monitor finds it well.
     pub(in crate::sim) fn is_useless(&self, machine: MachineId, primitive: &str) -> bool {
-        self.defects().any(|defect| {
-            defect.is_at(machine, primitive)
-                && matches!(defect.calls, Calls::Monitor | Calls::All)
-                && defect.behaviour != Behaviour::IsSlow
-        })
+        // As in each call, the first defect decides.
+        let defect = self.defects().find(|defect| {
+            defect.is_at(machine, primitive) && matches!(defect.calls, Calls::Monitor | Calls::All)
+        });
+        defect.is_some_and(|defect| defect.behaviour != Behaviour::IsSlow)
     }
 
     /// For each machine with a defect: the number of calls during one recovery that may take their whole timeout.
