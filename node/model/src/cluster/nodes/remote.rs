@@ -240,9 +240,6 @@ impl Cluster {
         for (resource, agent) in open.iter().filter(|_| is_new) {
             status::suspect(&mut self.cib, node, resource, agent);
         }
-        if is_new && !open.is_empty() {
-            self.suspect_unasked();
-        }
         is_new
     }
 

@@ -66,7 +66,12 @@ impl Cluster {
         };
         let marked = self.marked_resources(|node, _| is_unreached(node) && self.is_guarded(node));
         let nodes = self.nodes.keys().filter(|_| !marked.is_empty());
-        let known = nodes.flat_map(|node| self.known_services(node).into_keys());
+        // The engine does not see that a marked resource was migrated to its node.
+        let is_marked =
+            |node: &str, name: &str| marked.iter().any(|it| (&*it.0, &*it.1) == (node, name));
+        let known = nodes.flat_map(|node| {
+            self.known_services(node).into_keys().filter(move |name| !is_marked(node, name))
+        });
         let mut placed: BTreeSet<String> = known.map(|name| base_name(&name).to_owned()).collect();
         let mut shown = Vec::new();
         for (node, name, agent) in marked {

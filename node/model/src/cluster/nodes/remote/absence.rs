@@ -65,9 +65,11 @@ impl Cluster {
     /// Whether a remote node was removed, was fenced or has left, and has not joined since. A worker that leaves just ends
     /// when its connection has stopped. The cluster itself starts a guest.
     pub(in crate::cluster) fn is_off(&self, node: &str) -> bool {
-        // If it has managed services, the engine then fences it, instead of trying to connect.
-        let has_left =
-            || !status::has_connection(&self.cib, node) && self.connection(node).is_none();
+        let has_left = || {
+            !status::has_connection(&self.cib, node)
+                && self.connection(node).is_none()
+                && (self.is_idle(node) || self.is_left_alone(node))
+        };
         let is_away = |life: &Life| match life.phase {
             Phase::Down | Phase::Fenced => true,
             Phase::Lost if has_left() => true,
