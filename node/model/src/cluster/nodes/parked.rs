@@ -36,8 +36,11 @@ impl Cluster {
         let cib = &self.cib;
         let state = status::find_state(cib, node).into_iter();
         let is_doubtful = |history| {
-            let code = status::final_failure(cib, history).and_then(|entry| entry.code());
-            code.is_some_and(|code| !ABSENT.contains(&ResultCode(code)))
+            status::final_failure(cib, history).is_some_and(|entry| {
+                // A recurring monitor asks with the configured parameters. An unmanaged service keeps its earlier ones.
+                entry.interval_ms() != Some(0)
+                    || entry.code().is_some_and(|code| !ABSENT.contains(&ResultCode(code)))
+            })
         };
         let histories = state.flat_map(|state| status::histories(cib, state));
         let services = histories
