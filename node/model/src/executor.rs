@@ -368,7 +368,7 @@ impl Executor {
             self.is_inventory_current = false;
             self.plan_looks(now_ms);
             self.send_services(from, out);
-            reports.extend(self.outbox.values().cloned());
+            reports = self.unacknowledged();
         }
         let under_way = self.ledger.iter().filter(|(_, e)| matches!(e, KnownOrder::UnderWay));
         let under_way = under_way.map(|(key, _)| *key).collect();

@@ -126,11 +126,27 @@ impl Executor {
         }
     }
 
+    /// The reports that no leader has acknowledged. One that has found a service before the latest boot now says that it is
+    /// gone: nothing else in it tells the cluster that it is about an earlier tenure.
+    pub(super) fn unacknowledged(&self) -> Vec<Report> {
+        let ended = self.holdings.before_boot();
+        let mut reports = Vec::from_iter(self.outbox.values().cloned());
+        for report in
+            reports.iter_mut().filter(|it| it.task == REMAINS && ended.contains(&it.resource))
+        {
+            report.outcome = gone();
+        }
+        reports
+    }
+
     /// Notes that nothing runs any more of what was held: an executor that is started next must know.
     pub(super) fn report_gone(&mut self, resource: &str, out: &mut Effects) {
-        let outcome = Outcome::new(ResultCode::NOT_RUNNING, Status::Done, "");
         let what = (resource.to_owned(), REMAINS.to_owned(), 0);
         let key = OrderKey { transition: 0, action: 0 };
-        self.report(key, true, what, outcome, out);
+        self.report(key, true, what, gone(), out);
     }
+}
+
+fn gone() -> Outcome {
+    Outcome::new(ResultCode::NOT_RUNNING, Status::Done, "")
 }
