@@ -142,12 +142,6 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "end_late_maintenance",
     ),
     (
-        "An operator restarts a machine that was only cut off its storage, if its journal has missed records.",
-        Unknowable,
-        "runbooks.rs",
-        "OldJournal",
-    ),
-    (
         "No node fences itself, so an operator cleans up a failed stop on a cluster's only node.",
         Limit,
         "check/settled.rs",

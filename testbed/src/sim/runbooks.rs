@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use lockstep_consensus::random::Random;
 use lockstep_node::cluster::command::{Cleanup, Command};
-use lockstep_node::controller::{ByHand, CONFIRMATION_MS, Exclusion, Input};
+use lockstep_node::controller::{ByHand, CONFIRMATION_MS, Input};
 
 use super::members::{FEWEST, Membership};
 use super::scenario::Scenario;
@@ -222,13 +222,6 @@ impl World {
         let names = self.machines.iter().map(|machine| &machine.name);
         let held: Vec<String> =
             names.filter(|node| leader.core.cluster().is_held(node)).cloned().collect();
-        let exclusions = leader.core.exclusions().into_iter();
-        let outdated = exclusions.filter(|(_, why)| *why == Exclusion::OldJournal);
-        for machine in Vec::from_iter(outdated.filter_map(|(node, _)| self.machine_of(&node))) {
-            note!(self, "OPERATOR: restart the machine n{}", machine + 1);
-            self.power_off(machine);
-            self.after(1_000_000, Event::PowerOn(machine));
-        }
         for node in held {
             note!(self, "OPERATOR: let {node} in");
             self.submit_soon(Command::Cleanup {

@@ -32,11 +32,8 @@ const CIRCLE_S: u64 = 60;
 /// Plans that one change may lead to, for each machine. A machine can be tried, fenced and probed three times.
 const PLANS_PER_MACHINE: u64 = 40;
 
-/// Further plans for each second. Pauses allow for less.
+/// Further plans for each second. Failure timeouts and pauses allow for less.
 const PLANS_PER_SECOND: u64 = 2;
-
-/// Plans for the attempt that each `failure-timeout` asks for on each machine: to clear, start, score, promote and stop.
-const PLANS_PER_ATTEMPT: u64 = 6;
 
 /// Consecutive plans in which no agent is asked to change anything, for each machine: it joins, is probed, gets a score.
 const EMPTY_PLANS_PER_MACHINE: u64 = 10;
@@ -155,15 +152,12 @@ impl World {
         let checks = &self.checks.progress;
         let (empty, all) = (plans - checks.plans_at_work, plans - checks.step.1);
         let seconds = (self.now - checks.step.0) / SECOND_US;
-        let timeouts = self.configuration.resources.iter().filter_map(|it| it.failure_timeout_s);
-        let attempts = timeouts.min().map_or(0, |timeout_s| machines * seconds / timeout_s);
-        let further = (PLANS_PER_SECOND * seconds).max(PLANS_PER_ATTEMPT * attempts);
         if empty > EMPTY_PLANS_PER_MACHINE * machines {
             self.violate(
                 RULE,
                 format!("{empty} plans in a row have asked no agent to change anything"),
             );
-        } else if all > PLANS_PER_MACHINE * machines + further {
+        } else if all > PLANS_PER_MACHINE * machines + PLANS_PER_SECOND * seconds {
             self.violate(RULE, format!("one change has led to {all} plans in {seconds} s"));
         }
     }
