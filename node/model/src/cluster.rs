@@ -49,6 +49,7 @@ use fencing::senders::Senders;
 use levels::additions::Additions;
 use levels::versions::{Earlier, Versions};
 use life::Life;
+use nodes::journals::LatestServices;
 use nodes::rotation::Rotation;
 use plans::agreement::Agreement;
 use plans::history::{Endings, History};
@@ -172,6 +173,7 @@ pub struct Cluster {
     rotation: Rotation,
     inquiries: Inquiries,
     senders: Senders,
+    latest_services: LatestServices,
     derived: Derived,
     policy: Arc<dyn Policy>,
 }
@@ -228,6 +230,7 @@ impl Cluster {
             rotation: Rotation::default(),
             inquiries: Inquiries::new(),
             senders: Senders::new(),
+            latest_services: LatestServices::new(),
             additions: Additions::default(),
             derived: Derived::new(name),
             policy,

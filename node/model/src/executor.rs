@@ -14,7 +14,7 @@ use lockstep_base::process::Process;
 
 use crate::orders::{
     ConnectionId, FENCE, Fencing, FromExecutor, Operation, Order, OrderKey, OrderRefusal, Outcome,
-    REMAINS, Report, ToExecutor, Work,
+    REMAINS, Report, Roles, ToExecutor, Work,
 };
 
 mod holdings;
@@ -25,6 +25,7 @@ mod preemption;
 mod record;
 mod recovery;
 mod repeats;
+mod roles;
 mod runs;
 #[doc(hidden)]
 pub mod tenancy;
@@ -212,6 +213,7 @@ pub struct Executor {
     running: BTreeMap<RunId, Running>,
     repeats: BTreeMap<RepeatKey, Repeat>,
     holdings: Holdings,
+    roles: Roles,
     /// The time to ask about resources that no plan asked about.
     look_at_ms: Option<u64>,
     /// When a resource was last reported that no plan had asked about.

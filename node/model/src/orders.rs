@@ -28,3 +28,4 @@ pub use order::{Order, OrderKey, Report, Work};
 pub(crate) use outcome::UNKILLABLE;
 pub use outcome::{Outcome, ResultCode, Status};
 pub use remains::{Inventory, REMAINS, Remains, SENT_AS, SENT_FROM};
+pub(crate) use remains::{KnownRole, Roles, Stock};

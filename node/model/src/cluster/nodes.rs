@@ -1,6 +1,7 @@
 //! Nodes that come and go, and their attributes.
 
 pub mod hidden_attributes;
+pub(super) mod journals;
 pub(super) mod lives;
 mod locks;
 pub(super) mod membership;

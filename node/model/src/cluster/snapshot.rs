@@ -26,6 +26,7 @@ use super::fencing::senders::Senders;
 use super::levels::additions::Additions;
 use super::levels::versions::{Earlier, Versions};
 use super::life::Life;
+use super::nodes::journals::LatestServices;
 use super::nodes::rotation::Rotation;
 use super::plans::agreement::Agreement;
 use super::plans::carried::Carried;
@@ -72,7 +73,7 @@ struct Snapshot {
 /// the third, and layout 4 also the second.
 type Newest = (Snapshot, Earlier, Additions, OfLevel6);
 
-type OfLevel6 = (BTreeMap<String, Life>, Carrying, Rotation, Inquiries, Senders);
+type OfLevel6 = (BTreeMap<String, Life>, Carrying, Rotation, Inquiries, Senders, LatestServices);
 
 /// The actions that the latest plan and the one before it have taken along.
 type Carrying = [Vec<Carried>; 2];
@@ -249,6 +250,7 @@ impl Cluster {
             rotation,
             inquiries,
             senders,
+            latest_services,
             derived: _,
             policy: _,
         } = self;
@@ -281,8 +283,14 @@ impl Cluster {
         };
         let carried = [transition, previous]
             .map(|plan| plan.as_ref().map(Transition::carried).unwrap_or_default().to_vec());
-        let of_level_6 =
-            (lives.clone(), carried, rotation.clone(), inquiries.clone(), senders.clone());
+        let of_level_6 = (
+            lives.clone(),
+            carried,
+            rotation.clone(),
+            inquiries.clone(),
+            senders.clone(),
+            latest_services.clone(),
+        );
         let parts = (snapshot, earlier.clone(), additions.clone(), of_level_6);
         Frozen { layout: versions.layout(), parts }
     }
@@ -294,7 +302,8 @@ impl Cluster {
         policy: Arc<dyn Policy>,
     ) -> Result<Self, SnapshotError> {
         let (snapshot, earlier, additions, of_level_6) = decode(bytes)?;
-        let (lives, [carried, carried_before], rotation, inquiries, senders) = of_level_6;
+        let (lives, [carried, carried_before], rotation, inquiries, senders, latest_services) =
+            of_level_6;
         if snapshot.name != name {
             return Err(SnapshotError::OfAnother(snapshot.name));
         }
@@ -321,6 +330,7 @@ impl Cluster {
             rotation,
             inquiries,
             senders,
+            latest_services,
             earlier,
             additions,
             derived: Derived::new(name),

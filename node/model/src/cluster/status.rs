@@ -24,10 +24,9 @@ pub(super) use configured::{ensure_remote_node, listed};
 pub use configured::{spelled, spelled_among};
 #[doc(hidden)]
 pub use history::failed_stops;
-pub(crate) use history::is_role_known;
 pub(super) use history::{
-    Entry, agent_of, entries, final_failure, histories, history_or_trace, is_trace,
-    last_change_failed, leave_trace, remove_entries, role_in, suspect,
+    Entry, agent_of, entries, failed_at, final_failure, histories, history_or_trace, is_role_known,
+    is_trace, last_change_failed, leave_trace, remove_entries, renew_failure, role_in, suspect,
 };
 pub use history::{forget_resource, has_result, resource_history};
 pub use node::has_left_in_order;

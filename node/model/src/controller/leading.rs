@@ -65,7 +65,7 @@ struct Following {
     behind: Option<Behind>,
     /// The services that it holds, once it has named them.
     services: Option<Services>,
-    /// Whether its journal lacks reports of its machine's present boot, so that its services may be more.
+    /// Whether its journal may lack services of its machine's present boot.
     has_forgotten: bool,
     expectation: Expectation,
     is_dismissed: bool,
@@ -380,8 +380,8 @@ impl Controller {
         match message {
             FromExecutor::Holds { services, reported } => {
                 following.services = Some(services);
-                following.has_forgotten = self.cluster.is_same_boot(&node, peer.tenant())
-                    && self.cluster.nodes().get(&node).is_some_and(|it| it.applied > reported);
+                following.has_forgotten =
+                    self.cluster.has_forgotten(&node, peer.tenant(), reported);
             }
             FromExecutor::Expecting(services) => following.expectation.confirm(services),
             _ if leading.arrivals.intercepts(&node, &message) => {}

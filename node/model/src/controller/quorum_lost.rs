@@ -39,7 +39,7 @@ use super::health::PAUSE_IS_KNOWN_MS;
 use super::take_over::TakeOver;
 use super::{Controller, Effect, tell};
 use crate::cluster::{PendingAction, status};
-use crate::orders::{ConnectionId, FromExecutor, Inventory, Order, OrderRefusal, ToExecutor, Work};
+use crate::orders::{ConnectionId, FromExecutor, Order, OrderRefusal, Stock, ToExecutor, Work};
 
 /// Pause before an unanswered order is sent again, in milliseconds.
 const AGAIN_MS: u64 = 500;
@@ -273,6 +273,7 @@ impl Controller {
             cluster: &self.cluster,
             node,
             inventory,
+            roles: lost.inquiry.roles(),
             is_log_outdated,
             knows_migrations,
         };
@@ -436,7 +437,7 @@ impl Controller {
         };
         match (message, &mut lost.work) {
             (FromExecutor::Report(report), _) if lost.inquiry.has_asked(report.key) => {
-                let is_news = lost.inquiry.hear(Inventory::of(report).unwrap_or_default());
+                let is_news = lost.inquiry.hear(Stock::of(report).unwrap_or_default());
                 if is_news && lost.work.is_some() && lost.failure.is_none() {
                     lost.reconsider(now);
                 }

@@ -9,7 +9,7 @@ use super::holdings::{self, Recipient};
 use super::{Effects, Executor, Job, JobKind, LOOK_AFTER_MS};
 use crate::orders::tenure::Services;
 use crate::orders::{
-    Inventory, Order, OrderKey, Outcome, REMAINS, Remains, Report, ResultCode, Status, Work,
+    Inventory, Order, OrderKey, Outcome, REMAINS, Remains, Report, ResultCode, Status, Stock, Work,
 };
 
 impl Executor {
@@ -122,7 +122,7 @@ impl Executor {
             resource: String::new(),
             task: REMAINS.to_owned(),
             interval_ms: 0,
-            outcome: inventory.told(),
+            outcome: Stock { inventory, roles: self.known_roles() }.told(),
         }
     }
 

@@ -35,6 +35,7 @@ impl Executor {
             running: BTreeMap::new(),
             repeats: BTreeMap::new(),
             holdings: Holdings::default(),
+            roles: BTreeMap::new(),
             look_at_ms: None,
             found_ms: None,
             outbox: BTreeMap::new(),

@@ -235,6 +235,7 @@ impl Executor {
         let sequence = self.next_sequence;
         self.next_sequence += 1;
         let report = Report { sequence, key, repeated, resource, task, interval_ms, outcome };
+        self.note_role(&report);
         self.outbox.insert(sequence, report.clone());
         out.records.push(Record::Ended(report.clone()));
         let message = FromExecutor::Report(report.clone());

@@ -3,7 +3,7 @@
 use lockstep_base::process::KillScope;
 
 use super::*;
-use crate::orders::{AgentName, Inventory, ResultCode, Status};
+use crate::orders::{AgentName, Inventory, ResultCode, Status, Stock};
 
 mod holdings;
 mod notifications;
@@ -560,10 +560,36 @@ fn a_controller_without_quorum_is_told_what_runs_or_is_about_to_unless_another_o
     let [(NEXT_LEADER, FromExecutor::Report(answer))] = &effects.messages[..] else {
         panic!("{effects:?}");
     };
-    let inventory = Inventory::of(answer).unwrap();
+    let inventory = Stock::of(answer).unwrap().inventory;
     assert_eq!(inventory.running.into_keys().collect::<Vec<_>>(), ["db", "web"]);
     assert_eq!(inventory.newest_transition, 2);
     assert!(effects.records.is_empty() && effects.runs.is_empty());
+}
+
+#[test]
+fn it_knows_the_role_in_which_the_latest_operation_has_left_a_resource() {
+    use crate::orders::KnownRole::{Promoted, Unpromoted};
+    let mut rig = Rig::led_by(LEADER, 1);
+    let role = |rig: &Rig| rig.executor.known_roles().get("db").copied();
+    // The task, its exit code, and the roles while it runs and afterwards.
+    let steps = [
+        ("start", 0, Some(Unpromoted), Some(Unpromoted)),
+        ("promote", 1, Some(Promoted), Some(Promoted)),
+        ("demote", 1, Some(Promoted), Some(Promoted)),
+        ("monitor", 1, Some(Promoted), Some(Promoted)),
+        ("demote", 0, Some(Promoted), Some(Unpromoted)),
+        ("monitor", 8, Some(Unpromoted), Some(Promoted)),
+        ("stop", 0, Some(Promoted), None),
+        ("monitor", 0, None, Some(Unpromoted)),
+    ];
+    for (action, (task, code, during, after)) in (1..).zip(steps) {
+        let begun = rig.order(1, run(1, action, "db", task));
+        assert_eq!(role(&rig), during, "during {task}");
+        rig.end(begun.runs[0].run, Outcome::new(ResultCode(code), Status::Done, ""));
+        assert_eq!(role(&rig), after, "after {task} with code {code}");
+    }
+    rig.restart();
+    assert_eq!(role(&rig), None);
 }
 
 #[test]

@@ -77,13 +77,35 @@ pub struct Inventory {
     pub running: BTreeMap<String, Remains>,
 }
 
+/// The roles of the resources in an [`Inventory`], as far as the executor knows them. An older executor knows none.
+pub(crate) type Roles = BTreeMap<String, KnownRole>;
+
+/// The role in which the latest operation has left a resource.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum KnownRole {
+    Unpromoted,
+    /// Also while its promotion is under way, and after that has failed.
+    Promoted,
+}
+
+/// The whole answer of an executor. An older controller reads it as an [`Inventory`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Stock {
+    #[serde(flatten)]
+    pub(crate) inventory: Inventory,
+    #[serde(default)]
+    pub(crate) roles: Roles,
+}
+
 impl Inventory {
     /// The operation that asks for it.
     pub(crate) fn question() -> Operation {
         let agent = AgentName { class: String::new(), provider: None, kind: String::new() };
         Operation { resource: String::new(), ..Operation::alone(agent, REMAINS) }
     }
+}
 
+impl Stock {
     /// Puts this into the outcome of the question.
     pub(crate) fn told(&self) -> Outcome {
         let mut outcome = Outcome::new(ResultCode::OK, Status::Done, "");

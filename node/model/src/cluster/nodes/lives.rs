@@ -147,6 +147,7 @@ impl Cluster {
         let is_new_process = before.as_ref().is_none_or(|it| it.tenant.process != tenant.process);
         if was_up && !is_new_process {
             // It has joined before the group knew of tenures.
+            self.suspect_unknown(&node, services, news);
             return Ok(());
         }
         let is_new_tenure = before.is_none_or(|before| before.count != life.count);
@@ -174,6 +175,16 @@ impl Cluster {
         Ok(())
     }
 
+    /// Marks the services of an executor whose histories an earlier level has lost.
+    fn suspect_unknown(&mut self, node: &str, services: &Services, news: &mut Vec<What>) {
+        for (resource, service) in services {
+            if status::history_or_trace(&self.cib, node, resource).is_none() {
+                status::suspect(&mut self.cib, node, resource, &service.agent);
+                self.interrupt(&format!("{resource} may run on {node}"), news);
+            }
+        }
+    }
+
     /// Gives a node that joins its place in the configuration, and its record.
     fn list_node(&mut self, node: &str, tenant: Tenant, acknowledged: u64, news: &mut Vec<What>) {
         // An earlier level may have left some.
@@ -189,6 +200,9 @@ impl Cluster {
         // Reports of one journal are numbered across restarts of its executor.
         let known = self.nodes.get(node).filter(|known| known.journal == tenant.journal);
         let applied = known.map_or(acknowledged, |known| known.applied);
+        if known.is_none() {
+            self.latest_services.remove(node);
+        }
         let (journal, incarnation) = (tenant.journal, tenant.process);
         let record = NodeRecord { id, journal, incarnation, applied, online: true };
         self.nodes.insert(node.to_owned(), record);

@@ -197,6 +197,7 @@ impl Cluster {
         self.interrupt(&format!("node {node} was removed"), news);
         self.nodes.remove(node);
         self.lives.remove(node);
+        self.latest_services.remove(node);
         self.joined_after.remove(node);
         self.fencing_failures.remove(node);
         self.additions.fencing_loops.forget(node);

@@ -37,6 +37,7 @@ impl Cluster {
             return Err(Refusal::Superseded);
         }
         record.applied = report.sequence;
+        self.note_new_service(node, &report);
         self.discount_late_pill(&mut report);
         // The time of the log, at which the cluster could react. Otherwise a failure might count as
         // expired, because a node's clock is behind or there was no leader.

@@ -1,17 +1,22 @@
-//! Has a resource probed if a failure is cleared before anything was done about it.
+//! Handles failures that expire before anything was done about them.
 //!
 //! A failed stop is normally followed by a fencing, and a failed start by a stop. If `failure-timeout` ends first, the
 //! engine ignores the failure. It would then trust the results before it, although the failed operation may have
-//! started or stopped the service, and has ended its monitors.
+//! started or stopped the service, and has ended its monitors. So the resource is probed.
+//!
+//! A failure does not expire while its stop only waits for other actions. Otherwise the instances of a clone could take
+//! turns at being probed and failing, and none of them would ever be stopped.
 
 use lockstep_engine::action::Task;
-use lockstep_engine::graph::{Graph, GraphAction};
+use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
+use lockstep_engine::time::Timestamp;
 
 use super::unasked;
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::action::{self, is_probe};
-use crate::cluster::plans::transition::Transition;
+use crate::cluster::plans::carried::Carried;
+use crate::cluster::plans::transition::{Progress, Transition};
 use crate::cluster::{Cluster, base_name, status, upkeep};
 
 /// A resource on a node.
@@ -22,6 +27,38 @@ struct Place<'a> {
 }
 
 impl Cluster {
+    /// Before a plan: renews the failures whose stops have not begun, and which the engine would now leave alone.
+    pub(in crate::cluster) fn renew_unhandled(&mut self, now: Timestamp, carried: &[Carried]) {
+        let Some(plan) = &self.transition else { return };
+        let goes_on = |stop: &GraphAction| {
+            carried
+                .iter()
+                .any(|it| (&it.action().key, &it.action().node) == (&stop.key, &stop.node))
+        };
+        let stops =
+            plan.all_progress().iter().zip(&plan.graph.synapses).filter(|(progress, it)| {
+                **progress != Progress::Done
+                    && (it.action.kind, it.action.to_task())
+                        == (GraphActionKind::Resource, Task::Stop)
+                    && !goes_on(&it.action)
+            });
+        let has_failed_earlier = |place: &Place<'_>| {
+            status::failed_at(&self.cib, place.node, place.resource)
+                .is_some_and(|at| at < self.clock)
+        };
+        let waiting: Vec<_> =
+            stops.filter_map(|(_, it)| Place::of(&it.action)).filter(has_failed_earlier).collect();
+        if waiting.is_empty() {
+            return;
+        }
+        let Ok(next) = self.policy.plan(&self.cib, self.planned, now, self.versions.level()) else {
+            return;
+        };
+        for place in waiting.into_iter().filter(|place| !place.is_stopped_by(&next.graph)) {
+            status::renew_failure(&mut self.cib, place.node, place.resource, self.clock);
+        }
+    }
+
     /// After the present plan has cleared failures: forgets the histories that end with one of them.
     pub(in crate::cluster) fn probe_unhandled(
         &mut self,

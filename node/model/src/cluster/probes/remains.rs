@@ -12,10 +12,9 @@ use lockstep_engine::parse::Document;
 use super::migrations;
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
-use crate::cluster::plans::action::is_on;
 use crate::cluster::plans::policy::ActionResult;
 use crate::cluster::{Cluster, status};
-use crate::orders::{AgentName, OrderKey, Remains, Report, ResultCode};
+use crate::orders::{AgentName, KnownRole, OrderKey, Remains, Report, ResultCode};
 
 impl Cluster {
     /// Applies a report about a resource that another agent left running. Returns whether the
@@ -100,10 +99,7 @@ impl Cluster {
         resource: &str,
         news: &mut Vec<What>,
     ) {
-        let history = status::resource_history(&self.cib, node, resource);
-        let level = self.versions.level();
-        if history
-            .is_some_and(|history| status::role_in(&self.cib, history, level) != Role::Stopped)
+        if self.role_on(&self.cib, node, resource) != Role::Stopped
             && !status::last_change_failed(&self.cib, node, resource)
         {
             news.append(&mut migrations::forget_targets(&mut self.cib, node, resource));
@@ -113,7 +109,6 @@ impl Cluster {
     }
 
     /// Makes `cib`, a copy of the present state, say that a resource runs on a node if it does not say so already.
-    /// The same for a promotion whose result is not in the log.
     pub(crate) fn assume_running(
         &self,
         cib: &mut Document,
@@ -121,38 +116,53 @@ impl Cluster {
         resource: &str,
         remains: &Remains,
     ) {
-        let level = self.versions.level();
-        let history = status::resource_history(cib, node, resource);
-        let role = history.map_or(Role::Stopped, |history| status::role_in(cib, history, level));
-        let is_promoted = remains.task == "promote" || self.is_being_promoted(node, resource);
-        // The engine would recover a failure in its own way, or overlook one that has expired.
-        let has_failed = role == Role::Promoted && status::last_change_failed(cib, node, resource);
-        let task = match role {
-            Role::Promoted if has_failed => "promote",
-            Role::Promoted => return,
-            _ if is_promoted => "promote",
-            Role::Stopped => "start",
-            _ => return,
-        };
-        if role == Role::Stopped || has_failed {
-            status::forget_resource(cib, node, resource);
+        if self.role_on(cib, node, resource) == Role::Stopped {
+            self.assume_success(cib, node, resource, remains, "start");
         }
+    }
+
+    /// The same for the role that the node's executor has named.
+    pub(crate) fn assume_role(
+        &self,
+        cib: &mut Document,
+        node: &str,
+        resource: &str,
+        remains: &Remains,
+        role: KnownRole,
+    ) {
+        let shown = self.role_on(cib, node, resource);
+        let has_failed = status::last_change_failed(cib, node, resource);
+        let task = match (role, shown) {
+            (KnownRole::Promoted, Role::Promoted) if !has_failed => return,
+            // The engine would recover a failure in its own way, or overlook one that has expired.
+            (KnownRole::Promoted, _) => "promote",
+            (KnownRole::Unpromoted, Role::Stopped | Role::Promoted) => "start",
+            (KnownRole::Unpromoted, _) => return,
+        };
+        self.assume_success(cib, node, resource, remains, task);
+    }
+
+    pub(in crate::cluster) fn role_on(&self, cib: &Document, node: &str, resource: &str) -> Role {
+        let history = status::resource_history(cib, node, resource);
+        history.map_or(Role::Stopped, |it| status::role_in(cib, it, self.versions.level()))
+    }
+
+    /// Replaces the history of a resource by one successful operation.
+    fn assume_success(
+        &self,
+        cib: &mut Document,
+        node: &str,
+        resource: &str,
+        remains: &Remains,
+        task: &str,
+    ) {
+        status::forget_resource(cib, node, resource);
         let key = OrderKey { transition: self.planned(), action: 0 };
         let result = self.assumed_success(node, key, ResultCode::OK.0);
         let remains = Remains { task: task.to_owned(), ..remains.clone() };
         let uuid = status::node_id(cib, node).unwrap_or_default();
         let on = NodeRef { name: node.to_owned(), uuid };
         self.policy.record(cib, &action(resource, &remains, on, key), &result);
-    }
-
-    fn is_being_promoted(&self, node: &str, resource: &str) -> bool {
-        let mut ready =
-            self.transition.iter().flat_map(|plan| plan.ready().map(|at| plan.action(at)));
-        ready.any(|action| {
-            action.task == "promote"
-                && is_on(action, node)
-                && action.primitive.as_ref().is_some_and(|primitive| primitive.id == resource)
-        })
     }
 
     /// Writes the history of a running resource that no plan asked about.

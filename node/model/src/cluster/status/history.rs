@@ -210,7 +210,7 @@ pub(in crate::cluster) fn suspect(
 }
 
 /// Whether anything is known about a resource on a node except notifications.
-pub(crate) fn is_role_known(cib: &Document, node: &str, resource: &str) -> bool {
+pub(in crate::cluster) fn is_role_known(cib: &Document, node: &str, resource: &str) -> bool {
     let history = resource_history(cib, node, resource);
     history.is_some_and(|history| entries(cib, history).any(|entry| entry.task() != "notify"))
 }
@@ -247,6 +247,21 @@ pub(in crate::cluster) fn role_in(cib: &Document, history: ElementId, level: u16
 pub(in crate::cluster) fn final_failure(cib: &Document, history: ElementId) -> Option<Entry<'_>> {
     let all = entries(cib, history).filter(|entry| entry.task() != "notify");
     all.max_by_key(|entry| (entry.call(), entry.has_failed())).filter(|entry| entry.has_failed())
+}
+
+/// The time of the failure with which a history ends.
+pub(in crate::cluster) fn failed_at(cib: &Document, node: &str, resource: &str) -> Option<i64> {
+    final_failure(cib, resource_history(cib, node, resource)?)?.text("last-rc-change").parse().ok()
+}
+
+/// Gives the failure with which a history ends a later time, from which `failure-timeout` counts.
+pub(in crate::cluster) fn renew_failure(cib: &mut Document, node: &str, resource: &str, now: i64) {
+    let Some(history) = resource_history(cib, node, resource) else { return };
+    let Some(latest) = final_failure(cib, history).map(Entry::call) else { return };
+    let failed = entries(cib, history).filter(|it| it.call() == latest && it.has_failed());
+    for entry in Vec::from_iter(failed.map(|entry| entry.element)) {
+        cib.set_attr(entry, "last-rc-change", &now.to_string());
+    }
 }
 
 /// The nodes and resources whose histories end with a failed stop. Those services may still run.

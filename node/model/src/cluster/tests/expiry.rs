@@ -53,14 +53,19 @@ fn fail_starts(rig: &mut Rig) {
     }
 }
 
-/// A cluster whose latest plan has cleared a failed start.
-fn after_expiry(settings: Settings) -> Rig {
+fn after_failed_start(settings: Settings) -> Rig {
     let cluster = Cluster::new("test", 1, Arc::new(Engine)).founded_at(VERSION);
     let mut rig = Rig { replicas: vec![cluster], index: 1, events: Vec::new() };
     rig.apply(Command::Lead { controller: 1, term: 2 }).unwrap();
     rig.apply(Command::ReplaceConfig { expected: None, cib: settings.cib().into() }).unwrap();
     rig.up("n1", 10);
     fail_starts(&mut rig);
+    rig
+}
+
+/// A cluster whose latest plan has cleared a failed start.
+fn after_expiry(settings: Settings) -> Rig {
+    let mut rig = after_failed_start(settings);
     if settings.is_recovered {
         fail_starts(&mut rig);
     }
@@ -111,6 +116,18 @@ fn a_failure_that_expires_before_its_recovery_has_the_resource_probed() {
     assert!(rig.transition().aborted.is_some());
     rig.plan();
     assert!(rig.transition().graph.synapses.iter().any(|synapse| is_probe(&synapse.action)));
+}
+
+#[test]
+fn a_failure_does_not_expire_while_its_stop_has_not_begun() {
+    let mut rig = after_failed_start(UNHANDLED);
+    rig.plan();
+    rig.index += 2 * 3600;
+    rig.plan();
+    let tasks = rig.transition().graph.synapses.iter().map(|it| it.action.task.as_str());
+    assert!(
+        tasks.clone().any(|it| it == "stop") && tasks.clone().all(|it| it != "clear_failcount")
+    );
 }
 
 #[test]

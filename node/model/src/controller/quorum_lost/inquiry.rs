@@ -7,7 +7,7 @@ use lockstep_base::moment::Moment;
 
 use super::AGAIN_MS;
 use super::steps::Attempt;
-use crate::orders::{Inventory, Order, OrderKey, REMAINS, Work};
+use crate::orders::{Inventory, KnownRole, Order, OrderKey, REMAINS, Roles, Stock, Work};
 
 /// Number of questions after which the policy begins without an answer.
 const QUESTIONS: u64 = 4;
@@ -18,6 +18,8 @@ pub(super) struct Inquiry {
     latest: Option<(OrderKey, u64)>,
     questions: u64,
     answer: Answer,
+    /// The roles in the latest answer.
+    roles: Roles,
     /// Whether the executor has also refused to answer after it had carried out all steps.
     is_refused_again: bool,
 }
@@ -51,6 +53,10 @@ impl Inquiry {
         &self.answer
     }
 
+    pub(super) fn roles(&self) -> &Roles {
+        &self.roles
+    }
+
     pub(super) fn is_answered(&self) -> bool {
         matches!(self.answer, Answer::Given(_))
     }
@@ -74,16 +80,20 @@ impl Inquiry {
     }
 
     /// Records an answer. Returns whether a leader may have started or promoted something since the previous one.
-    pub(super) fn hear(&mut self, inventory: Inventory) -> bool {
+    pub(super) fn hear(&mut self, Stock { inventory, roles }: Stock) -> bool {
+        let is_newly_promoted = |(name, role): (&String, &KnownRole)| {
+            *role == KnownRole::Promoted && self.roles.get(name) != Some(role)
+        };
         let is_news = match &self.answer {
             Answer::Awaited | Answer::Refused => true,
             Answer::Given(known) => {
                 let planned = self.latest.map_or(0, |(key, _)| key.transition);
                 inventory.newest_transition > known.newest_transition.max(planned)
                     || inventory.running.keys().any(|name| !known.running.contains_key(name))
+                    || roles.iter().any(is_newly_promoted)
             }
         };
-        self.answer = Answer::Given(inventory);
+        (self.answer, self.roles) = (Answer::Given(inventory), roles);
         is_news
     }
 

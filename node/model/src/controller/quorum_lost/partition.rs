@@ -49,13 +49,13 @@ impl Controller {
             status::forget_resource(&mut cib, node, resource);
             status::forget_resource(&mut cib, node, base_name(resource));
         }
-        if let Some(Answer::Given(inventory)) =
-            self.quorum_lost.as_ref().map(|lost| lost.inquiry.answer())
-        {
-            let running =
-                inventory.running.iter().filter(|(name, _)| changed.running.contains(*name));
-            for (resource, remains) in running {
-                self.cluster.assume_running(&mut cib, node, resource, remains);
+        let Some(inquiry) = self.quorum_lost.as_ref().map(|lost| &lost.inquiry) else { return cib };
+        let Answer::Given(inventory) = inquiry.answer() else { return cib };
+        let running = inventory.running.iter().filter(|(name, _)| changed.running.contains(*name));
+        for (resource, remains) in running {
+            match inquiry.roles().get(resource).filter(|_| !changed.demoted.contains(resource)) {
+                Some(role) => self.cluster.assume_role(&mut cib, node, resource, remains, *role),
+                None => self.cluster.assume_running(&mut cib, node, resource, remains),
             }
         }
         cib

@@ -17,7 +17,7 @@ use crate::cluster::plans::action::{is_on, resource};
 use crate::cluster::plans::policy::{Policy, guarded};
 use crate::cluster::{Cluster, base_name, status};
 use crate::edit::{self, nvpairs, option};
-use crate::orders::{AgentName, Inventory, Remains};
+use crate::orders::{AgentName, Inventory, KnownRole, Remains, Roles};
 
 /// What a controller without a quorum knows about its node.
 pub(super) struct Situation<'a> {
@@ -25,6 +25,7 @@ pub(super) struct Situation<'a> {
     pub(super) node: &'a str,
     /// The executor's answer, if it gave one.
     pub(super) inventory: Option<&'a Inventory>,
+    pub(super) roles: &'a Roles,
     /// Whether resources may have stopped without the log's knowledge, for example by a boot.
     pub(super) is_log_outdated: bool,
     /// Whether the executor is told of each migration to this node before it begins.
@@ -40,7 +41,7 @@ impl Situation<'_> {
         attempt: Attempt,
         now: Moment,
     ) -> Result<Steps, String> {
-        let Self { cluster, node, inventory, is_log_outdated, knows_migrations } = *self;
+        let Self { cluster, node, inventory, is_log_outdated, knows_migrations, .. } = *self;
         // A controller may have missed the first configuration, under which its executor has started services.
         let runs_nothing = inventory.is_none_or(|inventory| inventory.running.is_empty());
         if !cluster.is_configured() && runs_nothing && goal == Goal::Leave
@@ -64,9 +65,7 @@ impl Situation<'_> {
         }
         let running = inventory.iter().flat_map(|inventory| &inventory.running);
         for (resource, remains) in running.chain(&may_have_arrived) {
-            let promoted = (goal == Goal::Policy && self.may_have_promoted(resource))
-                .then(|| Remains { task: "promote".to_owned(), ..remains.clone() });
-            cluster.assume_running(&mut cib, node, resource, promoted.as_ref().unwrap_or(remains));
+            cluster.assume_role(&mut cib, node, resource, remains, self.role_of(resource));
         }
         if goal == Goal::Policy {
             cib.set_attr(cib.root(), "have-quorum", "0");
@@ -114,19 +113,13 @@ impl Situation<'_> {
         self.inventory.is_some_and(|all| all.newest_transition > self.cluster.planned())
     }
 
-    /// Whether a resource may have been promoted here without this controller's knowledge. The executor does not tell roles.
-    fn may_have_promoted(&self, name: &str) -> bool {
-        let (cluster, cib) = (self.cluster, self.cluster.cib());
-        if self.has_missed_plans() || !status::is_role_known(cib, self.node, name) {
-            return edit::resource(cib, base_name(name))
-                .is_some_and(|it| edit::is_promotable(cib, it));
-        }
-        let synapses = cluster.transition().into_iter().flat_map(|plan| &plan.graph.synapses);
-        synapses.map(|synapse| &synapse.action).any(|action| {
-            action.to_task() == Task::Promote
-                && is_on(action, self.node)
-                && resource(action) == Some(base_name(name))
-        })
+    /// The role from which a resource is taken down. A needless demotion does less harm than a missing one.
+    fn role_of(&self, name: &str) -> KnownRole {
+        let cib = self.cluster.cib();
+        let is_promotable =
+            edit::resource(cib, base_name(name)).is_some_and(|it| edit::is_promotable(cib, it));
+        let role = self.roles.get(name).copied().unwrap_or(KnownRole::Promoted);
+        if is_promotable { role } else { KnownRole::Unpromoted }
     }
 }
 

@@ -11,7 +11,7 @@ use crate::cluster::testing::{Scripted, Step as Written, cluster_step, graph, ps
 use crate::controller::testing::Sim;
 use crate::controller::testing::follower::{PATIENCE, refusal, report};
 use crate::controller::{Input, Settings, TakeOverAnswer};
-use crate::orders::{AgentName, OrderKey, Outcome, Remains, Report, ResultCode, Status};
+use crate::orders::{AgentName, Inventory, OrderKey, Outcome, Remains, Report, ResultCode, Status};
 use crate::policy::Engine;
 
 /// The orders for the own executor, and what becomes of the node.

@@ -9,7 +9,7 @@ use crate::cluster::plans::action::expected_code;
 use crate::controller::{Controller, Effect, Input, Joined, Patience, Settings};
 use crate::orders::{
     ConnectionId, FromExecutor, OrderKey, OrderRefusal, Outcome, REMAINS, Report, ResultCode,
-    Status, ToExecutor,
+    Status, Stock, ToExecutor,
 };
 
 /// The connection of the follower's own executor.
@@ -73,7 +73,10 @@ impl Sim {
             return None;
         }
         let message = match &self.inventory {
-            Some(inventory) => FromExecutor::Report(report(order.key, inventory.told())),
+            Some(inventory) => {
+                let stock = Stock { inventory: inventory.clone(), ..Stock::default() };
+                FromExecutor::Report(report(order.key, stock.told()))
+            }
             None => refusal(order.key),
         };
         Some(Input::Heard { connection: *connection, message })
