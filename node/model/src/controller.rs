@@ -68,8 +68,10 @@ use absence::Absence;
 use announcements::Soundings;
 use boot_grace::FollowedTerms;
 use departure::Leaving;
+use fencing::last_vote::Postponed;
 use fencing::late_effects::LateEffects;
 use fencing::resets::Countdowns;
+use fencing::retry::Retries;
 use health::{Health, Measured, Observations};
 use leading::Leading;
 use namesakes::Namesake;
@@ -382,7 +384,10 @@ pub struct Controller {
     /// The nodes whose controllers vote, if the shell has named them.
     voting_nodes: BTreeSet<String>,
     observations: Observations,
+    /// This and the next three are the waits before fencings. They outlast terms, or elections could prolong them for ever.
     late_effects: LateEffects,
+    retries: Retries,
+    postponed: Postponed,
     countdowns: Countdowns,
     inspections: u64,
 }
@@ -424,6 +429,8 @@ impl Controller {
             voting_nodes: BTreeSet::new(),
             observations: Observations::default(),
             late_effects: LateEffects::default(),
+            retries: Retries::default(),
+            postponed: Postponed::default(),
             countdowns: Countdowns::default(),
             inspections: 0,
         }
@@ -634,6 +641,8 @@ impl Controller {
         }
         self.followed.applied(&command);
         self.late_effects.applied(&command, at, &self.cluster, now);
+        self.retries.applied(&command, &self.cluster, now.monotonic_ms);
+        self.postponed.forget_ended(&self.cluster);
         self.own.applied(&command, &self.settings);
         if let Some(leading) = &mut self.leading {
             leading.repeats.applied(&command, &applied.events, &self.cluster, now.monotonic_ms);
@@ -649,8 +658,6 @@ impl Controller {
         if let Some(leading) = &mut self.leading {
             let now_ms = now.monotonic_ms;
             leading.applied(&command, self.settings.id, self.term, now_ms);
-            leading.retries.applied(&command, &self.cluster, now_ms);
-            leading.postponed.forget_ended(&self.cluster);
             if let Command::Report { node, report, .. } = &command {
                 if accepted {
                     cause = leading.ended(report);

@@ -10,7 +10,10 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 
 use super::assignment::{self, Assignment};
-use super::fencing::{self, last_vote, late_effects::LateEffects, resets};
+use super::fencing::last_vote::Postponed;
+use super::fencing::late_effects::LateEffects;
+use super::fencing::retry::Retries;
+use super::fencing::{self, last_vote, resets};
 use super::leading::Leading;
 use super::limits::{Bounds, Jobs, Limits};
 use super::open_orders::OpenOrder;
@@ -128,6 +131,8 @@ struct Dispatch<'a> {
     voting_nodes: &'a BTreeSet<String>,
     answering: &'a BTreeSet<String>,
     late_effects: &'a LateEffects,
+    retries: &'a Retries,
+    postponed: &'a Postponed,
     awaited: Option<&'a str>,
     limits: Limits<'a>,
 }
@@ -185,7 +190,7 @@ impl Dispatch<'_> {
             }
             if self.peers.contains_key(&node.name)
                 && last_vote::is_spared(action, cluster, self.voting_nodes, self.answering)
-                && let left_s @ (None | Some(1..)) = leading.postponed.left_s(action, now)
+                && let left_s @ (None | Some(1..)) = self.postponed.left_s(action, now)
             {
                 return Next::Wait(Wait::Quorum { node: node.name.clone(), left_s });
             }
@@ -201,12 +206,12 @@ impl Dispatch<'_> {
                 Some(_) => return Next::Wait(Wait::LateEffect { node: node.name.clone() }),
                 None => {}
             }
-            let lacks_device = leading.retries.lacks_device(&node.name);
+            let lacks_device = self.retries.lacks_device(&node.name);
             if let Some(wait_ms) = resets::wait_ms(action, cluster, lacks_device) {
                 return Next::AwaitReset { node: node.name.clone(), wait_ms };
             }
         }
-        let is_allowed = |node: &str| leading.retries.allow(action, node);
+        let is_allowed = |node: &str| self.retries.allow(action, node);
         // A silent executor may have an unfencing already. If another one did it, services would start, and the first
         // could give them their storage back after their node was fenced.
         let is_bound = is_unfencing(action);
@@ -256,7 +261,7 @@ impl Dispatch<'_> {
     fn may_fence(&self, action: &GraphAction, leading: &Leading, now: Moment) -> bool {
         let node = action.node.as_ref().map_or("", |node| node.name.as_str());
         let under_way = self.limits.under_way(&leading.open_orders);
-        !leading.retries.is_pausing(node, now.monotonic_ms)
+        !self.retries.is_pausing(node, now.monotonic_ms)
             && !fencing::has_to_wait(action, self.cluster, under_way)
     }
 }
@@ -300,10 +305,12 @@ impl Controller {
             voting_nodes: &self.voting_nodes,
             answering: &self.answering,
             late_effects: &self.late_effects,
+            retries: &self.retries,
+            postponed: &self.postponed,
             awaited: round.awaited.as_deref(),
             limits,
         };
-        let mut fencings = Vec::new();
+        let (mut fencings, mut spared) = (Vec::new(), Vec::new());
         while let Some(synapse) =
             candidates.next_with_room(|node| limits.has_room(node, &round.jobs))
         {
@@ -316,7 +323,7 @@ impl Controller {
             self.inspections += 1;
             let key = transition.order_of(synapse);
             match dispatch.decide(synapse, leading, &round.jobs, now) {
-                Next::Wait(Wait::Quorum { node, .. }) => leading.postponed.note(node, now),
+                Next::Wait(Wait::Quorum { node, .. }) => spared.push(node),
                 Next::Nothing | Next::Wait(_) => {}
                 Next::AwaitReset { node, wait_ms } => {
                     leading.resets.insert(key, self.countdowns.reset(key, wait_ms, now));
@@ -346,6 +353,7 @@ impl Controller {
         for (node, key, action) in fencings {
             self.late_effects.sent((&node, key), action, &self.cluster, now);
         }
+        spared.into_iter().for_each(|node| self.postponed.note(node, now));
         leading.round = Some(round);
     }
 
@@ -364,6 +372,8 @@ impl Controller {
             voting_nodes: &self.voting_nodes,
             answering: &self.answering,
             late_effects: &self.late_effects,
+            retries: &self.retries,
+            postponed: &self.postponed,
             awaited: awaited.as_deref(),
             limits,
         };

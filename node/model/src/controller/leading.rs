@@ -16,9 +16,7 @@ use self::migrations::{Expectation, Migrations};
 use self::planning::Proposed;
 use super::connections::Pending;
 use super::delays::Delays;
-use super::fencing::last_vote::Postponed;
 use super::fencing::resets::Reset;
-use super::fencing::retry::Retries;
 use super::health::Cures;
 use super::open_orders::{OpenOrder, Unanswered};
 use super::repeats::Repeats;
@@ -113,9 +111,6 @@ pub(super) struct Leading {
     pub(super) planned_at_ms: u64,
     /// When something last happened that may affect the plan.
     pub(super) changed_at_ms: u64,
-    /// Failed fencings that will be repeated.
-    pub(super) retries: Retries,
-    pub(super) postponed: Postponed,
     pub(super) repeats: Repeats,
     pub(super) cures: Cures,
     pub(super) arrivals: Arrivals,
@@ -187,8 +182,6 @@ impl Leading {
             origins: None,
             planned_at_ms: now_ms,
             changed_at_ms: now_ms,
-            retries: Retries::default(),
-            postponed: Postponed::default(),
             repeats: Repeats::default(),
             cures: Cures::default(),
             arrivals: Arrivals::default(),

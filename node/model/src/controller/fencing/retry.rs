@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_engine::graph::GraphAction;
 
 use crate::cluster::Cluster;
-use crate::cluster::command::Command;
+use crate::cluster::command::{Command, NodeNews};
 use crate::cluster::fencing::self_fencing::is_unfencing;
 use crate::orders::{FENCE, OrderKey, Status};
 
@@ -82,6 +82,7 @@ impl Retries {
                 | Command::PatchConfig { .. }
                 | Command::Disable { .. }
                 | Command::NodeUp { .. }
+                | Command::Life { news: NodeNews::Hello { .. }, .. }
                 | Command::SetAttribute { .. }
                 | Command::Cleanup { .. }
                 | Command::Fence { .. }

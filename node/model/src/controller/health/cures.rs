@@ -24,6 +24,8 @@ const AGAIN_MS: u64 = 10_000;
 pub(in crate::controller) struct Cures {
     /// When the lead was last offered to each node.
     handed_over_ms: BTreeMap<String, u64>,
+    /// Since when another controller has been healthier without a break.
+    surpassed_ms: Option<u64>,
     /// When each node was last found unsteady.
     unsteady_ms: BTreeMap<String, u64>,
     marked_ms: Option<u64>,
@@ -104,8 +106,17 @@ impl Controller {
                 && !self.cluster.is_to_be_fenced(&report.node)
         });
         let rated = candidates.map(|(report, _)| (handicap(report), &report.node));
-        let (best, to) = rated.min().filter(|(best, _)| *best < own && !best.cannot_write)?;
-        let handed_over_ms = &mut self.leading.as_mut()?.cures.handed_over_ms;
+        let better = rated.min().filter(|(best, _)| *best < own && !best.cannot_write);
+        let Cures { handed_over_ms, surpassed_ms, .. } = &mut self.leading.as_mut()?.cures;
+        *surpassed_ms = better.and(surpassed_ms.or(Some(now.monotonic_ms)));
+        let ((best, to), since_ms) = better.zip(*surpassed_ms)?;
+        // A machine that keeps restarting reaches now this controller first, and now another one.
+        let is_online = |node: &str| self.cluster.nodes().get(node).is_some_and(|it| it.online);
+        let is_urgent = seen.own.unheard().into_iter().any(is_online)
+            || Handicap { unheard: own.unheard, ..best } < own;
+        if !is_urgent && is_within(RECONNECTED_MS, since_ms, now) {
+            return None;
+        }
         handed_over_ms.retain(|_, at_ms| is_within(AGAIN_MS, *at_ms, now));
         // Of two voters, each needs the other one anyway. But only one of them may hear both executors.
         if self.voting_nodes.len() < 3 && !own.is_closed || handed_over_ms.contains_key(to) {

@@ -42,6 +42,18 @@ fn the_next_leader_waits_for_whoever_fences_and_believes_him() {
     assert_eq!(sim.leading().cluster().fencings().iter().count(), 1);
 }
 
+#[test]
+fn elections_do_not_prolong_the_pause_after_a_failed_fencing() {
+    let fence = [cluster_step("stonith", "n3", &[])];
+    let mut sim = fencing_with(&[&[], &fence, &fence]);
+    sim.end("n1", "2:1", 1);
+    sim.pass_time(600);
+    sim.elect(1);
+    assert!(sim.running_orders().is_empty());
+    sim.pass_time(600);
+    assert_eq!(sim.running_orders(), ["3:1"]);
+}
+
 /// Of two machines, the one that was just reset may be the next leader.
 #[test]
 fn a_new_leader_waits_for_the_only_node_that_can_fence_to_connect() {
