@@ -402,7 +402,7 @@ impl Controller {
                 "the executor of {node} is not connected, so its services may still run, and cannot be stopped"
             ));
         }
-        let done = if steps.stops() { "stopped" } else { "demoted" };
+        let done = steps.in_words();
         Some(match (&lost.failure, steps.all.is_empty()) {
             (Some(why), _) => format!("{node} has to fence itself: {why}"),
             (None, true) if !lost.has_ended => {

@@ -135,7 +135,9 @@ fn defect(
         .because(&format!(
             "its disk cannot be written: {why}. Its services are still watched, and can be moved"
         ))
-        .advised(format!("free some space on {on}, or repair its storage")),
+        .advised(format!(
+            "free some space on {on}, or repair its storage. If that takes long, put it into standby"
+        )),
         (_, Verdict::LostKeys { missing }) => lost_keys(&on, missing),
         _ => return None,
     };

@@ -21,6 +21,7 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::task::AbortHandle;
 
 use super::keeper::Keeper;
+use super::stall::may_block;
 use crate::api::connections::{self, Admitted, MAX_CONNECTIONS};
 use crate::host::agent::{Callbacks, Site, TOOLS};
 use crate::host::fabric::Asked;
@@ -72,7 +73,10 @@ pub(super) fn serve(site: &Site, keeper: Keeper) -> Option<AbortHandle> {
 
 /// Makes the folder in which every tool's name is this program.
 fn link_tools(folder: &Path, program: &Path) -> std::io::Result<()> {
-    std::fs::create_dir_all(folder)?;
+    // On a frozen file system, even the attempt to make an existing folder waits.
+    if !folder.is_dir() {
+        std::fs::create_dir_all(folder)?;
+    }
     for name in TOOLS {
         let link = folder.join(name);
         if std::fs::read_link(&link).is_ok_and(|target| target == program) {
@@ -128,7 +132,7 @@ impl Listener for Trusted {
             // Waits after an error that would only come again.
             let accepted = tokio::time::timeout(QUIET, Listener::accept(&mut self.listener)).await;
             let Ok((stream, address)) = accepted else {
-                if let Err(error) = self.repair() {
+                if let Err(error) = may_block(|| self.repair()) {
                     tracing::error!(%error, "agents cannot ask the cluster");
                 }
                 continue;

@@ -114,7 +114,7 @@ impl Dialers {
         self.wanted.retain(|address, _| addresses.contains(address));
         let text: String = addresses.iter().map(|a| format!("{a}\n")).collect();
         // Only helps to find them again.
-        if let Err(error) = std::fs::write(&self.list, text) {
+        if let Err(error) = super::stall::may_block(|| std::fs::write(&self.list, text)) {
             tracing::debug!(%error, "cannot note where the controllers are");
         }
         addresses.into_iter().for_each(|address| self.dial(address));

@@ -14,6 +14,8 @@ use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::thread;
 use std::time::Duration;
 
+use tokio::runtime::{Handle, RuntimeFlavor};
+
 use lockstep_base::process::Process;
 
 /// Pause between two looks of the thread.
@@ -95,6 +97,14 @@ fn end_process() {
     let _ = told.recv_timeout(LAST_WORDS);
     // Anything milder waits for threads, or writes.
     Process::own().kill();
+}
+
+/// Does work that may wait for the disk. Meanwhile, another thread serves the connections, so the node does not look lost.
+pub(super) fn may_block<T>(work: impl FnOnce() -> T) -> T {
+    match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
+        Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(work),
+        _ => work(),
+    }
 }
 
 #[cfg(test)]

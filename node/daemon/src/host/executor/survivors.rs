@@ -146,7 +146,7 @@ impl Survivors {
             std::fs::write(&new, serde_json::to_vec(killed)?)?;
             std::fs::rename(&new, &self.path)
         };
-        if let Err(error) = write() {
+        if let Err(error) = super::stall::may_block(write) {
             tracing::warn!(%error, "the next executor will not know of agents that cannot be killed");
         }
     }

@@ -4,10 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use lockstep_model::checks::{ASKING, Check, Checklist, Chore, Demand, REPORT, REQUEST, Report};
-use lockstep_model::cluster::Cluster;
-use lockstep_model::cluster::command::{Command, Epoch, RolloutStep};
+use lockstep_model::checks::{
+    ASKING, Check, Checklist, Chore, Demand, REPORT, REQUEST, Report, Verdict,
+};
+use lockstep_model::cluster::command::{Command, Epoch, Lifetime, RolloutStep};
 use lockstep_model::cluster::nodes::hidden_attributes;
+use lockstep_model::cluster::nodes::unsteady::UNWRITABLE;
+use lockstep_model::cluster::{Cluster, attributes};
 use lockstep_model::watching;
 use serde::Serialize;
 use tokio::sync::{Mutex, watch};
@@ -105,7 +108,12 @@ fn demands(cluster: &Cluster) -> BTreeMap<String, Demand> {
     let reports: BTreeMap<&str, &str> = hidden_attributes::of_all_nodes(cib, REPORT).collect();
     let demand = |node: &String| Demand {
         epoch: epoch.clone(),
-        request: requests.get(node.as_str()).map(|request| (*request).to_owned()),
+        // An executor that has just started answers a request at once, and so takes back the mark of the one before it.
+        request: requests
+            .get(node.as_str())
+            .copied()
+            .or(is_unwritable(cluster, node).then_some(UNWRITABLE))
+            .map(str::to_owned),
         has_report: reports.contains_key(node.as_str()),
         chore: Chore::of(cluster.rollout(), node),
     };
@@ -150,11 +158,24 @@ pub(crate) async fn device_turn(
     }
 }
 
-/// Replicates a node's report.
+fn is_unwritable(cluster: &Cluster, node: &str) -> bool {
+    attributes::transient(cluster.cib(), node, UNWRITABLE).is_some()
+}
+
+/// Replicates a node's report. The plans only get to see whether its disk can be written.
 pub(crate) async fn record(core: &CoreHandle, node: &str, report: &Report) -> Option<Answer> {
     let text = serde_json::to_string(report).ok()?;
     change::check(&[], Some(&text)).ok()?;
-    let (node, name) = (node.to_owned(), REPORT.to_owned());
+    let cannot_write =
+        report.findings.iter().any(|it| matches!(it.verdict, Verdict::CannotWrite { .. }));
+    let node = node.to_owned();
+    let asked = node.clone();
+    if core.ask(move |view| is_unwritable(view.cluster(), &asked)).await? != cannot_write {
+        let (node, name, lifetime) = (node.clone(), UNWRITABLE.to_owned(), Lifetime::Transient);
+        let value = cannot_write.then(|| "true".to_owned());
+        core.submit(Command::SetAttribute { node, name, value, lifetime }).await.ok()?;
+    }
+    let name = REPORT.to_owned();
     let command = Command::HoldAttribute { node, name, value: Some(text), delay_ms: None };
     json(&core.submit(command).await.ok()?)
 }

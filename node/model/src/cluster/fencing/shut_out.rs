@@ -18,7 +18,7 @@ use crate::cluster::{Cluster, status};
 impl Cluster {
     /// The unfencings that have failed, and whose nodes the next plan does without.
     pub(in crate::cluster) fn failed_unfencings(&self) -> Vec<GraphAction> {
-        let nodes = self.fencing_failures.keys();
+        let nodes = self.fencing_failures.keys().filter(|_| self.has_lives());
         let unfencings = nodes.filter_map(|node| {
             let synapses = self.transition.iter().flat_map(|plan| &plan.graph.synapses);
             let mut actions = synapses.map(|synapse| &synapse.action);
@@ -32,20 +32,25 @@ impl Cluster {
         self.lives.get(node).is_some_and(|life| life.phase == Phase::Up)
             && self.is_idle(node)
             && self.is_guarded(node)
-            && !self.is_remote(node)
             && ![SHUTDOWN, TERMINATE].into_iter().any(is_asked)
             && self.fence_devices().iter().any(|it| it.unfences && it.can_fence(node))
     }
 }
 
-/// A CIB in which the targets of these unfencings have left.
+/// A CIB in which the targets of these unfencings have left. A remote node stays connected, and is only not used.
 pub(in crate::cluster) fn hide<'c>(
     cib: &'c Document,
     unfencings: &[GraphAction],
 ) -> Cow<'c, Document> {
     let mut cib = Cow::Borrowed(cib);
     for node in unfencings.iter().filter_map(|action| action.node.as_ref()) {
-        status::node_left(cib.to_mut(), &node.uuid, &node.name, true);
+        if status::is_remote_state(&cib, &node.name) {
+            for (name, value) in [("standby", "true"), ("resource-discovery-enabled", "false")] {
+                attributes::set_transient(cib.to_mut(), &node.name, name, Some(value));
+            }
+        } else {
+            status::node_left(cib.to_mut(), &node.uuid, &node.name, true);
+        }
     }
     cib
 }

@@ -132,6 +132,10 @@ impl Cluster {
         for node in Vec::from_iter(self.derived.remote_nodes.keys().cloned()) {
             if let Some(connection) = self.connection(&node) {
                 let is_lost = self.lives.get(&node).is_some_and(|life| life.phase == Phase::Lost);
+                if is_lost && self.is_guarded(&node) {
+                    // Only this failure makes the engine fence the node, so it must not expire.
+                    status::renew_failure(&mut self.cib, &connection.host, &node, self.clock);
+                }
                 if is_lost && connection.monitor.is_none() {
                     // It was lost during maintenance.
                     self.connection_lost(&node, news);

@@ -1,4 +1,4 @@
-//! Empties the nodes that keep dropping out.
+//! Empties the nodes that keep dropping out, and keeps those empty on which no service can start.
 //!
 //! The leader marks such a node. Each plan then has it in standby, unless that would cost a service: a machine that
 //! loses packets is better than none. The standby is a transient attribute, so all tools see what the engine sees.
@@ -14,6 +14,10 @@ use crate::edit::is_true;
 /// The transient attribute with the leader's mark.
 pub const UNSTEADY: &str = "#unsteady";
 
+/// The transient attribute of a node whose executor cannot write to its disk.
+#[doc(hidden)]
+pub const UNWRITABLE: &str = "#unwritable";
+
 /// The transient attribute that says that [`STANDBY`] is the cluster's, and not an operator's.
 const EMPTIED: &str = "#emptied";
 
@@ -24,7 +28,7 @@ pub fn marked(cib: &Document) -> impl Iterator<Item = &str> {
     with_attribute(cib, UNSTEADY)
 }
 
-/// Whether a node is in standby because it keeps dropping out.
+/// Whether a node is in standby because it keeps dropping out, or because of its disk.
 pub fn is_emptied(cib: &Document, node: &str) -> bool {
     attributes::transient(cib, node, EMPTIED).is_some()
 }
@@ -55,7 +59,10 @@ impl Cluster {
             attributes::transient(&self.cib, node, STANDBY).is_none()
                 && !attributes::permanent(&self.cib, node, "maintenance").is_some_and(is_true)
         };
-        let nodes = Vec::from_iter(marked(&self.cib).filter(is_free).map(str::to_owned));
+        // A bad disk does no harm to running services. Such nodes come first, so that no other one is emptied onto them.
+        let unwritable = with_attribute(&self.cib, UNWRITABLE).filter(|node| self.is_idle(node));
+        let nodes = unwritable.chain(marked(&self.cib)).filter(is_free);
+        let nodes = Vec::from_iter(nodes.map(str::to_owned));
         if nodes.is_empty() {
             return;
         }

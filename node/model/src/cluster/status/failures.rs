@@ -90,6 +90,15 @@ pub fn clear(
     any
 }
 
+/// Sets the time of all counted failures of a resource on a node.
+pub(super) fn set_time(cib: &mut Document, node: &str, resource: &str, at: i64) {
+    for name in attributes::transient_names(cib, node) {
+        if name.starts_with("last-failure-") && resource_of(&name) == Some(resource) {
+            attributes::set_transient(cib, node, &name, Some(&at.to_string()));
+        }
+    }
+}
+
 /// The resource whose failures an attribute counts or dates.
 pub fn resource_of(attribute: &str) -> Option<&str> {
     places::failures_of(attribute).map(|(resource, _)| resource)

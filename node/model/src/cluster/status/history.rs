@@ -262,6 +262,7 @@ pub(in crate::cluster) fn renew_failure(cib: &mut Document, node: &str, resource
     for entry in Vec::from_iter(failed.map(|entry| entry.element)) {
         cib.set_attr(entry, "last-rc-change", &now.to_string());
     }
+    super::failures::set_time(cib, node, resource, now);
 }
 
 /// The nodes and resources whose histories end with a failed stop. Those services may still run.

@@ -335,6 +335,47 @@ fn a_remote_node_unfences_itself_if_members_cannot() {
     assert!(runs(&sim, "n4", "db"));
 }
 
+#[test]
+fn a_remote_node_that_cannot_be_unfenced_holds_up_no_other_one() {
+    let disk = r#"type="fence_scsi">
+        <meta_attributes id="m"><nvpair id="p" name="provides" value="unfencing"/></meta_attributes></primitive>"#;
+    let mut sim = cluster(&cib(&REMOTE.replace(r#"type="fence_story"/>"#, disk), ""));
+    sim.boot("n4", 1);
+    sim.play();
+    sim.power_off("n4");
+    sim.pass_time(6_000);
+    sim.play();
+    sim.wipe("n4");
+    sim.boot("n4", 2);
+    for _ in 0..10 {
+        sim.play_failing(|_, it| it.parameter("action") == Some("on"));
+        sim.pass_time(1_000);
+    }
+    assert!(hosts(&sim, "db").len() == 1 && !runs(&sim, "n4", "db"));
+    for _ in 0..60 {
+        sim.pass_time(1_000);
+        sim.play();
+    }
+    assert_eq!(hosts(&sim, "db"), ["n4"]);
+}
+
+#[test]
+fn the_loss_of_a_remote_node_does_not_expire_before_its_fencing() {
+    let expiry = r#"<meta_attributes id="m"><nvpair id="e" name="failure-timeout" value="3s"/></meta_attributes><operations>"#;
+    let mut sim = cluster(&cib(&REMOTE.replace("<operations>", expiry), ""));
+    sim.boot("n4", 1);
+    sim.play();
+    sim.power_off("n4");
+    let before = sim.planned();
+    for _ in 0..60 {
+        sim.pass_time(1_000);
+        sim.play_failing(|_, it| it.task == "fence");
+    }
+    let losses = sim.events.iter().filter(|it| matches!(it, What::Observed { .. }));
+    assert_eq!(losses.count(), 2, "at once, and when its monitor is due");
+    assert!(sim.planned() - before < 40 && sim.leading().cluster().is_to_be_fenced("n4"));
+}
+
 /// Until there is a configuration, every machine that connects is taken for a member.
 #[test]
 fn a_machine_may_join_before_the_configuration_says_that_it_is_a_remote_node() {

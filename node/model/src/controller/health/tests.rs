@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::*;
 use crate::cluster::command::{Command, Lifetime};
-use crate::cluster::nodes::unsteady::{UNSTEADY, is_emptied};
+use crate::cluster::nodes::unsteady::{UNSTEADY, UNWRITABLE, is_emptied};
 use crate::controller::testing::loops::{CIB, runs_on, started};
 use crate::controller::testing::{Sim, settings};
 use crate::controller::{Input, Patience};
@@ -307,6 +307,22 @@ fn an_unsteady_node_is_emptied_unless_a_service_needs_it() {
     set(&mut sim, "n3", UNSTEADY, None);
     assert_eq!(runs_on(&sim, "web"), ["n3"]);
     sim.assert_equal_states();
+}
+
+#[test]
+fn a_node_with_a_bad_disk_keeps_its_services_and_gets_no_others() {
+    let ban = r#"<rsc_location id="b" rsc="web" node="n2" score="-INFINITY"/></constraints>"#;
+    let mut sim = started(&CIB.replace("</constraints>", ban));
+    sim.play();
+    set(&mut sim, "n3", UNWRITABLE, Some("true"));
+    assert_eq!(runs_on(&sim, "web"), ["n3"]);
+    set(&mut sim, "n3", "standby", Some("on"));
+    set(&mut sim, "n3", "standby", None);
+    assert_eq!(runs_on(&sim, "web"), ["n1"]);
+    set(&mut sim, "n1", UNSTEADY, Some("true"));
+    assert_eq!(runs_on(&sim, "web"), ["n1"]);
+    set(&mut sim, "n3", UNWRITABLE, None);
+    assert_eq!(runs_on(&sim, "web"), ["n3"]);
 }
 
 #[test]

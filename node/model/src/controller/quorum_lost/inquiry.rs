@@ -81,8 +81,10 @@ impl Inquiry {
 
     /// Records an answer. Returns whether a leader may have started or promoted something since the previous one.
     pub(super) fn hear(&mut self, Stock { inventory, roles }: Stock) -> bool {
-        let is_newly_promoted = |(name, role): (&String, &KnownRole)| {
-            *role == KnownRole::Promoted && self.roles.get(name) != Some(role)
+        // An executor that no longer knows a role has restarted, and has lost the monitor, too.
+        let may_be_promoted = |name: &String| {
+            let role = roles.get(name);
+            role != Some(&KnownRole::Unpromoted) && role != self.roles.get(name)
         };
         let is_news = match &self.answer {
             Answer::Awaited | Answer::Refused => true,
@@ -90,7 +92,7 @@ impl Inquiry {
                 let planned = self.latest.map_or(0, |(key, _)| key.transition);
                 inventory.newest_transition > known.newest_transition.max(planned)
                     || inventory.running.keys().any(|name| !known.running.contains_key(name))
-                    || roles.iter().any(is_newly_promoted)
+                    || inventory.running.keys().any(may_be_promoted)
             }
         };
         (self.answer, self.roles) = (Answer::Given(inventory), roles);

@@ -232,9 +232,15 @@ impl Steps {
         self.all.iter().filter(has_stopped).map(Step::resource)
     }
 
-    /// Whether any step stops a resource.
-    pub(super) fn stops(&self) -> bool {
-        self.all.iter().any(|step| step.is(Task::Stop))
+    /// What the steps do to their resources.
+    pub(super) fn in_words(&self) -> &'static str {
+        let only_demotes =
+            |step: &Step| step.is(Task::Demote) && !self.has_stop_of(step.resource());
+        match (self.all.iter().any(|step| step.is(Task::Stop)), self.all.iter().any(only_demotes)) {
+            (true, true) => "stopped or demoted",
+            (true, false) => "stopped",
+            (false, _) => "demoted",
+        }
     }
 
     /// Adds the resources that are known to be stopped or demoted.
