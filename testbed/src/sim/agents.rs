@@ -183,6 +183,12 @@ impl World {
         }
     }
 
+    /// Whether a fault has struck a recurring monitor that has yet to end.
+    pub(super) fn is_monitor_doomed(&self) -> bool {
+        let mut monitors = self.runs.values().filter(|run| run.operation.interval_ms > 0);
+        monitors.any(|run| !run.over && run.ended != Ending::Honest)
+    }
+
     /// Lets the agents that are at work on a task fail, without further effects.
     pub(super) fn fail_runs(&mut self, task: &str) {
         let runs = self.runs.values_mut();

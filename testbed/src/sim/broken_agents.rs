@@ -94,6 +94,17 @@ impl World {
         }
     }
 
+    /// How often the `failure-timeout` of broken resources has their broken machines tried again within this time.
+    pub(super) fn attempts_asked_for(&self, seconds: u64) -> u64 {
+        let defects = self.broken_agents.iter().flat_map(|stage| &stage.defects);
+        let attempts = defects.filter_map(|defect| {
+            let resource =
+                self.configuration.resources.iter().find(|it| it.id == defect.resource)?;
+            Some(defect.machines.len() as u64 * seconds / resource.failure_timeout_s?)
+        });
+        attempts.sum()
+    }
+
     fn repair_agents(&mut self) {
         note!(self, "OPERATOR: repairs all agents");
         self.end_survivors(u64::MAX);

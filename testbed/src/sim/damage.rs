@@ -23,6 +23,8 @@ pub(super) struct Decay {
     ever: BTreeSet<MachineId>,
     /// The machine whose controller has not read its damaged log yet.
     unread: Option<MachineId>,
+    /// Whether a log may have a take-over that no controller has applied. Half of the voters are then all voters.
+    pub(super) is_taking_over: bool,
 }
 
 impl Decay {
@@ -77,6 +79,7 @@ impl World {
             self.machines.iter().filter_map(|it| it.controller.as_ref()).peekable();
         self.damage.unread.is_none()
             && self.damage.ever.iter().filter(|machine| **machine != victim).all(is_sound)
+            && !self.damage.is_taking_over
             && controllers.peek().is_some()
             && controllers.all(|controller| controller.group.members().voters.len() > 2)
     }

@@ -136,6 +136,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "is_failed_monitor",
     ),
     (
+        "A broken resource may cause six plans for each `failure-timeout` and broken machine.",
+        AskedFor,
+        "broken_agents.rs",
+        "attempts_asked_for",
+    ),
+    (
         "After the faults, an operator ends maintenance and lets held nodes in.",
         AskedFor,
         "check/settled.rs",
@@ -202,6 +208,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         OlderVersion,
         "agents.rs",
         "unannounced",
+    ),
+    (
+        "A service that the older level has lost on a remote node may stay until its executor is upgraded.",
+        OlderVersion,
+        "check/settled.rs",
+        "upgrade_forgotten_remote",
     ),
     (
         "A start need not wait for an unplanned stop of a service that has ended with a boot under the older program.",

@@ -299,6 +299,7 @@ impl World {
             self.trace.mix(at.0 ^ at.1.rotate_left(32));
             self.happen(*event);
             if let Some((rule, what)) = self.violation.take() {
+                self.note_open_actions();
                 note!(self, "VIOLATED {rule}: {what}");
                 return Err(Finding { rule, what });
             }

@@ -32,8 +32,11 @@ const CIRCLE_S: u64 = 60;
 /// Plans that one change may lead to, for each machine. A machine can be tried, fenced and probed three times.
 const PLANS_PER_MACHINE: u64 = 40;
 
-/// Further plans for each second. Failure timeouts and pauses allow for less.
+/// Further plans for each second. Pauses allow for less.
 const PLANS_PER_SECOND: u64 = 2;
+
+/// Plans for each attempt that a `failure-timeout` asks for: to clear, start, score, promote and stop.
+const PLANS_PER_ATTEMPT: u64 = 6;
 
 /// Consecutive plans in which no agent is asked to change anything, for each machine: it joins, is probed, gets a score.
 const EMPTY_PLANS_PER_MACHINE: u64 = 10;
@@ -91,6 +94,25 @@ impl World {
         let core = &self.machines[leader].controller.as_ref()?.core;
         let is_over = core.cluster().transition()?.is_over() && core.under_way().next().is_none();
         (is_over && core.cluster().wanted().is_none()).then_some(leader)
+    }
+
+    /// Writes to the trace what the leader's plan is waiting for.
+    pub(in crate::sim) fn note_open_actions(&mut self) {
+        let Some(leader) = self.leader() else { return };
+        let now = self.moment(leader);
+        let Some(core) = self.machines[leader].controller.as_ref().map(|own| &own.core) else {
+            return;
+        };
+        let Some(plan) = core.cluster().transition() else { return };
+        let waits = core.waiting(now);
+        let ready = plan.ready().map(|at| {
+            let (key, action) = (plan.order_of(at), plan.action(at));
+            let node = action.node.as_ref().map_or("", |node| &node.name);
+            format!("ready: {key} {} on {node}, waits for {:?}", action.key, waits.get(&key))
+        });
+        for line in Vec::from_iter(ready) {
+            note!(self, "{line}");
+        }
     }
 
     /// Begins all limits again, because the cluster has a new task.
@@ -152,12 +174,14 @@ impl World {
         let checks = &self.checks.progress;
         let (empty, all) = (plans - checks.plans_at_work, plans - checks.step.1);
         let seconds = (self.now - checks.step.0) / SECOND_US;
+        let further =
+            (PLANS_PER_SECOND * seconds).max(PLANS_PER_ATTEMPT * self.attempts_asked_for(seconds));
         if empty > EMPTY_PLANS_PER_MACHINE * machines {
             self.violate(
                 RULE,
                 format!("{empty} plans in a row have asked no agent to change anything"),
             );
-        } else if all > PLANS_PER_MACHINE * machines + PLANS_PER_SECOND * seconds {
+        } else if all > PLANS_PER_MACHINE * machines + further {
             self.violate(RULE, format!("one change has led to {all} plans in {seconds} s"));
         }
     }

@@ -181,6 +181,7 @@ impl World {
             }
             Effect::TakeOver { attempt, ended } => {
                 self.summary.take_overs += 1;
+                self.damage.is_taking_over = true;
                 note!(self, "controller {} takes over", machine + 1);
                 let ask = |id| GroupInput::TakeOver { id, attempt, ended };
                 self.ask_to_take_over(machine, ask);

@@ -113,10 +113,13 @@ pub(crate) fn missing_remote(name: &str) -> Problem {
         .helped_by("systemctl start lockstep-executor")
 }
 
-/// A member whose latest unfencing has failed. Nothing that needs it starts there.
+/// An online node whose latest unfencing has failed. Nothing that needs it starts there.
 fn not_unfenced(seen: &Seen<'_>, name: &str, past: &Past) -> Option<Problem> {
-    status::member_since(seen.cib, name)?;
-    let failed = past.failed_fencing(name).filter(|fencing| fencing.action == "on")?;
+    let state = &seen.cluster.state;
+    let mut nodes = state.nodes.iter().zip(state.node_states.iter());
+    let is_online = status::member_since(seen.cib, name).is_some()
+        || nodes.any(|(node, now)| node.name == name && now.online);
+    let failed = past.failed_fencing(name).filter(|it| is_online && it.action == "on")?;
     if failed.is_postponed() {
         let problem = Problem::new(Severity::Error, format!("{name} is not unfenced yet"))
             .because(&format!("{}; no service starts there", failed.detail))

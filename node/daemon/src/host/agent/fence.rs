@@ -308,6 +308,10 @@ impl Fence {
     }
 }
 
+fn is_watched_as_running(monitor: &Operation) -> bool {
+    monitor.interval_ms > 0 && monitor.parameter("CRM_meta_role") != Some("Stopped")
+}
+
 /// Whether a device stands for the watchdogs that nodes have themselves: no program operates those.
 fn is_watchdog(operation: &Operation) -> bool {
     operation.agent.kind == WATCHDOG_AGENT
@@ -326,6 +330,10 @@ impl Agent for Fence {
                 "stop" => {
                     locked(&self.devices).remove(&operation.resource);
                     done(ResultCode::OK)
+                }
+                // An earlier process of the executor has started it.
+                "monitor" if !started() && is_watched_as_running(&operation) => {
+                    self.start(&operation, &run).await
                 }
                 "monitor" if !started() => done(ResultCode::NOT_RUNNING),
                 "monitor" | "validate-all" => self.call(&operation, &operation.task, &run).await,

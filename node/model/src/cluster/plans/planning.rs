@@ -116,6 +116,7 @@ impl Cluster {
         if self.has_lives() {
             self.settle_connections(news);
             self.settle_senders(news);
+            self.suspect_unasked();
             self.renew_unhandled(now, &carried);
             self.show_removed_as_down();
             self.show_failed_arrivals();

@@ -90,7 +90,7 @@ impl Cluster {
     }
 
     /// The resources on these nodes that may be running and wait for a probe, each with its node and its agent.
-    fn marked_resources(
+    pub(super) fn marked_resources(
         &self,
         is_meant: impl Fn(&str, ElementId) -> bool,
     ) -> Vec<(String, String, AgentName)> {

@@ -102,14 +102,17 @@ impl Cluster {
             && !self.open_starts().any(|start| is_on(start, node) && is_service(agent(start)))
     }
 
-    /// After a new configuration: marks removed resources that were not probed as running.
+    /// Marks removed resources that were not probed as running. From level 6 on, that also happens before each plan, whatever
+    /// has left the mark.
     pub(in crate::cluster) fn suspect_unasked(&mut self) {
-        let configured = upkeep::configured(&self.cib);
-        for node in self.nodes.keys().cloned().collect::<Vec<_>>() {
-            for (resource, agent) in unasked(&self.cib, &node, &configured) {
-                let remains = Remains { task: "monitor".to_owned(), agent, parameters: Vec::new() };
-                self.record_failed_probe(&node, &resource, &remains);
-            }
+        let mut marked = self.marked_resources(|node, _| self.nodes.contains_key(node));
+        if !marked.is_empty() {
+            let configured = upkeep::configured(&self.cib);
+            marked.retain(|(_, resource, _)| !configured.contains(upkeep::base_name(resource)));
+        }
+        for (node, resource, agent) in marked {
+            let remains = Remains { task: "monitor".to_owned(), agent, parameters: Vec::new() };
+            self.record_failed_probe(&node, &resource, &remains);
         }
     }
 
@@ -160,17 +163,4 @@ fn is_start(action: &GraphAction) -> bool {
     action.kind == GraphActionKind::Resource
         && matches!(action.to_task(), Task::Start | Task::MigrateFrom)
         && !is_on_connection(action)
-}
-
-/// Marked resources on a node that are no longer configured, each with its agent.
-fn unasked(cib: &Document, node: &str, configured: &BTreeSet<String>) -> Vec<(String, AgentName)> {
-    let state = status::find_state(cib, node).into_iter();
-    let histories = state.flat_map(|state| status::histories(cib, state));
-    let traces = histories.filter(|(_, history)| status::is_trace(cib, *history));
-    let removed = traces.filter_map(|(resource, trace)| {
-        let agent = status::agent_of(cib, trace)?;
-        let is_removed = !configured.contains(upkeep::base_name(resource));
-        is_removed.then(|| (resource.to_owned(), agent))
-    });
-    removed.collect()
 }

@@ -354,6 +354,16 @@ async fn a_device_counts_as_started_once_it_answers() {
     assert_eq!(device("monitor").await.code, ResultCode::OK);
     assert_eq!(device("stop").await.code, ResultCode::OK);
     assert_eq!(device("monitor").await.code, ResultCode::NOT_RUNNING);
+    let recurring = Operation {
+        task: "monitor".into(),
+        interval_ms: 1_000,
+        ..fence("fence_a", "off", &[LISTED])
+    };
+    assert_eq!(
+        shed.agents.run(recurring, quiet()).await.code,
+        ResultCode::OK,
+        "as after a restart"
+    );
 }
 
 #[tokio::test]
