@@ -12,11 +12,12 @@ use lockstep_engine::parse::ElementId;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::boolean;
 
+use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::life::Phase;
-use crate::cluster::plans::action::{is_probe, resource};
+use crate::cluster::plans::action::{is_on, is_probe, resource};
 use crate::cluster::{Cluster, base_name, status};
 use crate::edit;
-use crate::orders::{AgentName, Remains};
+use crate::orders::{AgentName, Remains, ResultCode};
 
 impl Cluster {
     /// Whether the configuration forbids any probe.
@@ -40,14 +41,26 @@ impl Cluster {
             return;
         };
         let probed = probes(&trial.graph);
+        // A node that is to be fenced gets its probes if that is called off.
+        let actions = trial.graph.synapses.iter().map(|synapse| &synapse.action);
+        let fencings = Vec::from_iter(actions.filter(|it| is_switching_off(it)));
         for (node, name, agent) in marked {
-            if !probed.contains(&(node.as_str(), base_name(&name))) {
-                let parameters = configured_parameters(&trial.graph, &name);
-                self.show_as_running(
-                    &node,
-                    &name,
-                    &Remains { task: "start".into(), agent, parameters },
-                );
+            if probed.contains(&(node.as_str(), base_name(&name)))
+                || fencings.iter().any(|fencing| is_on(fencing, &node))
+            {
+                continue;
+            }
+            let parameters = configured_parameters(&trial.graph, &name);
+            let remains = Remains { task: "monitor".into(), agent, parameters };
+            if edit::resource(&self.cib, base_name(&name))
+                .is_some_and(|it| edit::is_promotable(&self.cib, it))
+            {
+                // Only a demotion and a stop are safe from every role.
+                let failure =
+                    (ResultCode::FAILED_PROMOTED, "its role is unknown, and probes are forbidden");
+                self.record_failed_probe(&node, &name, &remains, failure);
+            } else {
+                self.show_as_running(&node, &name, &remains);
             }
         }
     }

@@ -22,6 +22,9 @@ use crate::cluster::plans::policy::ActionResult;
 use crate::cluster::{Cluster, status, upkeep};
 use crate::orders::{AgentName, OrderKey, Remains, ResultCode};
 
+const REMOVED: (ResultCode, &str) =
+    (ResultCode::UNKNOWN_ERROR, "it was removed before it was probed");
+
 /// Deletes the entries of a resource's history, but keeps the mark that it may be running there.
 pub(in crate::cluster) fn forget(cib: &mut Document, node: &str, resource: &str, level: u16) {
     let Some(history) = status::resource_history(cib, node, resource) else {
@@ -112,7 +115,7 @@ impl Cluster {
         }
         for (node, resource, agent) in marked {
             let remains = Remains { task: "monitor".to_owned(), agent, parameters: Vec::new() };
-            self.record_failed_probe(&node, &resource, &remains);
+            self.record_failed_probe(&node, &resource, &remains, REMOVED);
         }
     }
 
@@ -135,17 +138,24 @@ impl Cluster {
                     &node,
                     &resource,
                     &Remains { task: "monitor".to_owned(), ..sent },
+                    REMOVED,
                 );
             }
         }
     }
 
-    /// Makes the next plan stop a resource that is no longer configured.
-    fn record_failed_probe(&mut self, node: &str, resource: &str, remains: &Remains) {
+    /// Makes the next plan stop a resource that no probe will find.
+    pub(super) fn record_failed_probe(
+        &mut self,
+        node: &str,
+        resource: &str,
+        remains: &Remains,
+        (code, reason): (ResultCode, &str),
+    ) {
         let key = OrderKey { transition: self.planned(), action: 0 };
         let result = ActionResult {
-            rc: ResultCode::UNKNOWN_ERROR.0,
-            exit_reason: "it was removed before it was probed".to_owned(),
+            rc: code.0,
+            exit_reason: reason.to_owned(),
             ..self.assumed_success(node, key, ResultCode::OK.0)
         };
         self.record_remaining(node, resource, remains, key, &result);

@@ -146,6 +146,24 @@ fn the_results_of_a_journal_from_a_backup_count() {
 }
 
 #[test]
+fn an_instance_that_may_not_be_probed_is_demoted_before_another_one_is_promoted() {
+    let clone = r#"<clone id="c"><meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/></meta_attributes>
+        <primitive id="db" class="ocf" provider="p" type="T"/></clone>"#;
+    let cib =
+        cib("", DEVICE).replace(r#"<primitive id="db" class="ocf" provider="p" type="T"/>"#, clone);
+    let mut sim = Sim::machines(3);
+    configure(&mut sim, &cib.replace(r#"rsc="db""#, r#"rsc="c""#));
+    sim.set_attribute(0, "master-db", "10");
+    sim.run(4_000);
+    let primaries = |sim: &Sim| Vec::from_iter(sim.promoted.iter().map(|(node, _)| node.clone()));
+    assert_eq!(primaries(&sim), ["n1"]);
+    sim.commit(Command::Cleanup { what: Cleanup { everything: true, ..Cleanup::default() } });
+    sim.set_attribute(1, "master-db", "1000");
+    sim.run(8_000);
+    assert_eq!(primaries(&sim), ["n2"]);
+}
+
+#[test]
 fn a_journal_from_a_backup_does_not_erase_the_services_of_this_boot() {
     let mut sim = parked();
     sim.restore_journal(0, 1);
