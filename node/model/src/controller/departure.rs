@@ -15,7 +15,9 @@ use lockstep_base::moment::Moment;
 use super::{Controller, Effect, is_report_due, propose, tell};
 use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::command::{Command, Lifetime};
+use crate::cluster::life::Life;
 use crate::cluster::{PendingAction, status};
+use crate::orders::tenure::Relation;
 use crate::orders::{Order, OrderKey, ToExecutor, Work};
 
 /// Time within which the nodes of a cluster that stops as a whole are told to stop, in milliseconds.
@@ -239,11 +241,25 @@ impl Controller {
     /// yet cannot rule that out, because its executor follows the leader directly.
     fn may_have_open_tenure(&self, node: &str) -> bool {
         match self.cluster.life(node) {
-            Some(life) => life.phase.is_open() || self.has_outlived_fencing(&life),
+            Some(life) => {
+                life.phase.is_open()
+                    || self.has_outlived_fencing(&life)
+                    || self.may_be_outdated(&life) && !self.cluster.is_held(node)
+            }
             None => {
                 let has_forgotten = self.own_node.is_some() && self.observations.has_lost_log();
                 (self.own.executor.is_some() || has_forgotten) && !self.cluster.is_removed(node)
             }
+        }
+    }
+
+    /// Whether the node may have joined again in a part of the log that has not reached this controller.
+    fn may_be_outdated(&self, life: &Life) -> bool {
+        match self.own.executor {
+            Some(own) => {
+                !matches!(own.relation_to(&life.tenant), Relation::SameTenure | Relation::Earlier)
+            }
+            None => self.own_node.is_some() && self.has_quorum() && self.is_catching_up(),
         }
     }
 

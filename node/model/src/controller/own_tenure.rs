@@ -157,6 +157,11 @@ impl Controller {
             && last.is_some_and(|last| self.own.host == Some(last))
     }
 
+    /// Whether entries from before this controller's start may still be missing. Only a plan shows that they are not.
+    pub(super) fn is_catching_up(&self) -> bool {
+        !self.own.is_caught_up && self.cluster.is_configured()
+    }
+
     /// Whether the log knows all services that this node's executor has left behind.
     pub(super) fn are_remains_known(&self, node: &str) -> bool {
         let Some(left) = self.own.sign_off.as_ref().filter(|left| !left.running.is_empty()) else {

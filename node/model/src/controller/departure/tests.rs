@@ -199,8 +199,17 @@ fn unmanaged_services_are_left_running_only_by_a_controller_that_has_missed_no_p
 
 #[test]
 fn the_death_of_the_executor_is_not_a_departure_however_much_of_the_log_is_missing() {
-    for entries in 0..running(3, "ignore").log_length() {
+    // A part of the log ends with an earlier departure.
+    let returned = || {
         let mut sim = running(3, "ignore");
+        sim.stop_machine(0);
+        sim.run(8_000);
+        sim.boot_machine(0);
+        sim.run(4_000);
+        sim
+    };
+    for entries in 0..returned().log_length() {
+        let mut sim = returned();
         sim.cut_power(&[1, 2]);
         sim.restart_behind(0, entries);
         sim.run(100);
