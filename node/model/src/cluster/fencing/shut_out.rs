@@ -27,6 +27,14 @@ impl Cluster {
         unfencings.cloned().collect()
     }
 
+    /// The nodes that the next plan does without: the targets of these unfencings, and the remote nodes that are off.
+    /// The engine counts on those until their failed connections are stopped.
+    pub(in crate::cluster) fn shut_out(&self, unfencings: &[GraphAction]) -> Vec<String> {
+        let targets = unfencings.iter().filter_map(|action| Some(&action.node.as_ref()?.name));
+        let off = self.remote_names().filter(|it| self.is_off(it) && self.connection(it).is_some());
+        targets.chain(off).cloned().collect()
+    }
+
     fn may_hide(&self, node: &str) -> bool {
         let is_asked = |name| attributes::transient(&self.cib, node, name).is_some();
         self.lives.get(node).is_some_and(|life| life.phase == Phase::Up)
@@ -37,19 +45,16 @@ impl Cluster {
     }
 }
 
-/// A CIB in which the targets of these unfencings have left. A remote node stays connected, and is only not used.
-pub(in crate::cluster) fn hide<'c>(
-    cib: &'c Document,
-    unfencings: &[GraphAction],
-) -> Cow<'c, Document> {
+/// A CIB in which these nodes have left. A remote node keeps its connection, and is only not used.
+pub(in crate::cluster) fn hide<'c>(cib: &'c Document, nodes: &[String]) -> Cow<'c, Document> {
     let mut cib = Cow::Borrowed(cib);
-    for node in unfencings.iter().filter_map(|action| action.node.as_ref()) {
-        if status::is_remote_state(&cib, &node.name) {
+    for node in nodes {
+        if status::is_remote_state(&cib, node) {
             for (name, value) in [("standby", "true"), ("resource-discovery-enabled", "false")] {
-                attributes::set_transient(cib.to_mut(), &node.name, name, Some(value));
+                attributes::set_transient(cib.to_mut(), node, name, Some(value));
             }
-        } else {
-            status::node_left(cib.to_mut(), &node.uuid, &node.name, true);
+        } else if let Some(id) = status::node_id(&cib, node) {
+            status::node_left(cib.to_mut(), &id, node, true);
         }
     }
     cib

@@ -201,7 +201,7 @@ impl Cluster {
         let known = self.nodes.get(node).filter(|known| known.journal == tenant.journal);
         let applied = known.map_or(acknowledged, |known| known.applied);
         if known.is_none() {
-            self.latest_services.remove(node);
+            self.latest_services.insert(node.to_owned(), acknowledged);
         }
         let (journal, incarnation) = (tenant.journal, tenant.process);
         let record = NodeRecord { id, journal, incarnation, applied, online: true };

@@ -129,9 +129,10 @@ impl Cluster {
         self.retire_marks(now);
         let level = self.versions.level();
         let unfencings = self.failed_unfencings();
+        let hidden = self.shut_out(&unfencings);
         let (input, planned) =
             self.with_suspects_running(|Self { derived, cib, policy, .. }| {
-                let cib = shut_out::hide(cib, &unfencings);
+                let cib = shut_out::hide(cib, &hidden);
                 (derived.inputs.share(&cib), policy.plan(&cib, number, now, level))
             });
         for unfencing in unfencings {

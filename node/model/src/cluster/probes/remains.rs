@@ -36,7 +36,12 @@ impl Cluster {
             return true;
         }
         let resource = &report.resource;
-        if self.has_lives() && status::last_change_failed(&self.cib, node, resource) {
+        // An inquiry only asks where the resource is.
+        let is_in_doubt = self.inquiries.contains_key(resource)
+            && status::failed_at(&self.cib, node, resource).is_some();
+        if self.has_lives()
+            && (status::last_change_failed(&self.cib, node, resource) || is_in_doubt)
+        {
             // The failure says more, and may call for a fencing.
             return true;
         }
