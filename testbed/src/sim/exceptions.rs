@@ -40,6 +40,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "play_wrong",
     ),
     (
+        "The migration of an agent that was killed does not reach a target that has booted since.",
+        Unknowable,
+        "broken_agents/survivors.rs",
+        "has_lost_target",
+    ),
+    (
         "A watchdog runs on while its machine stands still.",
         Unknowable,
         "watchdog.rs",
