@@ -373,7 +373,8 @@ impl World {
         let Some(effects) = executor.writing.take() else {
             return;
         };
-        let is_stored = executor.core.tenancy().is_none_or(|own| Some(own) == tenancy.as_ref());
+        let can_go_on =
+            executor.core.tenancy().is_none_or(|own| own.may_wait_for_disk(tenancy.as_ref()));
         let may_wait = effects.runs.iter().any(StartRun::needs_journal)
             && (executor.failures > 0 || !executor.journal.is_behind());
         disk.set_read_only(is_read_only);
@@ -381,7 +382,7 @@ impl World {
         disk.set_read_only(false);
         // The older version does nothing without a record.
         let is_older = executor.core.tenancy().is_none();
-        if is_read_only && !is_stored
+        if is_read_only && !can_go_on
             || written.is_err() && is_older
             || written.is_err() && may_wait && executor.failures < DISK_RETRIES
         {
@@ -395,7 +396,7 @@ impl World {
             // The long journal is as good, until there is room for the short one.
             let _ = executor.journal.compact(&checkpoint);
         }
-        let tenancy = executor.core.tenancy().cloned();
+        let tenancy = executor.core.tenancy().filter(|_| !is_read_only).cloned();
         self.store_tenancy(machine, tenancy);
         self.executor_does(machine, effects);
         self.pump_executor(machine);

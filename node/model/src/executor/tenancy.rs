@@ -18,7 +18,7 @@ mod tests;
 const STOP_MS: u64 = 120_000;
 
 /// What an executor has to remember about its tenure. Whenever it changes, the shell makes it durable: after the
-/// records of that step, and before the other effects.
+/// records of that step, and before the other effects. [`Self::may_wait_for_disk`] has the exception.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tenancy {
     journal: u64,
@@ -61,6 +61,14 @@ impl Tenancy {
     pub fn dispensable_journal(&self, host: Host) -> Option<u64> {
         let has_left = matches!(&self.end, Some(End::SignedOff(said)) if said.running.is_empty());
         (has_left || self.tenure.boot != host.boot).then_some(self.journal)
+    }
+
+    /// Whether an executor may go on although its disk only has `stored`. It must not start services then: after a restart,
+    /// they could count as ended by the boot.
+    pub fn may_wait_for_disk(&self, stored: Option<&Self>) -> bool {
+        stored.is_some_and(|stored| {
+            Self { before_boot: stored.before_boot.clone(), ..self.clone() } == *stored
+        })
     }
 
     fn next_number(&self) -> u64 {

@@ -473,9 +473,14 @@ impl Shell {
         }
         let effects = self.core.step(self.clock.monotonic_ms(), input);
         let Effects { records, kills, runs, messages, leave } = effects;
-        let obstacle = self.write(&records, runs.iter().any(StartRun::needs_journal)).await.err();
+        let mut obstacle =
+            self.write(&records, runs.iter().any(StartRun::needs_journal)).await.err();
         let (file, tenancy) = (&mut self.store.tenancy, self.core.tenancy());
-        if file.stored.as_ref() != tenancy {
+        if file.stored.as_ref() == tenancy {
+            // Most inputs do not change it.
+        } else if tenancy.is_some_and(|own| own.may_wait_for_disk(file.stored.as_ref())) {
+            obstacle = obstacle.or(tokio::task::block_in_place(|| file.store(tenancy)).err());
+        } else {
             write_patiently(|| file.store(tenancy)).await.inspect_err(|error| {
                 tracing::error!(%error, "cannot record the tenure: this executor ends, and its node is lost");
             })?;

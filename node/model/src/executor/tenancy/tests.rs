@@ -24,6 +24,15 @@ fn stored_after(why: Option<Dismissal>) -> Tenancy {
 }
 
 #[test]
+fn only_the_list_of_services_from_before_the_boot_may_wait_for_the_disk() {
+    let own = stored_after(None);
+    let earlier = Tenancy { before_boot: ["db".to_owned()].into(), ..own.clone() };
+    assert!(own.may_wait_for_disk(Some(&earlier)));
+    assert!(!own.may_wait_for_disk(None));
+    assert!(!stored_after(Some(Dismissal::Namesake)).may_wait_for_disk(Some(&own)));
+}
+
+#[test]
 fn only_a_boot_or_an_end_begins_the_next_tenure() {
     let booted = Host { boot: 2, ..HERE };
     for (why, host, number) in [
