@@ -3,6 +3,8 @@
 //! The engine only probes a node after its unfencing, and starts nothing anywhere before all probes. So one device that
 //! fails for one node would hold up every recovery. Instead, the engine does not see that node until the unfencing has
 //! succeeded, and each plan repeats it from the one before. Nothing runs there, as before the node had joined.
+//!
+//! A remote node that is off is kept out in the same way.
 
 use std::borrow::Cow;
 
