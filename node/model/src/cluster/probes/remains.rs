@@ -13,7 +13,8 @@ use super::migrations;
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::policy::ActionResult;
-use crate::cluster::{Cluster, status};
+use crate::cluster::{Cluster, base_name, status};
+use crate::edit;
 use crate::orders::{AgentName, KnownRole, OrderKey, Remains, Report, ResultCode};
 
 impl Cluster {
@@ -145,6 +146,12 @@ impl Cluster {
             (KnownRole::Unpromoted, _) => return,
         };
         self.assume_success(cib, node, resource, remains, task);
+    }
+
+    /// Whether a resource, or an instance of it, is configured to have roles.
+    pub(crate) fn is_promotable(&self, resource: &str) -> bool {
+        edit::resource(&self.cib, base_name(resource))
+            .is_some_and(|it| edit::is_promotable(&self.cib, it))
     }
 
     pub(in crate::cluster) fn role_on(&self, cib: &Document, node: &str, resource: &str) -> Role {

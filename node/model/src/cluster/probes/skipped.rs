@@ -52,9 +52,7 @@ impl Cluster {
             }
             let parameters = configured_parameters(&trial.graph, &name);
             let remains = Remains { task: "monitor".into(), agent, parameters };
-            if edit::resource(&self.cib, base_name(&name))
-                .is_some_and(|it| edit::is_promotable(&self.cib, it))
-            {
+            if self.is_promotable(&name) {
                 // Only a demotion and a stop are safe from every role.
                 let failure =
                     (ResultCode::FAILED_PROMOTED, "its role is unknown, and probes are forbidden");

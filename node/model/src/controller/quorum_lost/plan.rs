@@ -15,8 +15,8 @@ use super::steps::{Attempt, Steps};
 use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::plans::action::{is_on, resource};
 use crate::cluster::plans::policy::{Policy, guarded};
-use crate::cluster::{Cluster, base_name, status};
-use crate::edit::{self, nvpairs, option};
+use crate::cluster::{Cluster, status};
+use crate::edit::{nvpairs, option};
 use crate::orders::{AgentName, Inventory, KnownRole, Remains, Roles};
 
 /// What a controller without a quorum knows about its node.
@@ -115,11 +115,8 @@ impl Situation<'_> {
 
     /// The role from which a resource is taken down. A needless demotion does less harm than a missing one.
     fn role_of(&self, name: &str) -> KnownRole {
-        let cib = self.cluster.cib();
-        let is_promotable =
-            edit::resource(cib, base_name(name)).is_some_and(|it| edit::is_promotable(cib, it));
         let role = self.roles.get(name).copied().unwrap_or(KnownRole::Promoted);
-        if is_promotable { role } else { KnownRole::Unpromoted }
+        if self.cluster.is_promotable(name) { role } else { KnownRole::Unpromoted }
     }
 }
 
