@@ -40,12 +40,6 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "play_wrong",
     ),
     (
-        "The migration of an agent that was killed does not reach a target that has booted since.",
-        Unknowable,
-        "broken_agents/survivors.rs",
-        "has_lost_target",
-    ),
-    (
         "A watchdog runs on while its machine stands still.",
         Unknowable,
         "watchdog.rs",
@@ -214,12 +208,6 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         OlderVersion,
         "agents.rs",
         "unannounced",
-    ),
-    (
-        "A service that the older level has lost on a remote node may stay until its executor is upgraded.",
-        OlderVersion,
-        "check/settled.rs",
-        "upgrade_forgotten_remote",
     ),
     (
         "A start need not wait for an unplanned stop of a service that has ended with a boot under the older program.",

@@ -11,8 +11,6 @@ use super::defects::Course;
 pub(super) struct Survivor {
     machine: MachineId,
     boots: u64,
-    /// The target of its migration, with the boots of that machine so far.
-    target: Option<(MachineId, u64)>,
     operation: Operation,
     ends_us: u64,
 }
@@ -30,11 +28,6 @@ impl World {
         machine.on && machine.boots == survivor.boots
     }
 
-    /// Whether the connection of a migration has ended. A process that was killed does not open another one.
-    fn has_lost_target(&self, survivor: &Survivor) -> bool {
-        survivor.target.is_some_and(|(target, boots)| self.machines[target].boots != boots)
-    }
-
     /// The course of a run that hangs for `hangs_us`, which is longer than its timeout.
     pub(super) fn play_survivor(
         &mut self,
@@ -44,16 +37,10 @@ impl World {
         timeout_us: u64,
     ) -> Course {
         let (boots, ends_us) = (self.machines[machine].boots, self.now + hangs_us);
-        let target = operation
-            .parameter("CRM_meta_migrate_target")
-            .filter(|_| operation.task == "migrate_to");
-        let target =
-            target.and_then(|name| self.machine_of(name)).map(|at| (at, self.machines[at].boots));
         if let Some(stage) = &mut self.broken_agents {
             stage.survivors.push(Survivor {
                 machine,
                 boots,
-                target,
                 operation: operation.clone(),
                 ends_us,
             });
@@ -84,7 +71,7 @@ impl World {
         let ended: Vec<_> = stage.survivors.extract_if(.., |one| one.ends_us <= until_us).collect();
         for survivor in ended {
             let Survivor { machine, operation, .. } = &survivor;
-            if self.is_alive(&survivor) && !self.has_lost_target(&survivor) {
+            if self.is_alive(&survivor) {
                 note!(
                     self,
                     "the killed {} of {} on n{} completes",

@@ -15,7 +15,7 @@ use lockstep_node::cluster::view;
 use lockstep_node::policy::Engine;
 
 use super::super::runbooks::Unit;
-use super::super::world::{Event, Machine, MachineId, Phase, ServiceRole, World, note};
+use super::super::world::{Event, MachineId, Phase, ServiceRole, World, note};
 
 /// Number of plans within which a configuration that has no rest must come back to an earlier
 /// state.
@@ -54,7 +54,6 @@ impl World {
                 self.let_held_nodes_in();
                 self.end_late_maintenance();
                 self.help_last_node();
-                self.upgrade_forgotten_remote();
                 if self.unsettled().is_some() {
                     if self.is_overdue() {
                         self.not_settled();
@@ -99,25 +98,6 @@ impl World {
         if problems.iter().any(|problem| problem.command.as_ref() == Some(&remedy)) {
             let what = Cleanup { node: Some(last.name.clone()), ..Cleanup::default() };
             self.submit_soon(Command::Cleanup { what });
-        }
-    }
-
-    /// The older level can lose a service of a remote node, and the older executor cannot name it. Its upgrade has to
-    /// repair that.
-    fn upgrade_forgotten_remote(&mut self) {
-        let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
-        let Some(cluster) = leader.map(|leader| leader.core.cluster()) else { return };
-        let is_forgotten = |machine: &Machine| {
-            cluster.is_remote(&machine.name)
-                && machine.executor.as_ref().is_some_and(|it| it.core.tenancy().is_none())
-                && machine.services.keys().any(|name| !is_known(cluster.cib(), &machine.name, name))
-        };
-        if let Some(remote) = self.machines.iter().position(is_forgotten)
-            && self.is_settled_enough()
-            && !self.is_busy(remote)
-        {
-            note!(self, "OPERATOR: upgrades the executor of n{}", remote + 1);
-            self.restart_executor(remote);
         }
     }
 
