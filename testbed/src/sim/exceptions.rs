@@ -210,6 +210,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "unannounced",
     ),
     (
+        "A service that the log lacks when the new level begins may stay until its executor is upgraded, too.",
+        OlderVersion,
+        "check/settled.rs",
+        "upgrade_forgotten_remote",
+    ),
+    (
         "A start need not wait for an unplanned stop of a service that has ended with a boot under the older program.",
         OlderVersion,
         "check/overlaps.rs",

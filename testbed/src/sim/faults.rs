@@ -309,7 +309,7 @@ impl World {
         self.after(wait, Event::StartExecutor(victim));
     }
 
-    fn is_settled_enough(&self) -> bool {
+    pub(super) fn is_settled_enough(&self) -> bool {
         let controllers = &self.machines[..self.scenario.controllers];
         let running = controllers.iter().flat_map(|machine| &machine.controller);
         running

@@ -62,6 +62,8 @@ pub(super) struct Upgrade {
     put_back: Vec<MachineId>,
     /// The latest voters that any controller knows, with their index in the log.
     voters: (u64, BTreeSet<NodeId>),
+    /// The services of which the log knew nothing when it reached the new level.
+    pub(super) lost_services: Option<BTreeSet<(MachineId, String)>>,
 }
 
 impl Upgrade {
@@ -72,6 +74,7 @@ impl Upgrade {
             random,
             put_back: Vec::new(),
             voters: Default::default(),
+            lost_services: None,
         })
     }
 }

@@ -129,7 +129,7 @@ impl Knowledge {
         for facts in &mut self.facts {
             facts.repeated.clear();
             facts.hold_ups.clear();
-            facts.senders.clear();
+            facts.migrations.clear();
         }
     }
 

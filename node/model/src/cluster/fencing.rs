@@ -3,6 +3,7 @@
 pub mod cause;
 pub(crate) mod devices;
 pub mod loops;
+mod receivers;
 pub mod records;
 pub mod requests;
 mod results;

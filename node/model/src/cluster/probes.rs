@@ -1,5 +1,6 @@
 //! Services that may run where the status does not expect them, and the probes that find them.
 
+pub(super) mod circular;
 pub mod duplicates;
 pub(super) mod expiry;
 mod interrupted;

@@ -81,9 +81,9 @@ pub enum Wait {
     /// The target of a fencing still answers, and the cluster has no quorum without it.
     #[doc(hidden)]
     Quorum { node: String, left_s: Option<u64> },
-    /// This node was fenced but not switched off, and may still migrate the resource to another place.
+    /// This node was fenced during a migration of the resource, and may still send it, or have received it since.
     #[doc(hidden)]
-    Sender { node: String, resource: String },
+    Migration { node: String, resource: String },
     /// A device may still act on the last fencing or unfencing of this node, and undo the opposite.
     #[doc(hidden)]
     LateEffect { node: String },
@@ -113,7 +113,7 @@ impl std::fmt::Display for Wait {
             Self::Vote { node } => write!(f, "the controller of {node} gives up its vote first"),
             Self::Target { node } => write!(f, "{node} has yet to record the migration"),
             Self::Quorum { node, .. } => write!(f, "the cluster has no quorum without {node}"),
-            Self::Sender { node, .. } => write!(f, "{node} may still complete a migration"),
+            Self::Migration { node, .. } => write!(f, "{node} may still complete a migration"),
             Self::News { node } => {
                 write!(f, "{node} has yet to report what it did without a leader")
             }
@@ -166,9 +166,10 @@ impl Dispatch<'_> {
         if forgets_too_early(transition, synapse) {
             return Next::Wait(Wait::Stop);
         }
-        if let Some((node, resource)) = cluster.sender_against(action).zip(resource(action)) {
+        let fenced_end = cluster.sender_against(action).or_else(|| cluster.receiver_against(action));
+        if let Some((node, resource)) = fenced_end.zip(resource(action)) {
             let (node, resource) = (node.to_owned(), resource.to_owned());
-            return Next::Wait(Wait::Sender { node, resource });
+            return Next::Wait(Wait::Migration { node, resource });
         }
         // The engine does not order this after the start of that connection. Without one, no plan would fence the target.
         if let Some(node) = migration_target(action)

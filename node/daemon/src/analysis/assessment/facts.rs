@@ -42,12 +42,12 @@ pub struct OwnFacts {
     /// The nodes whose fencing waits, because the cluster needs their votes; each with the seconds that are left.
     #[doc(hidden)]
     pub spared: Vec<(String, Option<u64>)>,
-    /// The resources that wait, each with the fenced node that may still migrate it.
+    /// The resources that wait, each with the fenced node that may still send it, or have received it.
     #[doc(hidden)]
-    pub senders: BTreeMap<String, String>,
+    pub migrations: BTreeMap<String, String>,
     /// For each of these resources, the others that wait for it.
     #[doc(hidden)]
-    pub behind_senders: BTreeMap<String, Vec<String>>,
+    pub behind_migrations: BTreeMap<String, Vec<String>>,
     /// The state of its links to the other controllers.
     pub links: Vec<ControllerLinks>,
     pub link_numbers: LinkNumbers,
@@ -63,18 +63,18 @@ impl OwnFacts {
             Wait::Quorum { node, left_s } => Some((node.clone(), *left_s)),
             _ => None,
         });
-        let senders = waiting.values().filter_map(|wait| match wait {
-            Wait::Sender { node, resource } => Some((resource.clone(), node.clone())),
+        let migrations = waiting.values().filter_map(|wait| match wait {
+            Wait::Migration { node, resource } => Some((resource.clone(), node.clone())),
             _ => None,
         });
-        let behind_senders = waiting.iter().filter_map(|(order, wait)| match wait {
-            Wait::Sender { resource, .. } => Some((resource.clone(), controller.behind(*order))),
+        let behind_migrations = waiting.iter().filter_map(|(order, wait)| match wait {
+            Wait::Migration { resource, .. } => Some((resource.clone(), controller.behind(*order))),
             _ => None,
         });
         Self {
             node: node.to_owned(),
-            senders: senders.collect(),
-            behind_senders: behind_senders.collect(),
+            migrations: migrations.collect(),
+            behind_migrations: behind_migrations.collect(),
             awaited: controller.awaited_nodes(now),
             unconnected: controller.unconnected_nodes(now),
             hold_ups: controller.hold_ups(now),

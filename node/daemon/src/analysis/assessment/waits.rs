@@ -13,9 +13,9 @@ const SHOWN: usize = 3;
 
 pub(super) fn problems(known: &Knowledge, starting: &[String]) -> Vec<Problem> {
     let spared = known.facts.iter().flat_map(|facts| &facts.spared);
-    let senders = known.facts.iter().flat_map(|facts| {
-        facts.senders.iter().map(|(resource, node)| {
-            let behind = facts.behind_senders.get(resource).map_or(&[][..], Vec::as_slice);
+    let migrations = known.facts.iter().flat_map(|facts| {
+        facts.migrations.iter().map(|(resource, node)| {
+            let behind = facts.behind_migrations.get(resource).map_or(&[][..], Vec::as_slice);
             let waiting = starting.iter().filter(|name| *name == resource || behind.contains(name));
             Problem { affects: waiting.cloned().collect(), ..unfinished_migration(resource, node) }
         })
@@ -25,7 +25,7 @@ pub(super) fn problems(known: &Knowledge, starting: &[String]) -> Vec<Problem> {
     let hold_ups = hold_ups.into_iter().take(SHOWN).map(held_up);
     spared
         .map(|(node, left_s)| postponed_fencing(node, *left_s, &known.voters))
-        .chain(senders)
+        .chain(migrations)
         .chain(hold_ups)
         .collect()
 }
@@ -81,8 +81,8 @@ fn postponed_fencing(node: &str, left_s: Option<u64>, voters: &Voters) -> Proble
 
 fn unfinished_migration(resource: &str, node: &str) -> Problem {
     Problem::new(Severity::Error, format!("{resource} waits until {node} is back or off"))
-        .because(&format!("{node} was fenced during a migration of {resource}, and has only lost its storage. It may still complete that migration"))
+        .because(&format!("{node} was fenced during a migration of {resource}. That migration may go on: a node without its storage can still send, and a rebooted one can receive"))
         .at(node)
-        .advised(format!("reboot {node}; or switch it off, and confirm that:"))
+        .advised(format!("reboot {node} with Lockstep; or switch it off, and confirm that:"))
         .helped_by(format!("lockstep node confirm-down {}", quoted(node)))
 }

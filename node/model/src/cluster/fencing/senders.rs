@@ -7,12 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bincode::{Decode, Encode};
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
 
 use crate::cluster::event::What;
 use crate::cluster::life::Phase;
-use crate::cluster::plans::action::{migration_target, resource};
+use crate::cluster::plans::action::{destination, resource};
 use crate::cluster::{Cluster, base_name};
 use crate::orders::fencing_device;
 
@@ -31,10 +30,7 @@ pub(in crate::cluster) struct Migration {
 impl Cluster {
     /// The fenced node that may still send a resource of which this action would run another instance.
     pub(crate) fn sender_against(&self, action: &GraphAction) -> Option<&str> {
-        let place = match action.to_task() {
-            Task::Start => &action.node.as_ref()?.name,
-            _ => migration_target(action)?,
-        };
+        let place = destination(action)?;
         let name = resource(action)?;
         let is_same = |it: &Migration| it.target == place && self.is_as_sent(place, action);
         let conflicts = |it: &Migration| it.resource == name && !is_same(it);

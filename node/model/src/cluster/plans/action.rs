@@ -93,6 +93,14 @@ pub(crate) fn fencing(cib: &Document, node: &str) -> GraphAction {
     }
 }
 
+/// The node on which an action makes its resource begin to run.
+pub(in crate::cluster) fn destination(action: &GraphAction) -> Option<&str> {
+    match action.to_task() {
+        Task::Start => Some(&action.node.as_ref()?.name),
+        _ => migration_target(action),
+    }
+}
+
 /// Carries out an action that needs no agent. Returns whether it erased a failure or a history.
 pub(in crate::cluster) fn carry_out_here(cib: &mut Document, action: &GraphAction) -> bool {
     let (Some(node), Some(primitive)) = (&action.node, &action.primitive) else {

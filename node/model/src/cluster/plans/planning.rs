@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use lockstep_engine::action::Task;
-use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
 use lockstep_engine::time::Timestamp;
 
 use super::action::{carry_out_here, guest_that_goes_down, is_own};
@@ -20,7 +20,7 @@ use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::fencing::shut_out;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::{Life, Phase};
-use crate::cluster::probes::duplicates;
+use crate::cluster::probes::{circular, duplicates};
 use crate::cluster::{Cluster, Refusal};
 use crate::orders::OrderKey;
 
@@ -168,9 +168,7 @@ impl Cluster {
                 }
                 let kinds = planned.graph.synapses.iter().map(|synapse| synapse.action.kind);
                 let actions = kinds.filter(|kind| *kind != GraphActionKind::Pseudo).count();
-                let planned_actions = planned.graph.synapses.iter().map(|synapse| &synapse.action);
-                let stops = self.stops_after_migrations(planned_actions, &carried);
-                carried.extend(stops.into_iter().map(ahead));
+                carried.extend(self.preparations(&planned.graph, &carried).into_iter().map(ahead));
                 let input = Some(Input { cib: &self.cib, now, policy: &*self.policy });
                 let transition = Transition::of_plan(number, index, now, planned, input, carried)
                     .at_level(level);
@@ -182,6 +180,21 @@ impl Cluster {
             Err(error) => news.push(What::NotPlanned { transition: number, error }),
         }
         Ok(())
+    }
+
+    /// The actions that have to come before a graph, although the engine does not order them so.
+    fn preparations(&self, graph: &Graph, carried: &[Carried]) -> Vec<GraphAction> {
+        let planned = graph.synapses.iter().map(|synapse| &synapse.action);
+        let mut first = self.stops_after_migrations(planned.clone(), carried);
+        if self.has_lives() {
+            let earlier = carried.iter().map(Carried::action);
+            let is_new = |probe: &&GraphAction| {
+                earlier.clone().all(|it| (&it.key, &it.node) != (&probe.key, &probe.node))
+            };
+            first.extend(circular::probes(graph).into_iter().filter(is_new).cloned());
+            first.extend(self.fencings_of_receivers(&Vec::from_iter(planned.chain(earlier))));
+        }
+        first
     }
 
     /// Frees the memory of removed elements, which each copy of the CIB would have, too. No byte of the state changes:

@@ -68,18 +68,28 @@ impl Cluster {
             Task::Monitor => code == ResultCode::NOT_RUNNING,
             _ => false,
         };
-        if let Some(primitive) = action.primitive.as_ref().filter(|_| is_settled)
-            && self.sent_as(node, &primitive.id).is_some()
-            && !self.has_survivor(&primitive.id)
-            && !self.may_be_sent(&primitive.id)
-        {
-            self.additions.arrivals.remove(&(node.to_owned(), primitive.id.clone()));
+        let Some(name) = action.primitive.as_ref().map(|it| &it.id).filter(|_| is_settled) else {
+            return;
+        };
+        if self.additions.arrivals.is_empty() || self.may_yet_arrive(name) {
+            return;
+        }
+        self.additions.arrivals.remove(&(node.to_owned(), name.clone()));
+        if self.receivers(name).next().is_some() {
+            self.wanted.get_or_insert_with(|| format!("{name} may have reached a fenced node"));
         }
     }
 
-    /// Forgets the arrivals on a node that was switched off.
+    /// Whether an agent that has no order any more may still send a resource somewhere.
+    pub(in crate::cluster) fn may_yet_arrive(&self, resource: &str) -> bool {
+        self.has_survivor(resource) || self.may_be_sent(resource)
+    }
+
+    /// Forgets the arrivals on a node that was switched off, unless they may still happen.
     pub(in crate::cluster) fn forget_arrivals(&mut self, node: &str) {
-        self.additions.arrivals.retain(|(target, _), _| target != node);
+        let mut arrivals = std::mem::take(&mut self.additions.arrivals);
+        arrivals.retain(|(target, resource), _| target != node || self.may_yet_arrive(resource));
+        self.additions.arrivals = arrivals;
     }
 }
 

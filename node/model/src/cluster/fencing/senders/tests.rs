@@ -1,10 +1,10 @@
-//! Tests the recovery of a guest whose host is fenced during its migration, with the real engine.
+//! Tests the recovery of a guest whose host or target is fenced during its migration, with the real engine.
 
 use std::sync::Arc;
 
 use crate::cluster::plans::policy::Policy;
 use crate::controller::testing::Sim;
-use crate::controller::testing::loops::runs_on;
+use crate::controller::testing::loops::{fencings, runs_on};
 use crate::orders::Outcome;
 use crate::policy::Engine;
 
@@ -131,4 +131,33 @@ fn it_also_waits_for_an_agent_that_cannot_be_killed() {
         }
     }
     assert_waits(&sim);
+}
+
+/// n3 is fenced meanwhile, and stays away.
+fn with_fenced_target() -> Sim {
+    let mut sim = migrating(POWER);
+    sim.power_off("n3");
+    sim.play_but("migrate_to vm");
+    assert_eq!((fencings(&sim), sim.runs("migrate_to")), (1, true));
+    sim
+}
+
+#[test]
+fn a_target_is_fenced_again_if_the_migration_ends_after_its_fencing() {
+    let mut sim = with_fenced_target();
+    let (node, order, _) = sim.find_agent(|_, it| it.task == "migrate_to").expect("the agent");
+    sim.end(&node, &order, 0);
+    // A second start would panic.
+    sim.services.insert(("n3".into(), "vm".into()));
+    sim.play_but("");
+    assert_eq!((fencings(&sim), runs_on(&sim, "vm").len()), (2, 1));
+    assert_ne!(runs_on(&sim, "vm"), ["n3"]);
+}
+
+#[test]
+fn a_target_that_is_back_in_time_is_not_fenced_again() {
+    let mut sim = with_fenced_target();
+    sim.boot("n3", 2);
+    sim.play_but("");
+    assert_eq!((fencings(&sim), runs_on(&sim, "vm")), (1, vec!["n3".to_owned()]));
 }
