@@ -61,7 +61,7 @@ use crate::cluster::event::Event;
 use crate::cluster::plans::policy::Policy;
 use crate::cluster::snapshot::SnapshotError;
 use crate::cluster::{self, Cluster, status};
-use crate::executor::tenancy::Host;
+use crate::executor::tenancy::{Host, Tenancy};
 use crate::orders::tenure::{End, Tenant, Tenure};
 use crate::orders::{Capacity, FromExecutor, OrderKey, ToExecutor};
 use absence::Absence;
@@ -457,6 +457,14 @@ impl Controller {
     #[must_use]
     pub fn on_host(mut self, host: Host) -> Self {
         self.own.host = Some(host);
+        self
+    }
+
+    /// Says what the folder of this machine's executor contains as the controller starts.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_tenancy(mut self, stored: Option<&Tenancy>) -> Self {
+        self.own.open_at_start = stored.filter(|it| it.end.is_none()).map(|it| it.tenure);
         self
     }
 

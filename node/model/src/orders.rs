@@ -25,6 +25,8 @@ pub use message::{ConnectionId, FromExecutor, OrderRefusal, ToExecutor};
 pub use operation::SECRET;
 pub use operation::{AgentName, NoAgentName, Operation};
 pub use order::{Order, OrderKey, Report, Work};
+#[doc(hidden)]
+pub use outcome::NEVER_ANSWERED;
 pub(crate) use outcome::UNKILLABLE;
 pub use outcome::{Outcome, ResultCode, Status};
 pub use remains::{Inventory, REMAINS, Remains, SENT_AS, SENT_FROM};

@@ -110,6 +110,8 @@ pub(super) struct Configuration {
     pub(super) double_supplies: bool,
     /// Whether fence devices take a machine's storage instead of its power.
     pub(super) fences_storage: bool,
+    /// The number of disks that were added to such devices. Each one needs another unfencing of all nodes.
+    pub(super) added_disks: u64,
     /// Whether primitives that do not migrate have `resource-discovery=never` on the node that they prefer.
     pub(super) skips_probes: bool,
     /// Whether machines reset themselves, and no device fences them.
@@ -143,6 +145,7 @@ impl Configuration {
             remote: None,
             double_supplies: false,
             fences_storage: false,
+            added_disks: 0,
             skips_probes: false,
             watchdogs: false,
             shared_disks: None,
@@ -406,6 +409,9 @@ impl Configuration {
         };
         meta_attributes(xml, &id, &kind);
         let _ = write!(xml, r#"<instance_attributes id="{id}-i">"#);
+        if self.added_disks > 0 {
+            pairs(xml, &id, &[("disks", &self.added_disks.to_string())]);
+        }
         if self.has_levels() {
             let all =
                 (1..=self.nodes.len() + 1).map(|n| format!("n{n}:n{n}{}", ["a", "b"][device]));

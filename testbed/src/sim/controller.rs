@@ -156,6 +156,7 @@ impl World {
         let core = Controller::new(settings, self.with_decisions(machine, policy));
         let core = core.on_node(name, self.scenario.without_quorum);
         let core = core.on_host(self.machines[machine].host());
+        let core = core.with_tenancy(self.machines[machine].tenancy.as_ref());
         let core = self.with_version(machine, core);
         self.machines[machine].controller = Some(ControllerProcess {
             group,

@@ -76,7 +76,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "is_device_late",
     ),
     (
-        "A node may still unfence itself after its fencing, by an earlier order. What runs there is checked.",
+        "A node without storage may still carry out earlier orders, and unfence itself. What then runs is checked.",
         Unknowable,
         "check/lives.rs",
         "cut_off_process",

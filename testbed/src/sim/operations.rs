@@ -67,7 +67,10 @@ pub(super) const OPERATIONS: &[Operation] = &[
         w.change_resource(|resource| resource.stopped = !resource.stopped);
     }),
     operation("change a parameter", 2, |w| {
-        w.change_resource(super::cib::Resource::change_parameter)
+        if w.configuration.fences_storage && w.random.per_mille(300) {
+            w.configuration.added_disks += 1;
+        }
+        w.change_resource(super::cib::Resource::change_parameter);
     }),
     operation("change a monitor", 1, |w| {
         w.change_resource(|resource| resource.monitor_s = 1 + resource.monitor_s % 5);

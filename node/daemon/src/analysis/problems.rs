@@ -250,7 +250,7 @@ impl Seen<'_> {
         nodes::add(self, past, &mut overview);
         causes::add(self, &mut overview);
         drbd::add(self, &mut overview);
-        migrations::add(self, &mut overview);
+        migrations::add(self, past, &mut overview);
         let vacancies = primaries::vacancies(self);
         failures::add(self, past, &vacancies, &mut overview);
         primaries::add(vacancies, past, &mut overview);

@@ -43,6 +43,7 @@ use self::start_up::StartUp;
 use crate::host::config::{Config, ControllerAddress};
 use crate::host::executor::react;
 use crate::host::executor::shell::NAMESAKE;
+use crate::host::executor::tenancy_file::TenancyFile;
 use crate::host::fabric::address_book::AddressBook;
 use crate::host::founding::QDEVICE;
 use crate::host::founding::admission::Elsewhere;
@@ -567,7 +568,9 @@ fn controller(config: &Config, id: u64, incarnation: u64, policy: Arc<dyn Policy
     }
     let patience =
         Patience { lost_ms: config.timers.quorum_lost_ms, stop_ms: config.timers.stop_ms };
-    controller.on_node(&config.node, patience)
+    // The executor reports a file that cannot be read.
+    let tenancy = TenancyFile::open(&config.executor_dir()).ok().and_then(|file| file.stored);
+    controller.on_node(&config.node, patience).with_tenancy(tenancy.as_ref())
 }
 
 /// The configuration of the group. A controller that `joined` an existing group founds none.

@@ -13,3 +13,4 @@ pub mod policy;
 pub(super) mod results;
 pub mod running;
 pub mod transition;
+mod unanswered;

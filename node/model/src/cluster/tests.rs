@@ -8,4 +8,5 @@ mod nodes;
 mod plans;
 mod results;
 mod self_fencing;
+mod unanswered;
 mod upgrade;

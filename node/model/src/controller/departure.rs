@@ -248,7 +248,8 @@ impl Controller {
             }
             None => {
                 let has_forgotten = self.own_node.is_some() && self.observations.has_lost_log();
-                (self.own.executor.is_some() || has_forgotten) && !self.cluster.is_removed(node)
+                (self.own.executor.is_some() || has_forgotten || self.has_unseen_tenure(None))
+                    && !self.cluster.is_removed(node)
             }
         }
     }
@@ -259,7 +260,10 @@ impl Controller {
             Some(own) => {
                 !matches!(own.relation_to(&life.tenant), Relation::SameTenure | Relation::Earlier)
             }
-            None => self.own_node.is_some() && self.has_quorum() && self.is_catching_up(),
+            None => {
+                self.own_node.is_some() && self.has_quorum() && self.is_catching_up()
+                    || self.has_unseen_tenure(Some(life))
+            }
         }
     }
 

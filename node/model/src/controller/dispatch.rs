@@ -166,7 +166,8 @@ impl Dispatch<'_> {
         if forgets_too_early(transition, synapse) {
             return Next::Wait(Wait::Stop);
         }
-        let fenced_end = cluster.sender_against(action).or_else(|| cluster.receiver_against(action));
+        let fenced_end =
+            cluster.sender_against(action).or_else(|| cluster.receiver_against(action));
         if let Some((node, resource)) = fenced_end.zip(resource(action)) {
             let (node, resource) = (node.to_owned(), resource.to_owned());
             return Next::Wait(Wait::Migration { node, resource });

@@ -33,6 +33,10 @@ use crate::orders::{Attempt, Device, FENCE, Fencing, Operation, TARGET, Work};
 use crate::{edit, sbd};
 pub(crate) use switches::{Switches, TargetSwitches};
 
+/// The beginning of the reason for a fencing whose devices no node can operate.
+#[doc(hidden)]
+pub const NO_OPERATOR: &str = "no node is left that could fence";
+
 /// Time limit for one device unless the configuration has another, in milliseconds.
 const DEFAULT_TIMEOUT_MS: u64 = 60_000;
 
@@ -136,7 +140,7 @@ fn assign_with(
     }
     let Some((node, mut levels)) = operator(cluster, devices, target, wanted, levels, available)
     else {
-        return Assignment::Impossible(format!("no node is left that could fence {target}"));
+        return Assignment::Impossible(format!("{NO_OPERATOR} {target}"));
     };
     // The engine has one of two nodes wait, so that the one with more to lose survives.
     let priority_delay = parameter(action, "priority_fencing_delay").and_then(duration_ms);

@@ -14,7 +14,7 @@ use crate::cluster::command::{Command, NodeNews};
 use crate::cluster::life::{Life, Phase, Refusal, Spared};
 use crate::cluster::{Cluster, attributes, status};
 use crate::executor::tenancy::Host;
-use crate::orders::tenure::{End, Relation, Services, SignOff, Tenant};
+use crate::orders::tenure::{End, Relation, Services, SignOff, Tenant, Tenure};
 
 #[cfg(test)]
 mod tests;
@@ -36,7 +36,9 @@ pub(super) struct OwnTenure {
     pub(super) node: Option<String>,
     /// What tells it from a copy, and from its earlier boots.
     pub(super) host: Option<Host>,
-    /// When that was last proposed.
+    /// The tenure that had not ended when this controller started, as the executor's folder said.
+    pub(super) open_at_start: Option<Tenure>,
+    /// When the machine was last proposed.
     located_ms: Option<u64>,
     /// The last process of an older executor that was to be replaced.
     replaced: Option<u64>,
@@ -155,6 +157,15 @@ impl Controller {
         life.phase == Phase::Fenced
             && self.own.executor.is_none_or(|own| own.tenure == life.tenant.tenure)
             && last.is_some_and(|last| self.own.host == Some(last))
+    }
+
+    /// Whether this boot has had a tenure that may be in the missing part of the log, and whose executor has not connected.
+    pub(super) fn has_unseen_tenure(&self, life: Option<&Life>) -> bool {
+        let known = life.and_then(|life| life.tenant.tenure).map_or(0, |it| it.number);
+        let open = self.own.open_at_start.zip(self.own.host);
+        self.own.executor.is_none()
+            && !self.own.is_caught_up
+            && open.is_some_and(|(open, host)| open.boot == host.boot && open.number > known)
     }
 
     /// Whether entries from before this controller's start may still be missing. Only a plan shows that they are not.

@@ -6,6 +6,11 @@
 use bincode::{Decode, Encode};
 use lockstep_engine::value::effective_code;
 
+/// The beginning of the reason for a health check that has failed throughout its warm-up. Executors of all versions
+/// share the format of an outcome, so this has no field.
+#[doc(hidden)]
+pub const NEVER_ANSWERED: &str = "it has not answered within its warm-up";
+
 /// Maximum length of an exit reason in bytes, as in Pacemaker.
 const MAX_REASON: usize = 128;
 
@@ -155,6 +160,11 @@ impl Outcome {
 
     pub(crate) fn is_unkillable(&self) -> bool {
         (self.code, self.status) == (UNKILLABLE, Status::Timeout)
+    }
+
+    /// Whether a health check has failed that has not passed once since its monitor began.
+    pub(crate) fn has_never_answered(&self) -> bool {
+        self.reason.starts_with(NEVER_ANSWERED)
     }
 
     /// Whether a monitor with this result has found its resource running.

@@ -53,6 +53,11 @@ impl World {
         let Some(limit) = self.limit(&operation.resource) else {
             return;
         };
+        // An order from before a fencing may arrive after it. Rule 1 counts that service once it has storage.
+        let state = &self.machines[machine];
+        if !state.has_storage && state.cut_off_process.is_some() {
+            return;
+        }
         let once = match role {
             ServiceRole::Started => limit.active == 1,
             ServiceRole::Promoted => limit.promoted == 1,

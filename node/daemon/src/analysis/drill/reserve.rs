@@ -11,6 +11,7 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Severity, constraint};
 use lockstep_model::cluster::plans::policy::guarded;
 use lockstep_model::cluster::status;
+use lockstep_model::controller::fencing::NO_OPERATOR;
 use lockstep_model::edit;
 
 use super::{Baseline, DrillError, listed};
@@ -228,10 +229,15 @@ impl Baseline {
 
 /// The warning about a node that could not be fenced.
 pub(crate) fn cannot_be_fenced(node: &str, why: &str) -> Problem {
+    let advice = if why.contains(NO_OPERATOR) {
+        "bring back another node, or let one run its fence device"
+    } else {
+        "repair its fence device, or add one with `lockstep fence create`"
+    };
     Problem::new(Severity::Warning, format!("{node} cannot be fenced"))
         .because(&format!("{why}. If it is lost, recovery waits for an operator"))
         .at(node)
-        .advised("repair its fence device, or add one with `lockstep fence create`")
+        .advised(advice)
 }
 
 /// Whether stopping a resource may reduce the reserve. Stopped services need none, so that takes a fence device or a

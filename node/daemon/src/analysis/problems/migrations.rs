@@ -5,14 +5,32 @@ use lockstep_engine::explain::quoted;
 use lockstep_engine::state::{NodeState, State};
 use lockstep_model::cluster::probes::whereabouts::marks::{self, Found, Mark, Stay};
 
-use super::{Overview, Problem, Seen};
+use super::{Overview, Past, Problem, Seen};
 
 /// A mark is only removed with the next plan, so its resource may have left its node.
-pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
+pub(super) fn add(seen: &Seen<'_>, past: &Past, overview: &mut Overview) {
     let state = &seen.cluster.state;
     let stays = marks::stays(seen.cib).into_iter().filter_map(|mark| stayed(state, mark));
     let still_there = marks::found(seen.cib).into_iter().filter(|mark| is_there(state, mark));
     overview.problems.extend(stays.chain(still_there.map(found)));
+    for (node, resource) in &past.receivers {
+        overview.starting.retain(|name| name != resource || !past.is_idle);
+        // Otherwise the status says what its start waits for.
+        if !overview.starting.contains(resource) {
+            overview.problems.push(may_have_arrived(resource, node));
+        }
+    }
+}
+
+fn may_have_arrived(resource: &str, node: &str) -> Problem {
+    Problem::new(Severity::Warning, format!("{resource} may run on {node}"))
+        .because(&format!(
+            "its migration has ended after the fencing of {node}, which may have booted since"
+        ))
+        .of(resource)
+        .at(node)
+        .advised(format!("start Lockstep on {node}; or switch it off, and confirm that:"))
+        .helped_by(format!("lockstep node confirm-down {}", quoted(node)))
 }
 
 fn node_of<'s, T>(state: &'s State, mark: &Mark<T>) -> Option<&'s NodeState> {

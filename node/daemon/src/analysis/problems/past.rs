@@ -34,6 +34,8 @@ pub struct Past {
     pub(super) removed: BTreeSet<String>,
     /// The nodes that were removed, and that a later configuration lists again.
     pub(crate) listed_again: BTreeSet<String>,
+    /// The fenced nodes that a migration may have reached since, each with its resource.
+    pub(super) receivers: Vec<(String, String)>,
     /// Whether the latest plan is complete, and no other is due.
     pub(super) is_idle: bool,
     pub(super) failed_plans: Option<FailedPlans>,
@@ -104,6 +106,7 @@ impl Past {
                 .into_iter()
                 .filter(|it| cluster.is_removed(it) && !cluster.nodes().contains_key(it))
                 .collect(),
+            receivers: cluster.receivers().map(|(to, it)| (to.to_owned(), it.to_owned())).collect(),
             is_idle: is_idle(cluster, now),
             failed_plans: failed_plans(cluster),
             rollout: cluster.rollout().clone(),

@@ -29,7 +29,7 @@ use super::leftovers::Leftovers;
 use super::relay::Relay;
 use super::runner::{self, Runner};
 use super::scrub::{Expected, Scrub};
-use super::stall::Rounds;
+use super::stall::{Rounds, may_block};
 use super::survivors::Survivors;
 use super::symptoms::{self, Watcher};
 use super::tenancy_file::TenancyFile;
@@ -230,7 +230,7 @@ async fn run_tenure(
             () = scrub.suspect(|| shell.store.expected()) => {
                 let _round = rounds.begin();
                 let repair = || shell.store.repair(&folder, lock, &shell.core);
-                if let Err(error) = tokio::task::block_in_place(repair) {
+                if let Err(error) = may_block(repair) {
                     tracing::error!(%error, "cannot repair the executor's files");
                 }
                 continue;
@@ -479,7 +479,7 @@ impl Shell {
         if file.stored.as_ref() == tenancy {
             // Most inputs do not change it.
         } else if tenancy.is_some_and(|own| own.may_wait_for_disk(file.stored.as_ref())) {
-            obstacle = obstacle.or(tokio::task::block_in_place(|| file.store(tenancy)).err());
+            obstacle = obstacle.or(may_block(|| file.store(tenancy)).err());
         } else {
             write_patiently(|| file.store(tenancy)).await.inspect_err(|error| {
                 tracing::error!(%error, "cannot record the tenure: this executor ends, and its node is lost");
@@ -521,7 +521,7 @@ impl Shell {
         let written = if is_needed && !was_behind {
             write_patiently(write).await
         } else {
-            tokio::task::block_in_place(&mut write)
+            may_block(&mut write)
         };
         match &written {
             Err(error) if !was_behind => {
@@ -602,12 +602,12 @@ async fn write_patiently(
     mut write: impl FnMut() -> Result<(), JournalError>,
 ) -> Result<(), JournalError> {
     for _ in 0..DISK_RETRIES {
-        if tokio::task::block_in_place(&mut write).is_ok() {
+        if may_block(&mut write).is_ok() {
             return Ok(());
         }
         tokio::time::sleep(DISK_RETRY).await;
     }
-    tokio::task::block_in_place(write)
+    may_block(write)
 }
 
 fn greeter(core: &Executor) -> Greeter {

@@ -10,7 +10,7 @@ use super::self_fencing::{is_switching_off, is_unfencing};
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Target;
-use crate::cluster::plans::action::{is_on, parameter};
+use crate::cluster::plans::action::{is_on, meta};
 use crate::cluster::{Cluster, Refusal, attributes, status};
 use crate::orders::fencing_device;
 
@@ -155,10 +155,12 @@ impl Cluster {
             return false;
         }
         let at = self.clock.to_string();
-        let digests = ["digests-all", "digests-secure"];
-        let digests = digests.map(|name| (format!("#{name}"), parameter(action, name)));
-        for (name, value) in digests {
-            attributes::set_transient(&mut self.cib, node, &name, value);
+        let remembers = Feature::RemembersDevices.is_in(self.versions.level());
+        for (attribute, name) in
+            [("#digests-all", "digests_all"), ("#digests-secure", "digests_secure")]
+        {
+            let digests = meta(action, name).filter(|_| remembers);
+            attributes::set_transient(&mut self.cib, node, attribute, digests);
         }
         attributes::set_transient(&mut self.cib, node, UNFENCED, Some(&at));
         true

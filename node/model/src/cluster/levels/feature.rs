@@ -125,6 +125,9 @@ pub enum Feature {
     /// A resource that can migrate is probed on all nodes before it is recovered.
     #[doc(hidden)]
     LooksBeforeRecovery,
+    /// A node is unfenced again if a device has changed since, or was added.
+    #[doc(hidden)]
+    RemembersDevices,
     /// The option `placement-strategy` can be `fit`.
     #[doc(hidden)]
     PlacesToFit,
@@ -186,6 +189,7 @@ impl Feature {
             | Self::AvoidsUnsteadyNodes
             | Self::CorrectsTime
             | Self::LooksBeforeRecovery
+            | Self::RemembersDevices
             | Self::PlacesToFit
             | Self::PresetsThreshold => 6,
         }

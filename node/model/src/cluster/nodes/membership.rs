@@ -36,7 +36,8 @@ impl Cluster {
         }
         self.lives.get(node).is_some_and(|life| {
             life.phase == Phase::Up
-                || life.phase.may_run_services() && !status::is_remote_state(&self.cib, node)
+                || (life.phase.may_run_services() || self.may_receive(node))
+                    && !status::is_remote_state(&self.cib, node)
         })
     }
 
@@ -106,6 +107,9 @@ impl Cluster {
             match lifetime {
                 Lifetime::Transient => status::bump(&mut self.cib, "num_updates"),
                 Lifetime::Permanent => self.configuration_changed(news),
+            }
+            if name == attributes::SHUTDOWN && value.is_some() {
+                self.doubt_absence_from(&node);
             }
             self.interrupt(&format!("attribute {name} of {node} changed"), news);
             news.push(What::Attribute { node, name, value });

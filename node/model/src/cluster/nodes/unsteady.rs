@@ -3,6 +3,9 @@
 //! The leader marks such a node. Each plan then has it in standby, unless that would cost a service: a machine that
 //! loses packets is better than none. The standby is a transient attribute, so all tools see what the engine sees.
 
+use std::collections::BTreeMap;
+
+use lockstep_engine::config::Role;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
@@ -69,11 +72,21 @@ impl Cluster {
         let possible = self.policy.best_roles(&self.cib, now);
         for node in nodes {
             set_emptied(&mut self.cib, &node, Some("true"));
-            let without = self.policy.best_roles(&self.cib, now);
-            if possible.iter().any(|(service, role)| without.get(service) < Some(role)) {
+            if !self.keeps_roles(&possible, &self.cib, now) {
                 set_emptied(&mut self.cib, &node, None);
             }
         }
+    }
+
+    /// Whether each of these services gets its role somewhere with this CIB.
+    pub(in crate::cluster) fn keeps_roles(
+        &self,
+        wanted: &BTreeMap<String, Role>,
+        cib: &Document,
+        now: Timestamp,
+    ) -> bool {
+        let possible = self.policy.best_roles(cib, now);
+        wanted.iter().all(|(service, role)| possible.get(service) >= Some(role))
     }
 
     /// An operator who sets the standby of an emptied node takes it over. One who ends it also removes the mark.

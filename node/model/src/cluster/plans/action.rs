@@ -139,6 +139,7 @@ pub(in crate::cluster) fn guest_that_goes_down(action: &GraphAction) -> Option<S
 
 /// A meta attribute of an action, by its name with underscores.
 pub fn meta<'a>(action: &'a GraphAction, name: &str) -> Option<&'a str> {
+    debug_assert!(!name.contains('-'), "graphs spell {name} with underscores");
     let named = |key: &str| key.strip_prefix("CRM_meta_") == Some(name);
     action.attributes.iter().find(|(key, _)| named(key)).map(|(_, value)| value.as_str())
 }

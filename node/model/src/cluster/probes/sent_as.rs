@@ -68,14 +68,18 @@ impl Cluster {
             Task::Monitor => code == ResultCode::NOT_RUNNING,
             _ => false,
         };
-        let Some(name) = action.primitive.as_ref().map(|it| &it.id).filter(|_| is_settled) else {
-            return;
-        };
+        if let Some(primitive) = action.primitive.as_ref().filter(|_| is_settled) {
+            self.settle_arrival(node, &primitive.id);
+        }
+    }
+
+    /// Forgets how a resource was sent to a node, now that it is known whether it runs there.
+    pub(super) fn settle_arrival(&mut self, node: &str, name: &str) {
         if self.additions.arrivals.is_empty() || self.may_yet_arrive(name) {
             return;
         }
-        self.additions.arrivals.remove(&(node.to_owned(), name.clone()));
-        if self.receivers(name).next().is_some() {
+        self.additions.arrivals.remove(&(node.to_owned(), name.to_owned()));
+        if self.receiver_of(name).is_some() {
             self.wanted.get_or_insert_with(|| format!("{name} may have reached a fenced node"));
         }
     }

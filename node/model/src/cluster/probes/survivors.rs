@@ -48,8 +48,8 @@ impl Cluster {
         node: &str,
         resource: &str,
     ) -> Option<What> {
-        let history = status::resource_history(&self.cib, node, resource)?;
-        (status::role_in(&self.cib, history, self.versions.level()) == Role::Stopped).then(|| {
+        status::resource_history(&self.cib, node, resource)?;
+        (self.role_on(&self.cib, node, resource) == Role::Stopped).then(|| {
             status::forget_resource(&mut self.cib, node, resource);
             What::Cleaned { resource: resource.to_owned(), node: node.to_owned() }
         })

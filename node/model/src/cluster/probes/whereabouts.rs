@@ -58,7 +58,7 @@ enum Doubt {
     },
     /// It runs nowhere according to the histories, which need no correction.
     Down,
-    /// The same after a stop. Nothing suggests that it had left its node.
+    /// Nothing suggests that it has left its node. But it was stopped there, or another node is about to leave.
     Stopped,
 }
 
@@ -130,20 +130,34 @@ impl Cluster {
         if !self.inquires() || !self.policy.migratable(&self.cib).contains(name) {
             return false;
         }
-        let (cib, level) = (&self.cib, self.versions.level());
-        let running_on = |node: &str| {
-            let history = status::resource_history(cib, node, name);
-            history.filter(|history| status::role_in(cib, *history, level) != Role::Stopped)
+        let cib = &self.cib;
+        let runs_on = |node: &str| self.role_on(cib, node, name) != Role::Stopped;
+        let Some(history) = status::resource_history(cib, node, name).filter(|_| runs_on(node))
+        else {
+            return false;
         };
-        let Some(history) = running_on(node) else { return false };
         // It was looked for after its failure.
         let has_failed = status::final_failure(cib, history).is_some();
-        let runs_elsewhere = self.nodes.keys().any(|it| it != node && running_on(it).is_some());
+        let runs_elsewhere = self.nodes.keys().any(|it| it != node && runs_on(it));
         let is_doubted = !has_failed && !runs_elsewhere && !self.inquiries.contains_key(name);
         if is_doubted {
             self.open_inquiry(name, Doubt::Stopped);
         }
         is_doubted
+    }
+
+    /// Before a node leaves: doubts that the guests of the other nodes have not come to it. Nobody could ask later.
+    pub(in crate::cluster) fn doubt_absence_from(&mut self, node: &str) {
+        if !self.inquires() {
+            return;
+        }
+        for name in self.policy.migratable(&self.cib) {
+            let runs_on = |node: &str| self.role_on(&self.cib, node, &name) != Role::Stopped;
+            let is_elsewhere = !runs_on(node) && self.nodes.keys().any(|other| runs_on(other));
+            if is_elsewhere && !self.inquiries.contains_key(&name) {
+                self.open_inquiry(&name, Doubt::Stopped);
+            }
+        }
     }
 
     /// Takes in the recorded result of an action.
@@ -207,14 +221,12 @@ impl Cluster {
         if !self.inquires() || names.is_empty() {
             return false;
         }
-        let (cib, level) = (&self.cib, self.versions.level());
-        let migratable = self.policy.migratable(cib);
+        let migratable = self.policy.migratable(&self.cib);
         let guests = names.iter().filter(|name| {
             let inquiry = self.inquiries.get(*name);
             inquiry.is_some_and(|inquiry| inquiry.doubt.origin() == Some(node))
                 || migratable.contains(*name)
-                    && status::resource_history(cib, node, name)
-                        .is_some_and(|it| status::role_in(cib, it, level) != Role::Stopped)
+                    && self.role_on(&self.cib, node, name) != Role::Stopped
         });
         let guests = Vec::from_iter(guests);
         for name in &guests {
@@ -252,9 +264,8 @@ impl Cluster {
             return false;
         };
         let history = status::resource_history(&self.cib, node, name);
-        self.inquiries.get(name).zip(history).is_some_and(|(inquiry, history)| {
-            let is_stopped =
-                status::role_in(&self.cib, history, self.versions.level()) == Role::Stopped;
+        self.inquiries.get(name).filter(|_| history.is_some()).is_some_and(|inquiry| {
+            let is_stopped = self.role_on(&self.cib, node, name) == Role::Stopped;
             let known = if is_stopped { Answer::Absent } else { Answer::Running };
             inquiry.doubt.concerns(node)
                 || inquiry.answers.get(node) == Some(&known)

@@ -44,12 +44,7 @@ pub fn count(cib: &mut Document, failure: Failure<'_>, attributes: Option<&Graph
     };
     let Failure { node, at, .. } = failure;
     let name = attribute("fail-count", failure);
-    let before = attributes::transient(cib, node, &name);
-    let before = match before {
-        Some("INFINITY") => INFINITY,
-        Some(text) => text.parse().unwrap_or(0),
-        None => 0,
-    };
+    let before = counted(cib, node, &name);
     let count = match if fatal { INFINITY } else { before + 1 } {
         INFINITY.. => "INFINITY".to_owned(),
         count => count.to_string(),
@@ -61,6 +56,22 @@ pub fn count(cib: &mut Document, failure: Failure<'_>, attributes: Option<&Graph
         &attribute("last-failure", failure),
         Some(&at.to_string()),
     );
+}
+
+/// Raises the count of an operation that has failed to at least this value.
+pub(in crate::cluster) fn raise(cib: &mut Document, failure: Failure<'_>, least: u64) {
+    let name = attribute("fail-count", failure);
+    if counted(cib, failure.node, &name) < least {
+        attributes::set_transient(cib, failure.node, &name, Some(&least.to_string()));
+    }
+}
+
+fn counted(cib: &Document, node: &str, attribute: &str) -> u64 {
+    match attributes::transient(cib, node, attribute) {
+        Some("INFINITY") => INFINITY,
+        Some(text) => text.parse().unwrap_or(0),
+        None => 0,
+    }
 }
 
 /// Clears failures of a resource on a node: of one operation, or of all. Returns whether there were

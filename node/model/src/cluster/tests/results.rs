@@ -313,7 +313,7 @@ fn fencing(action: &str) -> Graph {
     let mut graph = graph(&[cluster_step("stonith", "n2", &[])]);
     let attributes = &mut graph.synapses[0].action.attributes;
     attributes.push(("stonith_action".into(), action.into()));
-    attributes.push(("digests-all".into(), "power:fence_x:1,".into()));
+    attributes.push(("CRM_meta_digests_all".into(), "power:fence_x:1,".into()));
     graph
 }
 

@@ -208,16 +208,23 @@ fn the_death_of_the_executor_is_not_a_departure_however_much_of_the_log_is_missi
         sim.run(4_000);
         sim
     };
-    for entries in 0..returned().log_length() {
+    for (entries, is_seen) in (0..returned().log_length()).flat_map(|it| [(it, true), (it, false)])
+    {
         let mut sim = returned();
         sim.cut_power(&[1, 2]);
+        if !is_seen {
+            sim.kill_executor(0);
+        }
         sim.restart_behind(0, entries);
         sim.run(100);
         sim.kill_executor(0);
         sim.stop_machine(0);
         sim.run(8_000);
         let end = sim.exit_of(0);
-        assert!(matches!(end, Some((Departure::GivesUp(_), false))), "{entries}: {end:?}");
+        assert!(
+            matches!(end, Some((Departure::GivesUp(_), false))),
+            "{entries}, {is_seen}: {end:?}"
+        );
     }
 }
 

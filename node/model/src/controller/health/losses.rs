@@ -38,7 +38,7 @@ struct Loss {
 
 impl Losses {
     /// Adds a measurement about one of this many nodes. If the others lose half as much, the cause may be this machine or
-    /// the network.
+    /// the network. The worst of them are not compared, as long as they and this node are a minority of the cluster.
     pub(super) fn add(&mut self, node: String, sent: u32, lost: u32, nodes: usize, now: Moment) {
         if lost.saturating_mul(ONE_IN) < sent {
             return;
@@ -50,14 +50,18 @@ impl Losses {
         for loss in &self.latest {
             *packets.entry(&loss.node).or_default() += u64::from(loss.packets);
         }
-        let (own, all) = (packets[&node], packets.values().sum::<u64>());
+        let own = packets[&node];
+        let others = packets.iter().filter(|(other, _)| ***other != node);
+        let mut others = Vec::from_iter(others.map(|(_, lost)| *lost));
+        others.sort_unstable();
+        let usual: u64 = others.iter().rev().skip((nodes / 2).saturating_sub(1)).sum();
         packets.retain(|_, lost| *lost >= SOME_PACKETS);
         if packets.len() > 1 && packets.len() * 2 > nodes {
             self.widespread =
                 (packets.into_keys().take(MAX_NAMED).cloned().collect(), now.monotonic_ms);
         }
         let measurements = self.latest.iter().filter(|loss| loss.node == node).count();
-        if measurements >= MEASUREMENTS && own >= PACKETS && own > 2 * (all - own) {
+        if measurements >= MEASUREMENTS && own >= PACKETS && own > 2 * usual {
             self.found_ms.insert(node, now.monotonic_ms);
         }
     }

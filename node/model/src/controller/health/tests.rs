@@ -223,6 +223,25 @@ fn a_node_is_only_blamed_for_lasting_losses_that_others_do_not_have() {
 }
 
 #[test]
+fn any_minority_is_blamed_for_losses_at_the_same_time() {
+    for (voters, lossy) in [(3, 1), (3, 2), (4, 1), (4, 2), (5, 1), (5, 2), (5, 3), (7, 3), (7, 4)]
+    {
+        let mut all = Machines::new(voters);
+        for _ in 0..5 {
+            all.run(1);
+            let ways = (0..voters).flat_map(|at| (0..voters).map(move |node| (at, node)));
+            for (at, node) in ways.filter(|(at, node)| at != node && *at.min(node) < lossy) {
+                let losses = Measured::Losses { node: name(node), sent: 8, lost: 2 };
+                all.step(at, Input::Measured(losses));
+            }
+        }
+        all.run(2);
+        let blamed = BTreeSet::from_iter((0..lossy).filter(|_| lossy * 2 < voters).map(name));
+        assert!(all.surveys().iter().all(|it| it.unsteady == blamed), "{lossy} of {voters}");
+    }
+}
+
+#[test]
 fn no_node_is_blamed_for_breaks_while_packets_are_lost_everywhere() {
     let mut all = Machines::new(3);
     all.flap(&[[0, 2], [1, 2]], |all| {

@@ -16,7 +16,7 @@ use crate::policy::Engine;
 /// Interval between two rounds of [`Sim::run`], in milliseconds.
 const ROUND_MS: u64 = 200;
 
-fn name(at: usize) -> String {
+pub(super) fn name(at: usize) -> String {
     format!("n{}", at + 1)
 }
 

@@ -1,6 +1,6 @@
 //! Starts, connects and ends controllers and executors.
 
-use super::{Node, Parcel, Sim, settings};
+use super::{Node, Parcel, Sim, machines, settings};
 use crate::controller::{Input, Joined};
 use crate::executor::tenancy::Host;
 use crate::executor::{Executor, Identity, Input as ExecutorInput};
@@ -112,10 +112,17 @@ impl Sim {
 
     /// Starts or restarts a controller with the log, and connects all executors to it.
     pub fn start_controller(&mut self, controller: usize) {
+        let own = self.nodes.get(&machines::name(controller)).filter(|_| self.has_machines());
+        let tenancy = own.and_then(|node| node.executor.tenancy());
         let member = &mut self.members[controller];
         let mut settings = settings(controller as u64 + 1);
         settings.incarnation += 1_000 * member.starts;
-        member.controller = Some((member.build)(settings));
+        let mut built = (member.build)(settings);
+        if let Some(tenancy) = tenancy {
+            let host = Host { machine: member.machine, boot: member.boots };
+            built = built.on_host(host).with_tenancy(Some(tenancy));
+        }
+        member.controller = Some(built);
         member.starts += 1;
         member.applied = 0;
         self.settle();

@@ -9,7 +9,7 @@ use hyper::{Request, header};
 use hyper_util::rt::TokioIo;
 use lockstep_model::cluster::base_name;
 use lockstep_model::executor::{Executor, Input};
-use lockstep_model::orders::OrderKey;
+use lockstep_model::orders::{NEVER_ANSWERED, OrderKey};
 use lockstep_model::watching::{HealthCheck, Target};
 use tokio::net::TcpStream;
 use tokio::sync::{mpsc, watch};
@@ -125,8 +125,8 @@ async fn repeat(
                 if failures < check.failures {
                     continue;
                 }
-                warm_up = None;
-                Some(why)
+                let has_answered = warm_up.take().is_none();
+                Some(if has_answered { why } else { format!("{NEVER_ANSWERED}: {why}") })
             }
         };
         if symptoms

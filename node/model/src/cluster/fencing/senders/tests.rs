@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::cluster::command::Command;
 use crate::cluster::plans::policy::Policy;
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::{fencings, runs_on};
@@ -144,20 +145,50 @@ fn with_fenced_target() -> Sim {
 
 #[test]
 fn a_target_is_fenced_again_if_the_migration_ends_after_its_fencing() {
+    for is_removed in [false, true] {
+        let mut sim = with_fenced_target();
+        if is_removed {
+            sim.commit(Command::RemoveNode { node: "n3".into() });
+        }
+        let (node, order, _) = sim.find_agent(|_, it| it.task == "migrate_to").expect("the agent");
+        // A second start would panic.
+        sim.services.insert(("n3".into(), "vm".into()));
+        sim.end(&node, &order, 0);
+        sim.play_but("");
+        assert_eq!((fencings(&sim), runs_on(&sim, "vm").len()), (2, 1));
+        assert_ne!(runs_on(&sim, "vm"), ["n3"]);
+        assert_eq!(sim.leading().cluster().nodes().contains_key("n3"), !is_removed);
+    }
+}
+
+#[test]
+fn a_target_is_not_fenced_again_if_the_guest_is_still_on_its_source() {
     let mut sim = with_fenced_target();
-    let (node, order, _) = sim.find_agent(|_, it| it.task == "migrate_to").expect("the agent");
-    sim.end(&node, &order, 0);
-    // A second start would panic.
-    sim.services.insert(("n3".into(), "vm".into()));
+    sim.codes.insert("migrate_to vm", 1);
     sim.play_but("");
-    assert_eq!((fencings(&sim), runs_on(&sim, "vm").len()), (2, 1));
-    assert_ne!(runs_on(&sim, "vm"), ["n3"]);
+    assert_eq!((fencings(&sim), runs_on(&sim, "vm")), (1, vec!["n2".to_owned()]));
+    assert_eq!(sim.leading().cluster().receivers().count(), 0);
 }
 
 #[test]
 fn a_target_that_is_back_in_time_is_not_fenced_again() {
     let mut sim = with_fenced_target();
     sim.boot("n3", 2);
+    sim.play_but("migrate_to vm");
+    sim.codes.insert("migrate_to vm", 1);
     sim.play_but("");
-    assert_eq!((fencings(&sim), runs_on(&sim, "vm")), (1, vec!["n3".to_owned()]));
+    assert_eq!((fencings(&sim), runs_on(&sim, "vm").len()), (1, 1));
+}
+
+#[test]
+fn a_changed_device_unfences_every_node_again() {
+    let mut sim = migrating(STORAGE);
+    sim.play_but("");
+    let before = sim.leading().cluster().fencings().iter().count();
+    sim.configure_as(&cib(STORAGE, "n3").replace("n1 n2 n3", "n1 n2 n3 n4"));
+    sim.play_but("");
+    let latest = sim.leading().cluster().fencings().iter().skip(before);
+    let mut latest = Vec::from_iter(latest.map(|it| format!("{} {}", it.action, it.target)));
+    latest.sort();
+    assert_eq!(latest, ["on n1", "on n2", "on n3"]);
 }

@@ -22,8 +22,8 @@ impl Cluster {
         };
         if let Some(target) = target {
             self.forget_migration(name, origin, target);
-            if target != found && probes.contains_key(target) {
-                self.track_arrival(target, &probes[target], ResultCode::NOT_RUNNING);
+            if target != found && (probes.contains_key(target) || self.is_fenced_host(target)) {
+                self.settle_arrival(target, name);
             }
         }
         if found != origin {

@@ -116,7 +116,15 @@ impl Hosts {
     }
 
     fn carry_out(&mut self, key: OrderKey, action: &GraphAction) {
-        assert_eq!(action.kind, GraphActionKind::Resource, "{}", action.key);
+        if action.kind != GraphActionKind::Resource {
+            let node = action.node.clone().unwrap().name;
+            assert!(
+                self.guests.iter().all(|(_, host)| *host != node),
+                "{node} leaves with a guest"
+            );
+            self.calls.push(format!("{} {node}", action.task));
+            return self.report(&node, "", key, false, 0);
+        }
         let (guest, node) =
             (action.primitive.clone().unwrap().id, action.node.clone().unwrap().name);
         let here = (guest.clone(), node.clone());
@@ -283,6 +291,19 @@ fn a_guest_that_was_migrated_by_hand_stays_where_it_is() {
         );
         assert!(hosts.monitors.contains_key(&("db".into(), host.into())));
         assert!(!cib.to_xml().contains("fail-count") && duplicates::all(cib).is_empty());
+    }
+}
+
+#[test]
+fn a_host_does_not_leave_with_a_guest_that_has_come_unnoticed() {
+    for host in ["n3", "n1"] {
+        let mut hosts = Hosts::new();
+        hosts.take_away(&[host]);
+        let (node, name, value) = ("n3".into(), "shutdown".into(), Some("1".into()));
+        hosts.apply(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
+        assert!((0..200).any(|_| !hosts.step() || hosts.calls.contains(&"do_shutdown n3".into())));
+        assert!(hosts.calls.contains(&"do_shutdown n3".into()), "{:?}", hosts.calls);
+        assert_eq!((boots(&hosts.calls), hosts.places("db")), (0, vec!["n1"]), "{:?}", hosts.calls);
     }
 }
 
