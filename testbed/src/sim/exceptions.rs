@@ -216,6 +216,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "upgrade_forgotten_remote",
     ),
     (
+        "An executor of the older program ends on a read-only disk, so its node may be fenced.",
+        OlderVersion,
+        "aftermath/half_broken.rs",
+        "is_older",
+    ),
+    (
         "A start need not wait for an unplanned stop of a service that has ended with a boot under the older program.",
         OlderVersion,
         "check/overlaps.rs",

@@ -33,6 +33,7 @@ impl Cluster {
             return Err(Refusal::NotACib(message));
         };
         let (has_watchdogs, before) = (self.has_noted_watchdogs(), self.cib_with_connections());
+        let devices = self.devices_in_use();
         let root = self.cib.root();
         if let Some(old) = self.cib.child(root, "configuration") {
             self.cib.remove(old);
@@ -48,6 +49,7 @@ impl Cluster {
         self.cib.set_attr(root, "admin_epoch", &admin.to_string());
         self.keep_needed_connections(before)?;
         self.adopt_configuration(has_watchdogs, news);
+        self.outdate_unfencings(devices);
         Ok(())
     }
 
@@ -65,9 +67,11 @@ impl Cluster {
             ));
         }
         let (has_watchdogs, before) = (self.has_noted_watchdogs(), self.cib_with_connections());
+        let devices = self.devices_in_use();
         patch::apply(&mut self.cib, &diff).map_err(|error| Refusal::NotACib(error.to_string()))?;
         self.keep_needed_connections(before)?;
         self.adopt_configuration(has_watchdogs, news);
+        self.outdate_unfencings(devices);
         Ok(())
     }
 

@@ -1,5 +1,6 @@
 //! The replicated state's part in fencing: devices, requests, results, causes and loops.
 
+mod access;
 pub mod cause;
 pub(crate) mod devices;
 pub mod loops;

@@ -172,6 +172,9 @@ impl Dispatch<'_> {
             let (node, resource) = (node.to_owned(), resource.to_owned());
             return Next::Wait(Wait::Migration { node, resource });
         }
+        if let Some(node) = cluster.unclear_leaver(action) {
+            return Next::Wait(Wait::NodeIsBusy { node: node.to_owned() });
+        }
         // The engine does not order this after the start of that connection. Without one, no plan would fence the target.
         if let Some(node) = migration_target(action)
             .filter(|it| cluster.is_remote(it) && cluster.connection(it).is_none())

@@ -10,9 +10,9 @@ use super::self_fencing::{is_switching_off, is_unfencing};
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Target;
-use crate::cluster::plans::action::{is_on, meta};
+use crate::cluster::plans::action::is_on;
 use crate::cluster::{Cluster, Refusal, attributes, status};
-use crate::orders::fencing_device;
+use crate::orders::{OrderKey, fencing_device};
 
 /// The detail in the history of fencings for a node that an operator confirmed as down.
 pub(crate) const CONFIRMED: &str = "confirmed by an operator";
@@ -22,7 +22,7 @@ pub(crate) const POSTPONED: &str = "a device may still act on its last fencing";
 /// Number of fencings to keep.
 const KEPT: usize = 100;
 /// The transient attribute with the time of a node's unfencing.
-const UNFENCED: &str = "#node-unfenced";
+pub(super) const UNFENCED: &str = "#node-unfenced";
 /// Default of `fencing-max-attempts`.
 const MAX_ATTEMPTS: u32 = 10;
 
@@ -148,20 +148,13 @@ impl Cluster {
         Ok(())
     }
 
-    /// Records that devices unfenced a node, with the parameters that they had. The engine reads
-    /// this. Returns whether the group's level supports it.
-    pub(in crate::cluster) fn is_let_in(&mut self, node: &str, action: &GraphAction) -> bool {
+    /// Records that devices unfenced a node. The engine reads this. Returns whether the group's level supports it.
+    pub(in crate::cluster) fn is_let_in(&mut self, node: &str, order: OrderKey) -> bool {
         if !Feature::LetsNodesIn.is_in(self.versions.level()) {
             return false;
         }
         let at = self.clock.to_string();
-        let remembers = Feature::RemembersDevices.is_in(self.versions.level());
-        for (attribute, name) in
-            [("#digests-all", "digests_all"), ("#digests-secure", "digests_secure")]
-        {
-            let digests = meta(action, name).filter(|_| remembers);
-            attributes::set_transient(&mut self.cib, node, attribute, digests);
-        }
+        self.renew_unfencing(node, order);
         attributes::set_transient(&mut self.cib, node, UNFENCED, Some(&at));
         true
     }

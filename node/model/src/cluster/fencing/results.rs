@@ -76,7 +76,7 @@ impl Cluster {
     ) -> Result<(), NotFenced> {
         self.fencing_failures.remove(target);
         let operation = parameter(action, "stonith_action").unwrap_or("reboot");
-        if operation.eq_ignore_ascii_case("on") && self.is_let_in(target, action) {
+        if operation.eq_ignore_ascii_case("on") && self.is_let_in(target, order) {
             return Ok(());
         }
         if self.has_lives() {

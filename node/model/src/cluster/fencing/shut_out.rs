@@ -4,7 +4,7 @@
 //! fails for one node would hold up every recovery. Instead, the engine does not see that node until the unfencing has
 //! succeeded, and each plan repeats it from the one before. Nothing runs there, as before the node had joined.
 //!
-//! A remote node that is off is kept out in the same way.
+//! A node that still runs something is in standby instead. A remote node that is off is kept out in the same way.
 
 use std::borrow::Cow;
 
@@ -30,31 +30,43 @@ impl Cluster {
     }
 
     /// The nodes that the next plan does without: the targets of these unfencings, and the remote nodes that are off.
-    /// The engine counts on those until their failed connections are stopped.
-    pub(in crate::cluster) fn shut_out(&self, unfencings: &[GraphAction]) -> Vec<String> {
+    /// The engine counts on those until their failed connections are stopped. Each comes with whether it is idle.
+    pub(in crate::cluster) fn shut_out(&self, unfencings: &[GraphAction]) -> Vec<(String, bool)> {
         let targets = unfencings.iter().filter_map(|action| Some(&action.node.as_ref()?.name));
         let off = self.remote_names().filter(|it| self.is_off(it) && self.connection(it).is_some());
-        targets.chain(off).cloned().collect()
+        targets.chain(off).map(|node| (node.clone(), self.is_idle(node))).collect()
+    }
+
+    /// Whether a node's latest fencing is an unfencing that has failed. The services that need one have stopped before.
+    fn was_not_let_in(&self, node: &str) -> bool {
+        let latest = self.fencings.iter().rfind(|record| record.target == node);
+        latest.is_some_and(|record| !record.succeeded && record.action.eq_ignore_ascii_case("on"))
     }
 
     fn may_hide(&self, node: &str) -> bool {
         let is_asked = |name| attributes::transient(&self.cib, node, name).is_some();
         self.lives.get(node).is_some_and(|life| life.phase == Phase::Up)
-            && self.is_idle(node)
+            && (self.is_idle(node) || self.was_not_let_in(node))
             && self.is_guarded(node)
             && ![SHUTDOWN, TERMINATE].into_iter().any(is_asked)
             && self.fence_devices().iter().any(|it| it.unfences && it.can_fence(node))
     }
 }
 
-/// A CIB in which these nodes have left. A remote node keeps its connection, and is only not used.
-pub(in crate::cluster) fn hide<'c>(cib: &'c Document, nodes: &[String]) -> Cow<'c, Document> {
+/// A CIB in which these nodes have left. A remote node keeps its connection, and a busy node its history: they are only not
+/// used.
+pub(in crate::cluster) fn hide<'c>(
+    cib: &'c Document,
+    nodes: &[(String, bool)],
+) -> Cow<'c, Document> {
     let mut cib = Cow::Borrowed(cib);
-    for node in nodes {
+    for (node, is_idle) in nodes {
         if status::is_remote_state(&cib, node) {
             for (name, value) in [("standby", "true"), ("resource-discovery-enabled", "false")] {
                 attributes::set_transient(cib.to_mut(), node, name, Some(value));
             }
+        } else if !is_idle {
+            attributes::set_transient(cib.to_mut(), node, "standby", Some("true"));
         } else if let Some(id) = status::node_id(&cib, node) {
             status::node_left(cib.to_mut(), &id, node, true);
         }

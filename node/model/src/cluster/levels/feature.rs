@@ -127,7 +127,7 @@ pub enum Feature {
     LooksBeforeRecovery,
     /// A node is unfenced again if a device has changed since, or was added.
     #[doc(hidden)]
-    RemembersDevices,
+    UnfencesAfterChanges,
     /// The option `placement-strategy` can be `fit`.
     #[doc(hidden)]
     PlacesToFit,
@@ -189,7 +189,7 @@ impl Feature {
             | Self::AvoidsUnsteadyNodes
             | Self::CorrectsTime
             | Self::LooksBeforeRecovery
-            | Self::RemembersDevices
+            | Self::UnfencesAfterChanges
             | Self::PlacesToFit
             | Self::PresetsThreshold => 6,
         }

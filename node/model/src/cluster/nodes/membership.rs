@@ -108,9 +108,6 @@ impl Cluster {
                 Lifetime::Transient => status::bump(&mut self.cib, "num_updates"),
                 Lifetime::Permanent => self.configuration_changed(news),
             }
-            if name == attributes::SHUTDOWN && value.is_some() {
-                self.doubt_absence_from(&node);
-            }
             self.interrupt(&format!("attribute {name} of {node} changed"), news);
             news.push(What::Attribute { node, name, value });
         }

@@ -123,7 +123,9 @@ impl Cluster {
             self.show_all_parked_services();
             self.assume_unprobed_run(now);
         }
+        let unanswered = if self.has_lives() { self.forgive_unanswered() } else { Vec::new() };
         self.empty_unsteady_nodes(now);
+        self.avoid_unanswered(&unanswered, now);
         let ahead = |action| Carried::ahead_of(number, action);
         carried.extend(self.inquire(now, &carried).into_iter().map(ahead));
         self.retire_marks(now);
@@ -168,6 +170,9 @@ impl Cluster {
                 }
                 let kinds = planned.graph.synapses.iter().map(|synapse| synapse.action.kind);
                 let actions = kinds.filter(|kind| *kind != GraphActionKind::Pseudo).count();
+                if self.doubt_absences(&planned.graph) {
+                    carried.extend(self.inquire(now, &carried).into_iter().map(ahead));
+                }
                 carried.extend(self.preparations(&planned.graph, &carried).into_iter().map(ahead));
                 let input = Some(Input { cib: &self.cib, now, policy: &*self.policy });
                 let transition = Transition::of_plan(number, index, now, planned, input, carried)

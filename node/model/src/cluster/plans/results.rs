@@ -460,7 +460,7 @@ impl Cluster {
             let (interval_ms, at) = (*interval_ms, outcome.began_at);
             let failure = Failure { node, resource, task, interval_ms, at };
             failures::count(&mut self.cib, failure, None);
-            self.leave_if_never_answered(failure, outcome);
+            self.note_unanswered(node, resource, outcome);
             self.doubt_if_gone(node, resource, outcome);
         }
         news.push(What::Observed { node: node.to_owned(), key, outcome: outcome.clone() });

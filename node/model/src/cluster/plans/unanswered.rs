@@ -1,37 +1,85 @@
 //! Moves a service that has not passed its health check once since its start.
 //!
-//! Each further restart on that node would cost another warm-up, and the failures could expire between them. So this
-//! failure uses up the resource's `migration-threshold` there, unless a service could then run nowhere.
+//! Each further restart on that node would cost another warm-up, and the failures could expire between them. So the
+//! service avoids that node: a second fail count tops the real one up to `migration-threshold`. The cause may be the same
+//! on every node, so each plan takes that back where a service could otherwise run nowhere. It ends with the real count.
 
+use lockstep_engine::config::Variant;
+use lockstep_engine::parse::Document;
+use lockstep_engine::places;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::Score;
 
 use super::policy::guarded;
-use crate::cluster::status::failures::{self, Failure};
-use crate::cluster::{Cluster, base_name};
+use crate::cluster::status::failures;
+use crate::cluster::{Cluster, attributes, status};
 use crate::orders::Outcome;
 
+/// The task and interval in the name of the second fail count.
+const OPERATION: &str = "unanswered_0";
+
+/// A resource that has not answered on a node.
+pub(super) struct Unanswered {
+    node: String,
+    resource: String,
+}
+
 impl Cluster {
-    /// Takes in a failure of a recurring monitor, after it was counted.
-    pub(super) fn leave_if_never_answered(&mut self, failure: Failure<'_>, outcome: &Outcome) {
-        if !outcome.has_never_answered() || !self.has_lives() {
-            return;
-        }
-        let now = Timestamp::utc(self.clock);
-        let Some(threshold) = self.threshold(failure.resource, now) else { return };
-        let mut cib = self.cib.clone();
-        failures::raise(&mut cib, failure, threshold);
-        if self.keeps_roles(&self.policy.best_roles(&self.cib, now), &cib, now) {
-            self.cib = cib;
+    /// Takes in a failure of a recurring monitor.
+    pub(super) fn note_unanswered(&mut self, node: &str, resource: &str, outcome: &Outcome) {
+        if outcome.has_never_answered() && self.has_lives() {
+            let place = Unanswered { node: node.to_owned(), resource: resource.to_owned() };
+            place.top_up(&mut self.cib, Some(0));
         }
     }
 
-    /// The `migration-threshold` of a resource, if it has one.
+    /// Before a plan: leaves only the real fail counts. Returns the places with a second one, the oldest failure first.
+    pub(super) fn forgive_unanswered(&mut self) -> Vec<Unanswered> {
+        let mut places = Vec::new();
+        for (node, state) in status::states(&self.cib) {
+            let lists = self.cib.child(state, "transient_attributes").into_iter();
+            let names = lists.flat_map(|list| self.cib.descendants(list));
+            let counts = names.filter_map(|it| places::failures_of(self.cib.attr(it, "name")?));
+            for (resource, _) in counts.filter(|(_, operation)| *operation == Some(OPERATION)) {
+                places.push(Unanswered { node: node.to_owned(), resource: resource.to_owned() });
+            }
+        }
+        places.iter().for_each(|place| place.top_up(&mut self.cib, Some(0)));
+        places.sort_by_key(|it| failures::latest(&self.cib, &it.node, &it.resource));
+        places
+    }
+
+    /// Keeps the resources off as many of these places as all services can do without.
+    pub(super) fn avoid_unanswered(&mut self, places: &[Unanswered], now: Timestamp) {
+        if places.is_empty() {
+            return;
+        }
+        let possible = self.policy.best_roles(&self.cib, now);
+        for place in places {
+            let real = failures::total(&self.cib, &place.node, &place.resource);
+            let threshold = self.threshold(&place.resource, now).filter(|_| real > 0);
+            place.top_up(&mut self.cib, threshold.map(|it| it.saturating_sub(real)));
+            if !self.keeps_roles(&possible, &self.cib, now) {
+                place.top_up(&mut self.cib, Some(0));
+            }
+        }
+    }
+
+    /// The `migration-threshold` of a resource, if it has one and can move. An instance of a clone would only stop.
     fn threshold(&self, name: &str, now: Timestamp) -> Option<u64> {
         let read = guarded(|| lockstep_engine::Cluster::read(&self.cib, now).ok()).flatten()?;
-        let mut resources = read.state.resources.iter();
-        let resource = resources.find(|it| base_name(&it.config_id) == base_name(name))?;
+        let resources = &read.state.resources;
+        let resource = resources.iter().find(|it| it.id == name)?;
+        let mut parents = std::iter::successors(resource.parent, |id| resources[*id].parent);
+        let can_move = parents.all(|id| matches!(resources[id].variant, Variant::Group(_)));
         let threshold = resource.meta.migration_threshold;
-        u64::try_from(threshold).ok().filter(|_| threshold < Score::INFINITY.value())
+        u64::try_from(threshold).ok().filter(|_| can_move && threshold < Score::INFINITY.value())
+    }
+}
+
+impl Unanswered {
+    fn top_up(&self, cib: &mut Document, by: Option<u64>) {
+        let name = format!("fail-count-{}#{OPERATION}", self.resource);
+        attributes::set_transient(cib, &self.node, &name, by.map(|it| it.to_string()).as_deref());
     }
 }

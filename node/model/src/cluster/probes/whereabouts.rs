@@ -8,6 +8,7 @@
 //! node has the resource, the history is corrected. Otherwise the recovery goes ahead. Decision 21 has the reasons.
 
 mod conclusion;
+mod departures;
 pub mod marks;
 #[cfg(test)]
 mod tests;
@@ -56,9 +57,9 @@ enum Doubt {
         source: String,
         target: String,
     },
-    /// It runs nowhere according to the histories, which need no correction.
+    /// The histories need no correction: it runs nowhere according to them, or some node is about to leave.
     Down,
-    /// Nothing suggests that it has left its node. But it was stopped there, or another node is about to leave.
+    /// The same after a stop. Nothing suggests that it had left its node.
     Stopped,
 }
 
@@ -124,7 +125,7 @@ impl Cluster {
         }
     }
 
-    /// Before the success of a stop is recorded: doubts that it has ended a resource that seemed healthy. Returns whether
+    /// Before the success of a stop is recorded: doubts that it has ended a resource that was not looked for. Returns whether
     /// that has opened an inquiry.
     pub(in crate::cluster) fn doubt_stop(&mut self, node: &str, name: &str) -> bool {
         if !self.inquires() || !self.policy.migratable(&self.cib).contains(name) {
@@ -136,28 +137,16 @@ impl Cluster {
         else {
             return false;
         };
-        // It was looked for after its failure.
-        let has_failed = status::final_failure(cib, history).is_some();
+        let failure = status::final_failure(cib, history);
+        let has_migrated = failure.is_some_and(|it| it.sent_to().or(it.came_from()).is_some());
+        // It was looked for after any other failure. A migration from a node that leaves has no inquiry.
+        let has_failed = failure.is_some() && !has_migrated;
         let runs_elsewhere = self.nodes.keys().any(|it| it != node && runs_on(it));
         let is_doubted = !has_failed && !runs_elsewhere && !self.inquiries.contains_key(name);
         if is_doubted {
-            self.open_inquiry(name, Doubt::Stopped);
+            self.open_inquiry(name, if has_migrated { Doubt::Down } else { Doubt::Stopped });
         }
         is_doubted
-    }
-
-    /// Before a node leaves: doubts that the guests of the other nodes have not come to it. Nobody could ask later.
-    pub(in crate::cluster) fn doubt_absence_from(&mut self, node: &str) {
-        if !self.inquires() {
-            return;
-        }
-        for name in self.policy.migratable(&self.cib) {
-            let runs_on = |node: &str| self.role_on(&self.cib, node, &name) != Role::Stopped;
-            let is_elsewhere = !runs_on(node) && self.nodes.keys().any(|other| runs_on(other));
-            if is_elsewhere && !self.inquiries.contains_key(&name) {
-                self.open_inquiry(&name, Doubt::Stopped);
-            }
-        }
     }
 
     /// Takes in the recorded result of an action.

@@ -58,12 +58,19 @@ pub fn count(cib: &mut Document, failure: Failure<'_>, attributes: Option<&Graph
     );
 }
 
-/// Raises the count of an operation that has failed to at least this value.
-pub(in crate::cluster) fn raise(cib: &mut Document, failure: Failure<'_>, least: u64) {
-    let name = attribute("fail-count", failure);
-    if counted(cib, failure.node, &name) < least {
-        attributes::set_transient(cib, failure.node, &name, Some(&least.to_string()));
-    }
+/// The number of failures of a resource on a node.
+pub(in crate::cluster) fn total(cib: &Document, node: &str, resource: &str) -> u64 {
+    let names = attributes::transient_names(cib, node).into_iter();
+    let own = names.filter(|it| it.starts_with("fail-count-") && resource_of(it) == Some(resource));
+    own.map(|name| counted(cib, node, &name)).fold(0, u64::saturating_add)
+}
+
+/// The time of the latest of them.
+pub(in crate::cluster) fn latest(cib: &Document, node: &str, resource: &str) -> Option<i64> {
+    let pairs = attributes::transient_pairs(cib, node).into_iter();
+    let own = pairs
+        .filter(|(it, _)| it.starts_with("last-failure-") && resource_of(it) == Some(resource));
+    own.filter_map(|(_, at)| at.parse().ok()).max()
 }
 
 fn counted(cib: &Document, node: &str, attribute: &str) -> u64 {

@@ -313,7 +313,6 @@ fn fencing(action: &str) -> Graph {
     let mut graph = graph(&[cluster_step("stonith", "n2", &[])]);
     let attributes = &mut graph.synapses[0].action.attributes;
     attributes.push(("stonith_action".into(), action.into()));
-    attributes.push(("CRM_meta_digests_all".into(), "power:fence_x:1,".into()));
     graph
 }
 
@@ -327,7 +326,6 @@ fn a_node_that_was_let_in_is_here_and_known_to_be() {
     assert!(cluster.wanted().is_none());
     let told = |name| attributes::transient(cluster.cib(), "n2", name);
     assert!(told("#node-unfenced").is_some());
-    assert_eq!(told("#digests-all"), Some("power:fence_x:1,"));
 }
 
 #[test]

@@ -43,3 +43,17 @@ fn a_service_that_never_answers_leaves_at_once_if_it_may_and_can() {
         assert_eq!(runs_on(&sim, "web"), [place], "{reason}, {threshold}, {nodes:?}");
     }
 }
+
+#[test]
+fn a_cause_that_all_nodes_share_costs_no_attempt() {
+    let mut sim = serving("3", &["n1", "n2"]);
+    let mut places = Vec::new();
+    while let [node] = &runs_on(&sim, "web")[..] {
+        let (resource, failure) = ("web".to_owned(), Some(NEVER_ANSWERED.to_owned()));
+        sim.step_node(node, Input::Checked { resource, failure });
+        sim.run(12_000);
+        places.push(node.clone());
+        assert!(places.len() < 10, "{places:?}");
+    }
+    assert_eq!(places, ["n1", "n2", "n2", "n2", "n1", "n1"]);
+}

@@ -16,14 +16,14 @@ use crate::controller::{Controller, Effect, is_report_due, propose};
 const NOTICED_BY_ALL_MS: u64 = 400;
 /// The same for an executor whose controller answers. It may be restarting, and reach one controller after the other.
 const RECONNECTED_MS: u64 = 3_000;
-/// Pause before the lead is offered to the same node again, in milliseconds. No entry is accepted during an attempt.
+/// Pause before the lead is offered to the same node for the same reason, in milliseconds. No entry is accepted during an attempt.
 const AGAIN_MS: u64 = 10_000;
 
 /// The state of a leader's cures.
 #[derive(Debug, Default)]
 pub(in crate::controller) struct Cures {
-    /// When the lead was last offered to each node.
-    handed_over_ms: BTreeMap<String, u64>,
+    /// When the lead was last offered to each node, for each reason.
+    handed_over_ms: BTreeMap<(String, &'static str), u64>,
     /// Since when another controller has been healthier without a break.
     surpassed_ms: Option<u64>,
     /// When each node was last found unsteady.
@@ -118,12 +118,14 @@ impl Controller {
             return None;
         }
         handed_over_ms.retain(|_, at_ms| is_within(AGAIN_MS, *at_ms, now));
+        let why = own.reason(best);
+        let offer = (to.clone(), why);
         // Of two voters, each needs the other one anyway. But only one of them may hear both executors.
-        if self.voting_nodes.len() < 3 && !own.is_closed || handed_over_ms.contains_key(to) {
+        if self.voting_nodes.len() < 3 && !own.is_closed || handed_over_ms.contains_key(&offer) {
             return None;
         }
-        handed_over_ms.insert(to.clone(), now.monotonic_ms);
-        Some(Effect::HandOver { to: to.clone(), why: own.reason(best) })
+        handed_over_ms.insert(offer, now.monotonic_ms);
+        Some(Effect::HandOver { to: to.clone(), why })
     }
 
     /// Marks the nodes that keep dropping out, and removes each mark after some calm minutes.

@@ -283,10 +283,13 @@ fn device_options(metadata: Option<&Metadata>, cuts_power: bool) -> BTreeMap<Str
     wanted.map(|(_, name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
-/// Adds a fence device. A machine cannot switch itself off and report that, so another one watches its device.
+/// Adds a fence device. A machine cannot switch itself off and report that, so another one watches its device. But it
+/// may have to unfence itself.
 fn make_device(cib: &mut Document, new: &New<'_>, nodes: &[String]) -> Result<(), CannotCreate> {
     create(cib, new)?;
-    if let [only] = nodes {
+    if let [only] = nodes
+        && !new.metadata.is_some_and(Metadata::unfences)
+    {
         constrain::locate(cib, new.id, only, "-INFINITY");
     }
     Ok(())

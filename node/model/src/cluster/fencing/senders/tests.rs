@@ -179,16 +179,3 @@ fn a_target_that_is_back_in_time_is_not_fenced_again() {
     sim.play_but("");
     assert_eq!((fencings(&sim), runs_on(&sim, "vm").len()), (1, 1));
 }
-
-#[test]
-fn a_changed_device_unfences_every_node_again() {
-    let mut sim = migrating(STORAGE);
-    sim.play_but("");
-    let before = sim.leading().cluster().fencings().iter().count();
-    sim.configure_as(&cib(STORAGE, "n3").replace("n1 n2 n3", "n1 n2 n3 n4"));
-    sim.play_but("");
-    let latest = sim.leading().cluster().fencings().iter().skip(before);
-    let mut latest = Vec::from_iter(latest.map(|it| format!("{} {}", it.action, it.target)));
-    latest.sort();
-    assert_eq!(latest, ["on n1", "on n2", "on n3"]);
-}

@@ -95,7 +95,9 @@ impl Hosts {
     fn step(&mut self) -> bool {
         let plan = self.cluster.transition();
         let next = plan.and_then(|plan| {
-            plan.due().next().map(|at| (plan.order_of(at), plan.action(at).clone()))
+            let mut due =
+                plan.due().filter(|at| self.cluster.unclear_leaver(plan.action(*at)).is_none());
+            due.next().map(|at| (plan.order_of(at), plan.action(at).clone()))
         });
         match next {
             Some((key, action)) => self.carry_out(key, &action),
@@ -295,15 +297,20 @@ fn a_guest_that_was_migrated_by_hand_stays_where_it_is() {
 }
 
 #[test]
-fn a_host_does_not_leave_with_a_guest_that_has_come_unnoticed() {
-    for host in ["n3", "n1"] {
-        let mut hosts = Hosts::new();
-        hosts.take_away(&[host]);
-        let (node, name, value) = ("n3".into(), "shutdown".into(), Some("1".into()));
-        hosts.apply(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
-        assert!((0..200).any(|_| !hosts.step() || hosts.calls.contains(&"do_shutdown n3".into())));
-        assert!(hosts.calls.contains(&"do_shutdown n3".into()), "{:?}", hosts.calls);
-        assert_eq!((boots(&hosts.calls), hosts.places("db")), (0, vec!["n1"]), "{:?}", hosts.calls);
+fn a_guest_that_was_migrated_by_hand_is_found_when_any_host_leaves() {
+    for (host, leaver) in NODES.into_iter().flat_map(|host| NODES.map(|leaver| (host, leaver))) {
+        for deaf in [vec![], vec![host]].into_iter().filter(|it| it.is_empty() || host != "n1") {
+            let mut hosts = Hosts::new();
+            hosts.take_away(&[host]);
+            hosts.deaf = deaf;
+            let (node, name, value) = (leaver.into(), "shutdown".into(), Some("1".into()));
+            hosts.apply(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
+            let left = format!("do_shutdown {leaver}");
+            assert!((0..200).any(|_| !hosts.step() || hosts.calls.contains(&left)));
+            let case = format!("on {host}: {:?}", hosts.calls);
+            assert!(hosts.calls.contains(&left), "{case}");
+            assert_eq!((boots(&hosts.calls), hosts.places("db").len()), (0, 1), "{case}");
+        }
     }
 }
 

@@ -1,0 +1,75 @@
+//! Unfences nodes again after a change of the devices that give them their storage.
+//!
+//! The engine does that if a node's `#digests-all` differs from the devices' parameters, and restarts the node's services
+//! for it. Those digests also cover timeouts and the list of nodes, so one more node would restart everything. Here a node
+//! only gets that attribute while it lacks some access, with a value that matches no device.
+
+use std::collections::BTreeSet;
+
+use super::devices::Configured;
+use super::records::UNFENCED;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::{Cluster, attributes};
+use crate::orders::{Device, OrderKey};
+
+#[cfg(test)]
+mod tests;
+
+/// Their value is the number of the last plan before the change.
+const OUTDATED: [&str; 2] = ["#digests-all", "#digests-secure"];
+
+/// What a device gives a node: its agent, the node's plugs, and the parameters that say where.
+type Access<'d> = (&'d str, Vec<&'d str>, Vec<(String, String)>);
+
+impl Cluster {
+    /// The devices before a change of the configuration, if they have unfenced a node.
+    pub(in crate::cluster) fn devices_in_use(&self) -> Option<Vec<Configured>> {
+        let is_unfenced =
+            |node: &String| attributes::transient(&self.cib, node, UNFENCED).is_some();
+        (Feature::UnfencesAfterChanges.is_in(self.versions.level())
+            && self.nodes.keys().any(is_unfenced))
+        .then(|| self.fence_devices())
+    }
+
+    /// Marks the nodes that get something from the present devices which they did not get from the earlier ones.
+    pub(in crate::cluster) fn outdate_unfencings(&mut self, before: Option<Vec<Configured>>) {
+        let Some(before) = before else { return };
+        let (after, plan) = (self.fence_devices(), self.planned.to_string());
+        for (node, _) in self.lives.iter().filter(|(_, life)| life.phase.is_open()) {
+            if !access(&after, node).is_subset(&access(&before, node)) {
+                for name in OUTDATED {
+                    attributes::set_transient(&mut self.cib, node, name, Some(&plan));
+                }
+            }
+        }
+    }
+
+    /// Removes the mark after an unfencing, unless that was ordered before the change.
+    pub(super) fn renew_unfencing(&mut self, node: &str, order: OrderKey) {
+        let changed_after = attributes::transient(&self.cib, node, OUTDATED[0]);
+        if changed_after.and_then(|plan| plan.parse().ok()) < Some(order.transition) {
+            for name in OUTDATED {
+                attributes::set_transient(&mut self.cib, node, name, None);
+            }
+        }
+    }
+}
+
+fn access<'d>(devices: &'d [Configured], node: &'d str) -> BTreeSet<Access<'d>> {
+    let unfencing = devices.iter().filter(|device| device.unfences && device.can_fence(node));
+    let each = unfencing.map(|device| {
+        let settings = Device::new(&device.parameters);
+        let mut own = settings.own();
+        own.retain(|(name, _)| !is_incidental(name));
+        (device.agent.kind.as_str(), settings.plugs(node), own)
+    });
+    each.collect()
+}
+
+/// Whether a parameter only says how a device is called.
+fn is_incidental(name: &str) -> bool {
+    name.starts_with("pcmk_")
+        || ["passw", "timeout", "delay", "wait", "retry", "verbose", "debug", "logfile"]
+            .iter()
+            .any(|part| name.contains(part))
+}

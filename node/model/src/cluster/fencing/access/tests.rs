@@ -1,0 +1,75 @@
+//! Changes a device that gives nodes their storage, with the real engine.
+
+use std::sync::Arc;
+
+use crate::cluster::plans::policy::Policy;
+use crate::controller::testing::Sim;
+use crate::controller::testing::loops::runs_on;
+use crate::policy::Engine;
+
+/// The device runs on n1. `db` and `web` prefer n2, and only `db` needs storage.
+fn cib(name: &str, value: &str) -> String {
+    format!(
+        r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes/><resources>
+        <primitive id="device" class="stonith" type="fence_scsi">
+          <meta_attributes id="m"><nvpair id="p" name="provides" value="unfencing"/></meta_attributes>
+          <instance_attributes id="i"><nvpair id="v" name="{name}" value="{value}"/></instance_attributes>
+        </primitive>
+        <primitive id="db" class="ocf" provider="lockstep" type="Dummy"/>
+        <primitive id="web" class="ocf" provider="lockstep" type="Dummy">
+          <meta_attributes id="w"><nvpair id="r" name="requires" value="quorum"/></meta_attributes>
+        </primitive></resources><constraints>
+        <rsc_location id="a" rsc="device" node="n1" score="100"/><rsc_location id="b" rsc="db" node="n2" score="100"/>
+        <rsc_location id="c" rsc="web" node="n2" score="100"/></constraints></configuration><status/></cib>"#
+    )
+}
+
+fn running(cib: &str) -> Sim {
+    let mut sim = Sim::with(vec![Arc::new(Engine) as Arc<dyn Policy>; 3]);
+    sim.elect(0);
+    sim.upgrade();
+    for node in ["n1", "n2", "n3"] {
+        sim.boot(node, 1);
+    }
+    sim.configure_as(cib);
+    sim.play_but("");
+    assert_eq!(runs_on(&sim, "db"), ["n2"]);
+    sim
+}
+
+#[test]
+fn a_change_only_unfences_the_nodes_whose_access_it_concerns() {
+    // The engine unfences the node that runs a changed device in any case.
+    for (name, before, after, unfenced) in [
+        ("devices", "/a", "/a,/b", &["n1", "n2", "n3"][..]),
+        ("pcmk_host_map", "n1:1;n2:2;n3:3", "n1:1;n2:2;n3:4", &["n1", "n3"]),
+        ("pcmk_host_list", "n1 n2 n3", "n1 n2 n3 n4", &["n1"]),
+        ("power_timeout", "10", "20", &["n1"]),
+        ("password", "old", "new", &["n1"]),
+    ] {
+        let mut sim = running(&cib(name, before));
+        let earlier = sim.leading().cluster().fencings().iter().count();
+        sim.configure_as(&cib(name, after));
+        sim.play_but("");
+        let latest = sim.leading().cluster().fencings().iter().skip(earlier);
+        let mut latest = Vec::from_iter(latest.map(|record| record.target.as_str()));
+        latest.sort_unstable();
+        assert_eq!(latest, unfenced, "{name}");
+    }
+}
+
+#[test]
+fn a_busy_node_that_cannot_be_unfenced_holds_up_no_service() {
+    let mut sim = running(&cib("devices", "/a"));
+    sim.configure_as(&cib("devices", "/b"));
+    for _ in 0..100 {
+        sim.play_failing(|_, it| it.task == "fence" && it.parameter("plug") == Some("n2"));
+        sim.pass_time(100);
+    }
+    assert!(matches!(&runs_on(&sim, "db")[..], [node] if node != "n2"));
+    assert_eq!(runs_on(&sim, "web").len(), 1);
+    for _ in 0..7 {
+        sim.play_but("");
+    }
+    assert_eq!(runs_on(&sim, "db"), ["n2"]);
+}
