@@ -186,7 +186,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "is_too_old",
     ),
     (
-        "Below the new level: no namesakes, and no unmanaged services if nodes leave.",
+        "Below the new level: no namesakes, no removed remote nodes, and no unmanaged services if nodes leave.",
         OlderVersion,
         "upgrade.rs",
         "may_leave_services_behind",

@@ -117,7 +117,7 @@ impl Sandbox {
     /// The input of the next plan.
     #[doc(hidden)]
     pub fn next_input(&mut self, now: Timestamp) -> &Document {
-        self.0.empty_unsteady_nodes(now);
+        self.0.avoid_sick_nodes(now);
         &self.0.cib
     }
 

@@ -123,9 +123,7 @@ impl Cluster {
             self.show_all_parked_services();
             self.assume_unprobed_run(now);
         }
-        let unanswered = if self.has_lives() { self.forgive_unanswered() } else { Vec::new() };
-        self.empty_unsteady_nodes(now);
-        self.avoid_unanswered(&unanswered, now);
+        self.avoid_sick_nodes(now);
         let ahead = |action| Carried::ahead_of(number, action);
         carried.extend(self.inquire(now, &carried).into_iter().map(ahead));
         self.retire_marks(now);
@@ -185,6 +183,13 @@ impl Cluster {
             Err(error) => news.push(What::NotPlanned { transition: number, error }),
         }
         Ok(())
+    }
+
+    /// Keeps services off the nodes that are bad for them, as far as they can do without these.
+    pub(in crate::cluster) fn avoid_sick_nodes(&mut self, now: Timestamp) {
+        let unanswered = if self.has_lives() { self.forgive_unanswered() } else { Vec::new() };
+        self.empty_unsteady_nodes(now);
+        self.avoid_unanswered(&unanswered, now);
     }
 
     /// The actions that have to come before a graph, although the engine does not order them so.

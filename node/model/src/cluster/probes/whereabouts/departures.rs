@@ -1,4 +1,4 @@
-//! Looks for all guests before a node leaves. One of them may have come to it unnoticed, and nobody could ask later.
+//! Looks for all guests before a node leaves. One of them may have come to it unnoticed, and could not be found later.
 
 use std::collections::BTreeSet;
 
