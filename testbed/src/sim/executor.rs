@@ -423,7 +423,7 @@ impl World {
         let is_behind = self.executor(machine).is_some_and(|it| it.journal.is_behind());
         for start in effects.runs {
             if is_behind && start.needs_journal() {
-                let (run, outcome) = (start.run, Outcome::error("cannot write the journal"));
+                let (run, outcome) = (start.run, Outcome::unrecorded("the disk refuses"));
                 let executor = self.executor(machine).into_iter();
                 executor.for_each(|it| {
                     it.inbox.push_back(Input::Ended { run, outcome: outcome.clone() })

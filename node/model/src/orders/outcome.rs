@@ -11,6 +11,9 @@ use lockstep_engine::value::effective_code;
 #[doc(hidden)]
 pub const NEVER_ANSWERED: &str = "it has not answered within its warm-up";
 
+/// The same for a run that an executor refuses, because it cannot record it.
+const UNRECORDED: &str = "cannot write the journal";
+
 /// Maximum length of an exit reason in bytes, as in Pacemaker.
 const MAX_REASON: usize = 128;
 
@@ -134,6 +137,16 @@ impl Outcome {
     /// The operation failed outside of the agent.
     pub fn error(reason: impl Into<String>) -> Self {
         Self::new(ResultCode::UNKNOWN_ERROR, Status::Error, reason)
+    }
+
+    /// The agent was not called, because the journal's disk has this error.
+    #[doc(hidden)]
+    pub fn unrecorded(error: impl std::fmt::Display) -> Self {
+        Self::error(format!("{UNRECORDED}: {error}"))
+    }
+
+    pub(crate) fn is_unrecorded(&self) -> bool {
+        self.status == Status::Error && self.reason.starts_with(UNRECORDED)
     }
 
     /// The executor restarted before the operation ended.

@@ -67,9 +67,9 @@ impl Runner {
     }
 
     /// Lets a run fail without its agent.
-    pub(super) fn refuse(&self, start: &StartRun, reason: String) {
-        tracing::warn!(order = start.order, reason, "fails");
-        let (events, run, outcome) = (self.events.clone(), start.run, Outcome::error(reason));
+    pub(super) fn refuse(&self, start: &StartRun, outcome: Outcome) {
+        tracing::warn!(order = start.order, reason = outcome.reason, "fails");
+        let (events, run) = (self.events.clone(), start.run);
         tokio::spawn(async move { events.send(Event::Input(Input::Ended { run, outcome })).await });
     }
 

@@ -14,7 +14,7 @@ use lockstep_base::lock::{FolderLock, LockError};
 use lockstep_consensus::tls::Credentials;
 use lockstep_model::executor::{Effects, Executor, Identity, Input, RunId, StartRun};
 use lockstep_model::orders::tenure::{End, Reaction};
-use lockstep_model::orders::{ConnectionId, FromExecutor};
+use lockstep_model::orders::{ConnectionId, FromExecutor, Outcome};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::cancellation::Cancel;
@@ -492,9 +492,7 @@ impl Shell {
         }
         for run in runs {
             match obstacle.as_ref().filter(|_| run.needs_journal()) {
-                Some(error) => {
-                    self.runner.refuse(&run, format!("cannot write the journal: {error}"))
-                }
+                Some(error) => self.runner.refuse(&run, Outcome::unrecorded(error)),
                 None => self.start(run),
             }
         }

@@ -17,15 +17,14 @@ pub(in crate::cluster) type LatestServices = BTreeMap<String, u64>;
 impl Cluster {
     /// Looks at a report before it is applied.
     pub(in crate::cluster) fn note_new_service(&mut self, node: &str, report: &Report) {
-        let may_run = match report.task.as_str() {
-            "start" | "migrate_from" => true,
-            "monitor" | REMAINS => report.outcome.code != ResultCode::NOT_RUNNING,
+        let was_stopped = || self.role_on(&self.cib, node, &report.resource) == Role::Stopped;
+        let may_add = || match report.task.as_str() {
+            "start" => !report.outcome.is_unrecorded(),
+            "migrate_from" => was_stopped(),
+            "monitor" | REMAINS => report.outcome.code != ResultCode::NOT_RUNNING && was_stopped(),
             _ => false,
         };
-        if self.has_lives()
-            && may_run
-            && self.role_on(&self.cib, node, &report.resource) == Role::Stopped
-        {
+        if self.has_lives() && may_add() {
             self.latest_services.insert(node.to_owned(), report.sequence);
         }
     }
