@@ -174,7 +174,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "spare_running_machines",
     ),
     (
-        "An operator only goes on by force with a controller that has all entries.",
+        "An operator only goes on by force with a controller that has all entries, and whose group was founded.",
         AskedFor,
         "runbooks/losses.rs",
         "knows_all",
