@@ -72,20 +72,19 @@ impl Cluster {
         let possible = self.policy.best_roles(&self.cib, now);
         for node in nodes {
             set_emptied(&mut self.cib, &node, Some("true"));
-            if !self.keeps_roles(&possible, &self.cib, now) {
+            if !self.keeps_roles(&possible, now) {
                 set_emptied(&mut self.cib, &node, None);
             }
         }
     }
 
-    /// Whether each of these services gets its role somewhere with this CIB.
+    /// Whether each of these services still gets its role somewhere.
     pub(in crate::cluster) fn keeps_roles(
         &self,
         wanted: &BTreeMap<String, Role>,
-        cib: &Document,
         now: Timestamp,
     ) -> bool {
-        let possible = self.policy.best_roles(cib, now);
+        let possible = self.policy.best_roles(&self.cib, now);
         wanted.iter().all(|(service, role)| possible.get(service) >= Some(role))
     }
 

@@ -59,7 +59,7 @@ impl Cluster {
             let real = failures::total(&self.cib, &place.node, &place.resource);
             let threshold = self.threshold(&place.resource, now).filter(|_| real > 0);
             place.top_up(&mut self.cib, threshold.map(|it| it.saturating_sub(real)));
-            if !self.keeps_roles(&possible, &self.cib, now) {
+            if !self.keeps_roles(&possible, now) {
                 place.top_up(&mut self.cib, Some(0));
             }
         }

@@ -75,7 +75,8 @@ impl Cluster {
 
     /// Forgets how a resource was sent to a node, now that it is known whether it runs there.
     pub(super) fn settle_arrival(&mut self, node: &str, name: &str) {
-        if self.additions.arrivals.is_empty() || self.may_yet_arrive(name) {
+        let was_sent = self.additions.arrivals.keys().any(|(_, sent)| sent == name);
+        if !was_sent || self.may_yet_arrive(name) {
             return;
         }
         self.additions.arrivals.remove(&(node.to_owned(), name.to_owned()));

@@ -12,6 +12,7 @@ use crate::cluster::plans::policy::Policy;
 use crate::cluster::{attributes, status};
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::cleanup;
+use crate::controller::testing::loops::upgraded;
 use crate::executor::Record;
 use crate::orders::Outcome;
 use crate::policy::Engine;
@@ -37,19 +38,8 @@ const REMOTE: &str = r#"
     <primitive id="n4" class="ocf" provider="pacemaker" type="remote">
       <operations><op id="n4-monitor" name="monitor" interval="5s"/></operations></primitive>"#;
 
-fn cluster(cib: &str) -> Sim {
-    let mut sim = Sim::with(vec![Arc::new(Engine) as Arc<dyn Policy>; 3]);
-    sim.elect(0);
-    sim.upgrade();
-    for node in ["n1", "n2", "n3"] {
-        sim.boot(node, 1);
-    }
-    sim.configure_as(cib);
-    sim
-}
-
 fn with_remote_node() -> Sim {
-    let mut sim = cluster(&cib(REMOTE, ""));
+    let mut sim = upgraded(&cib(REMOTE, ""));
     sim.boot("n4", 1);
     sim.play();
     sim
@@ -241,7 +231,7 @@ fn a_remote_node_that_leaves_an_unmanaged_service_is_only_fenced_once_that_is_ma
 fn a_remote_node_that_boots_while_its_connection_moves_is_probed_again() {
     let stopped = r#"<meta_attributes id="m"><nvpair id="t" name="target-role" value="Stopped"/></meta_attributes>
         <operations><op id="db-monitor""#;
-    let mut sim = cluster(&cib(REMOTE, "").replace(r#"<operations><op id="db-monitor""#, stopped));
+    let mut sim = upgraded(&cib(REMOTE, "").replace(r#"<operations><op id="db-monitor""#, stopped));
     sim.boot("n4", 1);
     sim.play();
     sim.power_off("n1");
@@ -304,7 +294,7 @@ fn nothing_migrates_to_a_remote_node_before_its_connection_has_started() {
                 <rsc_location id="b" rsc="network" node="n4" score="-INFINITY" resource-discovery="never"/></constraints>"#,
         )
     };
-    let mut sim = cluster(&with_network("Started"));
+    let mut sim = upgraded(&with_network("Started"));
     sim.boot("n4", 1);
     sim.play_but("");
     sim.configure_as(
@@ -321,7 +311,7 @@ fn nothing_migrates_to_a_remote_node_before_its_connection_has_started() {
 fn a_remote_node_unfences_itself_if_members_cannot() {
     let disk = r#"type="fence_scsi">
         <meta_attributes id="m"><nvpair id="p" name="provides" value="unfencing"/></meta_attributes></primitive>"#;
-    let mut sim = cluster(&cib(&REMOTE.replace(r#"type="fence_story"/>"#, disk), ""));
+    let mut sim = upgraded(&cib(&REMOTE.replace(r#"type="fence_story"/>"#, disk), ""));
     sim.boot("n4", 1);
     for _ in 0..100 {
         match sim.fencing_of("n4") {
@@ -339,7 +329,7 @@ fn a_remote_node_unfences_itself_if_members_cannot() {
 fn a_remote_node_that_cannot_be_unfenced_holds_up_no_other_one() {
     let disk = r#"type="fence_scsi">
         <meta_attributes id="m"><nvpair id="p" name="provides" value="unfencing"/></meta_attributes></primitive>"#;
-    let mut sim = cluster(&cib(&REMOTE.replace(r#"type="fence_story"/>"#, disk), ""));
+    let mut sim = upgraded(&cib(&REMOTE.replace(r#"type="fence_story"/>"#, disk), ""));
     sim.boot("n4", 1);
     sim.play();
     sim.power_off("n4");
@@ -362,7 +352,7 @@ fn a_remote_node_that_cannot_be_unfenced_holds_up_no_other_one() {
 #[test]
 fn the_loss_of_a_remote_node_does_not_expire_before_its_fencing() {
     let expiry = r#"<meta_attributes id="m"><nvpair id="e" name="failure-timeout" value="3s"/></meta_attributes><operations>"#;
-    let mut sim = cluster(&cib(&REMOTE.replace("<operations>", expiry), ""));
+    let mut sim = upgraded(&cib(&REMOTE.replace("<operations>", expiry), ""));
     sim.boot("n4", 1);
     sim.play();
     sim.power_off("n4");
@@ -407,7 +397,7 @@ fn a_remote_node_runs_services_and_no_agent_is_run_for_its_connection() {
 
 #[test]
 fn a_connection_is_awaited_until_its_start_is_over_time() {
-    let mut sim = cluster(&cib(REMOTE, ""));
+    let mut sim = upgraded(&cib(REMOTE, ""));
     sim.play();
     sim.pass_time(10_000);
     assert!(sim.leading().cluster().connection("n4").is_none());
@@ -415,7 +405,7 @@ fn a_connection_is_awaited_until_its_start_is_over_time() {
     sim.boot("n4", 1);
     sim.play();
     assert!(runs(&sim, "n4", "db"));
-    let mut sim = cluster(&cib(REMOTE, ""));
+    let mut sim = upgraded(&cib(REMOTE, ""));
     sim.play();
     sim.pass_time(61_000);
     sim.play();
@@ -464,7 +454,7 @@ fn a_lost_remote_node_is_fenced_once_whatever_its_connection_does_after_a_failur
     let on_fail = |what| REMOTE.replace("interval=", &format!(r#"on-fail="{what}" interval="#));
     let others = ["restart", "stop", "fence"].map(on_fail);
     for remote in [REMOTE.replace("<operations>", interval)].into_iter().chain(others) {
-        let mut sim = cluster(&cib(&remote, ""));
+        let mut sim = upgraded(&cib(&remote, ""));
         sim.boot("n4", 1);
         sim.play();
         sim.power_off("n4");
@@ -503,7 +493,7 @@ fn no_recovery_waits_for_a_remote_node_that_was_stopped_in_order() {
 
 #[test]
 fn a_remote_node_is_held_if_a_service_keeps_getting_it_fenced() {
-    let mut sim = cluster(&cib(REMOTE, ""));
+    let mut sim = upgraded(&cib(REMOTE, ""));
     for incarnation in 1..4 {
         assert!(!sim.leading().cluster().is_held("n4"));
         sim.boot("n4", incarnation);
@@ -540,7 +530,7 @@ fn what_runs_in_a_guest_is_started_again_with_it() {
         <operations><op id="vm-monitor" name="monitor" interval="2s"/></operations></primitive>"#;
     let without = r#"<nvpair id="o1" name="stonith-enabled" value="false"/>"#;
     let cib = cib(guest, without).replace(r#"rsc="n4" node="n1""#, r#"rsc="vm" node="n1""#);
-    let mut sim = cluster(&cib);
+    let mut sim = upgraded(&cib);
     sim.play();
     assert!(runs(&sim, "n1", "vm"));
     sim.boot("n4", 1);
@@ -561,7 +551,7 @@ fn what_runs_in_a_guest_is_started_again_with_it() {
 
 /// A bundle of two replicas on n1 and n2, with this in it.
 fn bundle(inside: &str) -> Sim {
-    cluster(&format!(
+    upgraded(&format!(
         r#"<cib validate-with="pacemaker-4.0"><configuration>
         <crm_config><cluster_property_set id="options">
           <nvpair id="o1" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>
@@ -646,7 +636,7 @@ fn a_bundle_may_be_containers_and_nothing_in_them() {
 #[test]
 fn a_lost_node_is_fenced_although_its_connection_has_no_monitor() {
     let monitor = r#"<op id="n4-monitor" name="monitor" interval="5s"/>"#;
-    let mut sim = cluster(&cib(&REMOTE.replace(monitor, ""), ""));
+    let mut sim = upgraded(&cib(&REMOTE.replace(monitor, ""), ""));
     sim.boot("n4", 1);
     sim.play();
     assert!(runs(&sim, "n4", "db"));

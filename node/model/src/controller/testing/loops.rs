@@ -40,6 +40,18 @@ pub fn started(cib: &str) -> Sim {
     sim
 }
 
+/// The same at the present level. The nodes are up before there is a configuration.
+pub fn upgraded(cib: &str) -> Sim {
+    let mut sim = Sim::with(vec![Arc::new(Engine) as Arc<dyn Policy>; 3]);
+    sim.elect(0);
+    sim.upgrade();
+    for node in ["n1", "n2", "n3"] {
+        sim.boot(node, 1);
+    }
+    sim.configure_as(cib);
+    sim
+}
+
 pub fn settled() -> Sim {
     let mut sim = started(CIB);
     sim.play();

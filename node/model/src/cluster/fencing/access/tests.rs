@@ -1,11 +1,7 @@
 //! Changes a device that gives nodes their storage, with the real engine.
 
-use std::sync::Arc;
-
-use crate::cluster::plans::policy::Policy;
 use crate::controller::testing::Sim;
-use crate::controller::testing::loops::runs_on;
-use crate::policy::Engine;
+use crate::controller::testing::loops::{runs_on, upgraded};
 
 /// The device runs on n1. `db` and `web` prefer n2, and only `db` needs storage.
 fn cib(name: &str, value: &str) -> String {
@@ -25,13 +21,7 @@ fn cib(name: &str, value: &str) -> String {
 }
 
 fn running(cib: &str) -> Sim {
-    let mut sim = Sim::with(vec![Arc::new(Engine) as Arc<dyn Policy>; 3]);
-    sim.elect(0);
-    sim.upgrade();
-    for node in ["n1", "n2", "n3"] {
-        sim.boot(node, 1);
-    }
-    sim.configure_as(cib);
+    let mut sim = upgraded(cib);
     sim.play_but("");
     assert_eq!(runs_on(&sim, "db"), ["n2"]);
     sim

@@ -1,13 +1,9 @@
 //! Tests the recovery of a guest whose host or target is fenced during its migration, with the real engine.
 
-use std::sync::Arc;
-
 use crate::cluster::command::Command;
-use crate::cluster::plans::policy::Policy;
 use crate::controller::testing::Sim;
-use crate::controller::testing::loops::{fencings, runs_on};
+use crate::controller::testing::loops::{fencings, runs_on, upgraded};
 use crate::orders::Outcome;
-use crate::policy::Engine;
 
 const STORAGE: &str =
     r#"<primitive id="device" class="stonith" type="fence_scsi">HOSTS UNFENCES</primitive>"#;
@@ -36,13 +32,7 @@ fn cib(device: &str, preferred: &str) -> String {
 
 /// n2 is sending the guest to n3.
 fn migrating(device: &str) -> Sim {
-    let mut sim = Sim::with(vec![Arc::new(Engine) as Arc<dyn Policy>; 3]);
-    sim.elect(0);
-    sim.upgrade();
-    for node in ["n1", "n2", "n3"] {
-        sim.boot(node, 1);
-    }
-    sim.configure_as(&cib(device, "n2"));
+    let mut sim = upgraded(&cib(device, "n2"));
     sim.play_but("");
     sim.configure_as(&cib(device, "n3"));
     sim.play_but("migrate_to vm");
