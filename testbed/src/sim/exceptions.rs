@@ -174,7 +174,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "spare_running_machines",
     ),
     (
-        "An operator only goes on by force with a controller that has all entries, and whose group was founded.",
+        "An operator only goes on by force with a controller that has all entries.",
         AskedFor,
         "runbooks/losses.rs",
         "knows_all",
@@ -186,7 +186,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "is_too_old",
     ),
     (
-        "Below the new level: no namesakes, no removed remote nodes, and no unmanaged services if nodes leave.",
+        "Below the new level: no namesakes, and no unmanaged services if nodes leave.",
         OlderVersion,
         "upgrade.rs",
         "may_leave_services_behind",
@@ -210,16 +210,10 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "unannounced",
     ),
     (
-        "A service that the log lacks when the new level begins may stay until its executor is upgraded, too.",
+        "A service that the log lacks when the new level begins may stay on a remote node until that is upgraded.",
         OlderVersion,
         "check/settled.rs",
         "upgrade_forgotten_remote",
-    ),
-    (
-        "An executor of the older program ends on a read-only disk, so its node may be fenced.",
-        OlderVersion,
-        "aftermath/half_broken.rs",
-        "is_older",
     ),
     (
         "A start need not wait for an unplanned stop of a service that has ended with a boot under the older program.",

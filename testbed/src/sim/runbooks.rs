@@ -192,11 +192,6 @@ impl World {
         if !self.configuration.removed.is_empty() || is_member && self.members().len() <= FEWEST {
             return;
         }
-        // The older level forgets a remote node with its services, if the host of its deleted connection reboots.
-        let name = &self.machines[machine].name;
-        if self.configuration.remote.as_ref() == Some(name) && !self.has_life_cycle() {
-            return;
-        }
         if self.operator_draws(2) == 0 {
             self.machines[machine].unplugged_until =
                 self.machines[machine].unplugged_until.max(self.now + EVERY_US);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::super::check::STATUS_RULE;
 use super::super::grey::Grey;
 use super::super::members::Membership;
-use super::super::world::{Machine, MachineId, ServiceRole, World, note};
+use super::super::world::{MachineId, ServiceRole, World, note};
 use super::damage::Damage;
 
 const RULE: &str = "14 (the mildest cure comes first)";
@@ -18,8 +18,6 @@ pub(super) struct Before {
     on: Vec<bool>,
     /// The machines whose controllers voted, if all of them ran together with their executors.
     voters: Vec<MachineId>,
-    /// Whether each executor is still the older program, which ends on a disk that it cannot write.
-    is_older: Vec<bool>,
 }
 
 impl World {
@@ -33,11 +31,7 @@ impl World {
                 && machine.controller.is_some()
                 && machine.executor.is_some()
         };
-        let is_older = |machine: &Machine| {
-            machine.executor.as_ref().is_some_and(|it| it.core.tenancy().is_none())
-        };
         let before = Before {
-            is_older: self.machines.iter().map(is_older).collect(),
             services: self.machines.iter().map(|machine| machine.services.clone()).collect(),
             boots: self.machines.iter().map(|machine| machine.boots).collect(),
             on: self.machines.iter().map(|machine| machine.on).collect(),
@@ -104,9 +98,7 @@ impl World {
     fn check_mildest_cure(&mut self, grey: Grey, before: &Before) {
         let is_harmless = match grey {
             Grey::BrokenPath(..) | Grey::ClosedPort(_) => true,
-            Grey::ReadOnly(at) => {
-                self.has_fence_devices() && before.voters.len() > 2 && !before.is_older[at]
-            }
+            Grey::ReadOnly(_) => self.has_fence_devices() && before.voters.len() > 2,
             Grey::Frozen { .. } => self.has_fence_devices(),
             _ => false,
         };

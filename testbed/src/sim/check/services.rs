@@ -55,7 +55,8 @@ impl World {
         };
         // An order from before a fencing may arrive after it. Rule 1 counts that service once it has storage.
         let state = &self.machines[machine];
-        if !state.has_storage && state.cut_off_process.is_some() {
+        let process = state.executor.as_ref().map(|it| it.core.identity().incarnation);
+        if !state.has_storage && process.is_some() && state.cut_off_process == process {
             return;
         }
         let once = match role {

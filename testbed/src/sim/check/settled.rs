@@ -125,7 +125,8 @@ impl World {
         let lost = self.upgrade.iter().flat_map(|upgrade| &upgrade.lost_services).flatten();
         let mut left = lost.filter(|(at, name)| {
             let machine = &self.machines[*at];
-            machine.services.contains_key(name)
+            self.configuration.remote.as_ref() == Some(&machine.name)
+                && machine.services.contains_key(name)
                 && machine.executor.as_ref().is_some_and(|it| it.core.tenancy().is_none())
         });
         if let Some(&(remote, _)) = left.next()

@@ -1,7 +1,6 @@
 //! Goes on after machines are lost for good: with a new machine under an old name, or by force.
 
 use lockstep_node::cluster::command::Command;
-use lockstep_node::cluster::versions::FIRST;
 use lockstep_node::controller::{ByHand, Input};
 
 use super::super::disk::Disk;
@@ -81,9 +80,7 @@ impl World {
                 own.is_some_and(|own| own.group.members().voters.contains(&(survivor as u64 + 1)));
             let is_removed =
                 own.is_some_and(|own| own.core.cluster().is_removed(&self.machines[survivor].name));
-            // A group that has never learned the versions of its founders refuses the command.
-            let is_founded = own.is_some_and(|own| own.core.cluster().versions().level() > FIRST);
-            if !knows_all || !is_member || is_removed || !is_founded {
+            if !knows_all || !is_member || is_removed {
                 return;
             }
             runbooks.is_forced = true;
