@@ -85,7 +85,7 @@ struct Behind {
 pub(super) struct Leading {
     pub(super) since_ms: u64,
     /// Whether everything committed in earlier terms has been applied.
-    has_read_log: bool,
+    pub(super) has_read_log: bool,
     /// When the level of a new group was last proposed.
     pub(super) founded_ms: Option<u64>,
     /// Whether it has read the log, and a new group has its level.

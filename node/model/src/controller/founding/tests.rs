@@ -2,8 +2,8 @@ use std::sync::Arc;
 
 use crate::cluster::command::VERSION;
 use crate::cluster::levels::versions::FIRST;
-use crate::controller::Controller;
-use crate::controller::testing::Sim;
+use crate::controller::testing::{Sim, settings};
+use crate::controller::{ByHand, Controller, Effect, Input, Moment, Patience};
 use crate::policy::Engine;
 
 /// The level of a new group of three. The second controller knows this version, and the third never starts.
@@ -28,4 +28,15 @@ fn a_new_group_does_not_wait_for_a_founder_that_has_never_started() {
 #[test]
 fn a_new_group_does_not_leave_an_older_founder_behind() {
     assert!(level_with(VERSION - 1) < VERSION);
+}
+
+#[test]
+fn a_founder_can_go_on_by_force_before_its_group_has_a_level() {
+    let mut founder =
+        Controller::new(settings(1), Arc::new(Engine)).on_node("n1", Patience::default());
+    let mut step = |input| founder.step(Moment::default(), input).unwrap();
+    step(Input::Members { index: 1, voters: [1, 2, 3].into() });
+    step(Input::Quorum { has: false });
+    let effects = step(Input::ByHand(ByHand::GoOn));
+    assert!(effects.contains(&Effect::PrepareTakeOver { by_force: true }), "{effects:?}");
 }

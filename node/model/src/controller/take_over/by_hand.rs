@@ -59,7 +59,12 @@ impl Controller {
         said: ByHand,
         out: &mut Vec<Effect>,
     ) {
-        let level = self.cluster.versions().level();
+        // A group that has lost its quorum while it was being founded has no level of its own yet.
+        let level = if self.cluster.is_new() && said == ByHand::GoOn {
+            self.version
+        } else {
+            self.cluster.versions().level()
+        };
         let Some(lost) = &mut self.quorum_lost else {
             return;
         };
