@@ -28,6 +28,7 @@ mod group;
 mod hash_order;
 mod instance_index;
 mod instances;
+mod last_choice;
 mod location;
 mod node_order;
 mod nodes;
@@ -50,6 +51,8 @@ mod types;
 mod utilization;
 
 pub(crate) use fit::Reason as PackingReason;
+pub use last_choice::LAST_CHOICE;
+pub(crate) use last_choice::is_last_choice;
 pub use node_order::Loads;
 pub(crate) use omitted::OmittedResources;
 pub use report::Report;

@@ -4,6 +4,7 @@ use super::trail::{Effect, Trail};
 use super::{Ban, Explainer, Influence, NodeVerdict, Placed, ResourceFact, Tie, Verdict, Why};
 use crate::base::id::{NodeId, ResourceId};
 use crate::base::value::Score;
+use crate::plan::assign::is_last_choice;
 use crate::plan::config::{OnFail, PlacementStrategy, Role, Variant};
 use crate::plan::state::topology;
 use crate::plan::state::{self, Note};
@@ -94,10 +95,18 @@ impl Explainer<'_> {
             return (Verdict::NotLookedFor, self.facts(id));
         }
         let best = self.trails.of(self.world, id, chosen).score();
+        let is_last = |node, score| is_last_choice(self.state(), id, node, score);
         match best {
             Some(best) if best > score => {
                 let (than, score) = (self.node_name(chosen), best);
                 (Verdict::Less { than, score }, because)
+            }
+            Some(best) if is_last(node, score) && !is_last(chosen, best) => {
+                let why = "the node is half broken, and only gets what cannot run elsewhere";
+                (
+                    Verdict::NotLookedFor,
+                    [Why::Said(why.to_owned())].into_iter().chain(because).collect(),
+                )
             }
             _ => {
                 let (to, by) = (self.node_name(chosen), self.tie(id, chosen, node));

@@ -99,7 +99,7 @@ pub enum Verdict {
     },
     /// Another node has the same score.
     Equal { to: String, by: Tie },
-    /// The node is possible, but no node was chosen.
+    /// The node is possible, but no node was chosen, or a sounder one.
     NotLookedFor,
     /// The maximum number of instances run on other nodes.
     AllElsewhere {

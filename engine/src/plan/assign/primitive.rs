@@ -145,7 +145,8 @@ impl Assigner<'_> {
             }
             best
         });
-        self.assign_to(resource, chosen, false, attempt);
+        let sounder = chosen.and_then(|chosen| self.sounder_node(resource, chosen, current));
+        self.assign_to(resource, sounder.or(chosen), false, attempt);
     }
 
     fn is_unique_instance(&self, resource: ResourceId) -> bool {
