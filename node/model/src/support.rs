@@ -198,6 +198,14 @@ impl Search<'_> {
                 is_harmful: false,
             });
         }
+        let has_rule = || cib.parent(pair).is_some_and(|set| cib.child(set, "rule").is_some());
+        if set == "cluster_property_set" && has_rule() && options::is_read_without_rules(name) {
+            self.found.push(Missing {
+                place: cib.nearest_position(pair),
+                text: format!("the rule for cluster option '{name}' is ignored outside of plans: set that option without a rule"),
+                is_harmful: false,
+            });
+        }
         let kind = match (set, owner_name) {
             ("cluster_property_set", _) => Kind::ClusterOption,
             ("meta_attributes", "op" | "op_defaults") => Kind::OperationOption,

@@ -6,6 +6,7 @@ use lockstep_engine::config::OptionSpec;
 
 use super::Fate::{self, Done, Moot, Not};
 use super::Item;
+use crate::edit::option::current_name;
 
 const SET_JOIN_WAIT: Fate = Not("set `timers.join_wait_ms` in the configuration file instead");
 const PLANS_ARE_KEPT: Fate = Not("the latest 1,000 plans are kept");
@@ -30,6 +31,29 @@ pub(super) const RESOURCE: &[Item] = &[
     ("remote-addr", REMOTE_CONNECTS),
     ("remote-port", REMOTE_CONNECTS),
 ];
+
+/// Whether controllers read a cluster option themselves. They take its first value, at all times.
+pub(super) fn is_read_without_rules(name: &str) -> bool {
+    let name = current_name(name);
+    name.starts_with("fencing-")
+        || [
+            "cluster-delay",
+            "cluster-recheck-interval",
+            "concurrent-fencing",
+            "drill-policy",
+            "enable-acl",
+            "enable-startup-probes",
+            "hold-level",
+            "load-threshold",
+            "no-quorum-policy",
+            "node-action-limit",
+            "placement-strategy",
+            "shutdown-escalation",
+            "transition-delay",
+            "trust-haclient",
+        ]
+        .contains(&name)
+}
 
 /// The options of a table with their older names, sorted. All that are not in `ignored` are
 /// supported.

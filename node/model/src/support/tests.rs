@@ -188,3 +188,16 @@ fn a_permission_that_is_not_understood_is_named() {
     assert_eq!((named.len(), *line, *is_harmful), (1, Some(2), false));
     assert!(text.ends_with("its users may do nothing"), "{text}");
 }
+
+#[test]
+fn a_rule_that_only_plans_follow_is_named() {
+    for (option, count) in
+        [("stonith-enabled", 1), ("no-quorum-policy", 1), ("maintenance-mode", 0)]
+    {
+        let named = found(&format!(
+            "<crm_config><cluster_property_set id='o'><rule id='r'><date_expression id='d' operation='lt' end='2020-01-01'/>
+             </rule><nvpair id='a' name='{option}' value='false'/></cluster_property_set></crm_config>"
+        ));
+        assert_eq!(named.len(), count, "{option}: {named:?}");
+    }
+}
