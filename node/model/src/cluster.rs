@@ -23,6 +23,8 @@ pub mod status;
 pub mod testing;
 #[cfg(test)]
 mod tests;
+#[doc(hidden)]
+pub mod tickets;
 mod time;
 mod upkeep;
 pub mod view;
@@ -57,6 +59,7 @@ use plans::policy::{Digest, Policy, Reached};
 use plans::transition::Transition;
 use probes::whereabouts::Inquiries;
 use status::TransitionKey;
+use tickets::Holders;
 
 /// The state of a node's executor.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -174,6 +177,7 @@ pub struct Cluster {
     inquiries: Inquiries,
     senders: Senders,
     latest_services: LatestServices,
+    ticket_holders: Holders,
     derived: Derived,
     policy: Arc<dyn Policy>,
 }
@@ -231,6 +235,7 @@ impl Cluster {
             inquiries: Inquiries::new(),
             senders: Senders::new(),
             latest_services: LatestServices::new(),
+            ticket_holders: Holders::new(),
             additions: Additions::default(),
             derived: Derived::new(name),
             policy,

@@ -44,6 +44,18 @@ fn any_controller_takes_orders_and_tells_history() {
 }
 
 #[test]
+fn a_site_does_not_hand_over_a_ticket_whose_service_it_cannot_stop() {
+    let cluster = TestCluster::shop();
+    cluster.ok("lockstep ticket grant site --force");
+    cluster.ok(r#"cibadmin -C -o constraints -X '<rsc_ticket id="t" rsc="shop" ticket="site"/>'"#);
+    cluster.ok("lockstep resource unmanage shop --wait");
+    cluster.ends("lockstep ticket standby site --wait --yes", 1, "still used by db on n1");
+    cluster.prints("lockstep status || true", "db runs on n1 without ticket site");
+    cluster.ok("lockstep resource manage shop --yes");
+    cluster.ok("lockstep ticket revoke site --force --wait");
+}
+
+#[test]
 fn agents_on_workers_change_tickets_and_report_failures() {
     let cluster = TestCluster::shop();
     let executor = cluster.local.executor_folder("n2");

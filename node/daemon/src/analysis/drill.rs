@@ -16,6 +16,8 @@ pub mod reserve;
 pub mod saved;
 mod scenario;
 mod services;
+#[cfg(test)]
+mod tests;
 mod timeline;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -99,13 +101,9 @@ impl Baseline {
             sandbox.set_clock(now.seconds);
             let observed = lockstep_engine::Cluster::read(sandbox.cluster().cib(), now)?;
             let departed = quorum::departed(&given.conditions.voters, [&given.sandbox, &sandbox]);
-            Ok(Self {
-                services: Services::of(&observed.state),
-                sandbox,
-                observed,
-                departed,
-                ..given
-            })
+            let mut services = Services::of(&observed.state);
+            services.add_doubtful(&observed.state, sandbox.cluster());
+            Ok(Self { services, sandbox, observed, departed, ..given })
         })
     }
 

@@ -24,6 +24,7 @@ mod settings;
 mod stalled;
 #[cfg(test)]
 mod tests;
+mod tickets;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -259,6 +260,7 @@ impl Seen<'_> {
         stalled::add_idle(self, past, &mut overview);
         settings::add(self, &mut overview);
         checks::add(self, &mut overview);
+        tickets::add(self, &mut overview);
         gateways::add(self, &mut overview);
         overview.problems.extend(rollout::problem(past));
         overview.problems.sort_by_key(|problem| std::cmp::Reverse(problem.severity));

@@ -1,6 +1,6 @@
 //! Services that may run where the status does not expect them, and the probes that find them.
 
-pub(super) mod circular;
+mod circular;
 pub mod duplicates;
 pub(super) mod expiry;
 mod interrupted;

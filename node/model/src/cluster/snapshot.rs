@@ -35,6 +35,7 @@ use super::plans::history::{Endings, History, Record};
 use super::plans::policy::{Digest, Policy};
 use super::plans::transition::{Progress, Transition};
 use super::probes::whereabouts::Inquiries;
+use super::tickets::Holders;
 use super::{Cluster, Derived, Leadership, NodeRecord};
 
 #[cfg(test)]
@@ -73,7 +74,8 @@ struct Snapshot {
 /// the third, and layout 4 also the second.
 type Newest = (Snapshot, Earlier, Additions, OfLevel6);
 
-type OfLevel6 = (BTreeMap<String, Life>, Carrying, Rotation, Inquiries, Senders, LatestServices);
+type OfLevel6 =
+    (BTreeMap<String, Life>, Carrying, Rotation, Inquiries, Senders, LatestServices, Holders);
 
 /// The actions that the latest plan and the one before it have taken along.
 type Carrying = [Vec<Carried>; 2];
@@ -251,6 +253,7 @@ impl Cluster {
             inquiries,
             senders,
             latest_services,
+            ticket_holders,
             derived: _,
             policy: _,
         } = self;
@@ -290,6 +293,7 @@ impl Cluster {
             inquiries.clone(),
             senders.clone(),
             latest_services.clone(),
+            ticket_holders.clone(),
         );
         let parts = (snapshot, earlier.clone(), additions.clone(), of_level_6);
         Frozen { layout: versions.layout(), parts }
@@ -302,8 +306,15 @@ impl Cluster {
         policy: Arc<dyn Policy>,
     ) -> Result<Self, SnapshotError> {
         let (snapshot, earlier, additions, of_level_6) = decode(bytes)?;
-        let (lives, [carried, carried_before], rotation, inquiries, senders, latest_services) =
-            of_level_6;
+        let (
+            lives,
+            [carried, carried_before],
+            rotation,
+            inquiries,
+            senders,
+            latest_services,
+            ticket_holders,
+        ) = of_level_6;
         if snapshot.name != name {
             return Err(SnapshotError::OfAnother(snapshot.name));
         }
@@ -331,6 +342,7 @@ impl Cluster {
             inquiries,
             senders,
             latest_services,
+            ticket_holders,
             earlier,
             additions,
             derived: Derived::new(name),

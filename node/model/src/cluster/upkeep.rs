@@ -184,6 +184,13 @@ impl Cluster {
             return Err(Refusal::UnknownTicket(ticket));
         }
         change.check()?;
+        let grants = match change {
+            TicketChange::Attribute { name, .. } => name == "granted",
+            change => *change == TicketChange::Grant,
+        };
+        if grants {
+            self.hand_out_ticket(&ticket);
+        }
         if ticket::change(&mut self.cib, &ticket, change, self.clock) {
             status::bump(&mut self.cib, "num_updates");
             let change = ticket::describe(change);

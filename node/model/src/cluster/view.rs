@@ -100,6 +100,12 @@ pub fn resources(cib: &Document) -> Vec<Resource> {
     resources_at(cib, Timestamp::utc(0))
 }
 
+/// Whether `maintenance-mode` is in force. A rule may limit it to certain times.
+pub(crate) fn is_in_maintenance(cib: &Document, now: Timestamp) -> bool {
+    let resolved = guarded(|| config::resolve(cib, now).ok()).flatten();
+    resolved.is_some_and(|(config, _)| config.options.maintenance_mode)
+}
+
 /// The same for a given time: failures may expire, and rules may depend on the date.
 pub fn resources_at(cib: &Document, now: Timestamp) -> Vec<Resource> {
     present(cib, now).0

@@ -1,6 +1,7 @@
 //! Predicts how a controller would fence a node, with the functions that decide it for real.
 
 use lockstep_engine::graph::GraphAction;
+use lockstep_engine::time::Timestamp;
 
 use super::assignment::Assignment;
 pub use super::fencing::possible_calls;
@@ -10,6 +11,7 @@ use lockstep_base::text::listed;
 
 use crate::checks;
 use crate::cluster::plans::action;
+use crate::cluster::view::is_in_maintenance;
 use crate::cluster::{Cluster, attributes, status, view};
 use crate::orders::{Attempt, Device, Operation, TARGET, Work};
 use crate::sbd::{self, Pill, Trouble};
@@ -50,6 +52,24 @@ pub fn obstacle_to_fencing(cluster: &Cluster, target: &str) -> Option<String> {
 pub fn can_switch_off(cluster: &Cluster, survivor: &str, target: &str) -> bool {
     let work = fencing::switch_off(&action::fencing(cluster.cib(), target), cluster, survivor);
     work.and_then(|work| first_that_works(work, cluster)).is_ok()
+}
+
+/// The words for [`spares_for_maintenance`].
+#[doc(hidden)]
+pub const SPARED: &str = "no machine is fenced in maintenance-mode";
+
+/// Whether half of the voters would wait for the others instead of fencing them. In maintenance, nothing could recover
+/// the services that a fencing ends. But one half is better than none, if both would reset themselves without a quorum.
+#[doc(hidden)]
+pub fn spares_for_maintenance(cluster: &Cluster, now: Timestamp) -> bool {
+    is_in_maintenance(cluster.cib(), now) && !resets_without_quorum(cluster)
+}
+
+/// Whether `no-quorum-policy` asks nodes to fence themselves.
+pub(super) fn resets_without_quorum(cluster: &Cluster) -> bool {
+    let policy = status::option(cluster.cib(), "no-quorum-policy").unwrap_or_default();
+    ["fence", "suicide"].iter().any(|word| policy.eq_ignore_ascii_case(word))
+        && cluster.is_fencing_enabled()
 }
 
 /// The first device of the first level in which no device is known to fail. The error has the reason of each level.

@@ -35,6 +35,7 @@ use lockstep_base::moment::Moment;
 use self::inquiry::{Answer, Inquiry};
 use self::plan::Situation;
 use self::steps::{Attempt, Steps};
+use super::forecast::resets_without_quorum;
 use super::health::PAUSE_IS_KNOWN_MS;
 use super::take_over::TakeOver;
 use super::{Controller, Effect, tell};
@@ -296,14 +297,12 @@ impl Controller {
     /// would be reset after every boot, and the last nodes of a cluster that is stopped in order.
     fn does_policy_fence(&self) -> bool {
         let cib = self.cluster.cib();
-        let policy = status::option(cib, "no-quorum-policy").unwrap_or_default();
         let is_missing = |node: &String| {
             self.own_node.as_ref() != Some(node)
                 && !self.is_connected(node)
                 && status::is_expected(cib, node)
         };
-        ["fence", "suicide"].iter().any(|word| policy.eq_ignore_ascii_case(word))
-            && self.cluster.is_fencing_enabled()
+        resets_without_quorum(&self.cluster)
             && self.has_had_quorum
             && self.cluster.nodes().keys().any(is_missing)
     }

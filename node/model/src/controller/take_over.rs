@@ -17,6 +17,7 @@ use lockstep_base::moment::Moment;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::time::Timestamp;
 
+use super::forecast::{SPARED, spares_for_maintenance};
 use super::{Controller, Effect, assignment, fencing, propose, tell};
 use crate::cluster::command::{Command, ControllerId};
 use crate::cluster::fencing::records::CONFIRMED;
@@ -427,13 +428,16 @@ impl Controller {
         now: Moment,
         nodes: &BTreeSet<&str>,
     ) -> Result<Vec<GraphAction>, String> {
+        let time = Timestamp { seconds: now.at, offset: now.utc_offset };
+        if spares_for_maintenance(&self.cluster, time) {
+            return Err(SPARED.to_owned());
+        }
         let mut cib = self.cluster.cib().clone();
         for node in nodes {
             if let Some(id) = status::node_id(&cib, node) {
                 status::node_is_gone(&mut cib, &id, node, false);
             }
         }
-        let time = Timestamp { seconds: now.at, offset: now.utc_offset };
         let level = self.cluster.versions().level();
         let number = self.cluster.planned();
         let planned = self.policy.plan(&cib, number, time, level)?;

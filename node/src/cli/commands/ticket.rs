@@ -1,16 +1,19 @@
 //! `lockstep ticket`: manages tickets, which decide what a site may run.
 
+use lockstep_base::exit::Exit;
+use lockstep_base::text::listed;
 use lockstep_daemon::api::types::{TicketChangeText, TicketRequest};
 use lockstep_engine::parse::Document;
 use lockstep_engine::places;
 use lockstep_model::cluster::command;
+use lockstep_model::cluster::tickets::Ticketless;
 use lockstep_model::edit;
 use serde::Serialize;
 
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::confirm::Unattended;
 use crate::cli::shared::consent::Consent;
-use crate::cli::shared::failure::Outcome;
+use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::Live;
 use crate::cli::shared::output;
 use crate::cli::shared::review::{self};
@@ -130,6 +133,7 @@ pub(crate) fn run(arguments: Args) -> Outcome {
         command::Command::Ticket { ticket: ticket.clone(), change: change.clone().into() };
     let is_confirmed = matches!(change, Change::Grant | Change::Revoke);
     review::commands(&live, [command], Consent { outages: is_confirmed, ..Consent::ROUTINE })?;
+    let gives_up = matches!(change, Change::Standby | Change::Revoke | Change::Remove);
     let request = TicketRequest { ticket, change };
     let answer = live.change_ticket(&request)?;
     let done = answer.events.first().map_or_else(
@@ -137,7 +141,26 @@ pub(crate) fn run(arguments: Args) -> Outcome {
         |event| event.text.clone(),
     );
     output::print(&(done + "\n"))?;
-    then.waiting.follow(&live, Some(answer.index), None)
+    then.waiting.follow(&live, Some(answer.index), None)?;
+    if gives_up && then.waiting.wait && !live.is_file() {
+        check_unused(&live, &request.ticket)?;
+    }
+    Ok(())
+}
+
+/// Fails if services still use a ticket that this site has given up.
+fn check_unused(live: &Live, ticket: &str) -> Outcome {
+    let left =
+        Ticketless::in_cib(&live.cib()?, Live::now()).into_iter().filter(|it| it.ticket == ticket);
+    let left = Vec::from_iter(left.map(|it| format!("{} on {}", it.service, it.node)));
+    if left.is_empty() {
+        return Ok(());
+    }
+    let left = listed(&left);
+    let why = format!(
+        "ticket {ticket} is still used by {left}: do not grant it to another site. `lockstep status` says why"
+    );
+    Err(Failure::new(Exit::Error, why))
 }
 
 /// A change of a file endangers nothing.

@@ -44,6 +44,7 @@ impl DrillConditions {
     #[doc(hidden)]
     pub fn learn_from_health(&mut self, health: &Survey) {
         self.cuts = health.cuts();
+        self.unheard.clone_from(&health.unheard);
         // A controller that runs and does not answer only counts once its broken paths are known.
         self.silent.retain(|node| !health.runs_behind_broken_path(node));
         self.silent.extend(health.without_vote().filter(|it| self.voters.contains(*it)).cloned());
@@ -58,6 +59,7 @@ impl DrillConditions {
             voters: BTreeSet::new(),
             silent: BTreeSet::new(),
             cuts: BTreeSet::new(),
+            unheard: BTreeMap::new(),
             notice_ms: silence_ms.saturating_add(timers.node_lost_ms),
             cores: CORES,
             operations_ms: BTreeMap::new(),

@@ -60,13 +60,13 @@ impl Impact {
             return Self::default();
         }
         let (cluster, missing) = (after.sandbox.cluster(), departed | silent);
-        if let Some(why) = quorum::why_lost(cluster, &after.conditions, &missing) {
+        if let Some(why) = quorum::why_lost(cluster, &after.conditions, &missing, after.now) {
             let unexpected = vec![format!("without {}, {why}", listed(departed))];
             return Self { unexpected, ..Self::default() };
         }
         let is_fatal = |node: &&String| {
             let gone = missing.iter().chain([*node]).cloned().collect();
-            quorum::why_lost(cluster, &after.conditions, &gone).is_some()
+            quorum::why_lost(cluster, &after.conditions, &gone, after.now).is_some()
         };
         let fatal = listed(voters.difference(&missing).filter(is_fatal)).replace(" and ", " or ");
         let intended = (!fatal.is_empty()).then(|| format!("if {fatal} dies, the quorum is lost"));

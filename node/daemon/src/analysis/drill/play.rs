@@ -35,6 +35,8 @@ pub(super) struct Play<'b> {
     steps: Vec<DrillStep>,
     /// Machines that are dead or fenced. They stay so unless the scenario brings them back.
     gone: BTreeSet<String>,
+    /// Machines that were lost because the new leader does not hear them.
+    unheard: BTreeSet<String>,
     /// Failures that wait for their actions.
     armed: Vec<Fault>,
     /// Why the controllers cannot decide any more.
@@ -68,6 +70,7 @@ impl<'b> Play<'b> {
             timeline: Timeline::default(),
             steps: Vec::new(),
             gone: baseline.conditions.silent.clone(),
+            unheard: BTreeSet::new(),
             armed: Vec::new(),
             no_quorum: None,
             obstacle: None,
@@ -212,7 +215,8 @@ impl<'b> Play<'b> {
     fn check_quorum(&mut self) {
         let Baseline { conditions, observed, .. } = self.baseline;
         if self.no_quorum.is_none() {
-            self.no_quorum = quorum::why_lost(self.sandbox.cluster(), conditions, &self.gone);
+            self.no_quorum =
+                quorum::why_lost(self.sandbox.cluster(), conditions, &self.gone, self.now());
         }
         if self.no_quorum.is_some() {
             let policy = observed.config.options.no_quorum_policy;
@@ -222,6 +226,11 @@ impl<'b> Play<'b> {
                 &mut self.services,
                 self.timeline.now_ms(),
             );
+            return;
+        }
+        for node in quorum::unheard(&self.sandbox, conditions, &self.gone) {
+            self.sandbox.lose(&node);
+            self.unheard.insert(node);
         }
     }
 

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use lockstep_engine::config::NoQuorumPolicy;
+use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::sandbox::Sandbox;
 use lockstep_model::cluster::view::Role;
 use lockstep_model::cluster::{Cluster, status};
-use lockstep_model::controller::forecast::can_switch_off;
+use lockstep_model::controller::forecast::{SPARED, can_switch_off, spares_for_maintenance};
 use lockstep_model::controller::health::path;
 
 use super::listed;
@@ -16,18 +17,18 @@ use crate::api::types::DrillConditions;
 /// Why there is no quorum without these machines; `None` if there is one.
 pub(super) fn why_lost(
     cluster: &Cluster,
-    DrillConditions { voters, cuts, .. }: &DrillConditions,
+    conditions: &DrillConditions,
     gone: &BTreeSet<String>,
+    now: Timestamp,
 ) -> Option<String> {
+    let voters = &conditions.voters;
     let (missing, left): (Vec<&String>, Vec<&String>) =
         voters.iter().partition(|voter| gone.contains(*voter));
     if missing.is_empty() {
         return None;
     }
     if left.len() > missing.len() {
-        let reaches = |a: &String, b: &String| !cuts.contains(&path(a, b));
-        let could_lead =
-            |own: &&String| left.iter().filter(|it| reaches(own, it)).count() * 2 > voters.len();
+        let could_lead = |own: &&String| reaches_majority(own, conditions, gone);
         return (!left.iter().any(could_lead)).then(|| {
             format!("there is no quorum, because entries are lost between {}", listed(&left))
         });
@@ -47,11 +48,39 @@ pub(super) fn why_lost(
             voters.len()
         ));
     }
+    if spares_for_maintenance(cluster, now) {
+        return Some(format!("there is no quorum, because {SPARED}"));
+    }
     let takes_over =
         left.iter().any(|own| missing.iter().all(|node| can_switch_off(cluster, own, node)));
     (!takes_over).then(|| {
         format!("there is no quorum, because no fence device switches {} off", listed(missing))
     })
+}
+
+fn reaches_majority(own: &str, conditions: &DrillConditions, gone: &BTreeSet<String>) -> bool {
+    let DrillConditions { voters, cuts, .. } = conditions;
+    voters.difference(gone).filter(|other| !cuts.contains(&path(own, other))).count() * 2
+        > voters.len()
+}
+
+/// The online nodes that the best of the remaining controllers does not hear.
+pub(super) fn unheard(
+    sandbox: &Sandbox,
+    conditions: &DrillConditions,
+    gone: &BTreeSet<String>,
+) -> Vec<String> {
+    // A witness has no node, and never leads.
+    let candidates = conditions
+        .voters
+        .difference(gone)
+        .filter(|voter| sandbox.cluster().nodes().contains_key(*voter));
+    let rated = candidates.map(|own| {
+        let unheard = conditions.unheard.get(own).into_iter().flatten();
+        let unheard = Vec::from_iter(unheard.filter(|node| sandbox.is_online(node)).cloned());
+        (!reaches_majority(own, conditions, gone), unheard.len(), unheard)
+    });
+    rated.min().map(|(.., unheard)| unheard).unwrap_or_default()
 }
 
 /// The voters that were online in one sandbox, and are not in a later one.

@@ -10,8 +10,8 @@ use lockstep_engine::config::{Requires, Resource, Variant};
 use lockstep_engine::id::NodeId;
 use lockstep_engine::state::State;
 use lockstep_engine::value::boolean;
-use lockstep_model::cluster::base_name;
 use lockstep_model::cluster::view::Role;
+use lockstep_model::cluster::{Cluster, base_name};
 
 /// The meta attribute by which an operator accepts the loss of a resource.
 const EXPENDABLE: &str = "lockstep-expendable";
@@ -122,6 +122,27 @@ impl Services {
             service.needed = service.role();
         }
         services
+    }
+
+    /// Counts the unmanaged services as working whose failures do not show that they have stopped. Nothing recovers them,
+    /// so they may serve clients until their machines are lost.
+    pub(super) fn add_doubtful(&mut self, state: &State, cluster: &Cluster) {
+        let unmanaged =
+            state.resources.enumerate().filter(|(id, _)| !state.resource_states[*id].managed);
+        let unmanaged = BTreeSet::from_iter(unmanaged.map(|(_, it)| it.config_id.as_str()));
+        if unmanaged.is_empty() {
+            return;
+        }
+        for (node, _) in cluster.nodes().iter().filter(|(_, record)| record.online) {
+            let doubtful = cluster.doubtful_services(node).into_keys();
+            for resource in doubtful.filter(|it| unmanaged.contains(base_name(it))) {
+                let Some(service) = self.position(&resource).map(|at| &mut self.all[at]) else {
+                    continue;
+                };
+                service.instances.entry((node.clone(), resource)).or_insert(Role::Started);
+                (service.unmanaged, service.needed) = (true, service.role());
+            }
+        }
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Service> {

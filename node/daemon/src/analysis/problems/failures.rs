@@ -159,13 +159,18 @@ fn counted(seen: &Seen<'_>, name: &str, nodes: &[String]) -> u64 {
 }
 
 fn counted_on(seen: &Seen<'_>, name: &str, node: &str) -> u64 {
+    fail_count(seen, name, node, |attribute| !attribute.ends_with(failures::TOP_UP))
+}
+
+fn fail_count(seen: &Seen<'_>, name: &str, node: &str, counts: fn(&str) -> bool) -> u64 {
     let pairs = attributes::transient_pairs(seen.cib, node).into_iter();
-    let counts = pairs.filter_map(|(attribute, value)| {
-        let of =
-            failures::resource_of(attribute).filter(|_| attribute.starts_with("fail-count-"))?;
-        let count = if value == "INFINITY" { INFINITY } else { value.parse().ok()? };
-        (base_name(of) == name).then_some(count)
-    });
+    let counts =
+        pairs.filter(|(attribute, _)| counts(attribute)).filter_map(|(attribute, value)| {
+            let of = failures::resource_of(attribute)
+                .filter(|_| attribute.starts_with("fail-count-"))?;
+            let count = if value == "INFINITY" { INFINITY } else { value.parse().ok()? };
+            (base_name(of) == name).then_some(count)
+        });
     counts.fold(0, u64::saturating_add)
 }
 
@@ -179,6 +184,7 @@ fn left(seen: &Seen<'_>, of: ResourceId, name: &str, node: &str) -> String {
     }
     match threshold.saturating_sub(counted_on(seen, name, node)) {
         0 => format!("; it has reached migration-threshold={threshold}"),
+        _ if fail_count(seen, name, node, |_| true) >= threshold => format!("; it avoids {node}"),
         1 => format!("; after 1 more failure it leaves {node} (migration-threshold={threshold})"),
         more => {
             format!(

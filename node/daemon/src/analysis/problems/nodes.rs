@@ -8,8 +8,9 @@ use lockstep_engine::config::{NodeKind, Role};
 use lockstep_engine::explain::{NodeExplanation, NodeFact, Why, quoted};
 use lockstep_model::cluster::fencing::cause::FencingCause;
 use lockstep_model::cluster::nodes::unsteady;
-use lockstep_model::cluster::status;
 use lockstep_model::cluster::view::left_behind;
+use lockstep_model::cluster::{attributes, status};
+use lockstep_model::edit::is_true;
 
 use super::{Overview, Past, Problem, Seen, failed, loops};
 
@@ -92,11 +93,7 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
             Problem::new(Severity::Notice, format!("{name} is in standby"))
                 .helped_by(format!("lockstep node online {word}")),
         ),
-        NodeFact::Maintenance => Some(
-            Problem::new(Severity::Notice, format!("{name} is in maintenance"))
-                .because("nothing is started, stopped or watched there")
-                .helped_by(format!("lockstep node ready {word}")),
-        ),
+        NodeFact::Maintenance => Some(in_maintenance(seen, name)),
         NodeFact::NeverSeen if is_member => Some(
             Problem::new(Severity::Warning, format!("{name} has never joined the cluster"))
                 .helped_by("lockstep cluster token")
@@ -104,6 +101,28 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
         ),
         _ => None,
     })
+}
+
+/// A remote node shares the maintenance of its connection, which no operator may have had in mind.
+fn in_maintenance(seen: &Seen<'_>, name: &str) -> Problem {
+    const EFFECT: &str = "nothing is started, stopped or watched there";
+    let problem = |severity| Problem::new(severity, format!("{name} is in maintenance"));
+    let ready = |node: &str| format!("lockstep node ready {}", quoted(node));
+    let state = &seen.cluster.state;
+    let node = state.nodes.iter().find(|node| node.name == name);
+    let is_asked_for = attributes::permanent(seen.cib, name, "maintenance").is_some_and(is_true);
+    let connection = node.and_then(|node| node.connection).map(|id| &state.resource_states[id]);
+    let Some(connection) = connection.filter(|it| !it.managed && !is_asked_for) else {
+        return problem(Severity::Notice).because(EFFECT).helped_by(ready(name));
+    };
+    let host = connection.active_on.iter().find(|host| state.node_states[**host].maintenance);
+    match host.map(|host| &state.nodes[*host].name) {
+        Some(host) => problem(Severity::Warning)
+            .because(&format!("{host} holds its connection and is in maintenance, so {EFFECT}"))
+            .helped_by(ready(host)),
+        None => problem(Severity::Notice)
+            .because(&format!("its connection is not managed, so {EFFECT}")),
+    }
 }
 
 pub(crate) fn missing_remote(name: &str) -> Problem {

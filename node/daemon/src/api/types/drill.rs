@@ -110,6 +110,10 @@ pub struct DrillConditions {
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     #[schema(value_type = Vec<Vec<String>>)]
     pub cuts: BTreeSet<(String, String)>,
+    /// For each of them, the nodes whose executors do not reach its controller.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub unheard: BTreeMap<String, BTreeSet<String>>,
     /// Time until a machine without power counts as lost.
     pub notice_ms: u64,
     /// Number of processors that each machine is assumed to have.

@@ -49,6 +49,7 @@ struct Version {
     findings: u64,
     /// The number of voters, the nodes of those that cast no vote, and the paths that carry none.
     voters: (usize, BTreeSet<String>, BTreeSet<Path>),
+    unheard: BTreeMap<String, BTreeSet<String>>,
     leads: bool,
     is_busy: bool,
 }
@@ -71,6 +72,7 @@ impl Version {
                 silent.chain(health.without_vote().cloned()).collect(),
                 health.cuts(),
             ),
+            unheard: health.unheard.clone(),
             leads: view.leads(),
             is_busy: cluster.wanted().is_some()
                 || cluster.transition().is_none_or(|plan| !plan.is_over()),

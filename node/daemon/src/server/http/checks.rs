@@ -7,10 +7,10 @@ use std::time::Duration;
 use lockstep_model::checks::{
     ASKING, Check, Checklist, Chore, Demand, REPORT, REQUEST, Report, Verdict,
 };
+use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::{Command, Epoch, Lifetime, RolloutStep};
 use lockstep_model::cluster::nodes::hidden_attributes;
-use lockstep_model::cluster::nodes::unsteady::UNWRITABLE;
-use lockstep_model::cluster::{Cluster, attributes};
+use lockstep_model::cluster::nodes::unsteady::{UNWRITABLE, is_unwritable};
 use lockstep_model::watching;
 use serde::Serialize;
 use tokio::sync::{Mutex, watch};
@@ -112,7 +112,7 @@ fn demands(cluster: &Cluster) -> BTreeMap<String, Demand> {
         request: requests
             .get(node.as_str())
             .copied()
-            .or(is_unwritable(cluster, node).then_some(UNWRITABLE))
+            .or(is_unwritable(cluster.cib(), node).then_some(UNWRITABLE))
             .map(str::to_owned),
         has_report: reports.contains_key(node.as_str()),
         chore: Chore::of(cluster.rollout(), node),
@@ -158,10 +158,6 @@ pub(crate) async fn device_turn(
     }
 }
 
-fn is_unwritable(cluster: &Cluster, node: &str) -> bool {
-    attributes::transient(cluster.cib(), node, UNWRITABLE).is_some()
-}
-
 /// Replicates a node's report. The plans only get to see whether its disk can be written.
 pub(crate) async fn record(core: &CoreHandle, node: &str, report: &Report) -> Option<Answer> {
     let text = serde_json::to_string(report).ok()?;
@@ -170,7 +166,7 @@ pub(crate) async fn record(core: &CoreHandle, node: &str, report: &Report) -> Op
         report.findings.iter().any(|it| matches!(it.verdict, Verdict::CannotWrite { .. }));
     let node = node.to_owned();
     let asked = node.clone();
-    if core.ask(move |view| is_unwritable(view.cluster(), &asked)).await? != cannot_write {
+    if core.ask(move |view| is_unwritable(view.cluster().cib(), &asked)).await? != cannot_write {
         let (node, name, lifetime) = (node.clone(), UNWRITABLE.to_owned(), Lifetime::Transient);
         let value = cannot_write.then(|| "true".to_owned());
         core.submit(Command::SetAttribute { node, name, value, lifetime }).await.ok()?;

@@ -211,6 +211,7 @@ impl Cluster {
     /// Forgets what the last tenure did, so that the node is probed.
     fn begin_tenure(&mut self, node: &str, services: &Services, news: &mut Vec<What>) {
         self.count_restart(node);
+        self.reset_tickets_of(node, services);
         self.before_forgetting(node, news);
         let locks = self.locks_on(node);
         status::forget_node(&mut self.cib, node);

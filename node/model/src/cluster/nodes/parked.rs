@@ -8,9 +8,9 @@ use lockstep_engine::time::Timestamp;
 
 use crate::cluster::life::Phase;
 use crate::cluster::plans::policy::{Reached, guarded};
+use crate::cluster::view::is_in_maintenance;
 use crate::cluster::view::left_behind::{self, Fate, LeftBehind};
 use crate::cluster::{Cluster, Refusal, base_name, status};
-use crate::edit::is_true;
 use crate::orders::tenure::Services;
 use crate::orders::{Remains, ResultCode};
 
@@ -32,7 +32,8 @@ impl Cluster {
     }
 
     /// The services whose latest operation on a node has failed without showing that they are stopped.
-    pub(super) fn doubtful_services(&self, node: &str) -> Services {
+    #[doc(hidden)]
+    pub fn doubtful_services(&self, node: &str) -> Services {
         let cib = &self.cib;
         let state = status::find_state(cib, node).into_iter();
         let is_doubtful = |history| {
@@ -132,7 +133,7 @@ impl Cluster {
     /// The services of a remote node that a configuration would leave running while it stops the node's connection.
     fn stranded_services(&self, node: &str, cib: &Document) -> Services {
         let services = self.known_services(node);
-        if services.is_empty() || status::option(cib, "maintenance-mode").is_some_and(is_true) {
+        if services.is_empty() || is_in_maintenance(cib, Timestamp::utc(self.clock)) {
             return Services::new();
         }
         let left = services.keys().map(|name| LeftBehind { node, service: base_name(name) });

@@ -1,10 +1,12 @@
-//! Empties the nodes that keep dropping out, and keeps those empty on which no service can start.
+//! Keeps services away from half-broken nodes.
 //!
-//! The leader marks such a node. Each plan then has it in standby, unless that would cost a service: a machine that
-//! loses packets is better than none. The standby is a transient attribute, so all tools see what the engine sees.
+//! The leader marks such a node. Each plan then has it in standby if it keeps dropping out, or if it is idle and can start
+//! nothing. Any other marked node is the last choice for further services. Neither may cost a service: a machine that
+//! loses packets is better than none. Both are transient attributes, so all tools see what the engine sees.
 
 use std::collections::BTreeMap;
 
+use lockstep_engine::assign::LAST_CHOICE;
 use lockstep_engine::config::Role;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
@@ -16,6 +18,10 @@ use crate::edit::is_true;
 
 /// The transient attribute with the leader's mark.
 pub const UNSTEADY: &str = "#unsteady";
+
+/// The leader's mark for a node whose disk pauses, or whose large packets are lost.
+#[doc(hidden)]
+pub const IMPAIRED: &str = "#impaired";
 
 /// The transient attribute of a node whose executor cannot write to its disk.
 #[doc(hidden)]
@@ -29,6 +35,18 @@ const STANDBY: &str = "standby";
 /// The nodes that have the mark.
 pub fn marked(cib: &Document) -> impl Iterator<Item = &str> {
     with_attribute(cib, UNSTEADY)
+}
+
+/// The nodes that have the mark [`IMPAIRED`].
+#[doc(hidden)]
+pub fn impaired(cib: &Document) -> impl Iterator<Item = &str> {
+    with_attribute(cib, IMPAIRED)
+}
+
+/// Whether a node's executor refuses starts, because it cannot record them.
+#[doc(hidden)]
+pub fn is_unwritable(cib: &Document, node: &str) -> bool {
+    attributes::transient(cib, node, UNWRITABLE).is_some()
 }
 
 /// Whether a node is in standby because it keeps dropping out, or because of its disk.
@@ -50,11 +68,26 @@ fn set_emptied(cib: &mut Document, node: &str, value: Option<&str>) {
 }
 
 impl Cluster {
-    /// Decides for the next plan which marked nodes are in standby.
-    pub(in crate::cluster) fn empty_unsteady_nodes(&mut self, now: Timestamp) {
+    /// Decides for the next plan which marked nodes are in standby, and which are the last choice.
+    pub(in crate::cluster) fn avoid_marked_nodes(&mut self, now: Timestamp) {
         if !Feature::AvoidsUnsteadyNodes.is_in(self.versions.level()) {
             return;
         }
+        for node in Vec::from_iter(with_attribute(&self.cib, LAST_CHOICE).map(str::to_owned)) {
+            attributes::set_transient(&mut self.cib, &node, LAST_CHOICE, None);
+        }
+        self.empty_unsteady_nodes(now);
+        let marked = [UNWRITABLE, IMPAIRED, UNSTEADY]
+            .into_iter()
+            .flat_map(|mark| with_attribute(&self.cib, mark));
+        let in_use =
+            marked.filter(|node| !is_emptied(&self.cib, node)).map(str::to_owned).collect();
+        self.restrict(in_use, now, |cib, node, value| {
+            attributes::set_transient(cib, node, LAST_CHOICE, value);
+        });
+    }
+
+    fn empty_unsteady_nodes(&mut self, now: Timestamp) {
         for node in Vec::from_iter(with_attribute(&self.cib, EMPTIED).map(str::to_owned)) {
             set_emptied(&mut self.cib, &node, None);
         }
@@ -65,15 +98,24 @@ impl Cluster {
         // A bad disk does no harm to running services. Such nodes come first, so that no other one is emptied onto them.
         let unwritable = with_attribute(&self.cib, UNWRITABLE).filter(|node| self.is_idle(node));
         let nodes = unwritable.chain(marked(&self.cib)).filter(is_free);
-        let nodes = Vec::from_iter(nodes.map(str::to_owned));
+        self.restrict(nodes.map(str::to_owned).collect(), now, set_emptied);
+    }
+
+    /// Sets a restriction on each of these nodes in turn, unless it would cost a service.
+    fn restrict(
+        &mut self,
+        nodes: Vec<String>,
+        now: Timestamp,
+        set: fn(&mut Document, &str, Option<&str>),
+    ) {
         if nodes.is_empty() {
             return;
         }
         let possible = self.policy.best_roles(&self.cib, now);
         for node in nodes {
-            set_emptied(&mut self.cib, &node, Some("true"));
+            set(&mut self.cib, &node, Some("true"));
             if !self.keeps_roles(&possible, now) {
-                set_emptied(&mut self.cib, &node, None);
+                set(&mut self.cib, &node, None);
             }
         }
     }

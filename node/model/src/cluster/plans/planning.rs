@@ -20,7 +20,7 @@ use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::fencing::shut_out;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::{Life, Phase};
-use crate::cluster::probes::{circular, duplicates};
+use crate::cluster::probes::duplicates;
 use crate::cluster::{Cluster, Refusal};
 use crate::orders::OrderKey;
 
@@ -114,6 +114,7 @@ impl Cluster {
         self.hide_excuses_of_lost_nodes();
         let now = Timestamp { seconds: self.clock, offset: utc_offset };
         if self.has_lives() {
+            self.pass_tickets_on(news);
             self.settle_connections(news);
             self.settle_senders(news);
             self.suspect_unasked();
@@ -188,7 +189,7 @@ impl Cluster {
     /// Keeps services off the nodes that are bad for them, as far as they can do without these.
     pub(in crate::cluster) fn avoid_sick_nodes(&mut self, now: Timestamp) {
         let unanswered = if self.has_lives() { self.forgive_unanswered() } else { Vec::new() };
-        self.empty_unsteady_nodes(now);
+        self.avoid_marked_nodes(now);
         self.avoid_unanswered(&unanswered, now);
     }
 
@@ -201,7 +202,7 @@ impl Cluster {
             let is_new = |probe: &&GraphAction| {
                 earlier.clone().all(|it| (&it.key, &it.node) != (&probe.key, &probe.node))
             };
-            first.extend(circular::probes(graph).into_iter().filter(is_new).cloned());
+            first.extend(self.circular_probes(graph).into_iter().filter(is_new).cloned());
             first.extend(self.fencings_of_receivers(&Vec::from_iter(planned.chain(earlier))));
         }
         first

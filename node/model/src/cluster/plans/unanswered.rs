@@ -11,12 +11,9 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::Score;
 
 use super::policy::guarded;
-use crate::cluster::status::failures;
+use crate::cluster::status::failures::{self, TOP_UP};
 use crate::cluster::{Cluster, attributes, status};
 use crate::orders::Outcome;
-
-/// The task and interval in the name of the second fail count.
-const OPERATION: &str = "unanswered_0";
 
 /// A resource that has not answered on a node.
 pub(super) struct Unanswered {
@@ -40,7 +37,7 @@ impl Cluster {
             let lists = self.cib.child(state, "transient_attributes").into_iter();
             let names = lists.flat_map(|list| self.cib.descendants(list));
             let counts = names.filter_map(|it| places::failures_of(self.cib.attr(it, "name")?));
-            for (resource, _) in counts.filter(|(_, operation)| *operation == Some(OPERATION)) {
+            for (resource, _) in counts.filter(|(_, operation)| *operation == Some(TOP_UP)) {
                 places.push(Unanswered { node: node.to_owned(), resource: resource.to_owned() });
             }
         }
@@ -79,7 +76,7 @@ impl Cluster {
 
 impl Unanswered {
     fn top_up(&self, cib: &mut Document, by: Option<u64>) {
-        let name = format!("fail-count-{}#{OPERATION}", self.resource);
+        let name = format!("fail-count-{}#{TOP_UP}", self.resource);
         attributes::set_transient(cib, &self.node, &name, by.map(|it| it.to_string()).as_deref());
     }
 }

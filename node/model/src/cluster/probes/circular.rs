@@ -1,31 +1,61 @@
 //! Probes that wait for themselves.
 //!
-//! A node is probed after its unfencing, and unfenced after its services have stopped. A stop in turn waits for the
-//! probes of what depends on that service. So a node that runs services, and needs another unfencing and a probe, would
-//! get neither. It has had its storage before, so these probes come first.
+//! A stop waits for the probes of what depends on its service. A probe in turn waits until its node is unfenced or
+//! connected again, and both of these wait for the stops there. Such a plan would do nothing, and so would the next one.
+//! The node can already answer, so its probes come first.
 
 use lockstep_engine::graph::{Graph, GraphAction};
 
-use crate::cluster::fencing::self_fencing::is_unfencing;
+use crate::cluster::Cluster;
 use crate::cluster::plans::action::is_probe;
 
-/// The probes that wait for an unfencing which waits for them.
-pub(in crate::cluster) fn probes(graph: &Graph) -> Vec<&GraphAction> {
-    let unfencings = (0..).zip(&graph.synapses).filter(|(_, it)| is_unfencing(&it.action));
-    let mut found = Vec::new();
-    for (unfencing, synapse) in unfencings.filter(|(_, it)| !it.inputs.is_empty()) {
-        let mut is_seen = vec![false; graph.synapses.len()];
-        let mut waiting = synapse.inputs.clone();
-        while let Some(at) = waiting.pop() {
-            if std::mem::replace(&mut is_seen[at as usize], true) {
-                continue;
-            }
-            let earlier = &graph.synapses[at as usize];
-            if is_probe(&earlier.action) && earlier.inputs.contains(&unfencing) {
-                found.push(&earlier.action);
-            }
-            waiting.extend(&earlier.inputs);
+#[cfg(test)]
+mod tests;
+
+impl Cluster {
+    /// The probes that are part of a cycle, and whose nodes can answer now.
+    pub(in crate::cluster) fn circular_probes<'g>(&self, graph: &'g Graph) -> Vec<&'g GraphAction> {
+        let can_answer = |node: &str| {
+            self.nodes.get(node).is_some_and(|record| record.online)
+                && (!self.is_remote(node) || self.connection(node).is_some())
+        };
+        let action = |at: usize| &graph.synapses[at].action;
+        awaited_by_cycles(graph)
+            .filter(|at| is_probe(action(*at)) && waits_for_itself(graph, *at))
+            .map(action)
+            .filter(|probe| probe.node.as_ref().is_some_and(|node| can_answer(&node.name)))
+            .collect()
+    }
+}
+
+/// The synapses that are part of a cycle or come before one. Nearly all graphs have none, which takes linear time to see.
+fn awaited_by_cycles(graph: &Graph) -> impl Iterator<Item = usize> {
+    let all = 0..graph.synapses.len();
+    let mut followers = vec![0u32; all.len()];
+    for input in all.clone().flat_map(|at| inputs(graph, at)) {
+        followers[input] += 1;
+    }
+    let mut last = Vec::from_iter(all.clone().filter(|at| followers[*at] == 0));
+    while let Some(at) = last.pop() {
+        for input in inputs(graph, at) {
+            followers[input] -= 1;
+            last.extend((followers[input] == 0).then_some(input));
         }
     }
-    found
+    all.filter(move |at| followers[*at] > 0)
+}
+
+fn waits_for_itself(graph: &Graph, synapse: usize) -> bool {
+    let mut is_awaited = vec![false; graph.synapses.len()];
+    let mut open = Vec::from_iter(inputs(graph, synapse));
+    while let Some(at) = open.pop() {
+        if !std::mem::replace(&mut is_awaited[at], true) {
+            open.extend(inputs(graph, at));
+        }
+    }
+    is_awaited[synapse]
+}
+
+fn inputs(graph: &Graph, synapse: usize) -> impl Iterator<Item = usize> {
+    graph.synapses[synapse].inputs.iter().map(|input| *input as usize)
 }

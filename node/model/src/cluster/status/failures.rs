@@ -18,6 +18,10 @@ const INFINITY: u64 = 1_000_000;
 /// for it.
 pub const PLAYED: &str = "asyncmon";
 
+/// The task and interval in the name of a fail count that stands for no failures, and only keeps a resource off a node.
+#[doc(hidden)]
+pub const TOP_UP: &str = "unanswered_0";
+
 /// A failed operation.
 #[derive(Clone, Copy, Debug)]
 pub struct Failure<'f> {

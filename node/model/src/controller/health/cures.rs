@@ -1,14 +1,14 @@
 //! What a leader does before anything has to be fenced: it hands over to a healthier controller, and marks the nodes that
-//! keep dropping out.
+//! are half broken.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::moment::Moment;
 
-use super::{Disk, FRESH_MS, Health, MEMORY_MS, is_within};
+use super::{CALM_MS, Disk, FRESH_MS, Health, MEMORY_MS, is_within};
 use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::levels::feature::Feature;
-use crate::cluster::nodes::unsteady::{UNSTEADY, marked};
+use crate::cluster::nodes::unsteady::{IMPAIRED, UNSTEADY, impaired, marked};
 use crate::controller::{Controller, Effect, is_report_due, propose};
 
 /// All controllers notice the loss of a machine within this time of each other, in milliseconds. Only a later report
@@ -29,6 +29,8 @@ pub(in crate::controller) struct Cures {
     /// When each node was last found unsteady.
     unsteady_ms: BTreeMap<String, u64>,
     marked_ms: Option<u64>,
+    /// When the marks of impaired nodes were last compared with the reports.
+    compared_ms: u64,
     /// When each node was last seen with its mark. Reports from before the removal of a mark do not renew it.
     had_mark_ms: BTreeMap<String, u64>,
 }
@@ -82,10 +84,12 @@ impl Handicap {
 
 impl Controller {
     pub(in crate::controller) fn cure(&mut self, now: Moment, out: &mut Vec<Effect>) {
-        if self.is_in_charge() {
+        // A leader that is founding its group is not in charge yet, and may be the reason why that does not end.
+        if self.leading.as_ref().is_some_and(|leading| leading.has_read_log) {
             let unsteady = self.unsteady_nodes(now);
             out.extend(self.hand_over(now, &unsteady));
             self.mark_unsteady(now, unsteady, out);
+            self.mark_impaired(now, out);
         }
     }
 
@@ -149,10 +153,34 @@ impl Controller {
         let calm =
             marked.iter().copied().filter(|it| may_remove && !cures.unsteady_ms.contains_key(*it));
         for (node, value) in new.map(|it| (it, Some("true"))).chain(calm.map(|it| (it, None))) {
-            let (node, name, value) =
-                (node.to_owned(), UNSTEADY.to_owned(), value.map(str::to_owned));
-            let lifetime = Lifetime::Transient;
-            out.push(propose(now, Command::SetAttribute { node, name, value, lifetime }));
+            out.push(propose(now, mark(node, UNSTEADY, value)));
         }
     }
+
+    /// Marks the nodes whose disks pause or whose large packets are lost, for as long as that lasts.
+    fn mark_impaired(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        // A mark that waits for the own disk would be out of date when it arrives.
+        let can_mark = Feature::AvoidsUnsteadyNodes.is_in(self.cluster.versions().level())
+            && self.observations.own.disk.can_write();
+        let Some(cures) = self.leading.as_mut().map(|leading| &mut leading.cures) else { return };
+        if !can_mark || is_within(CALM_MS, cures.compared_ms, now) {
+            return;
+        }
+        cures.compared_ms = now.monotonic_ms;
+        let found = self.impaired_nodes(now);
+        let marked = impaired(self.cluster.cib()).map(str::to_owned).collect();
+        for node in found.symmetric_difference(&marked) {
+            if self.cluster.nodes().get(node).is_some_and(|record| record.online) {
+                out.push(propose(
+                    now,
+                    mark(node, IMPAIRED, found.contains(node).then_some("true")),
+                ));
+            }
+        }
+    }
+}
+
+fn mark(node: &str, name: &str, value: Option<&str>) -> Command {
+    let (node, name, value) = (node.to_owned(), name.to_owned(), value.map(str::to_owned));
+    Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::moment::Moment;
 
-use super::{Disk, Health};
+use super::{BROKEN_AFTER_MS, Disk, Health};
 use crate::cluster::nodes::unsteady::UNSTEADY;
 use crate::cluster::status::attributes;
 use crate::controller::Controller;
@@ -34,6 +34,8 @@ pub struct Survey {
     pub broken: BTreeSet<Path>,
     /// Those of them on which only the first node's calls to the second one fail. They still carry entries.
     pub one_way: BTreeSet<(String, String)>,
+    /// For each controller, the online nodes whose executors do not reach it. They are lost if it comes to lead.
+    pub unheard: BTreeMap<String, BTreeSet<String>>,
     /// The paths that only carry small packets.
     pub narrow: BTreeSet<Path>,
     /// The nodes that keep dropping out.
@@ -78,6 +80,11 @@ impl Survey {
             .extend((report.disk != Disk::Works).then(|| (node.clone(), report.disk.clone())));
         self.executors.extend(report.executor.clone().map(|words| (node.clone(), words)));
         self.stopped.extend(report.has_stopped.then(|| node.clone()));
+        for (other, for_ms) in &report.absent {
+            if *for_ms >= BROKEN_AFTER_MS && report.is_established() {
+                self.unheard.entry(node.clone()).or_default().insert(other.clone());
+            }
+        }
         let runs = |other: &str| all.get(other).is_some_and(|it| it.is_established());
         let path = |other: &String| path(node, other);
         for other in report.failed_calls().filter(|it| runs(it)) {
@@ -124,6 +131,15 @@ impl Controller {
     /// The nodes whose connections keep breaking, or lose many packets.
     pub(super) fn unsteady_nodes(&self, now: Moment) -> BTreeSet<String> {
         &self.accused(now, |report| &report.unsteady) | &self.accused(now, |report| &report.lossy)
+    }
+
+    /// The nodes whose disks pause, or which only small packets reach.
+    pub(super) fn impaired_nodes(&self, now: Moment) -> BTreeSet<String> {
+        let pausing = self.observations.fresh(now).filter(|report| report.disk == Disk::Pauses);
+        pausing
+            .map(|report| report.node.clone())
+            .chain(self.accused(now, |report| &report.narrow))
+            .collect()
     }
 
     /// Whether a node is certainly the cause of its trouble. One that loses packets may not have learned of its mark.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::*;
-use crate::cluster::command::{Command, Lifetime};
+use crate::cluster::command::{Command, Entry, Lifetime};
 use crate::cluster::nodes::unsteady::{UNSTEADY, UNWRITABLE, is_emptied};
 use crate::controller::testing::loops::{CIB, runs_on, started};
 use crate::controller::testing::{Sim, settings};
@@ -17,6 +17,8 @@ struct Machines {
     /// Those that accept no connections.
     closed: Vec<usize>,
     now_ms: u64,
+    /// The nodes to which a leader has offered the lead.
+    offers: Vec<String>,
 }
 
 fn name(at: usize) -> String {
@@ -34,6 +36,7 @@ impl Machines {
             cuts: Vec::new(),
             closed: Vec::new(),
             now_ms: 0,
+            offers: Vec::new(),
         };
         for at in 0..count {
             all.step(at, Input::VotingNodes { nodes: (0..count).map(name).collect() });
@@ -55,7 +58,9 @@ impl Machines {
     fn step(&mut self, at: usize, input: Input) {
         let now = self.now();
         for effect in self.controllers[at].step(now, input).unwrap() {
-            if let Effect::TellHealth(report) = effect {
+            if let Effect::HandOver { to, .. } = effect {
+                self.offers.push(to);
+            } else if let Effect::TellHealth(report) = effect {
                 for to in self.reached_by(at) {
                     self.step(to, Input::Health(report.clone()));
                     for answer in self.controllers[to].health_in_return(now, &report) {
@@ -306,6 +311,20 @@ fn services_only_wait_for_disks_if_no_other_controllers_can_decide() {
     }
 }
 
+#[test]
+fn a_founder_whose_port_is_closed_hands_over_and_never_settles_for_the_first_level() {
+    let mut all = Machines::new(3);
+    all.closed = vec![0];
+    all.step(0, Input::Members { index: 1, voters: [1, 2, 3].into() });
+    all.step(0, Input::Role { leads: true, term: 1 });
+    let lead = Entry { at: 0, request: None, command: Command::Lead { controller: 1, term: 1 } };
+    all.step(0, Input::Committed { index: 2, data: lead.encode() });
+    all.run(8);
+    assert_eq!(all.offers, ["n2"]);
+    all.run(60);
+    assert!(!all.controllers[0].is_in_charge());
+}
+
 fn set(sim: &mut Sim, node: &str, name: &str, value: Option<&str>) {
     let (node, name, value) = (node.to_owned(), name.to_owned(), value.map(str::to_owned));
     sim.propose(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
@@ -342,6 +361,34 @@ fn a_node_with_a_bad_disk_keeps_its_services_and_gets_no_others() {
     assert_eq!(runs_on(&sim, "web"), ["n1"]);
     set(&mut sim, "n3", UNWRITABLE, None);
     assert_eq!(runs_on(&sim, "web"), ["n3"]);
+}
+
+#[test]
+fn a_half_broken_node_keeps_its_services_and_is_the_last_choice_for_others() {
+    let report = |node: &str| Health { node: node.to_owned(), ..Health::default() };
+    let pausing = Health { disk: Disk::Pauses, ..report("n3") };
+    let narrow = Health { narrow: [name(2)].into(), ..report("n2") };
+    for report in [pausing, narrow] {
+        let second_best = r#"<rsc_location id="b" rsc="db" node="n3" score="50"/></constraints>"#;
+        let mut sim = Sim::of(3, |settings| {
+            let node = format!("n{}", settings.id);
+            Controller::new(settings, Arc::new(Engine)).on_machine(&node)
+        });
+        sim.elect(0);
+        sim.upgrade();
+        (0..3).for_each(|at| sim.boot(&name(at), 1));
+        sim.configure_as(&CIB.replace("</constraints>", second_best));
+        sim.play();
+        sim.deliver(0, Input::VotingNodes { nodes: (0..3).map(name).collect() });
+        sim.deliver(0, Input::Measured(Measured::Path { node: name(2), is_narrow: true }));
+        sim.deliver(0, Input::Health(Box::new(Health { node: name(1), ..Health::default() })));
+        sim.deliver(0, Input::Health(Box::new(report)));
+        sim.pass_time(1_100);
+        set(&mut sim, "n1", "standby", Some("on"));
+        assert_eq!([runs_on(&sim, "db"), runs_on(&sim, "web")], [["n2"], ["n3"]]);
+        sim.play_but("");
+        assert_eq!(runs_on(&sim, "db"), ["n3"], "the reports have ended");
+    }
 }
 
 #[test]

@@ -333,3 +333,40 @@ fn the_policy_to_fence_resets_only_a_node_that_has_had_a_quorum() {
         assert_eq!(effects.iter().any(fences), is_reset, "{policy} {had_quorum}");
     }
 }
+
+const MAINTENANCE: &str = r#"<nvpair id="m" name="maintenance-mode" value="true"/>"#;
+
+#[test]
+fn maintenance_only_prevents_the_fencing_while_it_keeps_services_running() {
+    let window = |relation| {
+        format!(r#"<rule id="r"><date_expression id="d" {relation}="2020-01-01"/></rule>"#)
+    };
+    for (before, fences) in [
+        (String::new(), false),
+        (window(r#"operation="lt" end"#), false),
+        (window(r#"operation="gt" start"#), true),
+        (r#"<nvpair id="q" name="no-quorum-policy" value="fence"/>"#.to_owned(), true),
+    ] {
+        let mut sim = follower(&cib(&format!("{before}{MAINTENANCE}"), "fence_ipmilan"));
+        lose_other(&mut sim);
+        sim.pass_time(2_000);
+        let fencing = Effect::FencesToTakeOver { nodes: vec!["n2".into()] };
+        assert_eq!(prepared(&mut sim, 1).contains(&fencing), fences, "{before}");
+    }
+}
+
+#[test]
+fn in_maintenance_each_missing_machine_needs_a_confirmation() {
+    let mut sim = follower(&cib(MAINTENANCE, "fence_ipmilan"));
+    lose_other(&mut sim);
+    let absent = BTreeMap::from([(2, "n2".to_owned()), (3, "n3".to_owned())]);
+    let mut confirm = |node: &str| {
+        sim.deliver(0, Input::ByHand(ByHand::IsDown { node: node.into() }));
+        sim.deliver(
+            0,
+            Input::TakeOver(TakeOverAnswer::Prepared { attempt: 1, absent: absent.clone() }),
+        )
+    };
+    assert_eq!(confirm("n2"), [Effect::NotTakenOver { reason: SPARED.into() }]);
+    assert_eq!(confirm("n3"), [Effect::TakeOver { attempt: 1, ended: [2, 3].into() }]);
+}

@@ -11,7 +11,11 @@ impl Sim {
     pub fn boot(&mut self, node: &str, incarnation: u64) {
         let earlier = self.links.iter().filter(|(_, (_, n))| n == node);
         let earlier: Vec<_> = earlier.map(|(id, (at, _))| (*id, *at)).collect();
-        self.start_executor(node, incarnation);
+        let tenancy = self.nodes.get(node).and_then(|old| old.executor.tenancy().cloned());
+        let executor = self.start_executor(node, incarnation);
+        if tenancy.is_some() {
+            executor.take_up(tenancy, Host { machine: 0, boot: incarnation });
+        }
         (0..self.members.len()).for_each(|controller| self.connect(controller, node));
         // The end of the earlier process is only noticed now.
         for (connection, controller) in earlier {
@@ -36,13 +40,9 @@ impl Sim {
                 self.journals
             }
         };
-        let tenancy = old.as_ref().and_then(|old| old.executor.tenancy().cloned());
         let (mut journal, started) = old.map(|old| (old.journal, old.started)).unwrap_or_default();
         let identity = Identity { node: node.into(), journal: number, incarnation };
-        let (mut executor, effects, _) = Executor::recover(identity, journal.clone());
-        if tenancy.is_some() {
-            executor.take_up(tenancy, Host { machine: 0, boot: incarnation });
-        }
+        let (executor, effects, _) = Executor::recover(identity, journal.clone());
         journal.extend(effects.records);
         let fresh = Node { executor, has_exited: false, journal, running: Vec::new(), started };
         &mut self.nodes.entry(node.into()).or_insert(fresh).executor

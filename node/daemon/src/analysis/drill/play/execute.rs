@@ -6,6 +6,7 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_model::checks::Verdict;
 use lockstep_model::cluster::fencing::self_fencing::is_switching_off;
+use lockstep_model::cluster::nodes::unsteady::is_unwritable;
 use lockstep_model::cluster::plans::action::{
     expected_code, interval_ms, is_on_connection, is_probe, meta, resource,
 };
@@ -158,6 +159,14 @@ impl Play<'_> {
 
     /// The code with which an action fails, according to the check of its node.
     fn known_defect(&self, action: &GraphAction) -> Option<i32> {
+        let raises = matches!(action.to_task(), Task::Start | Task::Promote | Task::MigrateFrom);
+        if raises
+            && action.kind == GraphActionKind::Resource
+            && !is_on_connection(action)
+            && is_unwritable(self.sandbox.cluster().cib(), node(action))
+        {
+            return Some(ResultCode::UNKNOWN_ERROR.0);
+        }
         let place = (node(action).to_owned(), resource(action)?.to_owned());
         match (self.baseline.defects.get(&place)?, action.to_task()) {
             (Verdict::Fails { code, .. }, Task::Start | Task::MigrateFrom) => Some(*code),

@@ -6,8 +6,8 @@ use lockstep_model::cluster::base_name;
 use lockstep_model::cluster::view::Role;
 
 use super::Play;
-use crate::analysis::drill::Scenario;
 use crate::analysis::drill::services::Service;
+use crate::analysis::drill::{Scenario, listed};
 use crate::analysis::problems::{Overview, Past, overview};
 use crate::api::types::{Drill, LostService, Outage};
 
@@ -49,7 +49,8 @@ impl Play<'_> {
             Some(step) if problems.lacking_room.contains(&service.name) => {
                 format!("it is stopped on {} to make room for other services; {why}", step.node)
             }
-            _ => why,
+            _ if self.unheard.is_empty() => why,
+            _ => format!("the next leader does not hear {}; {why}", listed(&self.unheard)),
         }
     }
 
