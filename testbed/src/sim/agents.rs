@@ -50,6 +50,8 @@ pub(super) fn is_described_by(cib: &Document, service: &str) -> bool {
 const ATTRIBUTE_US: u64 = 2_000_000;
 /// Pause between two checks whether the attribute is set, in microseconds.
 const ATTRIBUTE_POLL_US: u64 = 5_000;
+/// Pause between two checks whether a machine still stands still, in microseconds.
+const THAW_POLL_US: u64 = 100_000;
 
 /// Counts runs of agents; also stands for their process.
 pub(super) type RunNumber = u64;
@@ -366,7 +368,10 @@ impl World {
         };
         let frozen = self.machines[machine].frozen_until;
         if frozen > self.now {
-            let wait = frozen - self.now + self.random.below(1_000);
+            // The end of all faults may thaw the machine sooner.
+            let left = frozen - self.now;
+            let wait =
+                if left > THAW_POLL_US { THAW_POLL_US } else { left + self.random.below(1_000) };
             return self.after(wait, Event::Agent(number));
         }
         let attribute = self.runs.get(&number).and_then(|run| run.attribute);

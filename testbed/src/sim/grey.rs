@@ -5,6 +5,7 @@
 use lockstep_consensus::group::Input as GroupInput;
 use lockstep_consensus::message::{Body, Message, Plain};
 use lockstep_consensus::random::Random;
+use lockstep_node::cluster::nodes::unsteady::{UNWRITABLE, is_unwritable};
 use lockstep_node::controller::Input;
 use lockstep_node::controller::health::{Disk, Health, Measured, STALL_MS};
 
@@ -27,6 +28,8 @@ const LONGEST_US: u64 = 25_000_000;
 const SMALL: usize = 1_200;
 /// Time until lost large packets are noticed, in microseconds.
 const NARROW_AFTER_US: u64 = 8_000_000;
+/// Time between two attempts of an executor to write to its folder, in microseconds.
+const TRY_FOLDER_US: u64 = 5_000_000;
 /// Time that a report takes, in microseconds.
 const REPORT_US: u64 = 700;
 
@@ -68,6 +71,8 @@ pub(super) struct Greys {
     /// Whether there has been any. Until then, there is nothing to measure.
     is_used: bool,
     is_harsh: bool,
+    /// When the executors last tried their folders.
+    tried_us: u64,
 }
 
 impl Greys {
@@ -81,6 +86,7 @@ impl Greys {
             random,
             active: Vec::new(),
             is_used: false,
+            tried_us: 0,
             is_harsh: Random::new(simulation.seed ^ 0x04a2_5400).per_mille(HARSH),
         }
     }
@@ -91,6 +97,10 @@ impl Greys {
 
     pub(super) fn has(&self, grey: Grey) -> bool {
         self.since(|other| other == grey).is_some()
+    }
+
+    pub(super) fn are_over(&self) -> bool {
+        self.active.is_empty()
     }
 
     pub(super) fn frozen_since(&self, machine: MachineId) -> Option<u64> {
@@ -274,6 +284,33 @@ impl World {
             .into_iter()
             .for_each(|controller| controller.measured.clone_from(&all));
         news
+    }
+
+    /// The online nodes about whose journals the leader's state is wrong.
+    pub(super) fn unreported_journals(&self) -> Vec<MachineId> {
+        let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
+        let Some(cluster) = leader.map(|leader| leader.core.cluster()) else { return Vec::new() };
+        let is_unreported = |at: &MachineId| {
+            let machine = &self.machines[*at];
+            // The older program does not try its folder.
+            machine.executor.as_ref().is_some_and(|it| it.core.tenancy().is_some())
+                && cluster.nodes().get(&machine.name).is_some_and(|record| record.online)
+                && is_unwritable(cluster.cib(), &machine.name)
+                    != self.greys.has_read_only_journal(*at)
+        };
+        (0..self.scenario.controllers).filter(is_unreported).collect()
+    }
+
+    /// Lets executors say whether they can write to their folders, if that is due.
+    pub(super) fn report_journals(&mut self) {
+        if self.now < self.greys.tried_us + TRY_FOLDER_US {
+            return;
+        }
+        self.greys.tried_us = self.now;
+        for machine in self.unreported_journals() {
+            let value = self.greys.has_read_only_journal(machine).then_some("true");
+            self.agent_says(machine, UNWRITABLE.to_owned(), value);
+        }
     }
 
     /// Sends a report on all connections to other controllers. The older program has no reports.

@@ -153,10 +153,10 @@ impl World {
         members.into_iter().map(|id| id as MachineId - 1).collect()
     }
 
-    /// A controller learned the members. Those that were removed may never hear of it
-    /// through the log; the controllers that they connect to tell them.
-    pub(super) fn members_change(&mut self, members: &Members) {
-        for machine in 0..self.scenario.controllers {
+    /// A controller learned the members. A removed one ends when another controller refuses its connection, and not
+    /// because of its own log.
+    pub(super) fn members_change(&mut self, informed: MachineId, members: &Members) {
+        for machine in (0..self.scenario.controllers).filter(|machine| *machine != informed) {
             let id = machine as NodeId + 1;
             let removed = id < members.known_ids() && !members.contains(id);
             if removed && self.machines[machine].membership == Membership::Member {

@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::{Document, ElementId};
-use lockstep_engine::simulate;
 use lockstep_engine::time::Timestamp;
+use lockstep_engine::{Input, plan, simulate};
 use lockstep_node::cluster::Cluster;
 use lockstep_node::cluster::command::{Cleanup, Command, VERSION};
+use lockstep_node::cluster::nodes::unsteady::impaired;
 use lockstep_node::cluster::policy::Policy;
 use lockstep_node::cluster::status;
 use lockstep_node::cluster::transition::Transition;
@@ -24,6 +25,7 @@ const ROUNDS: usize = 8;
 impl World {
     /// Looks from time to time.
     pub(crate) fn look(&mut self) {
+        self.report_journals();
         self.check_returned();
         self.check_status();
         self.check_idle();
@@ -167,6 +169,9 @@ impl World {
         if self.has_disk_fault() {
             return Some("a fault of a shared disk or a watchdog has not ended".into());
         }
+        if let Some(machine) = self.unreported_journals().first() {
+            return Some(format!("n{} has not reported the state of its disk", machine + 1));
+        }
         if let Some(machine) = self.machines.iter().find(|machine| machine.unit != Unit::Running) {
             return Some(format!("{} is {:?}", machine.name, machine.unit));
         }
@@ -231,6 +236,9 @@ impl World {
         }
         if let Some(node) = self.unwatched_node(cluster) {
             return Some(format!("{node} does not watch all shared disks"));
+        }
+        if let Some(node) = impaired(cluster.cib()).next().filter(|_| self.greys.are_over()) {
+            return Some(format!("{node} still counts as impaired"));
         }
         if let Some(wanted) = cluster.wanted() {
             return Some(format!("a plan is wanted: {wanted}"));
@@ -404,7 +412,16 @@ pub(super) fn goes_round(cib: &Document, now: Timestamp) -> bool {
             return false;
         }
     }
-    true
+    !has_own_cycle(cib, now)
+}
+
+/// Whether actions wait for each other even without the operator's orders and colocations. No configuration asks for that.
+fn has_own_cycle(mut cib: Document, now: Timestamp) -> bool {
+    let is_tie = |it: &ElementId| matches!(cib.name(*it), "rsc_order" | "rsc_colocation");
+    for tie in Vec::from_iter(cib.descendants(cib.root()).filter(is_tie)) {
+        cib.remove(tie);
+    }
+    plan(&Input { cib: &cib, now }).is_ok_and(|it| !it.decided.transition.order().loops.is_empty())
 }
 
 /// Whether the history of a node has a service by the agent that started it.

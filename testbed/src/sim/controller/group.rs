@@ -147,7 +147,7 @@ impl World {
                     "controller {number} has at {index} as members {voters:?} and learning {learners:?}"
                 );
                 self.damage.is_taking_over &= learners.is_empty();
-                self.members_change(&changed.members);
+                self.members_change(machine, &changed.members);
                 self.core_has_members(machine, index, &changed.members);
             }
         }
