@@ -63,7 +63,10 @@ impl World {
         if self.has_tenure_ended(machine) || self.machines[machine].left {
             return;
         }
-        if self.greys.has_frozen_journal(machine) || self.greys.has_read_only_journal(machine) {
+        if self.greys.has_frozen_journal(machine)
+            || self.greys.has_read_only_journal(machine)
+            || self.awaits_admission(machine)
+        {
             return self.after(500_000, Event::StartExecutor(machine));
         }
         self.machines[machine].lives[Part::Executor as usize] += 1;

@@ -319,6 +319,13 @@ impl World {
         self.client.changes.contains_key(&change)
     }
 
+    /// Whether `cluster join` still waits for a machine's admission. The machine has no certificate until then.
+    pub(super) fn awaits_admission(&self, machine: MachineId) -> bool {
+        let name = &self.machines[machine].name;
+        let mut commands = self.client.changes.values().map(|change| &change.command);
+        commands.any(|command| matches!(command, Command::AdmitNode { node, .. } if node == name))
+    }
+
     /// Asks another controller if the one that was asked has ended, as an executor does for its agents.
     pub(super) fn relay_again(&mut self, change: u64) {
         let asked = self.client.changes.get(&change).and_then(|change| change.asked);
