@@ -55,6 +55,8 @@ pub use last_choice::LAST_CHOICE;
 pub(crate) use last_choice::is_last_choice;
 pub use node_order::Loads;
 pub(crate) use omitted::OmittedResources;
+#[doc(hidden)]
+pub use promotable::COUNTS_PRIMARIES;
 pub use report::Report;
 pub use stays::STAYS;
 pub(crate) use stays::staying_on;

@@ -15,6 +15,9 @@ use crate::cib::diagnostic::Severity;
 use crate::plan::config::{NoQuorumPolicy, Role, Variant};
 use crate::plan::score::{Cause, Change};
 
+/// The attribute of a `node_state` with which each unmanaged primary there counts against `promoted-max`.
+pub const COUNTS_PRIMARIES: &str = "lockstep-counts-primaries";
+
 impl Assigner<'_> {
     /// Adds promotion scores to the node scores of the instances, so that they are placed where
     /// they can be promoted. An instance's highest promotion score becomes its priority.
@@ -55,10 +58,30 @@ impl Assigner<'_> {
             self.set_priority(clone, instance, &known);
         }
         self.sort_by_promotion(clone);
-        let mut promoted = 0;
-        for &instance in self.children(clone).iter() {
-            self.choose_role(clone, instance, &mut promoted);
+        let instances = self.children(clone);
+        let mut promoted = instances.iter().map(|it| i32::from(self.stays_promoted(*it))).sum();
+        for &instance in instances.iter() {
+            if self.stays_promoted(instance) {
+                self.choose_role(clone, instance, &mut 0);
+            } else {
+                self.choose_role(clone, instance, &mut promoted);
+            }
         }
+    }
+
+    /// Whether an instance is promoted, and an operator has forbidden its demotion. The peer only counts it if it would
+    /// also choose it, so only nodes with [`COUNTS_PRIMARIES`] have such instances.
+    fn stays_promoted(&self, resource: ResourceId) -> bool {
+        let (seen, children) = (self.observed(resource), &self.resources[resource].children);
+        if !children.is_empty() {
+            return children.iter().any(|child| self.stays_promoted(*child));
+        }
+        let counts = |node: &NodeId| {
+            let element = self.world.state.node_states[*node].element;
+            element.is_some_and(|it| self.world.document.attr(it, COUNTS_PRIMARIES).is_some())
+        };
+        let is_left_alone = !seen.managed && (seen.maintenance || !seen.blocked);
+        seen.role == Role::Promoted && is_left_alone && seen.active_on.iter().any(counts)
     }
 
     /// Calculates the promotion priority of an instance.

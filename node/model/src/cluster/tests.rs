@@ -6,6 +6,7 @@ mod expiry;
 mod held;
 mod nodes;
 mod plans;
+mod primaries;
 mod results;
 mod self_fencing;
 mod unanswered;

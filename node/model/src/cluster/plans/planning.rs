@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use lockstep_engine::action::Task;
+use lockstep_engine::assign::COUNTS_PRIMARIES;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
 use lockstep_engine::time::Timestamp;
 
@@ -21,7 +22,7 @@ use crate::cluster::fencing::shut_out;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::{Life, Phase};
 use crate::cluster::probes::duplicates;
-use crate::cluster::{Cluster, Refusal};
+use crate::cluster::{Cluster, Refusal, status};
 use crate::orders::OrderKey;
 
 /// A CIB is compacted when it has more unused bytes than its text is long, but within these bounds.
@@ -114,6 +115,7 @@ impl Cluster {
         self.hide_excuses_of_lost_nodes();
         let now = Timestamp { seconds: self.clock, offset: utc_offset };
         if self.has_lives() {
+            self.count_all_primaries();
             self.pass_tickets_on(news);
             self.settle_connections(news);
             self.settle_senders(news);
@@ -184,6 +186,15 @@ impl Cluster {
             Err(error) => news.push(What::NotPlanned { transition: number, error }),
         }
         Ok(())
+    }
+
+    /// Lets the engine count every primary that it may not demote. Plans of earlier levels have to stay as they were.
+    fn count_all_primaries(&mut self) {
+        let states = status::states(&self.cib).map(|(_, state)| state);
+        let unmarked = states.filter(|state| self.cib.attr(*state, COUNTS_PRIMARIES).is_none());
+        for state in Vec::from_iter(unmarked) {
+            self.cib.set_attr(state, COUNTS_PRIMARIES, "true");
+        }
     }
 
     /// Keeps services off the nodes that are bad for them, as far as they can do without these.
