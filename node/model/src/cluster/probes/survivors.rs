@@ -5,6 +5,7 @@
 use lockstep_engine::config::Role;
 use lockstep_engine::parse::{Document, ElementId};
 
+use super::unasked;
 use crate::cluster::event::What;
 use crate::cluster::{Cluster, status};
 use crate::orders::UNKILLABLE;
@@ -42,15 +43,21 @@ impl Cluster {
         others.iter().filter_map(|other| self.probe_if_stopped(other, resource)).collect()
     }
 
-    /// Has a resource probed on a node, if it counts as stopped there.
+    /// Has a resource probed on a node, if it counts as stopped there. A failed probe or stop does not show that, and may
+    /// be the only record that the resource runs.
     pub(in crate::cluster) fn probe_if_stopped(
         &mut self,
         node: &str,
         resource: &str,
     ) -> Option<What> {
         status::resource_history(&self.cib, node, resource)?;
-        (self.role_on(&self.cib, node, resource) == Role::Stopped).then(|| {
-            status::forget_resource(&mut self.cib, node, resource);
+        let has_failed = self.has_lives() && status::last_change_failed(&self.cib, node, resource);
+        (!has_failed && self.role_on(&self.cib, node, resource) == Role::Stopped).then(|| {
+            if self.has_lives() {
+                unasked::forget(&mut self.cib, node, resource, self.versions.level());
+            } else {
+                status::forget_resource(&mut self.cib, node, resource);
+            }
             What::Cleaned { resource: resource.to_owned(), node: node.to_owned() }
         })
     }
