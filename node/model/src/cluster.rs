@@ -127,6 +127,13 @@ pub enum Refusal {
         services.join(", ")
     )]
     MayRunServices { node: String, services: Vec<String> },
+    /// A new resource has the agent of a deleted one, which may be running on a node that does not answer.
+    #[doc(hidden)]
+    #[error(
+        "'{new}' could be a second copy of '{old}', which has the same agent and may still run on {node}: first start \
+         Lockstep there, fence that node, or confirm that it is down"
+    )]
+    MayBeRenamed { node: String, old: String, new: String },
 }
 
 /// The result of a command.

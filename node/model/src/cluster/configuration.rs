@@ -8,6 +8,7 @@ use lockstep_engine::{patch, places};
 use super::command::{Command, Epoch};
 use super::event::What;
 use super::levels::feature::Feature;
+use super::plans::policy::Reached;
 use super::{Cluster, Refusal, status};
 use crate::edit::{self, meta};
 
@@ -32,7 +33,7 @@ impl Cluster {
                 format!("a <{}> without <configuration> is not a CIB", given.name(given.root()));
             return Err(Refusal::NotACib(message));
         };
-        let (has_watchdogs, before) = (self.has_noted_watchdogs(), self.cib_with_connections());
+        let (has_watchdogs, before) = (self.has_noted_watchdogs(), self.cib_for_undo());
         let devices = self.devices_in_use();
         let root = self.cib.root();
         if let Some(old) = self.cib.child(root, "configuration") {
@@ -47,7 +48,7 @@ impl Cluster {
         }
         let admin = status::number(&given, "admin_epoch").max(self.epoch().admin);
         self.cib.set_attr(root, "admin_epoch", &admin.to_string());
-        self.keep_needed_connections(before)?;
+        self.undo_if_unsafe(before)?;
         self.adopt_configuration(has_watchdogs, news);
         self.outdate_unfencings(devices);
         Ok(())
@@ -66,13 +67,30 @@ impl Cluster {
                 "a patch can only change parts of a configuration".into(),
             ));
         }
-        let (has_watchdogs, before) = (self.has_noted_watchdogs(), self.cib_with_connections());
+        let (has_watchdogs, before) = (self.has_noted_watchdogs(), self.cib_for_undo());
         let devices = self.devices_in_use();
         patch::apply(&mut self.cib, &diff).map_err(|error| Refusal::NotACib(error.to_string()))?;
-        self.keep_needed_connections(before)?;
+        self.undo_if_unsafe(before)?;
         self.adopt_configuration(has_watchdogs, news);
         self.outdate_unfencings(devices);
         Ok(())
+    }
+
+    /// A copy of the CIB for [`Self::undo_if_unsafe`], if that has anything to check.
+    fn cib_for_undo(&self) -> Option<Document> {
+        let has_remote = self.derived.remote_nodes.values().any(|how| *how == Reached::Remote);
+        let is_at_risk = has_remote || self.unreachable_services().next().is_some();
+        (is_at_risk && self.has_lives()).then(|| self.cib.clone())
+    }
+
+    /// Undoes a new configuration with which the cluster would lose track of a service.
+    fn undo_if_unsafe(&mut self, before: Option<Document>) -> Result<(), Refusal> {
+        let Some(before) = before else { return Ok(()) };
+        if let Some(refusal) = self.objection_to_new_names(&before) {
+            self.cib = before;
+            return Err(refusal);
+        }
+        self.keep_needed_connections(before)
     }
 
     /// A target role changes neither nodes nor histories, so nothing else has to be looked at.

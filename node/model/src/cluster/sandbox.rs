@@ -47,6 +47,15 @@ pub fn carry_out(
     Ok(news)
 }
 
+/// Why a cluster with the CIB `before` would refuse the configuration of `after`.
+#[doc(hidden)]
+pub fn refusal_of(before: &Document, after: &Document, policy: Arc<dyn Policy>) -> Option<Refusal> {
+    let nodes =
+        status::states(before).map(|(node, state)| (node, status::is_member(before, state)));
+    let Sandbox(mut cluster) = Sandbox::new(before.clone(), nodes, 1, policy);
+    cluster.replace_config(None, after.to_xml().as_bytes(), &mut Vec::new()).err()
+}
+
 /// The records of nodes, from each one's name and whether it is online.
 fn records<'n>(
     cib: &Document,

@@ -294,6 +294,9 @@ impl Change<'_> {
         let Self { before, after, .. } = self;
         if live.is_dry_run() {
             require_quorum(live)?;
+            if let Some(refusal) = left_behind::refusal(before, after).filter(|_| !live.is_file()) {
+                return Err(Failure::new(Exit::NotSafe, refusal));
+            }
         }
         match left_behind::danger(before, after) {
             Some(danger) if live.is_file() || live.is_dry_run() => output::remark(&danger),

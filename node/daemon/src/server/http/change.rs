@@ -257,9 +257,9 @@ pub(super) fn not_applied(error: &NotDone, is_disk_full: bool) -> Response {
         SubmitError::Refused(
             Refusal::UnknownNode(_) | Refusal::UnknownResource(_) | Refusal::UnknownTicket(_),
         ) => StatusCode::NOT_FOUND,
-        SubmitError::Refused(Refusal::IsOnline(_) | Refusal::MayRunServices { .. }) => {
-            StatusCode::PRECONDITION_FAILED
-        }
+        SubmitError::Refused(
+            Refusal::IsOnline(_) | Refusal::MayRunServices { .. } | Refusal::MayBeRenamed { .. },
+        ) => StatusCode::PRECONDITION_FAILED,
         SubmitError::Refused(_) | SubmitError::TooEarly(_) => StatusCode::UNPROCESSABLE_ENTITY,
         SubmitError::Slow => StatusCode::GATEWAY_TIMEOUT,
         SubmitError::NotProposed(_) | SubmitError::Stopping => StatusCode::SERVICE_UNAVAILABLE,

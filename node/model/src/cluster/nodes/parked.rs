@@ -87,19 +87,12 @@ impl Cluster {
         services
     }
 
-    /// A copy of the CIB for [`Self::keep_needed_connections`], if that has anything to check.
-    pub(in crate::cluster) fn cib_with_connections(&self) -> Option<Document> {
-        let has_remote = self.derived.remote_nodes.values().any(|how| *how == Reached::Remote);
-        (has_remote && self.has_lives()).then(|| self.cib.clone())
-    }
-
     /// Undoes a new configuration that lacks the connection to a remote node with services which no plan can stop.
     /// Without its connection, the node could not be fenced either. Marks the other connections that were deleted.
     pub(in crate::cluster) fn keep_needed_connections(
         &mut self,
-        before: Option<Document>,
+        before: Document,
     ) -> Result<(), Refusal> {
-        let Some(before) = before else { return Ok(()) };
         let (kept, is_guarded) = (self.policy.remote_nodes(&self.cib), self.is_fencing_enabled());
         let after = std::mem::replace(&mut self.cib, before);
         let remote = self.derived.remote_nodes.iter().filter(|(_, how)| **how == Reached::Remote);

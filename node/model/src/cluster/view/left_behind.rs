@@ -22,9 +22,9 @@ pub struct LeftBehind<'c> {
 pub enum Fate {
     /// It is unmanaged, or its node is in maintenance.
     LeftAlone,
-    /// It is not configured, so nothing stops it until its node returns.
+    /// It is not configured, and nothing stops it until its node returns.
     Unknown,
-    /// It is recovered after its node has been fenced.
+    /// Its node is fenced, and then it is recovered if it is configured.
     Fenced,
     /// It is recovered without a fencing.
     Duplicated,
@@ -50,14 +50,16 @@ pub fn fates(services: &[LeftBehind<'_>], cib: &Document, now: Timestamp) -> Opt
     let fate = |left: &LeftBehind<'_>| {
         let mut resources = state.resources.enumerate();
         let found = resources.find(|(_, it)| it.config_id == left.service);
-        let found = found.filter(|_| crate::edit::resource(cib, left.service).is_some());
+        let is_configured = found.is_some() && crate::edit::resource(cib, left.service).is_some();
         let mut nodes = state.nodes.iter().zip(state.node_states.iter());
         let is_maintained = nodes.any(|(node, seen)| node.name == left.node && seen.maintenance);
-        match found {
-            None => Fate::Unknown,
-            Some((id, _)) if is_maintained || !state.resource_states[id].managed => Fate::LeftAlone,
-            Some(_) if read.config.options.fencing_enabled => Fate::Fenced,
-            Some(_) => Fate::Duplicated,
+        let is_managed =
+            !is_maintained && found.is_some_and(|(id, _)| state.resource_states[id].managed);
+        match (is_managed, is_configured) {
+            (true, _) if read.config.options.fencing_enabled => Fate::Fenced,
+            (true, true) => Fate::Duplicated,
+            (false, true) => Fate::LeftAlone,
+            (_, false) => Fate::Unknown,
         }
     };
     Some(services.iter().map(fate).collect())

@@ -76,6 +76,37 @@ fn no_command_makes_the_cluster_forget_a_parked_service() {
 }
 
 #[test]
+fn a_parked_service_gets_no_second_name_until_its_node_is_down() {
+    let service =
+        |id, agent| format!(r#"<primitive id="{id}" class="ocf" provider="p" type="{agent}"/>"#);
+    let (old, new) = (service("db", "T"), service("new", "T"));
+    let template =
+        r#"<template id="t" class="ocf" provider="p" type="T"/><primitive id="new" template="t"/>"#;
+    let with = |resources: &str| {
+        cib("", DEVICE).replace(&old, resources).replace(r#"rsc="db""#, r#"rsc="power""#)
+    };
+    let has_new = |sim: &Sim| crate::edit::resource(sim.leading().cluster().cib(), "new").is_some();
+    for (steps, is_accepted) in [
+        (vec![new.clone()], false),
+        (vec![String::new(), new.clone()], false),
+        (vec![format!(r#"<clone id="c">{new}</clone>"#)], false),
+        (vec![service("db", "Other"), service("db", "Other") + &new], false),
+        (vec![template.to_owned()], false),
+        (vec![service("new", "Other")], true),
+        (vec![format!("{old}{new}")], true),
+    ] {
+        let mut sim = parked();
+        for step in &steps {
+            configure(&mut sim, &with(step));
+        }
+        assert_eq!(has_new(&sim), is_accepted, "{steps:?}");
+        sim.commit(sim.leading().cluster().confirmation("n1".into()));
+        configure(&mut sim, &with(steps.last().unwrap()));
+        assert!(has_new(&sim), "{steps:?}");
+    }
+}
+
+#[test]
 fn a_restart_of_the_executor_changes_nothing() {
     let mut sim = running();
     sim.set_attribute(0, "rack", "7");
