@@ -42,7 +42,8 @@ impl Undoing {
     }
 
     fn grant(&mut self, purpose: &str, ticket: &str) {
-        self.add(Weight::Outside, purpose, Measure::Grant { ticket: ticket.to_owned() });
+        let purpose = format!("{purpose}, if no other site has the ticket");
+        self.add(Weight::Outside, &purpose, Measure::Grant { ticket: ticket.to_owned() });
     }
 
     /// Adds what undoes a reason that concerns a resource, on a node if one is given.
@@ -127,7 +128,7 @@ impl Undoing {
         match ban {
             Ban::Ticket { ticket, standby: true, .. } => {
                 let measure = Measure::Activate { ticket: ticket.clone() };
-                self.end("To end the standby of the ticket", measure);
+                self.end("To end the standby, if no other site has the ticket", measure);
             }
             Ban::Ticket { ticket, .. } => self.grant("To allow it in this cluster", ticket),
             Ban::Failures { last, .. } => {

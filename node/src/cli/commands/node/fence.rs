@@ -29,6 +29,12 @@ pub(super) fn run(node: &str, force: bool, then: &StateChangeArgs) -> Outcome {
     live.confirm(&danger, force, Unattended::Proceeds)?;
     let patience = &then.waiting.patience;
     let fencing = Fencing::new(&live, node)?;
+    if !is_current(&live.status()?) {
+        output::remark(
+            "this waits for a quorum, and fences as soon as there is one; Ctrl-C cancels. If the machine is \
+             off already, use `lockstep node confirm-down`",
+        );
+    }
     let request = fencing.request(None, patience.timeout.min(TIMEOUT_S))?;
     let (node, index) = (&fencing.node, request.index());
     let verb = if index.is_some() { "will be" } else { "was" };
