@@ -103,6 +103,16 @@ impl FromStr for Process {
 /// `timeout` does. Returns whether the first one existed.
 #[doc(hidden)]
 pub fn kill_groups_of(leader: u32) -> bool {
+    signal_groups_of(leader, Signal::KILL)
+}
+
+/// The same with SIGTERM.
+#[doc(hidden)]
+pub fn terminate_groups_of(leader: u32) -> bool {
+    signal_groups_of(leader, Signal::TERM)
+}
+
+fn signal_groups_of(leader: u32, signal: Signal) -> bool {
     const SESSION: usize = 3;
     let session = field(leader, SESSION);
     let (mut open, mut descendants) = (children(leader), Vec::new());
@@ -114,7 +124,7 @@ pub fn kill_groups_of(leader: u32) -> bool {
     }
     let kill = |id: u32| {
         let group = i32::try_from(id).ok().and_then(Pid::from_raw);
-        group.is_some_and(|group| kill_process_group(group, Signal::KILL).is_ok())
+        group.is_some_and(|group| kill_process_group(group, signal).is_ok())
     };
     let existed = kill(leader);
     for id in descendants {

@@ -45,6 +45,7 @@ pub mod host {
     pub mod agent;
     pub(crate) mod alerts;
     pub mod block_device;
+    pub(crate) mod blocking;
     pub mod config;
     pub mod executor;
     pub mod fabric;

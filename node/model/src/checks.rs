@@ -186,6 +186,9 @@ pub enum Verdict {
     CannotWrite {
         why: String,
     },
+    /// A write to a worker's folder does not end. A controller measures the disk of its own machine.
+    #[doc(hidden)]
+    DiskPauses,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

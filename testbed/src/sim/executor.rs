@@ -31,6 +31,9 @@ const DISK_RETRY_US: u64 = 200_000;
 const DISK_RETRIES: u32 = 15;
 /// Number of such pauses after which an executor ends whose write has not returned.
 const STALL_LOOKS: u32 = 150;
+/// Time after which an executor goes on without such a write, and the same if a start needs it, in microseconds.
+const PATIENCE_US: u64 = 3_000_000;
+const PATIENCE_OF_START_US: u64 = 25_000_000;
 
 /// An executor that runs.
 pub(super) struct ExecutorProcess {
@@ -42,6 +45,8 @@ pub(super) struct ExecutorProcess {
     writing: Option<Effects>,
     /// Number of failed attempts in a row to write them.
     failures: u32,
+    /// When the write has begun that a frozen disk holds.
+    hangs_since_us: Option<u64>,
     /// Connections to controllers, by machine.
     pub(super) links: BTreeMap<MachineId, LinkId>,
     wakes_at: Option<u64>,
@@ -133,6 +138,7 @@ impl World {
             inbox: VecDeque::new(),
             writing: None,
             failures: 0,
+            hangs_since_us: None,
             links: BTreeMap::new(),
             wakes_at: None,
             heard_term,
@@ -364,7 +370,7 @@ impl World {
         }
         let machine = process.machine;
         if self.greys.has_frozen_journal(machine) {
-            return self.write_again(process, STALL_LOOKS, "the disk has not answered");
+            return self.journal_hangs(process);
         }
         let (disk, is_read_only) = (
             self.machines[machine].journal_disk.clone(),
@@ -376,6 +382,7 @@ impl World {
         let Some(effects) = executor.writing.take() else {
             return;
         };
+        executor.hangs_since_us = None;
         let can_go_on =
             executor.core.tenancy().is_none_or(|own| own.may_wait_for_disk(tenancy.as_ref()));
         let may_wait = effects.runs.iter().any(StartRun::needs_journal)
@@ -401,6 +408,32 @@ impl World {
         }
         let tenancy = executor.core.tenancy().filter(|_| !is_read_only).cloned();
         self.store_tenancy(machine, tenancy);
+        self.executor_does(machine, effects);
+        self.pump_executor(machine);
+    }
+
+    /// Lets an executor wait for a frozen disk, and then go on without it. The older version only waits.
+    fn journal_hangs(&mut self, process: Process) {
+        let (machine, now) = (process.machine, self.now);
+        let Machine { executor: Some(executor), tenancy, .. } = &mut self.machines[machine] else {
+            return;
+        };
+        let waited_us = now - *executor.hangs_since_us.get_or_insert(now);
+        let can_go_on =
+            executor.core.tenancy().is_some_and(|own| own.may_wait_for_disk(tenancy.as_ref()));
+        let gives_up = |effects: &mut Effects| {
+            let starts = effects.runs.iter().any(StartRun::needs_journal);
+            can_go_on && waited_us >= if starts { PATIENCE_OF_START_US } else { PATIENCE_US }
+        };
+        let Some(effects) = executor.writing.take_if(gives_up) else {
+            return self.write_again(process, STALL_LOOKS, "the disk has not answered");
+        };
+        if !executor.journal.is_behind() {
+            // The write that hangs may still reach the disk.
+            let _ = executor.journal.append(&effects.records, false);
+        }
+        executor.journal.fall_behind();
+        executor.failures = 0;
         self.executor_does(machine, effects);
         self.pump_executor(machine);
     }

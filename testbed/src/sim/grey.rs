@@ -5,7 +5,7 @@
 use lockstep_consensus::group::Input as GroupInput;
 use lockstep_consensus::message::{Body, Message, Plain};
 use lockstep_consensus::random::Random;
-use lockstep_node::cluster::nodes::unsteady::{UNWRITABLE, is_unwritable};
+use lockstep_node::cluster::nodes::unsteady::{UNWRITABLE, disk_mark};
 use lockstep_node::controller::Input;
 use lockstep_node::controller::health::{Disk, Health, Measured, STALL_MS};
 
@@ -295,7 +295,7 @@ impl World {
             // The older program does not try its folder.
             machine.executor.as_ref().is_some_and(|it| it.core.tenancy().is_some())
                 && cluster.nodes().get(&machine.name).is_some_and(|record| record.online)
-                && is_unwritable(cluster.cib(), &machine.name)
+                && disk_mark(cluster.cib(), &machine.name).is_some()
                     != self.greys.has_read_only_journal(*at)
         };
         (0..self.scenario.controllers).filter(is_unreported).collect()

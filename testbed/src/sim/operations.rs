@@ -322,7 +322,8 @@ impl World {
     /// Whether `cluster join` still waits for a machine's admission. The machine has no certificate until then.
     pub(super) fn awaits_admission(&self, machine: MachineId) -> bool {
         let name = &self.machines[machine].name;
-        let mut commands = self.client.changes.values().map(|change| &change.command);
+        let awaited = self.client.changes.values().filter(|change| self.now <= change.until_us);
+        let mut commands = awaited.map(|change| &change.command);
         commands.any(|command| matches!(command, Command::AdmitNode { node, .. } if node == name))
     }
 

@@ -166,16 +166,12 @@ impl World {
         });
     }
 
-    /// Whether a machine has given itself up.
-    pub(super) fn awaits_reset(&self, machine: MachineId) -> bool {
-        self.machines[machine].controller.as_ref().is_some_and(|own| own.self_fencing.is_let_go())
-    }
-
     /// Whether a machine has given itself up, or an earlier process of its controller has left its watchdog running.
-    fn has_unfed_watchdog(&self, machine: MachineId) -> bool {
+    pub(super) fn has_unfed_watchdog(&self, machine: MachineId) -> bool {
         let Machine { watchdog, controller, .. } = &self.machines[machine];
         let is_own = controller.as_ref().is_some_and(|own| own.self_fencing.is_armed());
-        self.awaits_reset(machine) || watchdog.reset_at.is_some() && !is_own
+        controller.as_ref().is_some_and(|own| own.self_fencing.is_let_go())
+            || watchdog.reset_at.is_some() && !is_own
     }
 
     /// Tells a controller's self-fencing how recent its state is, and asks the group for the current decisions.

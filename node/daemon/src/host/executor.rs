@@ -50,6 +50,7 @@ mod runner;
 mod scrub;
 pub mod shell;
 mod stall;
+mod store;
 mod survivors;
 mod symptoms;
 pub(crate) mod tenancy_file;

@@ -17,9 +17,8 @@ use lockstep_engine::time::Timestamp;
 use super::command::TicketChange;
 use super::event::What;
 use super::plans::policy::guarded;
-use super::{Cluster, base_name, status};
+use super::{Cluster, status};
 use crate::edit::is_true;
-use crate::orders::tenure::Services;
 
 #[cfg(test)]
 mod tests;
@@ -49,15 +48,10 @@ impl Cluster {
         }
     }
 
-    /// Lets a node that begins a tenure hold only the tickets whose services have kept running there.
-    pub(super) fn reset_tickets_of(&mut self, node: &str, services: &Services) {
-        let in_use = self.tickets_of(services);
-        for (ticket, holders) in &mut self.ticket_holders {
-            if in_use.contains(ticket) {
-                holders.insert(node.to_owned());
-            } else {
-                holders.remove(node);
-            }
+    /// A node that begins a tenure holds no ticket. The services that it had left running may have been stopped by hand.
+    pub(super) fn reset_tickets_of(&mut self, node: &str) {
+        for holders in self.ticket_holders.values_mut() {
+            holders.remove(node);
         }
     }
 
@@ -83,21 +77,6 @@ impl Cluster {
                 news.push(What::Ticket { ticket, change });
             }
         }
-    }
-
-    /// The tickets on which these services depend.
-    fn tickets_of(&self, services: &Services) -> BTreeSet<String> {
-        if services.is_empty() || self.ticket_holders.is_empty() {
-            return BTreeSet::new();
-        }
-        let Some((state, constraints)) = read(&self.cib, Timestamp::utc(self.clock)) else {
-            return BTreeSet::new();
-        };
-        let names = BTreeSet::from_iter(services.keys().map(|name| base_name(name)));
-        dependents(&state, &constraints)
-            .filter(|(_, id)| names.contains(&*state.resources[*id].config_id))
-            .map(|(constraint, _)| constraint.ticket_id.clone())
-            .collect()
     }
 
     fn online_members(&self) -> BTreeSet<String> {

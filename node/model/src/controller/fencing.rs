@@ -27,6 +27,7 @@ use regex::Regex;
 
 use super::assignment::Assignment;
 use crate::cluster::fencing::devices::{Configured, share_a_plug};
+use crate::cluster::nodes::unsteady::may_delay_orders;
 use crate::cluster::plans::action::parameter;
 use crate::cluster::{Cluster, attributes, status};
 use crate::orders::{Attempt, Device, FENCE, Fencing, Operation, TARGET, Work};
@@ -217,7 +218,8 @@ fn operator(
     let doomed = Vec::from_iter(cluster.to_be_fenced().filter(|_| action != "on"));
     able.sort_by_key(|(name, levels)| {
         let most_levels = Reverse(levels.len());
-        (*name != target, doomed.contains(name), !is_started(name), most_levels)
+        let is_slow = action != "on" && may_delay_orders(cib, name);
+        (*name != target, doomed.contains(name), is_slow, !is_started(name), most_levels)
     });
     let failures = cluster.failed_fencings().get(target);
     let turn = failures.map_or(0, |failures| *failures as usize);

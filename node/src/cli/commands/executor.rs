@@ -15,7 +15,7 @@ use tokio::sync::{oneshot, watch};
 use crate::cli::shared::arguments::ConfigFile;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::logging::Logging;
-use crate::cli::shared::process::{daemon_runtime, exit_with_stdin, signals};
+use crate::cli::shared::process::{daemon_runtime, exit_with_stdin, run_to_end, signals};
 
 /// Run this machine's executor (systemd does that on workers).
 ///
@@ -58,7 +58,7 @@ fn run_executor(arguments: &Args) -> Outcome {
     if arguments.exit_with_stdin {
         exit_with_stdin();
     }
-    runtime.block_on(async {
+    run_to_end(runtime, async {
         let mut count = signals()?;
         tokio::spawn(log_file::keep_short(config.data_dir.clone()));
         let (stop, stopped) = watch::channel(false);

@@ -1,5 +1,7 @@
 //! The threads and signals of this process.
 
+use std::time::Duration;
+
 use lockstep_base::exit::Exit;
 use lockstep_daemon::host::config::Config;
 use lockstep_daemon::host::priority::{self, Duty};
@@ -7,6 +9,9 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
 use super::failure::Failure;
+
+/// Time for which a daemon that ends waits for threads that use files or programs.
+const LAST_WORK: Duration = Duration::from_secs(10);
 
 /// A runtime for a command that mostly waits.
 pub(crate) fn runtime(threads: usize) -> Result<tokio::runtime::Runtime, Failure> {
@@ -32,6 +37,16 @@ pub(crate) fn daemon_runtime(
         .enable_all()
         .build()
         .map_err(|error| Failure::new(Exit::OsError, format!("cannot start threads: {error}")))
+}
+
+/// Runs a daemon. A thread that hangs must not keep its process alive, which would prevent its restart.
+pub(crate) fn run_to_end<T>(
+    runtime: tokio::runtime::Runtime,
+    daemon: impl Future<Output = T>,
+) -> T {
+    let ended = runtime.block_on(daemon);
+    runtime.shutdown_timeout(LAST_WORK);
+    ended
 }
 
 /// Counts requests to stop.

@@ -223,7 +223,7 @@ impl World {
             if cluster.is_leaving(&machine.name) {
                 return Some(format!("n{number} is leaving"));
             }
-            if self.awaits_reset(number - 1) {
+            if self.has_unfed_watchdog(number - 1) {
                 return Some(format!("n{number} waits for its reset"));
             }
             if cluster.is_fencing_requested(&machine.name) {

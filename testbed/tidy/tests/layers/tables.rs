@@ -123,6 +123,7 @@ const DAEMON: Layers = &[
     ("analysis/decisions", "comparison of two plans"),
     ("analysis/incident", "the plans around an event, as a file"),
     ("host/priority", "real-time priority and locked memory"),
+    ("host/blocking", "calls that may hang"),
     ("host/block_device", "direct access to shared disks"),
     ("host/fabric", "messages between machines"),
     ("host/config", "a machine's configuration file"),

@@ -11,8 +11,7 @@ use lockstep_model::controller::health::{Disk, Path, STALL_MS, Survey};
 use super::{Knowledge, controllers};
 use crate::analysis::problems::Problem;
 
-const WITHOUT_DISK: &str =
-    "its controller has no vote, and a start or stop there can get it fenced";
+const WITHOUT_DISK: &str = "its controller has no vote, and no service can start there";
 const LINKS: &str = "lockstep cluster links";
 
 /// Adds one problem for each cause. It replaces the advice to start Lockstep on a machine where that cannot help.

@@ -138,6 +138,9 @@ fn defect(
         .advised(format!(
             "free some space on {on}, or repair its storage. If that takes long, put it into standby"
         )),
+        (_, Verdict::DiskPauses) => Problem::new(Severity::Error, format!("The disk of {on} does not answer"))
+            .because("no service can start there. Its services are still watched, and can be moved")
+            .advised(format!("wait for the end of a backup or a snapshot, or repair the storage of {on}")),
         (_, Verdict::LostKeys { missing }) => lost_keys(&on, missing),
         _ => return None,
     };

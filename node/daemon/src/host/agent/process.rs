@@ -16,7 +16,7 @@ use std::process::{ExitStatus, Stdio};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use lockstep_base::process::{KillScope, kill_groups_of};
+use lockstep_base::process::{KillScope, kill_groups_of, terminate_groups_of};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::{Child, Command};
 
@@ -28,6 +28,9 @@ pub const KEPT: usize = 16 << 10;
 
 /// Time in which a killed process usually ends.
 pub(crate) const TIME_TO_DIE: Duration = Duration::from_millis(500);
+
+/// Time for a program that was asked to end, in which it can log out of its device.
+const TIME_TO_LOG_OUT: Duration = Duration::from_secs(1);
 
 /// The socket at which systemd's journal takes streams.
 const JOURNAL: &str = "/run/systemd/journal/stdout";
@@ -83,6 +86,14 @@ impl Finished {
     }
 }
 
+/// What happens to a program at its deadline.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum AtDeadline {
+    Kill,
+    /// SIGTERM comes first. The program counts as timed out, whatever it answers then.
+    AskToEnd,
+}
+
 /// Runs a program to its end, and removes the secrets from its output; `started` gets its process group.
 pub async fn run(invocation: Invocation, started: impl FnOnce(u32)) -> Finished {
     run_for(None, &invocation, started).await
@@ -94,9 +105,23 @@ pub(super) async fn run_for(
     invocation: &Invocation,
     started: impl FnOnce(u32),
 ) -> Finished {
+    run_redacted(resource, invocation, AtDeadline::Kill, started).await
+}
+
+/// The same for a question to a device. A killed agent would leave its session open, and devices only have a few.
+pub(super) async fn run_question(invocation: &Invocation, started: impl FnOnce(u32)) -> Finished {
+    run_redacted(None, invocation, AtDeadline::AskToEnd, started).await
+}
+
+async fn run_redacted(
+    resource: Option<&str>,
+    invocation: &Invocation,
+    at_deadline: AtDeadline,
+    started: impl FnOnce(u32),
+) -> Finished {
     let keep = invocation.keep.unwrap_or(KEPT);
     let Finished { ended, stdout, stderr } =
-        capture(resource, invocation, keep.saturating_add(MARGIN), started).await;
+        capture(resource, invocation, keep.saturating_add(MARGIN), at_deadline, started).await;
     let [stdout, stderr] = [stdout, stderr].map(|end| redact(invocation, &end, keep));
     Finished { ended, stdout, stderr }
 }
@@ -105,13 +130,14 @@ pub(super) async fn run_for(
 /// operator who runs the program. It must reach neither a log nor a result.
 #[doc(hidden)]
 pub async fn run_verbatim(invocation: Invocation, started: impl FnOnce(u32)) -> Finished {
-    capture(None, &invocation, invocation.keep.unwrap_or(KEPT), started).await
+    capture(None, &invocation, invocation.keep.unwrap_or(KEPT), AtDeadline::Kill, started).await
 }
 
 async fn capture(
     resource: Option<&str>,
     invocation: &Invocation,
     keep: usize,
+    at_deadline: AtDeadline,
     started: impl FnOnce(u32),
 ) -> Finished {
     let mut command = Command::new(&invocation.program);
@@ -142,6 +168,9 @@ async fn capture(
     let ended = tokio::select! {
         ended = attend(&mut child, &mut output, input) => ended,
         () = deadline(invocation.timeout) => {
+            if at_deadline == AtDeadline::AskToEnd {
+                ask_to_end(&mut child, &mut output).await;
+            }
             match invocation.kill_scope {
                 KillScope::Group => drop(group.map(kill_groups_of)),
                 // It may have ended a moment ago.
@@ -191,6 +220,13 @@ fn without_protection<T>(score: &Path, spawn: impl FnOnce() -> T) -> T {
         tracing::warn!(%error, "this process is not protected any more when memory runs out");
     }
     child
+}
+
+async fn ask_to_end(child: &mut Child, output: &mut Output) {
+    if let Some(group) = child.id() {
+        terminate_groups_of(group);
+        let _ = tokio::time::timeout(TIME_TO_LOG_OUT, attend(child, output, None)).await;
+    }
 }
 
 async fn deadline(timeout: Option<Duration>) {
@@ -318,6 +354,27 @@ mod tests {
             // The pipe ends with its last writer.
             assert_eq!(lines.next_line().await.unwrap(), None);
         }
+    }
+
+    #[tokio::test]
+    async fn a_late_question_may_log_out_and_has_no_answer() {
+        let folder = tempfile::tempdir().unwrap();
+        let ready = folder.path().join("ready");
+        let script = "trap 'echo logged out; exit 0' TERM; : >$0; sleep 600 & wait";
+        let invocation = Invocation {
+            program: "/bin/sh".into(),
+            arguments: vec!["-c".into(), script.into(), ready.clone().into()],
+            timeout: Some(Duration::ZERO),
+            ..Invocation::default()
+        };
+        let await_trap = |_| {
+            while !ready.exists() {
+                std::thread::yield_now();
+            }
+        };
+        let finished = run_question(&invocation, await_trap).await;
+        assert!(matches!(finished.ended, Ended::TimedOut));
+        assert_eq!(finished.stdout, b"logged out\n");
     }
 
     /// A file stands in for the kernel's, because even root may not lower that score in a container.

@@ -21,6 +21,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use lockstep_model::orders::{Operation, Outcome, ResultCode, Status};
+use zbus::OwnedObjectPath;
 
 use self::manager::{Job, Manager, ManagerError};
 use self::unit::Override;
@@ -154,9 +155,19 @@ impl Systemd {
         }
     }
 
+    /// Loads a unit, and waits for a bus that restarts, until the operation's timeout.
+    async fn load_patiently(&self, name: &str) -> Result<OwnedObjectPath, ManagerError> {
+        loop {
+            match self.manager.load(name).await {
+                Err(ManagerError::Disconnected) => tokio::time::sleep(ASK_AGAIN).await,
+                loaded => return loaded,
+            }
+        }
+    }
+
     async fn start(&self, name: &str) -> Result<String, NotDone> {
         // A unit that cannot be loaded gets no override.
-        let path = self.manager.load(name).await?;
+        let path = self.load_patiently(name).await?;
         Override::of(&self.overrides, name).write()?;
         let still_has_override = self.is_reload_pending.load(Ordering::SeqCst)
             && self
@@ -171,7 +182,7 @@ impl Systemd {
     }
 
     async fn stop(self: &Arc<Self>, name: &str) -> Result<String, NotDone> {
-        let path = self.manager.load(name).await?;
+        let path = self.load_patiently(name).await?;
         // If an operator has edited the unit, the next start must use the new file.
         let may_wait = self.is_own_unit && self.manager.is_current(&path).await;
         match Override::of(&self.overrides, name).remove() {
@@ -203,7 +214,7 @@ impl Systemd {
             match self.manager.carry_out(job, name).await {
                 Err(ManagerError::Disconnected) => is_lost = true,
                 // It is not back yet.
-                Err(ManagerError::NoConnection(_) | ManagerError::Refused(_)) if is_lost => {}
+                Err(ManagerError::Refused(_)) if is_lost => {}
                 ended => return Ok(ended?),
             }
             tracing::warn!(unit = name, "lost track of a job of systemd, and looks after it");

@@ -5,12 +5,15 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::fs::File;
+use std::io::Read;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use lockstep_base::clock::{self, Clock};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
+use tokio::task::spawn_blocking;
 
 use super::{Notice, Recipient};
 use crate::host::agent::process::{self, Ended, Invocation};
@@ -73,6 +76,9 @@ impl Agents {
 async fn run_all(mut calls: mpsc::Receiver<Call>) {
     while let Some(Call { id, invocation }) = calls.recv().await {
         let program = invocation.program.display().to_string();
+        // A script on storage that hangs must only hold up its own alerts. Its start would block a thread for heartbeats.
+        let path = invocation.program.clone();
+        let _ = spawn_blocking(move || File::open(path)?.read_exact(&mut [0])).await;
         let finished = process::run(invocation, |_| ()).await;
         if finished.succeeded() {
             continue;

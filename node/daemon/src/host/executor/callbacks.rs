@@ -21,9 +21,9 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::task::AbortHandle;
 
 use super::keeper::Keeper;
-use super::stall::may_block;
 use crate::api::connections::{self, Admitted, MAX_CONNECTIONS};
 use crate::host::agent::{Callbacks, Site, TOOLS};
+use crate::host::blocking::may_block;
 use crate::host::fabric::Asked;
 
 /// Greatest length of anything that an agent gives, in bytes: it must fit one log entry.

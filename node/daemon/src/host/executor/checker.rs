@@ -3,9 +3,10 @@
 //! One check runs at a time, while its resource is idle. It starts and stops nothing, so it needs no journal.
 
 mod asking;
+mod disk;
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use lockstep_base::clock::Clock;
@@ -16,7 +17,6 @@ use lockstep_model::checks::{
 };
 use serde::de::{DeserializeOwned, IgnoredAny};
 use tokio::sync::watch;
-use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::relay::Relay;
@@ -26,7 +26,6 @@ use crate::api::types::MAX_VALUE;
 use crate::host::fabric::peer_request::PeerRequest;
 use crate::host::security::SecurityError;
 use crate::host::security::files::Files;
-use lockstep_consensus::durable::{self, Access};
 
 /// Time from the last change of the configuration, or from a start, to the checks. An operator may still be copying
 /// files, and a machine that boots has more urgent work.
@@ -47,10 +46,6 @@ const ANSWER_TIME: Duration = Duration::from_secs(900);
 /// Pause between two looks at a worker's keys.
 const LOOK_AT_KEYS: Duration = Duration::from_secs(10);
 
-/// Pause between two writes to the file [`TRIAL`].
-const TRY_DISK: Duration = Duration::from_secs(5);
-const TRIAL: &str = "trial";
-
 /// Clocks may differ by this many seconds.
 const CLOCK_TOLERANCE_S: i64 = 5;
 
@@ -64,8 +59,8 @@ pub(super) struct Checker {
     keys: Option<Files>,
     /// The file without which the worker cannot start again, if that is missing.
     lost_keys: Option<PathBuf>,
-    /// Why the latest write to the folder has failed.
-    disk_error: Option<String>,
+    /// The defect of the folder's disk.
+    disk: watch::Sender<Option<Verdict>>,
     /// The checks that have passed, each with its time.
     passed: BTreeMap<Subject, (Check, Instant)>,
     /// The report that the cluster has.
@@ -116,7 +111,7 @@ impl Checker {
             folder,
             keys: Some(files).filter(Files::is_worker),
             lost_keys: None,
-            disk_error: None,
+            disk: watch::Sender::new(None),
             passed: BTreeMap::new(),
             sent: None,
             again: DEFECT_AGAIN,
@@ -128,7 +123,9 @@ impl Checker {
         let (demands, news) = watch::channel(Demand::default());
         let chores = super::rollout::do_chores(self.relay.clone(), news.clone());
         let settings = follow_settings(self.relay.clone(), news.clone(), watching);
+        let disk = disk::watch(self.folder.clone(), self.keys.is_some(), self.disk.clone());
         tokio::join!(
+            disk,
             follow(self.relay.clone(), demands),
             chores,
             settings,
@@ -140,13 +137,14 @@ impl Checker {
         let mut schedule = Schedule::new(Instant::now());
         let mut leftovers = self.runner.leftovers.subscribe();
         let mut warm_ups = self.warm_ups.subscribe();
+        let mut disk = self.disk.subscribe();
         loop {
             let is_due = tokio::select! {
                 changed = timeout_at(schedule.due, news.changed()) => changed.is_err(),
                 _ = leftovers.changed() => true,
                 _ = warm_ups.changed() => true,
                 () = watch_keys(self.keys.as_ref(), &mut self.lost_keys) => true,
-                () = watch_disk(&self.folder, &mut self.disk_error) => true,
+                _ = disk.changed() => true,
             };
             if is_due {
                 let pause = self.check(schedule.known.request.clone()).await;
@@ -215,7 +213,7 @@ impl Checker {
             .filter(|bytes| *bytes < LITTLE_SPACE)
             .map(|bytes| Verdict::LittleSpace { folder: self.folder.display().to_string(), bytes });
         let keys = self.lost_keys.clone().map(|missing| Verdict::LostKeys { missing });
-        let disk = self.disk_error.clone().map(|why| Verdict::CannotWrite { why });
+        let disk = self.disk.borrow().clone();
         let verdicts = clock.into_iter().chain(space).chain(keys).chain(disk);
         let leftovers =
             self.runner.leftovers.borrow().clone().into_iter().map(|(scope, resource)| Finding {
@@ -245,20 +243,6 @@ async fn watch_keys(keys: Option<&Files>, lost: &mut Option<PathBuf>) {
         };
         if missing != *lost {
             *lost = missing;
-            return;
-        }
-    }
-}
-
-/// Returns once writes to a folder begin to fail, or work again.
-async fn watch_disk(folder: &Path, known: &mut Option<String>) {
-    loop {
-        sleep(TRY_DISK).await;
-        let path = folder.join(TRIAL);
-        let write = move || durable::replace(&path, b"\n", Access::Shared);
-        let error = spawn_blocking(write).await.ok().and_then(Result::err).map(|it| it.to_string());
-        if error.is_some() != known.is_some() {
-            *known = error;
             return;
         }
     }

@@ -10,6 +10,7 @@ use lockstep_base::lock::{FolderLock, LockError};
 
 use super::relay::Relay;
 use crate::host::agent::{Operation, Outcome, ResultCode, Site, Status};
+use crate::host::blocking::may_block;
 use crate::host::fabric::{Answer, Asked};
 use crate::host::security::guest;
 
@@ -57,7 +58,7 @@ impl Containers {
             Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Done, reason)
         };
         let mounts = self.mounts(&folder).map_err(failed)?;
-        match FolderLock::take(&guest::executor_folder(&folder)) {
+        match may_block(|| FolderLock::take(&guest::executor_folder(&folder))) {
             // The executor in the container has it, so that one runs: its agent will find out.
             Err(LockError::Taken { .. }) => {}
             Err(error) => return Err(failed(error.to_string())),

@@ -14,6 +14,7 @@ use super::certificates::Whereabouts;
 use super::directory::Directory;
 use super::relay::Relay;
 use super::shell::Event;
+use crate::host::blocking::may_block;
 use crate::host::fabric::address_book::{ANNOUNCEMENT, AddressBook};
 use crate::host::fabric::{
     self, FromController, GreetingError, Heartbeat, Hello, Link, ToController,
@@ -114,7 +115,7 @@ impl Dialers {
         self.wanted.retain(|address, _| addresses.contains(address));
         let text: String = addresses.iter().map(|a| format!("{a}\n")).collect();
         // Only helps to find them again.
-        if let Err(error) = super::stall::may_block(|| std::fs::write(&self.list, text)) {
+        if let Err(error) = may_block(|| std::fs::write(&self.list, text)) {
             tracing::debug!(%error, "cannot note where the controllers are");
         }
         addresses.into_iter().for_each(|address| self.dial(address));

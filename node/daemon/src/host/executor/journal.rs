@@ -252,6 +252,12 @@ impl<F: Folder> Journal<F> {
         written
     }
 
+    /// Takes note of records that were not even offered to the disk.
+    #[doc(hidden)]
+    pub fn fall_behind(&mut self) {
+        self.is_behind = true;
+    }
+
     #[doc(hidden)]
     pub fn is_behind(&self) -> bool {
         self.is_behind

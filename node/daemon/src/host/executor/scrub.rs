@@ -37,12 +37,13 @@ impl Scrub {
     }
 
     /// Returns once a file looks damaged. A change during a reading looks the same. It may be cancelled at any time.
-    pub(super) async fn suspect(&mut self, expected: impl Fn() -> Expected) {
+    pub(super) async fn suspect(&mut self, expected: impl Fn() -> Option<Expected>) {
         loop {
             let Some(reading) = &mut self.reading else {
                 sleep_until(self.due).await;
                 let (folder, expected) = (self.folder.clone(), expected());
-                self.reading = Some(spawn_blocking(move || is_sound(&folder, &expected)));
+                self.reading =
+                    Some(spawn_blocking(move || expected.is_none_or(|it| is_sound(&folder, &it))));
                 continue;
             };
             let is_sound = reading.await.unwrap_or(true);

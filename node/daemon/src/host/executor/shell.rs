@@ -2,7 +2,7 @@
 //!
 //! One task owns core and journal and does everything in the order that the core demands: records
 //! first, durably, then runs and messages. Where the journal cannot be written, services are still watched and stopped,
-//! but their starts fail. Where the disk does not even fail, the executor is ended ([`super::stall`]).
+//! but their starts fail ([`super::store`]).
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -23,19 +23,21 @@ use super::checker::Checker;
 use super::container::Containers;
 use super::departure::Departure;
 use super::dial::{Dialers, Dialling, Outlet};
-use super::journal::{Header, Journal, JournalError, PrivateFolder, Record};
+use super::journal::{Header, Journal, JournalError, PrivateFolder};
 use super::keeper::Keeper;
 use super::leftovers::Leftovers;
 use super::relay::Relay;
 use super::runner::{self, Runner};
-use super::scrub::{Expected, Scrub};
-use super::stall::{Rounds, may_block};
+use super::scrub::Scrub;
+use super::stall::Rounds;
+use super::store::Store;
 use super::survivors::Survivors;
 use super::symptoms::{self, Watcher};
 use super::tenancy_file::TenancyFile;
 use super::turns::Turns;
 use super::{boot, callbacks, capacity};
 use crate::host::agent::{Agents, Site};
+use crate::host::blocking::may_block;
 use crate::host::config::addresses::EXECUTOR_LIST;
 use crate::host::fabric::peer_request::{CapacityReport, PeerRequest};
 use crate::host::fabric::{Greeter, Heartbeat, Hello, ToController};
@@ -44,12 +46,6 @@ use crate::host::security::files::Files;
 
 /// A journal longer than this is rewritten at the next start, in bytes.
 const COMPACT_FROM: u64 = 1 << 20;
-/// A journal longer than this is rewritten while running, in bytes.
-const COMPACT_RUNNING_FROM: u64 = 16 << 20;
-/// Pause before a failed write to the journal is tried again.
-const DISK_RETRY: Duration = Duration::from_millis(200);
-/// Number of such attempts before a start fails.
-const DISK_RETRIES: u32 = 15;
 /// Longest pause between two attempts to write a journal that is behind.
 const CATCH_UP: Duration = Duration::from_secs(1);
 /// Pause between two reports of this machine's load to the leader. The first comes after one such
@@ -205,18 +201,18 @@ async fn run_tenure(
     let (files, warm_ups) = (shell.files.clone(), shell.watcher.warm_ups());
     let checker = Checker::new(shell.runner.clone(), relay, folder.clone(), files, warm_ups);
     let checks = checker.run(shell.watching.clone());
-    let mut scrub = Scrub::new(folder.clone());
+    let mut scrub = Scrub::new(folder);
     let _checks = AbortOnDrop(tokio::spawn(checks).abort_handle());
     let mut looks = tokio::time::interval(LOOK_AT_LOAD);
     let mut searches = tokio::time::interval(LOOK_AT_LIST);
     searches.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let rounds = Rounds::watched().map_err(StartError::Thread)?;
-    loop {
+    let ended = loop {
         let wake = shell.next_wake();
         let event = tokio::select! {
             event = inbox.recv() => match event {
                 Some(event) => event,
-                None => return Ok(None),
+                None => break Ok(None),
             },
             () = wake => Event::Input(Input::Tick),
             symptom = shell.watcher.next() => {
@@ -229,36 +225,45 @@ async fn run_tenure(
             }
             () = scrub.suspect(|| shell.store.expected()) => {
                 let _round = rounds.begin();
-                let repair = || shell.store.repair(&folder, lock, &shell.core);
+                let repair = || -> Result<(), StartError> {
+                    lock.repair()?;
+                    Ok(shell.store.repair(&shell.core)?)
+                };
                 if let Err(error) = may_block(repair) {
                     tracing::error!(%error, "cannot repair the executor's files");
                 }
                 continue;
             }
             _ = searches.tick(), if shell.is_leaderless() => {
+                let _round = rounds.begin();
                 shell.dialers.read_list();
                 continue;
             }
             () = &mut departed => {
                 let services: Vec<_> = shell.core.services().into_keys().collect();
-                return if services.is_empty() { Ok(None) } else { Err(StartError::NotStopped { services }) };
+                break if services.is_empty() { Ok(None) } else { Err(StartError::NotStopped { services }) };
             }
             _ = stop.wait_for(|stop| *stop) => {
                 tracing::info!("executor stops; services run on");
-                return Ok(None);
+                break Ok(None);
             }
         };
         let _round = rounds.begin();
-        shell.handle(event).await?;
+        if let Err(error) = shell.handle(event).await {
+            break Err(error);
+        }
         if shell.leaving {
             shell.say_goodbye().await;
             let end = shell.core.tenancy().and_then(|tenancy| tenancy.end.clone());
             if let Some(End::SignedOff(_)) = end {
                 tracing::info!("executor leaves the cluster in order");
             }
-            return Ok(end);
+            break Ok(end);
         }
-    }
+    };
+    let _round = rounds.begin();
+    shell.store.close().await;
+    ended
 }
 
 /// Returns once the cluster has moved all services off this node, after `leave` asked for that.
@@ -311,34 +316,7 @@ fn recover(settings: &ExecutorSettings, clock: &Clock) -> Result<(Executor, Stor
         interrupted = recovered.records.len(),
         "executor started"
     );
-    Ok((core, Store { journal, tenancy }))
-}
-
-/// All that an executor keeps on its disk.
-struct Store {
-    journal: Journal,
-    tenancy: TenancyFile,
-}
-
-impl Store {
-    fn expected(&self) -> Expected {
-        Expected { journal: self.journal.written(), tenancy: self.tenancy.stored.clone() }
-    }
-
-    /// Writes whatever is damaged again.
-    fn repair(
-        &mut self,
-        folder: &Path,
-        lock: &mut FolderLock,
-        core: &Executor,
-    ) -> Result<(), StartError> {
-        lock.repair()?;
-        if !self.journal.written().is_in(folder) {
-            self.journal.compact(&core.checkpoint())?;
-            tracing::warn!("the journal was damaged, and is repaired: check this disk");
-        }
-        Ok(self.tenancy.repair(folder)?)
-    }
+    Ok((core, Store::new(settings.folder.clone(), journal, tenancy)))
 }
 
 struct Shell {
@@ -449,7 +427,7 @@ impl Shell {
 
     fn next_wake(&self) -> impl Future<Output = ()> + use<> {
         let wake = self.core.next_wake_ms().map(|at| self.clock.until_ms(at));
-        let wake = wake.into_iter().chain(self.store.journal.is_behind().then_some(CATCH_UP)).min();
+        let wake = wake.into_iter().chain(self.store.is_behind().then_some(CATCH_UP)).min();
         async move {
             match wake {
                 Some(wait) => tokio::time::sleep(wait).await,
@@ -473,18 +451,10 @@ impl Shell {
         }
         let effects = self.core.step(self.clock.monotonic_ms(), input);
         let Effects { records, kills, runs, messages, leave } = effects;
-        let mut obstacle =
-            self.write(&records, runs.iter().any(StartRun::needs_journal)).await.err();
-        let (file, tenancy) = (&mut self.store.tenancy, self.core.tenancy());
-        if file.stored.as_ref() == tenancy {
-            // Most inputs do not change it.
-        } else if tenancy.is_some_and(|own| own.may_wait_for_disk(file.stored.as_ref())) {
-            obstacle = obstacle.or(may_block(|| file.store(tenancy)).err());
-        } else {
-            write_patiently(|| file.store(tenancy)).await.inspect_err(|error| {
-                tracing::error!(%error, "cannot record the tenure: this executor ends, and its node is lost");
-            })?;
-        }
+        let starts = runs.iter().any(StartRun::needs_journal);
+        let obstacle = self.store.record(&records, &self.core, starts).await.inspect_err(|error| {
+            tracing::error!(%error, "cannot record the tenure: this executor ends, and its node is lost");
+        })?;
         for run in kills {
             if let Some(cancel) = self.running.remove(&run) {
                 cancel.now();
@@ -506,36 +476,6 @@ impl Shell {
         }
         // New connections begin with the latest report that was acknowledged.
         self.hello.send_modify(|hello| hello.greeter = greeter(&self.core));
-        Ok(())
-    }
-
-    /// Writes records, and those that the disk has refused before. Only if they are needed, it tries more than once.
-    async fn write(&mut self, records: &[Record], is_needed: bool) -> Result<(), JournalError> {
-        let was_behind = self.store.journal.is_behind();
-        if records.is_empty() && !was_behind {
-            return Ok(());
-        }
-        let mut write = || self.store.journal.record(records, || self.core.checkpoint());
-        let written = if is_needed && !was_behind {
-            write_patiently(write).await
-        } else {
-            may_block(&mut write)
-        };
-        match &written {
-            Err(error) if !was_behind => {
-                tracing::error!(%error, "cannot write the journal: no service starts here until it can");
-            }
-            Ok(()) if was_behind => tracing::info!("the journal can be written again"),
-            _ => {}
-        }
-        written?;
-        if self.store.journal.size() > COMPACT_RUNNING_FROM {
-            let checkpoint = self.core.checkpoint();
-            // The long journal is as good, until there is room for the short one.
-            if let Err(error) = self.store.journal.compact(&checkpoint) {
-                tracing::warn!(%error, "cannot compact the journal");
-            }
-        }
         Ok(())
     }
 
@@ -593,19 +533,6 @@ impl Shell {
             let _ = tokio::time::timeout(Duration::from_secs(1), sent).await;
         }
     }
-}
-
-/// Tries a write to the disk for a moment.
-async fn write_patiently(
-    mut write: impl FnMut() -> Result<(), JournalError>,
-) -> Result<(), JournalError> {
-    for _ in 0..DISK_RETRIES {
-        if may_block(&mut write).is_ok() {
-            return Ok(());
-        }
-        tokio::time::sleep(DISK_RETRY).await;
-    }
-    may_block(write)
 }
 
 fn greeter(core: &Executor) -> Greeter {

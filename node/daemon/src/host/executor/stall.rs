@@ -1,9 +1,9 @@
-//! Ends an executor whose disk neither writes nor fails.
+//! Ends an executor that is blocked by a disk which neither writes nor fails.
 //!
-//! Its writer is blocked then, maybe for minutes. Other threads serve the connections, so the
+//! [`super::store`] prevents that for most writes. The others may wait for minutes.
+//! Other threads serve the connections, so the
 //! controllers would take the executor for alive, and neither use its node nor fence it. Therefore a
-//! thread looks whether the executor's loop still comes round, and ends the process if not: the node is
-//! lost, as it is when the disk fails.
+//! thread looks whether the executor's loop still comes round, and ends the process if not: the node is lost.
 //!
 //! Ending all of it is what keeps the journal's promise. Nothing can happen because of a write that
 //! succeeds too late, and the kernel keeps the folder's lock until the last write is over.
@@ -13,8 +13,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::thread;
 use std::time::Duration;
-
-use tokio::runtime::{Handle, RuntimeFlavor};
 
 use lockstep_base::process::Process;
 
@@ -97,14 +95,6 @@ fn end_process() {
     let _ = told.recv_timeout(LAST_WORDS);
     // Anything milder waits for threads, or writes.
     Process::own().kill();
-}
-
-/// Does work that may wait for the disk. Meanwhile, another thread serves the connections, so the node does not look lost.
-pub(super) fn may_block<T>(work: impl FnOnce() -> T) -> T {
-    match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
-        Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(work),
-        _ => work(),
-    }
 }
 
 #[cfg(test)]

@@ -15,6 +15,7 @@ use tokio::time::Instant;
 
 use crate::host::agent::Pending;
 use crate::host::agent::process::TIME_TO_DIE;
+use crate::host::blocking::may_block;
 
 #[cfg(test)]
 mod tests;
@@ -146,7 +147,7 @@ impl Survivors {
             std::fs::write(&new, serde_json::to_vec(killed)?)?;
             std::fs::rename(&new, &self.path)
         };
-        if let Err(error) = super::stall::may_block(write) {
+        if let Err(error) = may_block(write) {
             tracing::warn!(%error, "the next executor will not know of agents that cannot be killed");
         }
     }

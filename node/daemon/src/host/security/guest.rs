@@ -16,6 +16,7 @@ use lockstep_consensus::types::NodeId;
 
 use super::files::Files;
 use super::join::{Doorkeeper, JoinError, Node, Welcome};
+use crate::host::blocking::may_block;
 use crate::host::config::{AgentSettings, Config};
 use crate::host::fabric::peer_request::{BodyError, Decoded, PeerRequest};
 use crate::host::fabric::{Answer, Asked};
@@ -84,14 +85,16 @@ pub async fn furnish<A: Future<Output = Result<Vec<u8>, String>>>(
     let request = Request { container: container.to_owned(), key: key.public().0 };
     let answer = ask(PeerRequest::Guest(request).encode()).await.map_err(JoinError::Refused)?;
     let Admitted { node, welcome } = codec::decode(&answer).map_err(|error| here(&error))?;
-    match std::fs::remove_dir_all(folder) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(here(&error)),
-        _ => {}
-    }
-    let joined = welcome.move_in(&Files::of(folder), &key)?;
-    let config = toml::to_string(&configuration(node, joined)).map_err(|error| here(&error))?;
-    durable::replace(&folder.join(CONFIG), config.as_bytes(), Access::Private)
-        .map_err(|error| here(&error))
+    may_block(|| {
+        match std::fs::remove_dir_all(folder) {
+            Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(here(&error)),
+            _ => {}
+        }
+        let joined = welcome.move_in(&Files::of(folder), &key)?;
+        let config = toml::to_string(&configuration(node, joined)).map_err(|error| here(&error))?;
+        durable::replace(&folder.join(CONFIG), config.as_bytes(), Access::Private)
+            .map_err(|error| here(&error))
+    })
 }
 
 /// The folder of the container's executor, within the container's folder.

@@ -31,6 +31,7 @@ use tokio_rustls::TlsStream;
 use super::files::{Admission, Files};
 use super::token::{self, Admits, Token};
 use super::{JOINS, SecurityError, renew};
+use crate::host::blocking::may_block;
 use crate::host::config::{ControllerAddress, Timers};
 use crate::host::fabric::{FrameError, read_frame, write_frame};
 
@@ -447,7 +448,9 @@ impl Doorkeeper {
             "the controller cannot use its files: see its log".to_owned()
         };
         let authority = self.files.authority(&self.cluster).map_err(|error| failed(&error))?;
-        if !token::use_up(&self.files, &request.token).map_err(|error| failed(&error))? {
+        if !may_block(|| token::use_up(&self.files, &request.token))
+            .map_err(|error| failed(&error))?
+        {
             return Err("the token was used already".into());
         }
         let used_up = |why: String| format!("{why} (the token is used up: make another)");

@@ -10,6 +10,7 @@ use lockstep_consensus::runtime::Handle;
 use lockstep_consensus::tls::port::{Accepted, Connections};
 use tokio::sync::Semaphore;
 
+use crate::host::blocking::may_block;
 use crate::host::config::Config;
 use crate::host::founding::admission::{
     Answer, Controller, Elsewhere, Known, Past, Verdict, belongs_elsewhere,
@@ -57,7 +58,7 @@ impl Admissions {
             let Some(Accepted { mut stream, from, .. }) = connections.recv().await else {
                 return;
             };
-            let (origin, description) = match self.described() {
+            let (origin, description) = match may_block(|| self.described()) {
                 Ok(Some(described)) => described,
                 Ok(None) => continue,
                 Err(error) => {
@@ -132,9 +133,11 @@ impl Admissions {
         };
         let now = (Clock::start().unix_s(), TOKEN_LIFE);
         let cluster = &self.config.cluster;
-        token::give_out(&self.files, cluster, me.address, Admits::Controller, replaces, now)
-            .map(|token| token.to_string())
-            .map_err(|error| error.to_string())
+        may_block(|| {
+            token::give_out(&self.files, cluster, me.address, Admits::Controller, replaces, now)
+        })
+        .map(|token| token.to_string())
+        .map_err(|error| error.to_string())
     }
 
     /// Completes if this machine is one of the first members of a cluster that has not begun, and the others have one

@@ -10,6 +10,7 @@ use lockstep_model::cluster::command::{Command, Epoch, Lifetime};
 use tokio::sync::watch;
 
 use super::{CoreHandle, Membership};
+use crate::host::blocking::may_block;
 use crate::host::config::Config;
 use crate::host::founding::cib_file::{CibFile, Foreign, Found};
 use crate::host::founding::offers::{CibVersion, Offer, Present, Round, Step, Unused};
@@ -96,7 +97,7 @@ impl StartUp {
         if let Some(file) = self.file.as_ref().filter(|_| !matches!(self.found, Found::Own)) {
             let Some((used, unused)) = self.agree(file, &core, &membership).await else { return };
             if let Found::Foreign(foreign) = &self.found {
-                saved = file.withdraw(&foreign.bytes, unused);
+                saved = may_block(|| file.withdraw(&foreign.bytes, unused));
             }
             core.board.send_modify(|findings| {
                 (findings.offer, findings.blocked) = (Offer::Settled { used }, None);
@@ -223,7 +224,7 @@ async fn propose(
     let admitted =
         foreign.admitted.clone().ok_or_else(|| io::Error::other("the file is refused"))?;
     if state.present != Present::Unconfigured {
-        let copy = file.keep_replaced(&state.cib)?;
+        let copy = may_block(|| file.keep_replaced(&state.cib))?;
         tracing::info!(path = %copy.display(), "saved the configuration that cib.xml replaces");
     }
     for harm in &admitted.harmful {

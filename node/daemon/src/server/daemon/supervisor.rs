@@ -18,6 +18,7 @@ use lockstep_model::controller::health::Measured;
 use tokio::process::{Child, Command};
 use tokio::sync::watch;
 
+use crate::host::blocking::may_block;
 use crate::host::config::Config;
 use crate::host::executor::log_file;
 use crate::host::executor::tenancy_file::TenancyFile;
@@ -59,7 +60,7 @@ pub(super) async fn run(
     let mut at_start = tenancy();
     let mut pause = AGAIN;
     loop {
-        match FolderLock::take(&folder) {
+        match may_block(|| FolderLock::take(&folder)) {
             // Free: no executor runs. It takes the lock itself.
             Ok(lock) => drop(lock),
             Err(LockError::Taken { .. }) => {
@@ -84,7 +85,7 @@ pub(super) async fn run(
         if !*stays.borrow() {
             return;
         }
-        let early_end = match start(&config, &executor) {
+        let early_end = match may_block(|| start(&config, &executor)) {
             Ok(child) => attend(child, &core).await,
             Err(error) => {
                 tracing::error!(%error, "cannot start the executor");

@@ -21,6 +21,8 @@ use crate::host::security::renew::check_clock;
 
 /// Time limit for the answers of other controllers.
 const ANSWER_TIME: Duration = Duration::from_millis(500);
+/// Time limit for the own files. A status is needed most while their disk hangs.
+const DISK_TIME: Duration = Duration::from_secs(3);
 
 impl CoreHandle {
     /// Lets this core ask other controllers.
@@ -61,7 +63,8 @@ impl CoreHandle {
             let space = space.map(|bytes| (config.data_dir.display().to_string(), bytes));
             (Some(Files::of_config(&config).good_until()), space)
         };
-        let (keys, free_space) = tokio::task::spawn_blocking(read).await.unwrap_or_default();
+        let read = tokio::time::timeout(DISK_TIME, tokio::task::spawn_blocking(read)).await;
+        let (keys, free_space) = read.ok().and_then(Result::ok).unwrap_or_default();
         let (until, lost_keys) = match keys {
             Some(Err(SecurityError::NoNode { path })) => (None, Some(path)),
             keys => (keys.and_then(Result::ok), None),

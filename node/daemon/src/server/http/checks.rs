@@ -10,7 +10,7 @@ use lockstep_model::checks::{
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::{Command, Epoch, Lifetime, RolloutStep};
 use lockstep_model::cluster::nodes::hidden_attributes;
-use lockstep_model::cluster::nodes::unsteady::{UNWRITABLE, is_unwritable};
+use lockstep_model::cluster::nodes::unsteady::{STALLED, UNWRITABLE, disk_mark};
 use lockstep_model::watching;
 use serde::Serialize;
 use tokio::sync::{Mutex, watch};
@@ -109,11 +109,7 @@ fn demands(cluster: &Cluster) -> BTreeMap<String, Demand> {
     let demand = |node: &String| Demand {
         epoch: epoch.clone(),
         // An executor that has just started answers a request at once, and so takes back the mark of the one before it.
-        request: requests
-            .get(node.as_str())
-            .copied()
-            .or(is_unwritable(cluster.cib(), node).then_some(UNWRITABLE))
-            .map(str::to_owned),
+        request: requests.get(node.as_str()).copied().or(disk_mark(cib, node)).map(str::to_owned),
         has_report: reports.contains_key(node.as_str()),
         chore: Chore::of(cluster.rollout(), node),
     };
@@ -158,17 +154,21 @@ pub(crate) async fn device_turn(
     }
 }
 
-/// Replicates a node's report. The plans only get to see whether its disk can be written.
+/// Replicates a node's report. The plans only get to see whether its disk works.
 pub(crate) async fn record(core: &CoreHandle, node: &str, report: &Report) -> Option<Answer> {
     let text = serde_json::to_string(report).ok()?;
     change::check(&[], Some(&text)).ok()?;
-    let cannot_write =
-        report.findings.iter().any(|it| matches!(it.verdict, Verdict::CannotWrite { .. }));
+    let wanted = report.findings.iter().find_map(|finding| match finding.verdict {
+        Verdict::CannotWrite { .. } => Some(UNWRITABLE),
+        Verdict::DiskPauses => Some(STALLED),
+        _ => None,
+    });
     let node = node.to_owned();
     let asked = node.clone();
-    if core.ask(move |view| is_unwritable(view.cluster().cib(), &asked)).await? != cannot_write {
-        let (node, name, lifetime) = (node.clone(), UNWRITABLE.to_owned(), Lifetime::Transient);
-        let value = cannot_write.then(|| "true".to_owned());
+    let present = core.ask(move |view| disk_mark(view.cluster().cib(), &asked)).await?;
+    for mark in present.into_iter().chain(wanted).filter(|_| present != wanted) {
+        let (node, name, lifetime) = (node.clone(), mark.to_owned(), Lifetime::Transient);
+        let value = (Some(mark) == wanted).then(|| "true".to_owned());
         core.submit(Command::SetAttribute { node, name, value, lifetime }).await.ok()?;
     }
     let name = REPORT.to_owned();

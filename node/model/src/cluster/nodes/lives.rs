@@ -7,7 +7,7 @@ use std::borrow::Cow;
 
 use lockstep_engine::value::boolean;
 
-use super::hidden_attributes;
+use super::{hidden_attributes, unsteady};
 use crate::cluster::command::{Command, NodeNews};
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
@@ -211,7 +211,7 @@ impl Cluster {
     /// Forgets what the last tenure did, so that the node is probed.
     fn begin_tenure(&mut self, node: &str, services: &Services, news: &mut Vec<What>) {
         self.count_restart(node);
-        self.reset_tickets_of(node, services);
+        self.reset_tickets_of(node);
         self.before_forgetting(node, news);
         let locks = self.locks_on(node);
         status::forget_node(&mut self.cib, node);
@@ -266,6 +266,8 @@ impl Cluster {
         services.extend(said.running.clone());
         self.live(node, &Event::SignOff { tenant: said.tenant, services })?;
         self.forget_stopped(node, &said.stopped);
+        // An operator shuts such a machine down in order to repair it.
+        unsteady::remember(&mut self.cib, node, false);
         self.show_absence(node, true, news);
         Ok(())
     }

@@ -27,10 +27,17 @@ pub const IMPAIRED: &str = "#impaired";
 #[doc(hidden)]
 pub const UNWRITABLE: &str = "#unwritable";
 
+/// The transient attribute of a worker whose disk does not answer. A stop would wait for it, so it is not emptied.
+#[doc(hidden)]
+pub const STALLED: &str = "#stalled";
+
 /// The transient attribute that says that [`STANDBY`] is the cluster's, and not an operator's.
 const EMPTIED: &str = "#emptied";
 
 const STANDBY: &str = "standby";
+
+/// The copy of [`UNSTEADY`] in a `node_state`. A fencing ends transient attributes, and repairs no cable.
+const REMEMBERED: &str = "lockstep-unsteady";
 
 /// The nodes that have the mark.
 pub fn marked(cib: &Document) -> impl Iterator<Item = &str> {
@@ -43,10 +50,15 @@ pub fn impaired(cib: &Document) -> impl Iterator<Item = &str> {
     with_attribute(cib, IMPAIRED)
 }
 
-/// Whether a node's executor refuses starts, because it cannot record them.
+/// The mark that a node has because of its executor's disk.
 #[doc(hidden)]
-pub fn is_unwritable(cib: &Document, node: &str) -> bool {
-    attributes::transient(cib, node, UNWRITABLE).is_some()
+pub fn disk_mark(cib: &Document, node: &str) -> Option<&'static str> {
+    [UNWRITABLE, STALLED].into_iter().find(|mark| attributes::transient(cib, node, mark).is_some())
+}
+
+/// Whether an order to a node may have to wait for its disk or its network.
+pub(crate) fn may_delay_orders(cib: &Document, node: &str) -> bool {
+    [STALLED, IMPAIRED].into_iter().any(|mark| attributes::transient(cib, node, mark).is_some())
 }
 
 /// Whether a node is in standby because it keeps dropping out, or because of its disk.
@@ -67,6 +79,25 @@ fn set_emptied(cib: &mut Document, node: &str, value: Option<&str>) {
     }
 }
 
+/// Says whether a node gets the mark again when it returns.
+pub(super) fn remember(cib: &mut Document, node: &str, is_unsteady: bool) {
+    let Some(state) = status::find_state(cib, node) else { return };
+    if is_unsteady {
+        cib.set_attr(state, REMEMBERED, "true");
+    } else if let Some(name) = cib.find_name(REMEMBERED) {
+        cib.remove_attr(state, name);
+    }
+}
+
+fn mark_returned_nodes(cib: &mut Document) {
+    let returned = status::states(cib).filter(|(node, state)| {
+        cib.attr(*state, REMEMBERED).is_some() && status::has_connection(cib, node)
+    });
+    for node in Vec::from_iter(returned.map(|(node, _)| node.to_owned())) {
+        attributes::set_transient(cib, &node, UNSTEADY, Some("true"));
+    }
+}
+
 impl Cluster {
     /// Decides for the next plan which marked nodes are in standby, and which are the last choice.
     pub(in crate::cluster) fn avoid_marked_nodes(&mut self, now: Timestamp) {
@@ -76,8 +107,9 @@ impl Cluster {
         for node in Vec::from_iter(with_attribute(&self.cib, LAST_CHOICE).map(str::to_owned)) {
             attributes::set_transient(&mut self.cib, &node, LAST_CHOICE, None);
         }
+        mark_returned_nodes(&mut self.cib);
         self.empty_unsteady_nodes(now);
-        let marked = [UNWRITABLE, IMPAIRED, UNSTEADY]
+        let marked = [UNWRITABLE, STALLED, IMPAIRED, UNSTEADY]
             .into_iter()
             .flat_map(|mark| with_attribute(&self.cib, mark));
         let in_use =
@@ -130,17 +162,16 @@ impl Cluster {
         wanted.iter().all(|(service, role)| possible.get(service) >= Some(role))
     }
 
-    /// An operator who sets the standby of an emptied node takes it over. One who ends it also removes the mark.
-    pub(in crate::cluster) fn yield_standby(
-        &mut self,
-        node: &str,
-        name: &str,
-        value: Option<&str>,
-    ) {
-        if name == STANDBY && is_emptied(&self.cib, node) {
+    /// Follows the change of a transient attribute. An operator who sets the standby of an emptied node takes it over.
+    /// One who ends it also removes the mark.
+    pub(in crate::cluster) fn update_marks(&mut self, node: &str, name: &str, value: Option<&str>) {
+        if name == UNSTEADY && Feature::AvoidsUnsteadyNodes.is_in(self.versions.level()) {
+            remember(&mut self.cib, node, value.is_some());
+        } else if name == STANDBY && is_emptied(&self.cib, node) {
             attributes::set_transient(&mut self.cib, node, EMPTIED, None);
             if value.is_none() {
                 attributes::set_transient(&mut self.cib, node, UNSTEADY, None);
+                remember(&mut self.cib, node, false);
             }
         }
     }

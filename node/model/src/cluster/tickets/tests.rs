@@ -81,26 +81,20 @@ fn a_ticket_outlasts_restarts_that_leave_one_node_running() {
 }
 
 #[test]
-fn a_ticket_only_outlasts_a_stop_in_maintenance_if_its_service_is_seen_to_have_lasted() {
-    for (without_power, returning, lasts) in [
-        (&[][..], [0, 1], true),
-        (&[], [0, 2], false),
-        (&[1], [0, 1], false),
-        (&[1], [0, 2], false),
-    ] {
+fn after_a_stop_in_maintenance_a_service_only_stays_with_a_new_grant() {
+    for is_granted in [true, false] {
         let mut sim = site();
-        assert_eq!(runs_on(&sim, "db"), ["n2"]);
         configure(&mut sim, false);
         stop_all(&mut sim);
-        sim.cut_power(without_power);
-        returning.iter().for_each(|at| sim.boot_machine(*at));
+        sim.forget_operations();
+        (0..3).for_each(|at| sim.boot_machine(at));
         sim.run(SETTLES_MS);
+        if is_granted {
+            change(&mut sim, TicketChange::Grant);
+        }
         configure(&mut sim, true);
-        assert_eq!(
-            runs_on(&sim, "db").len(),
-            usize::from(lasts),
-            "{without_power:?}, {returning:?}"
-        );
+        let has_stopped = (0..3).flat_map(|at| sim.operations(at)).any(|it| it == "stop db");
+        assert_eq!(has_stopped, !is_granted);
     }
 }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::*;
 use crate::cluster::command::{Command, Entry, Lifetime};
-use crate::cluster::nodes::unsteady::{UNSTEADY, UNWRITABLE, is_emptied};
+use crate::cluster::nodes::unsteady::{STALLED, UNSTEADY, UNWRITABLE, is_emptied};
 use crate::controller::testing::loops::{CIB, runs_on, started};
 use crate::controller::testing::{Sim, settings};
 use crate::controller::{Input, Patience};
@@ -348,6 +348,19 @@ fn an_unsteady_node_is_emptied_unless_a_service_needs_it() {
 }
 
 #[test]
+fn an_unsteady_node_stays_empty_after_a_boot() {
+    let mut sim = started(CIB);
+    sim.name_tenure("n3");
+    sim.play();
+    set(&mut sim, "n3", UNSTEADY, Some("true"));
+    sim.boot("n3", 2);
+    sim.play();
+    assert!(is_emptied(sim.leading().cluster().cib(), "n3"));
+    set(&mut sim, "n3", "standby", None);
+    assert_eq!(runs_on(&sim, "web"), ["n3"]);
+}
+
+#[test]
 fn a_node_with_a_bad_disk_keeps_its_services_and_gets_no_others() {
     let ban = r#"<rsc_location id="b" rsc="web" node="n2" score="-INFINITY"/></constraints>"#;
     let mut sim = started(&CIB.replace("</constraints>", ban));
@@ -360,6 +373,20 @@ fn a_node_with_a_bad_disk_keeps_its_services_and_gets_no_others() {
     set(&mut sim, "n1", UNSTEADY, Some("true"));
     assert_eq!(runs_on(&sim, "web"), ["n1"]);
     set(&mut sim, "n3", UNWRITABLE, None);
+    assert_eq!(runs_on(&sim, "web"), ["n3"]);
+}
+
+#[test]
+fn a_node_whose_disk_stalls_only_gets_what_cannot_run_elsewhere() {
+    let mut sim = started(CIB);
+    sim.play();
+    set(&mut sim, "n3", STALLED, Some("true"));
+    assert_eq!(runs_on(&sim, "web"), ["n3"]);
+    set(&mut sim, "n3", "standby", Some("on"));
+    set(&mut sim, "n3", "standby", None);
+    set(&mut sim, "n2", "standby", Some("on"));
+    assert_eq!(runs_on(&sim, "web"), ["n1"]);
+    set(&mut sim, "n1", "standby", Some("on"));
     assert_eq!(runs_on(&sim, "web"), ["n3"]);
 }
 

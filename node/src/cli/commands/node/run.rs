@@ -14,7 +14,7 @@ use crate::cli::shared::arguments::ConfigFile;
 use crate::cli::shared::confirm::has_terminal;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::logging::Logging;
-use crate::cli::shared::process::{daemon_runtime, exit_with_stdin, signals};
+use crate::cli::shared::process::{daemon_runtime, exit_with_stdin, run_to_end, signals};
 
 // A doc comment would replace the description of the command.
 #[derive(Debug, clap::Args)]
@@ -52,7 +52,7 @@ fn run_controller(arguments: &Args, policy: &Arc<dyn Policy>) -> Outcome {
     let executor = executor_program(arguments)?;
     loop {
         let config = arguments.file.read()?;
-        let ended = daemon_runtime(&config, arguments.exit_with_stdin)?.block_on(async {
+        let ended = run_to_end(daemon_runtime(&config, arguments.exit_with_stdin)?, async {
             let stop = signals()?;
             let path = arguments.file.config.clone();
             let ended = daemon::run(config, path, executor.clone(), policy.clone(), stop).await;

@@ -6,7 +6,7 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_model::checks::Verdict;
 use lockstep_model::cluster::fencing::self_fencing::is_switching_off;
-use lockstep_model::cluster::nodes::unsteady::is_unwritable;
+use lockstep_model::cluster::nodes::unsteady::disk_mark;
 use lockstep_model::cluster::plans::action::{
     expected_code, interval_ms, is_on_connection, is_probe, meta, resource,
 };
@@ -163,7 +163,7 @@ impl Play<'_> {
         if raises
             && action.kind == GraphActionKind::Resource
             && !is_on_connection(action)
-            && is_unwritable(self.sandbox.cluster().cib(), node(action))
+            && disk_mark(self.sandbox.cluster().cib(), node(action)).is_some()
         {
             return Some(ResultCode::UNKNOWN_ERROR.0);
         }

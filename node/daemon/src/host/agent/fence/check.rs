@@ -9,6 +9,7 @@ use super::{Fence, IS_OFF, PAUSE};
 use crate::host::agent::Run;
 use crate::host::agent::check::fails;
 use crate::host::agent::ocf::{complete_reason, read_result};
+use crate::host::agent::process::run_question;
 
 /// The line that agents print beside [`IS_OFF`].
 const OFF_LINE: &str = "Status: OFF";
@@ -75,8 +76,8 @@ impl Fence {
             return Answer::NotListed;
         }
         let action = if has("status") { "status" } else { "monitor" };
-        let finished = match self.ask(fencing, device.action(action), run).await {
-            Ok(finished) => finished,
+        let finished = match self.question(fencing, device.action(action), run).await {
+            Ok(question) => run_question(&question, |group| (run.started)(group)).await,
             Err(outcome) => return Answer::Failed(outcome),
         };
         let is_printed =

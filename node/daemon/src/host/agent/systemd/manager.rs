@@ -301,8 +301,12 @@ impl Manager {
         let mut kept = self.connection.lock().await;
         match &*kept {
             Some(connection) if !connection.is_closed() => Ok(connection.clone()),
-            _ => {
-                let made = self.connect().await.map_err(ManagerError::NoConnection)?;
+            earlier => {
+                let made = self.connect().await.map_err(|error| match earlier {
+                    // The bus is restarting.
+                    Some(_) => ManagerError::Disconnected,
+                    None => ManagerError::NoConnection(error),
+                })?;
                 Ok(kept.insert(made).clone())
             }
         }

@@ -175,6 +175,25 @@ async fn a_systemd_that_executes_itself_anew_loses_no_start() {
     assert_eq!(machine.systemd.calls(), expected);
 }
 
+#[tokio::test]
+async fn a_bus_that_has_gone_is_waited_for() {
+    let unit = Unit { hangs_up: true, ..Unit::in_states(&["inactive"]) };
+    let machine = Machine::with(&[("web.service", unit)]);
+    machine.run("monitor", "systemd:web").await;
+    std::fs::remove_file(&machine.systemd.socket).unwrap();
+    // The first start that arrives ends the connection.
+    while !machine.systemd.calls().iter().any(|call| call == "StartUnit web.service") {
+        machine.run_within("start", "systemd:web", 100).await;
+    }
+    for task in ["monitor", "stop", "start"] {
+        assert_eq!(
+            machine.run_within(task, "systemd:web", 100).await.status,
+            Status::Timeout,
+            "{task}"
+        );
+    }
+}
+
 /// Its next self knows the job, but not who wants to hear of it.
 #[tokio::test]
 async fn a_job_whose_end_nobody_tells_is_looked_after() {

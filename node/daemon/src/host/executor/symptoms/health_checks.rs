@@ -1,6 +1,7 @@
 //! Sends requests to the services that have a health check.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use http_body_util::Empty;
@@ -98,10 +99,11 @@ async fn repeat(
     let mut ticks = interval(Duration::from_millis(check.interval_ms.max(1)));
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (mut failures, mut excused) = (0_u32, 0_u32);
+    let mut address = None;
     loop {
         ticks.tick().await;
         let limit = Duration::from_millis(check.timeout_ms);
-        let answer = timeout(limit, ask(&check.target)).await;
+        let answer = timeout(limit, ask(&check.target, &mut address)).await;
         let answer = answer.unwrap_or_else(|_| Err(format!("no answer within {limit:?}")));
         let answer =
             answer.map_err(|why| format!("its health check at {} fails: {why}", check.target));
@@ -139,10 +141,23 @@ async fn repeat(
     }
 }
 
+/// Connects to the address that has worked last, if it still does. A name server that fails must not fail the service.
+async fn connect(target: &Target, known: &mut Option<SocketAddr>) -> std::io::Result<TcpStream> {
+    let again = match known.take() {
+        Some(address) => TcpStream::connect(address).await.ok(),
+        None => None,
+    };
+    let stream = match again {
+        Some(stream) => stream,
+        None => TcpStream::connect((target.host.as_str(), target.port)).await?,
+    };
+    *known = stream.peer_addr().ok();
+    Ok(stream)
+}
+
 /// Connects, and for HTTP expects a success or a redirection.
-async fn ask(target: &Target) -> Result<(), String> {
-    let stream = TcpStream::connect((target.host.as_str(), target.port)).await;
-    let stream = TokioIo::new(stream.map_err(|error| error.to_string())?);
+async fn ask(target: &Target, address: &mut Option<SocketAddr>) -> Result<(), String> {
+    let stream = TokioIo::new(connect(target, address).await.map_err(|error| error.to_string())?);
     let Some(path) = &target.path else { return Ok(()) };
     let request = Request::get(path)
         .header(header::HOST, target.to_string())
