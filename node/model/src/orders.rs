@@ -28,6 +28,7 @@ pub use order::{Order, OrderKey, Report, Work};
 #[doc(hidden)]
 pub use outcome::NEVER_ANSWERED;
 pub(crate) use outcome::UNKILLABLE;
+pub(crate) use outcome::UNRECORDED;
 pub use outcome::{Outcome, ResultCode, Status};
 pub use remains::{Inventory, REMAINS, Remains, SENT_AS, SENT_FROM};
 pub(crate) use remains::{KnownRole, Roles, Stock};

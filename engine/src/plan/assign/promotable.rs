@@ -69,7 +69,7 @@ impl Assigner<'_> {
         }
     }
 
-    /// Whether an instance is promoted, and an operator has forbidden its demotion. The peer only counts it if it would
+    /// Whether an instance has a promoted member that may not be demoted. The peer only counts it if it would
     /// also choose it, so only nodes with [`COUNTS_PRIMARIES`] have such instances.
     fn stays_promoted(&self, resource: ResourceId) -> bool {
         let (seen, children) = (self.observed(resource), &self.resources[resource].children);
@@ -80,8 +80,7 @@ impl Assigner<'_> {
             let element = self.world.state.node_states[*node].element;
             element.is_some_and(|it| self.world.document.attr(it, COUNTS_PRIMARIES).is_some())
         };
-        let is_left_alone = !seen.managed && (seen.maintenance || !seen.blocked);
-        seen.role == Role::Promoted && is_left_alone && seen.active_on.iter().any(counts)
+        seen.role == Role::Promoted && !seen.managed && seen.active_on.iter().any(counts)
     }
 
     /// Calculates the promotion priority of an instance.

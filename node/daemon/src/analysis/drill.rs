@@ -37,6 +37,7 @@ pub use scenario::Scenario;
 pub use scenario::{AgentFailure, Fault, TimedFault};
 
 use lockstep_model::checks;
+use lockstep_model::cluster::Refusal;
 use lockstep_model::cluster::plans::policy::guarded;
 use lockstep_model::cluster::sandbox::Sandbox;
 use lockstep_model::cluster::status;
@@ -190,12 +191,18 @@ impl Baseline {
 
 /// The CIB that a cluster would have after its configuration was replaced by that of `new`.
 pub fn with_configuration(cib: &Document, new: &Document) -> Document {
+    try_configuration(cib, new).unwrap_or_else(|_| cib.clone())
+}
+
+/// The same, or why the cluster would refuse that configuration.
+#[doc(hidden)]
+pub fn try_configuration(cib: &Document, new: &Document) -> Result<Document, Refusal> {
     let members = status::node_names(cib);
     let nodes =
         members.iter().map(|name| (name.as_str(), status::member_since(cib, name).is_some()));
     let mut sandbox = Sandbox::new(cib.clone(), nodes, 0, Arc::new(Engine));
-    sandbox.configure(new);
-    sandbox.cluster().cib().clone()
+    sandbox.try_to_configure(new)?;
+    Ok(sandbox.cluster().cib().clone())
 }
 
 fn start_nodes(cib: &mut Document, now: Timestamp) {

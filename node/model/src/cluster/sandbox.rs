@@ -47,15 +47,6 @@ pub fn carry_out(
     Ok(news)
 }
 
-/// Why a cluster with the CIB `before` would refuse the configuration of `after`.
-#[doc(hidden)]
-pub fn refusal_of(before: &Document, after: &Document, policy: Arc<dyn Policy>) -> Option<Refusal> {
-    let nodes =
-        status::states(before).map(|(node, state)| (node, status::is_member(before, state)));
-    let Sandbox(mut cluster) = Sandbox::new(before.clone(), nodes, 1, policy);
-    cluster.replace_config(None, after.to_xml().as_bytes(), &mut Vec::new()).err()
-}
-
 /// The records of nodes, from each one's name and whether it is online.
 fn records<'n>(
     cib: &Document,
@@ -165,7 +156,14 @@ impl Sandbox {
 
     /// Replaces the configuration by that of another CIB.
     pub fn configure(&mut self, new: &Document) {
-        self.apply(Command::ReplaceConfig { expected: None, cib: new.to_xml().into_bytes() });
+        // A refused one changes nothing, as in the log.
+        let _ = self.try_to_configure(new);
+    }
+
+    #[doc(hidden)]
+    pub fn try_to_configure(&mut self, new: &Document) -> Result<(), Refusal> {
+        let command = Command::ReplaceConfig { expected: None, cib: new.to_xml().into_bytes() };
+        self.0.carry_out(command, &mut Vec::new())
     }
 
     /// Starts a node.

@@ -12,7 +12,7 @@ use lockstep_engine::value::effective_code;
 pub const NEVER_ANSWERED: &str = "it has not answered within its warm-up";
 
 /// The same for a run that an executor refuses, because it cannot record it.
-const UNRECORDED: &str = "cannot write the journal";
+pub(crate) const UNRECORDED: &str = "cannot write the journal";
 
 /// Maximum length of an exit reason in bytes, as in Pacemaker.
 const MAX_REASON: usize = 128;

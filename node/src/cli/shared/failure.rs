@@ -71,6 +71,7 @@ impl From<Refusal> for Failure {
             Refusal::UnknownNode(_) | Refusal::UnknownResource(_) | Refusal::UnknownTicket(_) => {
                 Exit::NoSuch
             }
+            Refusal::MayRunServices { .. } | Refusal::MayBeRenamed { .. } => Exit::NotSafe,
             _ => Exit::BadData,
         };
         Self::new(exit, refusal)

@@ -13,7 +13,7 @@ use lockstep_daemon::analysis::changes;
 use lockstep_daemon::analysis::drill::impact::Impact;
 use lockstep_daemon::analysis::drill::reserve::DrillPolicy;
 use lockstep_daemon::analysis::drill::{
-    preview, preview_retirement, preview_steps, with_configuration,
+    preview, preview_retirement, preview_steps, try_configuration,
 };
 use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{Consequence, DrillConditions, Preview};
@@ -124,15 +124,25 @@ pub(crate) fn configuration(
     consent: Consent,
 ) -> Outcome {
     match policy::admit(new, Live::now()) {
-        Ok(new) => {
-            Change { before, after: &with_configuration(before, &new.cib), way: Way::AtOnce }
-                .review(live, consent)
-        }
+        Ok(new) => Change { before, after: &configured(live, before, &new.cib)?, way: Way::AtOnce }
+            .review(live, consent),
         Err(refused) if live.is_dry_run() => {
             Err(super::notes::not_admitted("the new configuration", &refused))
         }
         // The controller reports that.
         Err(_) => Ok(()),
+    }
+}
+
+/// The CIB with a new configuration. A dry run fails if the cluster would refuse that. Otherwise the controller decides.
+pub(crate) fn configured(
+    live: &Live,
+    before: &Document,
+    new: &Document,
+) -> Result<Document, Failure> {
+    match try_configuration(before, new) {
+        Err(refusal) if live.is_dry_run() && !live.is_file() => Err(refusal.into()),
+        after => Ok(after.unwrap_or_else(|_| before.clone())),
     }
 }
 
@@ -294,9 +304,6 @@ impl Change<'_> {
         let Self { before, after, .. } = self;
         if live.is_dry_run() {
             require_quorum(live)?;
-            if let Some(refusal) = left_behind::refusal(before, after).filter(|_| !live.is_file()) {
-                return Err(Failure::new(Exit::NotSafe, refusal));
-            }
         }
         match left_behind::danger(before, after) {
             Some(danger) if live.is_file() || live.is_dry_run() => output::remark(&danger),

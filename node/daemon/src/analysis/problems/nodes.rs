@@ -138,7 +138,8 @@ fn not_unfenced(seen: &Seen<'_>, name: &str, past: &Past) -> Option<Problem> {
     let mut nodes = state.nodes.iter().zip(state.node_states.iter());
     let is_online = status::member_since(seen.cib, name).is_some()
         || nodes.any(|(node, now)| node.name == name && now.online);
-    let failed = past.failed_fencing(name).filter(|it| is_online && it.action == "on")?;
+    let is_due = is_online && !past.needs_no_unfencing.contains(name);
+    let failed = past.failed_fencing(name).filter(|it| is_due && it.action == "on")?;
     if failed.is_postponed() {
         let problem = Problem::new(Severity::Error, format!("{name} is not unfenced yet"))
             .because(&format!("{}; no service starts there", failed.detail))

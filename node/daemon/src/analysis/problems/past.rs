@@ -30,6 +30,8 @@ pub struct Past {
     pub(crate) being_started: BTreeSet<String>,
     /// The nodes whose fencing is planned or under way. The CIB need not show a reason any more.
     pub(super) being_fenced: BTreeSet<String>,
+    /// Of the nodes with failed attempts, those that the latest plan does not unfence.
+    pub(super) needs_no_unfencing: BTreeSet<String>,
     /// The nodes that were removed, and stay on the list because they may run services.
     pub(super) removed: BTreeSet<String>,
     /// The nodes that were removed, and that a later configuration lists again.
@@ -100,6 +102,12 @@ impl Past {
             failures: events.filter_map(FailedOperation::of).collect(),
             loops: loops_of(cluster),
             being_started: cluster.being_started(),
+            needs_no_unfencing: cluster
+                .failed_fencings()
+                .keys()
+                .filter(|it| cluster.planned_unfencing(it).is_none())
+                .cloned()
+                .collect(),
             being_fenced: cluster.to_be_fenced().map(str::to_owned).collect(),
             removed: cluster.nodes().keys().filter(|it| cluster.is_removed(it)).cloned().collect(),
             listed_again: status::node_names(cluster.cib())

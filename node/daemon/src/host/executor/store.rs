@@ -27,6 +27,8 @@ const RETRIES: u32 = 15;
 const PATIENCE: Duration = Duration::from_secs(3);
 /// Time for one that a start needs. That outlasts a backup's freeze, and ends before [`super::stall`] ends the executor.
 const PATIENCE_OF_START: Duration = Duration::from_secs(25);
+/// Time for one without which the executor has to end. Only [`super::stall`] limits that.
+const WITHOUT_LIMIT: Duration = Duration::from_secs(u32::MAX as u64);
 
 struct Files {
     journal: Journal,
@@ -68,7 +70,11 @@ impl Store {
     ) -> Result<Option<JournalError>, JournalError> {
         let changed = core.tenancy().filter(|own| Some(*own) != self.tenancy.as_ref());
         let is_vital = changed.is_some_and(|own| !own.may_wait_for_disk(self.tenancy.as_ref()));
-        let patience = if starts || is_vital { PATIENCE_OF_START } else { PATIENCE };
+        let patience = match (is_vital, starts) {
+            (true, _) => WITHOUT_LIMIT,
+            (false, true) => PATIENCE_OF_START,
+            (false, false) => PATIENCE,
+        };
         let obstacle = self.write_journal(records, core, starts, patience).await.err();
         let Some(tenancy) = changed else { return Ok(obstacle) };
         let mut written = self.write_tenancy(tenancy, patience).await;

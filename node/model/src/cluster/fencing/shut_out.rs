@@ -21,12 +21,16 @@ impl Cluster {
     /// The unfencings that have failed, and whose nodes the next plan does without.
     pub(in crate::cluster) fn failed_unfencings(&self) -> Vec<GraphAction> {
         let nodes = self.fencing_failures.keys().filter(|_| self.has_lives());
-        let unfencings = nodes.filter_map(|node| {
-            let synapses = self.transition.iter().flat_map(|plan| &plan.graph.synapses);
-            let mut actions = synapses.map(|synapse| &synapse.action);
-            actions.find(|it| is_unfencing(it) && is_on(it, node)).filter(|_| self.may_hide(node))
-        });
+        let unfencings =
+            nodes.filter_map(|node| self.planned_unfencing(node).filter(|_| self.may_hide(node)));
         unfencings.cloned().collect()
+    }
+
+    /// The unfencing of a node in the latest plan.
+    #[doc(hidden)]
+    pub fn planned_unfencing(&self, node: &str) -> Option<&GraphAction> {
+        let synapses = self.transition.iter().flat_map(|plan| &plan.graph.synapses);
+        synapses.map(|synapse| &synapse.action).find(|it| is_unfencing(it) && is_on(it, node))
     }
 
     /// The nodes that the next plan does without: the targets of these unfencings, and the remote nodes that are off.

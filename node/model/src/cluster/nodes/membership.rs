@@ -91,7 +91,7 @@ impl Cluster {
         }
         if lifetime == Lifetime::Transient {
             hidden_attributes::forget_one(&mut self.cib, &node, &name);
-            self.update_marks(&node, &name, value.as_deref());
+            self.update_marks(&node, &name, value.as_deref(), news);
         }
         let ids = if Feature::MakesValidIds.is_in(self.versions.level()) {
             Ids::Valid

@@ -11,10 +11,13 @@ use lockstep_engine::config::Role;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
-use crate::cluster::Cluster;
+use crate::cluster::command::{Cleanup, CleanupOperation};
+use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::status::{self, attributes};
+use crate::cluster::{Cluster, base_name};
 use crate::edit::is_true;
+use crate::orders::UNRECORDED;
 
 /// The transient attribute with the leader's mark.
 pub const UNSTEADY: &str = "#unsteady";
@@ -162,10 +165,44 @@ impl Cluster {
         wanted.iter().all(|(service, role)| possible.get(service) >= Some(role))
     }
 
+    /// Cleans up the starts and promotions that a node has refused because of its disk. Their agents have not failed.
+    fn forgive_refusals(&mut self, node: &str, news: &mut Vec<What>) {
+        let cib = &self.cib;
+        let histories =
+            status::find_state(cib, node).into_iter().flat_map(|it| status::histories(cib, it));
+        let refused = histories.filter_map(|(resource, history)| {
+            // A later failure says more, and may call for a fencing.
+            let latest = status::entries(cib, history)
+                .filter(|it| it.has_failed())
+                .max_by_key(|it| it.call())?;
+            cib.attr(latest.element, "exit-reason")?.starts_with(UNRECORDED).then(|| Cleanup {
+                resource: Some(base_name(resource).to_owned()),
+                node: Some(node.to_owned()),
+                operation: Some(CleanupOperation {
+                    task: latest.task().to_owned(),
+                    interval_ms: 0,
+                }),
+                everything: false,
+            })
+        });
+        for what in Vec::from_iter(refused) {
+            // The resource may have been deleted meanwhile.
+            let _ = self.cleanup(&what, news);
+        }
+    }
+
     /// Follows the change of a transient attribute. An operator who sets the standby of an emptied node takes it over.
     /// One who ends it also removes the mark.
-    pub(in crate::cluster) fn update_marks(&mut self, node: &str, name: &str, value: Option<&str>) {
-        if name == UNSTEADY && Feature::AvoidsUnsteadyNodes.is_in(self.versions.level()) {
+    pub(in crate::cluster) fn update_marks(
+        &mut self,
+        node: &str,
+        name: &str,
+        value: Option<&str>,
+        news: &mut Vec<What>,
+    ) {
+        if [UNWRITABLE, STALLED, IMPAIRED].contains(&name) && value.is_none() && self.has_lives() {
+            self.forgive_refusals(node, news);
+        } else if name == UNSTEADY && Feature::AvoidsUnsteadyNodes.is_in(self.versions.level()) {
             remember(&mut self.cib, node, value.is_some());
         } else if name == STANDBY && is_emptied(&self.cib, node) {
             attributes::set_transient(&mut self.cib, node, EMPTIED, None);

@@ -8,6 +8,7 @@ use crate::cluster::nodes::unsteady::{STALLED, UNSTEADY, UNWRITABLE, is_emptied}
 use crate::controller::testing::loops::{CIB, runs_on, started};
 use crate::controller::testing::{Sim, settings};
 use crate::controller::{Input, Patience};
+use crate::orders::Outcome;
 use crate::policy::Engine;
 
 struct Machines {
@@ -388,6 +389,29 @@ fn a_node_whose_disk_stalls_only_gets_what_cannot_run_elsewhere() {
     assert_eq!(runs_on(&sim, "web"), ["n1"]);
     set(&mut sim, "n1", "standby", Some("on"));
     assert_eq!(runs_on(&sim, "web"), ["n3"]);
+}
+
+#[test]
+fn a_start_that_only_a_disk_has_refused_is_tried_again_after_its_repair() {
+    for (outcome, is_back) in
+        [(Outcome::unrecorded("it hangs"), true), (Outcome::error("it fails"), false)]
+    {
+        let mut sim = started(CIB);
+        sim.play();
+        for node in ["n1", "n2", "n3"] {
+            set(&mut sim, node, "standby", Some("on"));
+        }
+        set(&mut sim, "n3", STALLED, Some("true"));
+        sim.set_attribute(2, "standby", "off");
+        sim.play_but("start web");
+        let (node, order, _) = sim.find_agent(|_, it| it.resource == "web").unwrap();
+        sim.end_with(&node, &order, outcome);
+        sim.play_but("");
+        assert_eq!(runs_on(&sim, "web"), [""; 0]);
+        set(&mut sim, "n3", STALLED, None);
+        sim.play_but("");
+        assert_eq!(runs_on(&sim, "web") == ["n3"], is_back);
+    }
 }
 
 #[test]

@@ -9,7 +9,6 @@ use lockstep_base::bounded;
 use lockstep_base::exit::Exit;
 use lockstep_base::text::some_of;
 use lockstep_daemon::analysis::changes;
-use lockstep_daemon::analysis::drill::with_configuration;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::schema::{self, Version};
 use lockstep_model::cluster::is_in_force;
@@ -166,7 +165,7 @@ impl Application<'_> {
         proposal.check(&caused, consent)?;
         notes::remark_in(self.name, &Vec::from_iter(caused.into_iter().map(Into::into)));
 
-        let after = with_configuration(&before, &admitted.cib);
+        let after = review::configured(self.live, &before, &admitted.cib)?;
         let changes = in_words([&before, &cib], &secrets);
         own_schema.into_iter().for_each(|own| name_oldest_schema(&mut cib, own));
         let retirement = retire::needed(self.live, [present, &cib])?;

@@ -3,7 +3,7 @@
 use lockstep_base::clock;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::analysis::changes;
-use lockstep_daemon::analysis::drill::with_configuration;
+use lockstep_daemon::analysis::drill::try_configuration;
 use lockstep_daemon::api::types::{ConfigText, ConfigVersion};
 
 use super::{ReplaceArgs, retire};
@@ -74,7 +74,7 @@ pub(super) fn revert(version: Option<&str>, then: &ReplaceArgs) -> Outcome {
         return Err(Failure::new(Exit::Exists, "the configuration has just changed: try again"));
     }
     let wanted = parse_cib(&cib)?;
-    let after = with_configuration(&before, &wanted);
+    let after = try_configuration(&before, &wanted)?;
     let changes = changes::between(&before, &after).sentences;
     if changes.is_empty() {
         return output::print("there is nothing to undo\n");

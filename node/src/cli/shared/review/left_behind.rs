@@ -1,11 +1,7 @@
 //! Warns of a change that concerns a service which a node has left running when it was shut down.
 
-use std::sync::Arc;
-
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::view::left_behind::{self, Fate, LeftBehind};
-use lockstep_model::cluster::{Refusal, sandbox};
-use lockstep_model::policy::Engine;
 
 use crate::cli::shared::live::Live;
 
@@ -25,10 +21,4 @@ pub(super) fn danger(before: &Document, after: &Document) -> Option<String> {
         Some(format!("{service} may still run on {node}, which is shut down: {follows}"))
     });
     lines.reduce(|all, next| format!("{all}\n{next}"))
-}
-
-/// Why the cluster would refuse the change because of such a service.
-pub(super) fn refusal(before: &Document, after: &Document) -> Option<Refusal> {
-    left_behind::all(before).first()?;
-    sandbox::refusal_of(before, after, Arc::new(Engine))
 }
