@@ -35,13 +35,15 @@ stop_slow() { on "$1" lockstep resource disable slow; }
 await_idle() { on "$1" lockstep resource wait --quiet || true; }
 
 is_ready() {
+    local machine
+    # A machine that has lost packets is in standby, also when it returns from a fencing.
+    for machine in "${machines[@]}"; do ! $is_grey || on n1 lockstep node online "$machine" >/dev/null 2>&1 || return; done
     { [ "$service" != db ] || has_two_replicas; } && says n1 'survives the loss' lockstep status &&
         [ "$(on n1 lockstep node list | grep -c online)" = 3 ] && on n1 lockstep resource wait --quiet
 }
 
 # Without it, a machine that is fenced three times in a row would be held out of the cluster.
 tidy_up() {
-    for machine in "${machines[@]}"; do ! $is_grey || await on n1 lockstep node online "$machine" >/dev/null 2>&1; done
     for machine in "${machines[@]}"; do await on n1 lockstep resource cleanup --node "$machine" --wait >/dev/null 2>&1; done
 }
 
