@@ -396,7 +396,7 @@ fn a_start_that_only_a_disk_has_refused_is_tried_again_after_its_repair() {
     for (outcome, is_back) in
         [(Outcome::unrecorded("it hangs"), true), (Outcome::error("it fails"), false)]
     {
-        let mut sim = started(CIB);
+        let mut sim = started(&CIB.replace(r#"fatal" value="false"#, r#"fatal" value="true"#));
         sim.play();
         for node in ["n1", "n2", "n3"] {
             set(&mut sim, node, "standby", Some("on"));
