@@ -22,6 +22,7 @@ mod restricted;
 pub(crate) mod rollout;
 mod settings;
 mod stalled;
+mod surplus;
 #[cfg(test)]
 mod tests;
 mod tickets;
@@ -260,6 +261,7 @@ impl Seen<'_> {
         stalled::add_idle(self, past, &mut overview);
         settings::add(self, &mut overview);
         checks::add(self, &mut overview);
+        surplus::add(self, &mut overview);
         tickets::add(self, &mut overview);
         gateways::add(self, &mut overview);
         overview.problems.extend(rollout::problem(past));

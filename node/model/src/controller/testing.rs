@@ -77,6 +77,7 @@ pub struct Sim {
     mail: VecDeque<Parcel>,
 
     /// Exit codes that replace those of working agents, by operation: for example `stop web` or `probe db`.
+    /// `probe db on n3` only concerns that node.
     pub codes: BTreeMap<&'static str, i32>,
     /// The time that a task takes in [`Sim::run`], if longer than one round.
     pub durations_ms: BTreeMap<&'static str, u64>,

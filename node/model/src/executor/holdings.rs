@@ -219,6 +219,35 @@ impl Holdings {
         Answer::of(runs)
     }
 
+    /// Whether an agent says that a service cannot run here at all, although it has run here since the boot and was not
+    /// stopped. Then the agent has not looked: a process outlives its program and its configuration.
+    pub(super) fn is_overlooked(&self, resource: &str, outcome: &Outcome) -> bool {
+        let has_run = |holding: &Holding| {
+            says_running(&holding.report.outcome)
+                && holding.operation().is_some_and(|it| !started_by(it).is_device())
+        };
+        says_impossible(outcome)
+            && self.runs(resource)
+            && self.held.get(resource).is_some_and(has_run)
+    }
+
+    /// The result of an order as the cluster has to see it. The engine takes a service for stopped whose probe has
+    /// [overlooked](Self::is_overlooked) it.
+    pub(super) fn judge(&self, order: &Order, outcome: Outcome) -> Outcome {
+        let is_probe =
+            matches!(&order.work, Work::Operate(it) if it.task == "monitor" && it.interval_ms == 0);
+        if !is_probe || !self.is_overlooked(order.work.resource(), &outcome) {
+            return outcome;
+        }
+        let why = match outcome.reason.as_str() {
+            "" => format!("exit code {}", outcome.code.0),
+            reason => reason.to_owned(),
+        };
+        let Outcome { code, status, reason, .. } =
+            Outcome::error(format!("it may still run, and its agent cannot look ({why})"));
+        Outcome { code, status, reason, ..outcome }
+    }
+
     /// Gives an operation to the agent that has to do it.
     pub(super) fn assign(&self, operation: &mut Operation) -> Recipient {
         let task = operation.task.as_str();
@@ -348,6 +377,11 @@ fn says_running(outcome: &Outcome) -> bool {
     const RUNNING: [ResultCode; 3] =
         [ResultCode::OK, ResultCode::RUNNING_PROMOTED, ResultCode::FAILED_PROMOTED];
     outcome.status == Status::Done && RUNNING.contains(&outcome.code.effective())
+}
+
+fn says_impossible(outcome: &Outcome) -> bool {
+    matches!(outcome.code, ResultCode::NOT_INSTALLED | ResultCode::INVALID_PARAMETER)
+        || matches!(outcome.status, Status::NotInstalled | Status::NotSupported)
 }
 
 fn says_stopped(outcome: &Outcome) -> bool {

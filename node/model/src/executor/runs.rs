@@ -175,11 +175,12 @@ impl Executor {
             JobKind::Order(order) => match self.recipient(order) {
                 Recipient::Final | Recipient::Nobody => {
                     self.repeat(now_ms, order, &outcome);
-                    self.finish(order, outcome, out);
+                    self.finish(order, self.holdings.judge(order, outcome), out);
                 }
                 Recipient::Holder => self.end_question(&resource, job, outcome, out),
             },
             JobKind::Repeat(key) => self.end_repeat(now_ms, key, outcome, out),
+            JobKind::Look(_) if self.holdings.is_overlooked(&resource, &outcome) => {}
             JobKind::Look(_) => match self.holdings.look(&resource, &outcome) {
                 Answer::MayRun => {
                     self.found_ms = Some(now_ms);

@@ -66,7 +66,7 @@ impl Tenant {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 pub struct SignOff {
     pub tenant: Tenant,
-    /// The services that it leaves behind.
+    /// The services that it leaves behind. The task of a primary is `promote`.
     pub running: Services,
     /// The resources that have stopped, although the log may not say so.
     pub stopped: BTreeSet<String>,

@@ -6,6 +6,7 @@ use lockstep_base::text::listed;
 use lockstep_engine::Severity;
 use lockstep_engine::explain::quoted;
 use lockstep_model::cluster::nodes::unsteady;
+use lockstep_model::cluster::status;
 use lockstep_model::controller::health::{Disk, Path, STALL_MS, Survey};
 
 use super::{Knowledge, controllers};
@@ -32,7 +33,7 @@ pub(super) fn add(known: &Knowledge, all: &mut Vec<Problem>) {
             problem.take_remedy_of(cause);
         }
     }
-    let marked: BTreeSet<&str> = unsteady::marked(&known.cib).collect();
+    let marked = unsteady::marked(&known.cib).chain(unsteady::marked_and_away(&known.cib));
     let dropping: BTreeSet<&str> =
         health.unsteady.iter().map(String::as_str).chain(marked).collect();
     let found = causes
@@ -137,18 +138,24 @@ fn of_paths(paths: &BTreeSet<Path>, what: &str) -> Option<Problem> {
 }
 
 fn dropping_out(known: &Knowledge, node: &str) -> Problem {
-    let problem = Problem::new(Severity::Warning, format!("{node} keeps dropping out")).at(node);
-    let cause = "its connections lost many packets or broke repeatedly";
+    let cib = &known.cib;
     let advice = "repair the network: look for lost packets, and for pauses of the machine";
-    if !unsteady::is_emptied(&known.cib, node) {
+    let problem = Problem::new(Severity::Warning, format!("{node} keeps dropping out"))
+        .at(node)
+        .because("its connections lost many packets or broke repeatedly")
+        .advised(advice);
+    let standby = if unsteady::is_emptied(cib, node) {
+        "is in standby"
+    } else if unsteady::marked_and_away(cib).any(|away| away == node) {
+        "will be in standby after its return,"
+    } else if !status::has_connection(cib, node) {
+        return problem;
+    } else {
         return problem
-            .because(&format!(
-                "{cause}; it stays in use, because some service could not run elsewhere"
-            ))
-            .advised(advice);
-    }
+            .continued("; it stays in use, because some service could not run elsewhere");
+    };
     problem
-        .because(&format!("{cause}, so it is in standby until it has been steady for five minutes"))
+        .continued(&format!(", so it {standby} until it has been steady for five minutes"))
         .advised(format!("{advice}. To use it again at once:"))
         .helped_by(format!("lockstep node online {}", quoted(node)))
 }

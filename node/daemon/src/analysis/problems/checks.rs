@@ -1,13 +1,11 @@
-//! Problems that the checks of machines have found, and services that run twice, or did.
+//! Problems that the checks of machines have found.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use lockstep_engine::Severity;
-use lockstep_engine::config::Variant;
 use lockstep_engine::explain::quoted;
 use lockstep_model::checks::{self, Finding, Subject, Verdict};
-use lockstep_model::cluster::probes::duplicates;
 use lockstep_model::cluster::{base_name, status};
 use lockstep_model::edit;
 
@@ -44,8 +42,6 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
             .filter_map(|(verdict, nodes)| defect(seen, &subject, &verdict, nodes));
         overview.problems.extend(described);
     }
-    overview.problems.extend(duplicates::all(seen.cib).into_iter().map(ran_twice));
-    overview.problems.extend(running_twice(seen));
 }
 
 /// The problem of the nodes that have found this; `None` if it is not a defect.
@@ -164,36 +160,4 @@ pub(crate) fn little_space(node: &str, folder: &str, bytes: u64) -> Problem {
         .at(node)
         .helped_by(format!("df -h {}", quoted(folder)))
         .advised(format!("free some space on {node}. This shows the file system:"))
-}
-
-/// The services that run on several nodes, and that no plan will stop.
-fn running_twice<'a>(seen: &'a Seen<'_>) -> impl Iterator<Item = Problem> + 'a {
-    let state = &seen.cluster.state;
-    state.resources.enumerate().filter_map(|(id, resource)| {
-        let found = &state.resource_states[id];
-        let is_meant = matches!(resource.variant, Variant::Primitive(_))
-            && !(found.managed || found.failed)
-            && found.partial_migration.is_none();
-        let online = found.active_on.iter().filter(|on| is_meant && state.node_states[**on].online);
-        let nodes = Vec::from_iter(online.map(|on| state.nodes[*on].name.clone()));
-        let id = &resource.config_id;
-        (nodes.len() > 1).then(|| {
-            let problem = Problem::new(Severity::Error, format!("{id} runs on {}", listed(&nodes)))
-                .because("it is unmanaged, so the cluster stops none of them")
-                .of(id)
-                .advised("stop it by hand on all nodes but one. Then:")
-                .helped_by(format!("lockstep resource refresh {}", quoted(id)));
-            Problem { nodes, ..problem }
-        })
-    })
-}
-
-fn ran_twice(found: duplicates::Duplicate<'_>) -> Problem {
-    let duplicates::Duplicate { resource, node, others } = found;
-    Problem::new(Severity::Warning, format!("{resource} was running twice"))
-        .because(&format!("it was found on {node}, while it also ran on {others}"))
-        .of(resource)
-        .at(node)
-        .advised(format!("check its data, and keep it from starting at boot on {node}. Then:"))
-        .helped_by(format!("lockstep resource cleanup {}", quoted(resource)))
 }

@@ -164,7 +164,10 @@ fn within(seen: &Seen<'_>, top: ResourceId) -> Vec<Down> {
     }
     match &seen.cluster.state.resources[top].variant {
         Variant::Clone(clone)
-            if clone.promotable && !is_promoted(seen, &wanted) && !is_starting(seen, top) =>
+            if clone.promotable
+                && !is_promoted(seen, &wanted)
+                && !has_unmanaged_primary(seen, top)
+                && !is_starting(seen, top) =>
         {
             vec![not_promoted(seen, top)]
         }
@@ -238,6 +241,17 @@ fn not_promoted(seen: &Seen<'_>, clone: ResourceId) -> Down {
 fn is_promoted(seen: &Seen<'_>, instances: &[ResourceId]) -> bool {
     let mut may_be = instances.iter().filter(|id| may_be_promoted(seen, **id)).peekable();
     may_be.peek().is_none() || may_be.any(|id| role_then(seen, *id) == Role::Promoted)
+}
+
+/// Whether a clone has a working primary that the cluster leaves alone.
+fn has_unmanaged_primary(seen: &Seen<'_>, clone: ResourceId) -> bool {
+    let state = &seen.cluster.state;
+    parts(seen, clone).into_iter().any(|id| {
+        let found = &state.resource_states[id];
+        (found.role == Role::Promoted && !found.failed)
+            && !seen.decided.transition.draft.resource[id].managed
+            && found.active_on.iter().any(|on| state.node_states[*on].online)
+    })
 }
 
 pub(super) fn may_be_promoted(seen: &Seen<'_>, instance: ResourceId) -> bool {

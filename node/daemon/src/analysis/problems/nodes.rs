@@ -212,6 +212,9 @@ fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
         None => format!("{name} was fenced{by}, and has not come back"),
     };
     let mut problem = start(Problem::new(Severity::Warning, text));
+    if past.had_bad_disk(fencing) {
+        problem = problem.continued("; it had been unable to write to its disk");
+    }
     if fencing.action == "off" {
         problem = problem.advised(format!("to bring it back, switch {name} on. Then, there:"));
     }

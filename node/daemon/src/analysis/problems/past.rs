@@ -183,6 +183,11 @@ impl Past {
         self.before(fencing)?.promoted_on(&fencing.target)
     }
 
+    /// Whether a node could not write to its disk when it was fenced.
+    pub(super) fn had_bad_disk(&self, fencing: &FencingRecord) -> bool {
+        self.before(fencing).is_some_and(|before| before.had_bad_disk(&fencing.target))
+    }
+
     fn before(&self, fencing: &FencingRecord) -> Option<&BeforeFencing> {
         self.fencings.iter().find(|(record, _)| record == fencing).map(|(_, before)| before)
     }

@@ -14,6 +14,7 @@ struct Told<'t> {
     n2: (&'t str, &'t str),
     /// The history on n1.
     history: &'t str,
+    history_of_n2: &'t str,
 }
 
 const HERE: &str = r#"in_ccm="1" crmd="1" join="member" expected="member""#;
@@ -22,7 +23,14 @@ const POWER: &str = r#"<primitive id="power" class="stonith" type="fence_ipmilan
 
 impl Default for Told<'_> {
     fn default() -> Self {
-        Self { options: "", resources: WEB, constraints: "", n2: ("", HERE), history: "" }
+        Self {
+            options: "",
+            resources: WEB,
+            constraints: "",
+            n2: ("", HERE),
+            history: "",
+            history_of_n2: "",
+        }
     }
 }
 
@@ -36,15 +44,22 @@ impl Told<'_> {
     }
 
     fn problems(&self, fencings: &[FencingRecord]) -> Vec<Problem> {
-        let Self { options, resources, constraints, n2: (attributes, state), history } = self;
+        let Self {
+            options,
+            resources,
+            constraints,
+            n2: (attributes, state),
+            history,
+            history_of_n2,
+        } = self;
         let text = format!(
             r#"<cib validate-with="pacemaker-4.0" have-quorum="1" dc-uuid="1"><configuration>
             <crm_config><cluster_property_set id="o">{options}</cluster_property_set></crm_config>
             <nodes><node id="1" uname="n1"/><node id="2" uname="n2">{attributes}</node></nodes>
             <resources>{resources}{POWER}</resources><constraints>{constraints}</constraints></configuration>
             <status><node_state id="1" uname="n1" {HERE}><lrm id="1"><lrm_resources>{history}</lrm_resources></lrm>
-            </node_state><node_state id="2" uname="n2" {state}><lrm id="2"><lrm_resources/></lrm></node_state>
-            </status></cib>"#
+            </node_state><node_state id="2" uname="n2" {state}><lrm id="2">
+            <lrm_resources>{history_of_n2}</lrm_resources></lrm></node_state></status></cib>"#
         );
         let cib = Document::parse(text.as_bytes(), &Limits::default()).expect("it is XML");
         problems(&cib, Timestamp::utc(NOW), fencings)
@@ -66,26 +81,40 @@ fn failed(task: &str, code: i32, said: &str) -> String {
     )
 }
 
+fn done(task: &str) -> String {
+    failed(task, 0, "").replace("web_last_failure_0", "web_last_0")
+}
+
 #[test]
-fn an_unmanaged_service_on_two_nodes_is_an_error() {
-    let history = failed("start", 0, "").replace("web_last_failure_0", "web_last_0");
-    let state = |id| {
-        format!(
-            r#"<node_state id="{id}" uname="n{id}" {HERE}><lrm id="{id}"><lrm_resources>{history}</lrm_resources></lrm></node_state>"#
-        )
+fn only_surplus_services_that_no_plan_ends_are_problems() {
+    let clone = |most| {
+        let options = pair("promotable", "true") + &pair("promoted-max", most);
+        format!(r#"<clone id="c"><meta_attributes id="m">{options}</meta_attributes>{WEB}</clone>"#)
     };
-    let text = format!(
-        r#"<cib validate-with="pacemaker-4.0" have-quorum="1" dc-uuid="1"><configuration>
-        <crm_config><cluster_property_set id="o">{}</cluster_property_set></crm_config>
-        <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes>
-        <resources>{WEB}{POWER}</resources><constraints/></configuration><status>{}{}</status></cib>"#,
-        pair("maintenance-mode", "true"),
-        state(1),
-        state(2)
+    let everywhere = (pair("maintenance-mode", "true"), String::new());
+    let maintenance = pair("maintenance", "true");
+    let on_n2 = (
+        String::new(),
+        format!(r#"<instance_attributes id="a">{maintenance}</instance_attributes>"#),
     );
-    let cib = Document::parse(text.as_bytes(), &Limits::default()).expect("it is XML");
-    let worst = problems(&cib, Timestamp::utc(NOW), &[]).remove(0);
-    assert_eq!((worst.severity, worst.headline()), (Severity::Error, "web runs on n1 and n2"));
+    let nowhere = Default::default();
+    for (resources, (options, n2), tasks, expected) in [
+        (WEB, &everywhere, ["start", "start"], Some("web runs on n1 and n2")),
+        (&clone("1"), &everywhere, ["promote", "promote"], Some("c is promoted on n1 and n2")),
+        (&clone("2"), &everywhere, ["promote", "promote"], None),
+        (&clone("1"), &on_n2, ["start", "promote"], None),
+        ("", &on_n2, ["stop", "start"], Some("web was deleted, and may still run on n2")),
+        ("", &everywhere, ["stop", "start"], Some("web was deleted, and may still run on n2")),
+        ("", &nowhere, ["stop", "start"], None),
+    ] {
+        let [history, history_of_n2] = &tasks.map(done);
+        let told =
+            Told { options, resources, n2: (n2, HERE), history, history_of_n2, ..Told::default() };
+        let problems = told.problems(&[]);
+        let found =
+            problems.iter().map(Problem::headline).find(|it| !it.ends_with("in maintenance"));
+        assert_eq!(found, expected, "{resources} {tasks:?}");
+    }
 }
 
 #[test]

@@ -41,6 +41,7 @@ pub(super) struct Store {
     files: Arc<Mutex<Files>>,
     /// When the latest write has begun.
     began: Instant,
+    /// Whether the latest write has failed or timed out. The journal cannot be asked while a write hangs.
     is_behind: bool,
     /// The tenancy that is known to be on the disk.
     tenancy: Option<Tenancy>,
@@ -132,8 +133,9 @@ impl Store {
         if self.is_behind {
             files.journal.fall_behind();
         }
-        let is_long = !self.is_behind && files.journal.size() > COMPACT_FROM;
-        let checkpoint = if self.is_behind || is_long { core.checkpoint() } else { Vec::new() };
+        let is_behind = files.journal.is_behind();
+        let is_long = !is_behind && files.journal.size() > COMPACT_FROM;
+        let checkpoint = if is_behind || is_long { core.checkpoint() } else { Vec::new() };
         let records = records.to_vec();
         self.write(until, move || {
             files.journal.record(&records, || checkpoint.clone())?;

@@ -7,6 +7,7 @@ use lockstep_engine::parse::{Document, Limits, SharedText};
 
 use super::records::FencingRecord;
 use crate::cluster::Cluster;
+use crate::cluster::nodes::unsteady::{STALLED, UNWRITABLE};
 use crate::cluster::status::{self, attributes, fencing_request};
 use crate::cluster::view::{self, Role};
 
@@ -72,6 +73,16 @@ impl BeforeFencing {
             resource.active.iter().any(|on| on.node == node && on.role == Role::Promoted)
         });
         promoted.map(|resource| resource.id)
+    }
+
+    /// Whether the node's executor had reported that it could not write to its disk.
+    #[doc(hidden)]
+    pub fn had_bad_disk(&self, node: &str) -> bool {
+        self.inputs().any(|cib| {
+            [UNWRITABLE, STALLED]
+                .iter()
+                .any(|mark| attributes::of_last_life(&cib, node, mark).is_some())
+        })
     }
 
     fn inputs(&self) -> impl Iterator<Item = Document> {

@@ -1,5 +1,7 @@
 //! Services that stay on a node which has left.
 
+mod histories;
+
 use std::collections::BTreeSet;
 
 use lockstep_engine::config::Role;
@@ -144,26 +146,6 @@ impl Cluster {
         for (resource, service) in self.active_resources(node) {
             if service.is_device() || stopped.contains(&resource) {
                 status::forget_resource(&mut self.cib, node, &resource);
-            }
-        }
-    }
-
-    /// Makes sure that the engine sees the services of all parked nodes, whatever has happened to their histories.
-    pub(in crate::cluster) fn show_all_parked_services(&mut self) {
-        let parked = self.lives.iter().filter(|(_, life)| matches!(life.phase, Phase::Parked(_)));
-        for node in parked.map(|(node, _)| node.clone()).collect::<Vec<_>>() {
-            self.show_parked_services(&node);
-        }
-    }
-
-    pub(super) fn show_parked_services(&mut self, node: &str) {
-        let Some(Phase::Parked(services)) = self.lives.get(node).map(|life| life.phase.clone())
-        else {
-            return;
-        };
-        for (resource, service) in &services {
-            if !status::last_change_failed(&self.cib, node, resource) {
-                self.show_as_running(node, resource, service);
             }
         }
     }

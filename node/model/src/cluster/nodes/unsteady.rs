@@ -30,7 +30,7 @@ pub const IMPAIRED: &str = "#impaired";
 #[doc(hidden)]
 pub const UNWRITABLE: &str = "#unwritable";
 
-/// The transient attribute of a worker whose disk does not answer. A stop would wait for it, so it is not emptied.
+/// The transient attribute of a worker whose disk does not answer. That is mostly over soon, so it is not emptied.
 #[doc(hidden)]
 pub const STALLED: &str = "#stalled";
 
@@ -45,6 +45,16 @@ const REMEMBERED: &str = "lockstep-unsteady";
 /// The nodes that have the mark.
 pub fn marked(cib: &Document) -> impl Iterator<Item = &str> {
     with_attribute(cib, UNSTEADY)
+}
+
+/// The nodes that are away, and get the mark again when they return.
+#[doc(hidden)]
+pub fn marked_and_away(cib: &Document) -> impl Iterator<Item = &str> {
+    remembered(cib).filter(|node| !status::has_connection(cib, node))
+}
+
+fn remembered(cib: &Document) -> impl Iterator<Item = &str> {
+    status::states(cib).filter_map(|(node, state)| cib.attr(state, REMEMBERED).map(|_| node))
 }
 
 /// The nodes that have the mark [`IMPAIRED`].
@@ -93,10 +103,8 @@ pub(super) fn remember(cib: &mut Document, node: &str, is_unsteady: bool) {
 }
 
 fn mark_returned_nodes(cib: &mut Document) {
-    let returned = status::states(cib).filter(|(node, state)| {
-        cib.attr(*state, REMEMBERED).is_some() && status::has_connection(cib, node)
-    });
-    for node in Vec::from_iter(returned.map(|(node, _)| node.to_owned())) {
+    let returned = remembered(cib).filter(|node| status::has_connection(cib, node));
+    for node in Vec::from_iter(returned.map(str::to_owned)) {
         attributes::set_transient(cib, &node, UNSTEADY, Some("true"));
     }
 }
@@ -204,11 +212,21 @@ impl Cluster {
             self.forgive_refusals(node, news);
         } else if name == UNSTEADY && Feature::AvoidsUnsteadyNodes.is_in(self.versions.level()) {
             remember(&mut self.cib, node, value.is_some());
-        } else if name == STANDBY && is_emptied(&self.cib, node) {
+        } else if name == STANDBY
+            && (is_emptied(&self.cib, node) || marked_and_away(&self.cib).any(|it| it == node))
+        {
             attributes::set_transient(&mut self.cib, node, EMPTIED, None);
             if value.is_none() {
                 attributes::set_transient(&mut self.cib, node, UNSTEADY, None);
-                remember(&mut self.cib, node, false);
+                if remembered(&self.cib).any(|it| it == node) {
+                    remember(&mut self.cib, node, false);
+                    status::bump(&mut self.cib, "num_updates");
+                    news.push(What::Attribute {
+                        node: node.into(),
+                        name: UNSTEADY.into(),
+                        value: None,
+                    });
+                }
             }
         }
     }

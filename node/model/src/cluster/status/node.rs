@@ -262,7 +262,8 @@ pub(in crate::cluster) fn is_remote_state(cib: &Document, name: &str) -> bool {
 }
 
 /// Whether the connection to a remote node was established, and was neither stopped nor fenced since.
-pub(in crate::cluster) fn has_connection(cib: &Document, name: &str) -> bool {
+#[doc(hidden)]
+pub fn has_connection(cib: &Document, name: &str) -> bool {
     let since = find_state(cib, name).and_then(|state| cib.attr(state, "in_ccm"));
     !matches!(since, None | Some("0" | "false"))
 }

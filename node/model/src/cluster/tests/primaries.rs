@@ -1,5 +1,6 @@
 //! Primaries that may not be demoted, with the real engine.
 
+use crate::cluster::command::{Cleanup, Command};
 use crate::controller::testing::Sim;
 
 const INSTANCE: &str = r#"<primitive id="db" class="ocf" provider="lockstep" type="Stateful"/>"#;
@@ -44,6 +45,50 @@ fn no_second_primary_is_promoted_beside_one_in_maintenance() {
             assert_eq!(play(cib(instance, false, 3, "n3", "")), [2], "{case}");
             assert_eq!(play(cib(instance, true, instances, "n1", rule)), [0; 0], "{case}");
             assert_eq!(play(cib(instance, false, instances, "n1", ban)).len(), 1, "{case}");
+        }
+    }
+}
+
+/// The ways in which the cluster comes to ask n3 about its services again.
+const QUESTIONS: [fn(&mut Sim); 3] = [
+    |sim| sim.commit(Command::Cleanup { what: Cleanup { everything: true, ..Cleanup::default() } }),
+    |sim| {
+        sim.stop_machine(2);
+        sim.run(3_000);
+        sim.boot_machine(2);
+    },
+    |sim| {
+        sim.kill_executor(2);
+        sim.run_executor(2);
+    },
+];
+
+#[test]
+fn a_probe_that_fails_in_maintenance_changes_nothing_elsewhere() {
+    let cib = |maintenance, primary| {
+        let web =
+            r#"<primitive id="web" class="ocf" provider="lockstep" type="Dummy"/></resources>"#;
+        let near = r#"<rsc_location id="w" rsc="web" node="n3" score="100"/>"#;
+        cib(INSTANCE, maintenance, 3, primary, near).replace("</resources>", web)
+    };
+    let cases = (1..=5).flat_map(|code| ["n1", "n3"].map(|primary| (code, primary)));
+    for (code, primary) in cases {
+        for (way, ask) in QUESTIONS.iter().enumerate() {
+            let mut sim = Sim::machines(3);
+            for maintenance in [false, true] {
+                sim.configure_as(&cib(maintenance, primary));
+                sim.run(5_000);
+            }
+            let before = (sim.services.clone(), sim.promoted.clone());
+            assert_eq!(before.1, [(primary.to_owned(), "db".to_owned())].into());
+            sim.codes.extend([("probe db on n3", code), ("probe web on n3", code)]);
+            for (step, change) in [*ask, |sim| sim.stop_machine(2), QUESTIONS[0]].iter().enumerate()
+            {
+                change(&mut sim);
+                sim.run(15_000);
+                let after = (sim.services.clone(), sim.promoted.clone());
+                assert_eq!(after, before, "code {code}, way {way}, step {step}");
+            }
         }
     }
 }

@@ -36,25 +36,33 @@ impl Reset {
     }
 }
 
-/// Since when this controller has known each due fencing that a watchdog carries out, in milliseconds.
+/// The due fencings that watchdogs carry out.
 #[derive(Debug, Default)]
-pub(in crate::controller) struct Countdowns(BTreeMap<OrderKey, u64>);
+pub(in crate::controller) struct Countdowns {
+    /// Since when this controller has known each of them, in milliseconds.
+    since_ms: BTreeMap<OrderKey, u64>,
+    /// The index of the state that has them. To find them, the whole configuration has to be read.
+    index: u64,
+}
 
 impl Countdowns {
     pub(in crate::controller) fn update(&mut self, cluster: &Cluster, now: Moment) {
-        let earlier = std::mem::take(&mut self.0);
+        if std::mem::replace(&mut self.index, cluster.index()) == cluster.index() {
+            return;
+        }
+        let earlier = std::mem::take(&mut self.since_ms);
         let Some(plan) = cluster.transition() else { return };
         for synapse in plan.due_elsewhere() {
             if wait_ms(plan.action(synapse), cluster, false).is_some() {
                 let key = plan.order_of(synapse);
-                self.0.insert(key, earlier.get(&key).copied().unwrap_or(now.monotonic_ms));
+                self.since_ms.insert(key, earlier.get(&key).copied().unwrap_or(now.monotonic_ms));
             }
         }
     }
 
     /// The wait for the reset that has this order.
     pub(in crate::controller) fn reset(&self, key: OrderKey, wait_ms: u64, now: Moment) -> Reset {
-        let since_ms = self.0.get(&key).copied().unwrap_or(now.monotonic_ms);
+        let since_ms = self.since_ms.get(&key).copied().unwrap_or(now.monotonic_ms);
         Reset { since_ms, until_ms: since_ms.saturating_add(wait_ms), proposed: false }
     }
 }

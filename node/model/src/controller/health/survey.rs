@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::moment::Moment;
 
-use super::{BROKEN_AFTER_MS, Disk, Health};
+use super::{BROKEN_AFTER_MS, Disk, Health, MEMORY_MS, is_within};
 use crate::cluster::nodes::unsteady::UNSTEADY;
 use crate::cluster::status::attributes;
 use crate::controller::Controller;
@@ -117,6 +117,12 @@ impl Controller {
         }
         let narrow = std::mem::take(&mut survey.narrow);
         survey.narrow = &narrow - &survey.cuts();
+        // A machine may be fenced because of its disk, and then it cannot say so any more.
+        for (node, (last, at_ms)) in &self.observations.others {
+            if last.disk == Disk::Pauses && is_within(MEMORY_MS, *at_ms, now) {
+                survey.disks.entry(node.clone()).or_insert(Disk::HasPaused);
+            }
+        }
         let told = fresh.values().flat_map(|report| report.failed_disks.clone());
         let told = told.filter(|(node, _)| !fresh.contains_key(node.as_str()));
         for (node, error) in told.chain(self.observations.failed_disks()) {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::*;
 use crate::cluster::command::{Command, Entry, Lifetime};
-use crate::cluster::nodes::unsteady::{STALLED, UNSTEADY, UNWRITABLE, is_emptied};
+use crate::cluster::nodes::unsteady::{STALLED, UNSTEADY, UNWRITABLE, is_emptied, marked_and_away};
 use crate::controller::testing::loops::{CIB, runs_on, started};
 use crate::controller::testing::{Sim, settings};
 use crate::controller::{Input, Patience};
@@ -359,6 +359,33 @@ fn an_unsteady_node_stays_empty_after_a_boot() {
     assert!(is_emptied(sim.leading().cluster().cib(), "n3"));
     set(&mut sim, "n3", "standby", None);
     assert_eq!(runs_on(&sim, "web"), ["n3"]);
+}
+
+#[test]
+fn an_operator_ends_the_standby_of_an_unsteady_node_while_it_is_away() {
+    let mut sim = started(CIB);
+    sim.name_tenure("n3");
+    sim.play();
+    set(&mut sim, "n3", UNSTEADY, Some("true"));
+    sim.power_off("n3");
+    sim.play_but("");
+    assert!(marked_and_away(sim.leading().cluster().cib()).eq(["n3"]));
+    set(&mut sim, "n3", "standby", None);
+    sim.boot("n3", 2);
+    sim.play_but("");
+    assert_eq!(runs_on(&sim, "web"), ["n3"]);
+}
+
+#[test]
+fn a_disk_that_hangs_is_still_named_after_its_machine_is_off() {
+    let mut all = Machines::new(2);
+    all.run(1);
+    all.step(1, Input::Measured(Measured::Disk(Disk::Pauses)));
+    all.cuts = vec![[0, 1]];
+    all.run(10);
+    assert_eq!(all.surveys()[0].disks, [(name(1), Disk::HasPaused)].into());
+    all.run(MEMORY_MS / 1_000);
+    assert_eq!(all.surveys()[0].disks, [].into());
 }
 
 #[test]

@@ -134,7 +134,8 @@ impl Sim {
             "fence" => self.clear_services(operation.parameter("plug").expect("a target")),
             _ => {}
         }
-        let code = self.codes.get(&*describe(operation)).copied().unwrap_or(code);
+        let names = [format!("{} on {node}", describe(operation)), describe(operation)];
+        let code = names.iter().find_map(|name| self.codes.get(&**name)).copied().unwrap_or(code);
         let mut outcome = Outcome::new(ResultCode(code), Status::Done, "");
         // This agent accepts all changes of its parameters while it runs.
         let reloads = operation.agent.kind == "Stateful" && operation.interval_ms == 0;

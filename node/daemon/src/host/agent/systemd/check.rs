@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use lockstep_model::checks::Verdict;
 use lockstep_model::orders::{Operation, Outcome};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::manager::ManagerError;
-use super::{Systemd, read_error, unit};
+use super::{ASK_AGAIN, Systemd, read_error, unit};
 use crate::host::agent::check::{fails, needs};
 
 impl Systemd {
@@ -19,12 +20,21 @@ impl Systemd {
     ) -> Verdict {
         let kind = &operation.agent.kind;
         let limit = Duration::from_millis(operation.timeout_ms);
-        match tokio::time::timeout(limit, self.inspect(unit::name(kind), storage)).await {
+        let (unit, until) = (unit::name(kind), Instant::now() + limit);
+        let mut found = timeout_at(until, self.inspect(unit.clone(), storage)).await;
+        // A start would wait that long for a bus that restarts, and then fail.
+        while matches!(found, Ok(Err(ManagerError::Disconnected)))
+            && Instant::now() + 2 * ASK_AGAIN < until
+        {
+            sleep(ASK_AGAIN).await;
+            found = timeout_at(until, self.inspect(unit.clone(), storage)).await;
+        }
+        match found {
             Ok(Ok(verdict)) => verdict,
-            Ok(Err(error @ (ManagerError::NoUnit(_) | ManagerError::NoConnection(_)))) => {
-                fails(read_error(kind, &error))
+            Ok(Err(error @ ManagerError::Refused(_))) => {
+                Verdict::Unchecked { why: error.to_string() }
             }
-            Ok(Err(error)) => Verdict::Unchecked { why: error.to_string() },
+            Ok(Err(error)) => fails(read_error(kind, &error)),
             Err(_) => Verdict::Unchecked { why: "systemd does not answer".to_owned() },
         }
     }

@@ -1,0 +1,87 @@
+//! Shows the engine the services of parked nodes, whatever has happened to their histories.
+
+use lockstep_engine::config::{Role, Variant, resolve};
+use lockstep_engine::time::Timestamp;
+
+use crate::cluster::life::Phase;
+use crate::cluster::plans::policy::guarded;
+use crate::cluster::{Cluster, base_name, status};
+use crate::orders::{KnownRole, Remains};
+
+/// The attribute of a history that only shows a primary because the role is unknown.
+const ASSUMED: &str = "lockstep-assumed-primary";
+
+impl Cluster {
+    pub(in crate::cluster) fn show_all_parked_services(&mut self) {
+        let parked = self.lives.iter().filter(|(_, life)| matches!(life.phase, Phase::Parked(_)));
+        for node in parked.map(|(node, _)| node.clone()).collect::<Vec<_>>() {
+            self.show_parked_services(&node);
+        }
+    }
+
+    pub(in crate::cluster) fn show_parked_services(&mut self, node: &str) {
+        let Some(Phase::Parked(services)) = self.lives.get(node).map(|life| life.phase.clone())
+        else {
+            return;
+        };
+        for (resource, service) in &services {
+            if status::last_change_failed(&self.cib, node, resource) {
+                continue;
+            }
+            if self.is_promotable(resource) {
+                self.show_parked_instance(node, resource, service);
+            } else {
+                self.show_as_running(node, resource, service);
+            }
+        }
+    }
+
+    /// An instance of unknown role counts as a primary until all primaries are known to be elsewhere. So none is promoted
+    /// beside it, and none is demoted for its sake.
+    fn show_parked_instance(&mut self, node: &str, resource: &str, service: &Remains) {
+        let is_unknown = match self.known_role(node, resource) {
+            None | Some(Role::Stopped) => true,
+            Some(Role::Promoted) => false,
+            Some(_) => service.task == "promote",
+        };
+        if !is_unknown {
+            return;
+        }
+        let is_primary = self.lacks_primary(resource);
+        let role = if is_primary { KnownRole::Promoted } else { KnownRole::Unpromoted };
+        let mut cib = std::mem::replace(&mut self.cib, status::empty_cib());
+        self.assume_role(&mut cib, node, resource, service, role);
+        if is_primary && let Some(history) = status::resource_history(&cib, node, resource) {
+            cib.set_attr(history, ASSUMED, "true");
+        }
+        self.cib = cib;
+    }
+
+    fn known_role(&self, node: &str, resource: &str) -> Option<Role> {
+        let history = status::resource_history(&self.cib, node, resource)?;
+        self.cib.attr(history, ASSUMED).is_none().then(|| self.role_on(&self.cib, node, resource))
+    }
+
+    /// Whether fewer primaries of a service are known than it may have.
+    fn lacks_primary(&self, resource: &str) -> bool {
+        let (cib, service) = (&self.cib, base_name(resource));
+        let primaries = status::states(cib).flat_map(|(node, state)| {
+            status::histories(cib, state).filter(move |(name, _)| {
+                base_name(name) == service && self.known_role(node, name) == Some(Role::Promoted)
+            })
+        });
+        primaries.count() < self.promoted_max(service).unwrap_or(1)
+    }
+
+    fn promoted_max(&self, service: &str) -> Option<usize> {
+        let (_, roster) = guarded(|| resolve(&self.cib, Timestamp::utc(self.clock)).ok())??;
+        let all = &roster.resources;
+        let instance = all.iter().find(|it| it.config_id == service);
+        std::iter::successors(instance, |it| Some(&all[it.parent?])).find_map(|it| {
+            match &it.variant {
+                Variant::Clone(clone) => usize::try_from(clone.promoted_max).ok(),
+                _ => None,
+            }
+        })
+    }
+}
