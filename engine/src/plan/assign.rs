@@ -51,8 +51,8 @@ mod types;
 mod utilization;
 
 pub(crate) use fit::Reason as PackingReason;
-pub use last_choice::LAST_CHOICE;
 pub(crate) use last_choice::is_last_choice;
+pub use last_choice::{LAST_CHOICE, RELIEVED};
 pub use node_order::Loads;
 pub(crate) use omitted::OmittedResources;
 #[doc(hidden)]

@@ -15,7 +15,7 @@ pub mod strategy;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
-use lockstep_engine::config::{ResolveError, Role, Variant, resolve};
+use lockstep_engine::config::{ResolveError, Variant, resolve};
 use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
 use lockstep_engine::record::{OperationResult, record_fencing, record_operation};
@@ -24,6 +24,7 @@ use lockstep_engine::{Cluster, Input, Planner, encode, plan};
 
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::policy::{ActionResult, Planned, Policy, Reached, guarded};
+use crate::cluster::plans::prospects::Prospects;
 use crate::cluster::status;
 
 pub use admission::outside_own_schema;
@@ -139,8 +140,8 @@ impl Policy for Engine {
         guarded(|| outlook::comes_to_rest(cib, now)).unwrap_or(false)
     }
 
-    fn best_roles(&self, cib: &Document, now: Timestamp) -> BTreeMap<String, Role> {
-        guarded(|| outlook::best_roles(cib, now)).flatten().unwrap_or_default()
+    fn prospects(&self, cib: &Document, now: Timestamp) -> Prospects {
+        guarded(|| outlook::prospects(cib, now)).flatten().unwrap_or_default()
     }
 }
 
@@ -227,8 +228,8 @@ impl Policy for Replanner {
         Engine.comes_to_rest(cib, now)
     }
 
-    fn best_roles(&self, cib: &Document, now: Timestamp) -> BTreeMap<String, Role> {
-        Engine.best_roles(cib, now)
+    fn prospects(&self, cib: &Document, now: Timestamp) -> Prospects {
+        Engine.prospects(cib, now)
     }
 }
 

@@ -5,12 +5,12 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use lockstep_consensus::random::Random;
-use lockstep_engine::config::Role;
 use lockstep_engine::encode;
 use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_node::cluster::digest_of;
+use lockstep_node::cluster::plans::prospects::Prospects;
 use lockstep_node::cluster::policy::{ActionResult, Digest, Planned, Policy, Reached};
 use lockstep_node::policy::{Engine, Replanner};
 
@@ -125,8 +125,8 @@ impl Policy for Sharing {
         self.own.comes_to_rest(cib, now)
     }
 
-    fn best_roles(&self, cib: &Document, now: Timestamp) -> BTreeMap<String, Role> {
-        self.own.best_roles(cib, now)
+    fn prospects(&self, cib: &Document, now: Timestamp) -> Prospects {
+        self.own.prospects(cib, now)
     }
 }
 

@@ -13,12 +13,12 @@ use std::sync::Arc;
 
 use lockstep_consensus::random::Random;
 use lockstep_consensus::types::NodeId;
-use lockstep_engine::config::Role;
 use lockstep_engine::encode;
 use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_node::cluster::command::{Command, VERSION};
+use lockstep_node::cluster::plans::prospects::Prospects;
 use lockstep_node::cluster::policy::{ActionResult, Planned, Policy, Reached};
 use lockstep_node::cluster::versions::TooEarly;
 use lockstep_node::controller::Controller;
@@ -269,8 +269,8 @@ impl Policy for Revised {
         self.policy.comes_to_rest(cib, now)
     }
 
-    fn best_roles(&self, cib: &Document, now: Timestamp) -> BTreeMap<String, Role> {
-        self.policy.best_roles(cib, now)
+    fn prospects(&self, cib: &Document, now: Timestamp) -> Prospects {
+        self.policy.prospects(cib, now)
     }
 }
 

@@ -12,6 +12,13 @@ use crate::plan::state::State;
 /// The attribute of a node that only gets a resource if no other node can have it.
 pub const LAST_CHOICE: &str = "#last-choice";
 
+/// The value of [`LAST_CHOICE`] with which a node also gives away what it runs, apart from unpromoted instances.
+pub const RELIEVED: &str = "relieved";
+
+pub(super) fn is_relieved(state: &State, node: NodeId) -> bool {
+    state.node_states[node].attributes.get(LAST_CHOICE).is_some_and(|it| **it == *RELIEVED)
+}
+
 /// Whether a primitive with this score on a node prefers every other possible node. Instances of clones and bundles do not.
 pub(crate) fn is_last_choice(
     state: &State,
@@ -19,16 +26,19 @@ pub(crate) fn is_last_choice(
     node: NodeId,
     score: Score,
 ) -> bool {
-    if state.node_states[node].attributes.get(LAST_CHOICE).is_none() || score.is_infinite() {
+    if state.node_states[node].attributes.get(LAST_CHOICE).is_none() {
         return false;
     }
-    let is_new = |id: &ResourceId| !state.resource_states[*id].active_on.contains(&node);
+    let avoids = |id: &ResourceId| {
+        is_relieved(state, node)
+            || !score.is_infinite() && !state.resource_states[*id].active_on.contains(&node)
+    };
     match state.resources[resource].parent.map(|parent| &state.resources[parent]) {
-        None => is_new(&resource),
+        None => avoids(&resource),
         Some(parent) => {
             matches!(parent.variant, Variant::Group(_))
                 && parent.parent.is_none()
-                && parent.children.iter().all(is_new)
+                && parent.children.iter().all(avoids)
         }
     }
 }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use super::assigner::{Assigned, Assigner};
 use super::colocation::{Side, add_priorities};
+use super::last_choice::is_relieved;
 use crate::base::id::{IdSet, NodeId, ResourceId, Table};
 use crate::base::value::Score;
 use crate::cib::diagnostic::Severity;
@@ -100,6 +101,9 @@ impl Assigner<'_> {
 
         let next_role = self.next_role(instance);
         match next_role {
+            Role::Started | Role::Unknown if is_relieved(self.world.state, node) => {
+                self.resources[instance].priority = Score::MINUS_INFINITY.value();
+            }
             Role::Started | Role::Unknown => {
                 let names = self.promotion_names(instance);
                 // Without a promotion score, only a location can lead to a promotion.

@@ -10,6 +10,8 @@ pub(crate) mod kind;
 pub(super) mod pending;
 mod planning;
 pub mod policy;
+#[doc(hidden)]
+pub mod prospects;
 pub(super) mod results;
 pub mod running;
 pub mod transition;

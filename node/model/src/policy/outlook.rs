@@ -1,14 +1,14 @@
 //! Looks ahead: where the plans for a CIB lead.
 
-use std::collections::BTreeMap;
-
 use lockstep_engine::config::Role;
 use lockstep_engine::parse::Document;
 use lockstep_engine::simulate;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Input, plan};
 
+use crate::cluster::nodes::unsteady::hindered;
 use crate::cluster::plans::follow_up::{FOLLOW_UPS, changes_placement};
+use crate::cluster::plans::prospects::Prospects;
 
 /// Whether a few plans, if all their actions succeed, leave each service where the next plan wants it.
 pub(super) fn comes_to_rest(cib: &Document, now: Timestamp) -> bool {
@@ -26,18 +26,24 @@ pub(super) fn comes_to_rest(cib: &Document, now: Timestamp) -> bool {
     })
 }
 
-/// The highest role that the next plan gives each service that it lets run. A fence device works without running.
-pub(super) fn best_roles(cib: &Document, now: Timestamp) -> Option<BTreeMap<String, Role>> {
+/// How well the next plan provides for each service. A fence device works without running.
+pub(super) fn prospects(cib: &Document, now: Timestamp) -> Option<Prospects> {
     let cluster = Cluster::read(cib, now).ok()?;
     let draft = cluster.decide(cib, now).transition.draft;
-    let mut best = BTreeMap::new();
-    for (id, resource) in cluster.state.resources.enumerate() {
-        let drafted = &draft.resource[id];
-        let runs = drafted.node.is_some() && drafted.next_role > Role::Stopped;
-        if runs && resource.agent().is_some() && !resource.fence_device {
-            let role = best.entry(resource.printable_id().to_owned()).or_insert(drafted.next_role);
-            *role = drafted.next_role.max(*role);
-        }
+    let (state, mut prospects) = (&cluster.state, Prospects::default());
+    let hindered = hindered(cib);
+    for (id, resource) in state.resources.enumerate() {
+        let (role, seen) = (draft.resource[id].next_role, &state.resource_states[id]);
+        let is_service = resource.agent().is_some() && !resource.fence_device;
+        let Some(node) = draft.resource[id].node.filter(|_| is_service) else { continue };
+        let sure_role = if !hindered.contains(state.nodes[node].name.as_str()) {
+            role
+        } else if seen.active_on.contains(&node) {
+            role.min(seen.role)
+        } else {
+            Role::Stopped
+        };
+        prospects.add_instance(resource.printable_id(), role, sure_role);
     }
-    Some(best)
+    Some(prospects)
 }

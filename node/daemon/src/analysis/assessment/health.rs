@@ -144,18 +144,20 @@ fn dropping_out(known: &Knowledge, node: &str) -> Problem {
         .at(node)
         .because("its connections lost many packets or broke repeatedly")
         .advised(advice);
-    let standby = if unsteady::is_emptied(cib, node) {
+    let state = if unsteady::is_emptied(cib, node) {
         "is in standby"
+    } else if unsteady::is_relieved(cib, node) {
+        "only runs replicas and what cannot run elsewhere,"
     } else if unsteady::marked_and_away(cib).any(|away| away == node) {
         "will be in standby after its return,"
     } else if !status::has_connection(cib, node) {
         return problem;
     } else {
         return problem
-            .continued("; it stays in use, because some service could not run elsewhere");
+            .continued("; it stays in use, because of maintenance, or a service that is unmanaged or cannot move");
     };
     problem
-        .continued(&format!(", so it {standby} until it has been steady for five minutes"))
+        .continued(&format!(", so it {state} until it has been steady for five minutes"))
         .advised(format!("{advice}. To use it again at once:"))
         .helped_by(format!("lockstep node online {}", quoted(node)))
 }

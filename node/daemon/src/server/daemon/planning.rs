@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use lockstep_engine::config::Role;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::plans::policy::{ActionResult, Planned, Policy, Reached};
+use lockstep_model::cluster::plans::prospects::Prospects;
 
 use crate::host::priority::without_real_time;
 
@@ -55,7 +55,7 @@ impl Policy for Aside {
         without_real_time(|| self.0.comes_to_rest(cib, now))
     }
 
-    fn best_roles(&self, cib: &Document, now: Timestamp) -> BTreeMap<String, Role> {
-        without_real_time(|| self.0.best_roles(cib, now))
+    fn prospects(&self, cib: &Document, now: Timestamp) -> Prospects {
+        without_real_time(|| self.0.prospects(cib, now))
     }
 }

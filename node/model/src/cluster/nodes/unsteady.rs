@@ -1,13 +1,11 @@
 //! Keeps services away from half-broken nodes.
 //!
-//! The leader marks such a node. Each plan then has it in standby if it keeps dropping out, or if it is idle and can start
-//! nothing. Any other marked node is the last choice for further services. Neither may cost a service: a machine that
-//! loses packets is better than none. Both are transient attributes, so all tools see what the engine sees.
+//! The leader marks such a node. Each plan then gives it the strongest restriction that costs no service: a machine that
+//! loses packets is better than none. Restrictions are transient attributes, so all tools see what the engine sees.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
-use lockstep_engine::assign::LAST_CHOICE;
-use lockstep_engine::config::Role;
+use lockstep_engine::assign::{LAST_CHOICE, RELIEVED};
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
@@ -33,6 +31,8 @@ pub const UNWRITABLE: &str = "#unwritable";
 /// The transient attribute of a worker whose disk does not answer. That is mostly over soon, so it is not emptied.
 #[doc(hidden)]
 pub const STALLED: &str = "#stalled";
+
+const HINDRANCES: [&str; 3] = [UNWRITABLE, STALLED, IMPAIRED];
 
 /// The transient attribute that says that [`STANDBY`] is the cluster's, and not an operator's.
 const EMPTIED: &str = "#emptied";
@@ -86,10 +86,39 @@ fn with_attribute<'c>(cib: &'c Document, name: &'c str) -> impl Iterator<Item = 
     lists.filter(move |(_, list)| has_it(*list)).map(|(node, _)| node)
 }
 
-fn set_emptied(cib: &mut Document, node: &str, value: Option<&str>) {
-    for name in [STANDBY, EMPTIED] {
-        attributes::set_transient(cib, node, name, value);
+/// Whether a node keeps dropping out, and only keeps its unpromoted instances.
+#[doc(hidden)]
+pub fn is_relieved(cib: &Document, node: &str) -> bool {
+    attributes::transient(cib, node, LAST_CHOICE) == Some(RELIEVED)
+}
+
+/// The nodes on which a start may hang or fail.
+pub(crate) fn hindered(cib: &Document) -> BTreeSet<&str> {
+    HINDRANCES.into_iter().flat_map(|mark| with_attribute(cib, mark)).collect()
+}
+
+#[derive(Clone, Copy)]
+enum Restriction {
+    Standby,
+    Relief,
+    LastChoice,
+}
+
+impl Restriction {
+    fn set(self, cib: &mut Document, node: &str, holds: bool) {
+        let (names, value): (&[&str], _) = match self {
+            Self::Standby => (&[STANDBY, EMPTIED], "true"),
+            Self::Relief => (&[LAST_CHOICE], RELIEVED),
+            Self::LastChoice => (&[LAST_CHOICE], "true"),
+        };
+        for name in names {
+            attributes::set_transient(cib, node, name, holds.then_some(value));
+        }
     }
+}
+
+fn owned<'n>(nodes: impl IntoIterator<Item = &'n str>) -> Vec<String> {
+    nodes.into_iter().map(str::to_owned).collect()
 }
 
 /// Says whether a node gets the mark again when it returns.
@@ -104,73 +133,56 @@ pub(super) fn remember(cib: &mut Document, node: &str, is_unsteady: bool) {
 
 fn mark_returned_nodes(cib: &mut Document) {
     let returned = remembered(cib).filter(|node| status::has_connection(cib, node));
-    for node in Vec::from_iter(returned.map(str::to_owned)) {
+    for node in owned(returned) {
         attributes::set_transient(cib, &node, UNSTEADY, Some("true"));
     }
 }
 
 impl Cluster {
-    /// Decides for the next plan which marked nodes are in standby, and which are the last choice.
+    /// Decides for the next plan how each marked node is restricted.
     pub(in crate::cluster) fn avoid_marked_nodes(&mut self, now: Timestamp) {
         if !Feature::AvoidsUnsteadyNodes.is_in(self.versions.level()) {
             return;
         }
-        for node in Vec::from_iter(with_attribute(&self.cib, LAST_CHOICE).map(str::to_owned)) {
-            attributes::set_transient(&mut self.cib, &node, LAST_CHOICE, None);
+        for (name, earlier) in
+            [(LAST_CHOICE, Restriction::LastChoice), (EMPTIED, Restriction::Standby)]
+        {
+            for node in owned(with_attribute(&self.cib, name)) {
+                earlier.set(&mut self.cib, &node, false);
+            }
         }
         mark_returned_nodes(&mut self.cib);
-        self.empty_unsteady_nodes(now);
-        let marked = [UNWRITABLE, STALLED, IMPAIRED, UNSTEADY]
-            .into_iter()
-            .flat_map(|mark| with_attribute(&self.cib, mark));
-        let in_use =
-            marked.filter(|node| !is_emptied(&self.cib, node)).map(str::to_owned).collect();
-        self.restrict(in_use, now, |cib, node, value| {
-            attributes::set_transient(cib, node, LAST_CHOICE, value);
-        });
-    }
-
-    fn empty_unsteady_nodes(&mut self, now: Timestamp) {
-        for node in Vec::from_iter(with_attribute(&self.cib, EMPTIED).map(str::to_owned)) {
-            set_emptied(&mut self.cib, &node, None);
-        }
-        let is_free = |node: &&str| {
-            attributes::transient(&self.cib, node, STANDBY).is_none()
-                && !attributes::permanent(&self.cib, node, "maintenance").is_some_and(is_true)
-        };
         // A bad disk does no harm to running services. Such nodes come first, so that no other one is emptied onto them.
-        let unwritable = with_attribute(&self.cib, UNWRITABLE).filter(|node| self.is_idle(node));
-        let nodes = unwritable.chain(marked(&self.cib)).filter(is_free);
-        self.restrict(nodes.map(str::to_owned).collect(), now, set_emptied);
+        let idle = with_attribute(&self.cib, UNWRITABLE)
+            .filter(|it| self.is_idle(it) && self.may_empty(it));
+        self.restrict(owned(idle), Restriction::Standby, now);
+        self.restrict(owned(hindered(&self.cib)), Restriction::LastChoice, now);
+        let unsteady = owned(marked(&self.cib).filter(|it| self.may_empty(it)));
+        self.restrict(unsteady.clone(), Restriction::Standby, now);
+        self.restrict(unsteady, Restriction::Relief, now);
+        self.restrict(owned(marked(&self.cib)), Restriction::LastChoice, now);
     }
 
-    /// Sets a restriction on each of these nodes in turn, unless it would cost a service.
-    fn restrict(
-        &mut self,
-        nodes: Vec<String>,
-        now: Timestamp,
-        set: fn(&mut Document, &str, Option<&str>),
-    ) {
+    /// Whether no operator has a hand on a node. An unmanaged service may need the other services there.
+    fn may_empty(&self, node: &str) -> bool {
+        attributes::transient(&self.cib, node, STANDBY).is_none()
+            && !attributes::permanent(&self.cib, node, "maintenance").is_some_and(is_true)
+            && self.unmanaged_services(node).is_empty()
+    }
+
+    /// Sets a restriction on each of these nodes in turn, unless it has a stronger one, or it would cost a service.
+    fn restrict(&mut self, mut nodes: Vec<String>, restriction: Restriction, now: Timestamp) {
+        nodes.retain(|node| !is_emptied(&self.cib, node) && !is_relieved(&self.cib, node));
         if nodes.is_empty() {
             return;
         }
-        let possible = self.policy.best_roles(&self.cib, now);
+        let possible = self.policy.prospects(&self.cib, now);
         for node in nodes {
-            set(&mut self.cib, &node, Some("true"));
-            if !self.keeps_roles(&possible, now) {
-                set(&mut self.cib, &node, None);
+            restriction.set(&mut self.cib, &node, true);
+            if !self.policy.prospects(&self.cib, now).are_as_good_as(&possible) {
+                restriction.set(&mut self.cib, &node, false);
             }
         }
-    }
-
-    /// Whether each of these services still gets its role somewhere.
-    pub(in crate::cluster) fn keeps_roles(
-        &self,
-        wanted: &BTreeMap<String, Role>,
-        now: Timestamp,
-    ) -> bool {
-        let possible = self.policy.best_roles(&self.cib, now);
-        wanted.iter().all(|(service, role)| possible.get(service) >= Some(role))
     }
 
     /// Cleans up the starts and promotions that a node has refused because of its disk. Their agents have not failed.
@@ -208,25 +220,22 @@ impl Cluster {
         value: Option<&str>,
         news: &mut Vec<What>,
     ) {
-        if [UNWRITABLE, STALLED, IMPAIRED].contains(&name) && value.is_none() && self.has_lives() {
+        if HINDRANCES.contains(&name) && value.is_none() && self.has_lives() {
             self.forgive_refusals(node, news);
         } else if name == UNSTEADY && Feature::AvoidsUnsteadyNodes.is_in(self.versions.level()) {
             remember(&mut self.cib, node, value.is_some());
-        } else if name == STANDBY
-            && (is_emptied(&self.cib, node) || marked_and_away(&self.cib).any(|it| it == node))
-        {
+        } else if name == STANDBY && self.has_lives() {
             attributes::set_transient(&mut self.cib, node, EMPTIED, None);
-            if value.is_none() {
+            if value.is_none() && remembered(&self.cib).any(|it| it == node) {
                 attributes::set_transient(&mut self.cib, node, UNSTEADY, None);
-                if remembered(&self.cib).any(|it| it == node) {
-                    remember(&mut self.cib, node, false);
-                    status::bump(&mut self.cib, "num_updates");
-                    news.push(What::Attribute {
-                        node: node.into(),
-                        name: UNSTEADY.into(),
-                        value: None,
-                    });
-                }
+                remember(&mut self.cib, node, false);
+                status::bump(&mut self.cib, "num_updates");
+                self.interrupt(&format!("{node} counts as steady"), news);
+                news.push(What::Attribute {
+                    node: node.into(),
+                    name: UNSTEADY.into(),
+                    value: None,
+                });
             }
         }
     }

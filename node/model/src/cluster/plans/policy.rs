@@ -5,10 +5,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use lockstep_engine::config::Role;
 use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
+
+use super::prospects::Prospects;
 
 /// A digest of an encoded graph.
 pub type Digest = [u8; 32];
@@ -105,10 +106,10 @@ pub trait Policy: Send + Sync {
         false
     }
 
-    /// The highest role that the next plan gives each service that it lets run.
+    /// How well the next plan provides for each service.
     #[doc(hidden)]
-    fn best_roles(&self, _cib: &Document, _now: Timestamp) -> BTreeMap<String, Role> {
-        BTreeMap::new()
+    fn prospects(&self, _cib: &Document, _now: Timestamp) -> Prospects {
+        Prospects::default()
     }
 }
 

@@ -51,12 +51,12 @@ impl Cluster {
         if places.is_empty() {
             return;
         }
-        let possible = self.policy.best_roles(&self.cib, now);
+        let possible = self.policy.prospects(&self.cib, now);
         for place in places {
             let real = failures::total(&self.cib, &place.node, &place.resource);
             let threshold = self.threshold(&place.resource, now).filter(|_| real > 0);
             place.top_up(&mut self.cib, threshold.map(|it| it.saturating_sub(real)));
-            if !self.keeps_roles(&possible, now) {
+            if !self.policy.prospects(&self.cib, now).are_as_good_as(&possible) {
                 place.top_up(&mut self.cib, Some(0));
             }
         }

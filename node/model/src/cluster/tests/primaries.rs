@@ -1,6 +1,7 @@
-//! Primaries that may not be demoted, with the real engine.
+//! Primaries and replicas that have to stay, with the real engine.
 
 use crate::cluster::command::{Cleanup, Command};
+use crate::cluster::nodes::unsteady::{STALLED, UNSTEADY};
 use crate::controller::testing::Sim;
 
 const INSTANCE: &str = r#"<primitive id="db" class="ocf" provider="lockstep" type="Stateful"/>"#;
@@ -22,6 +23,13 @@ fn cib(instance: &str, maintenance: bool, instances: usize, preferred: &str, rul
           <nvpair id="x" name="clone-max" value="{instances}"/></meta_attributes>{instance}</clone></resources>
         <constraints>{locations}{rule}</constraints></configuration></cib>"#
     )
+}
+
+/// Three instances, and another service that prefers n3.
+fn with_web(maintenance: bool, primary: &str, rule: &str) -> String {
+    let web = r#"<primitive id="web" class="ocf" provider="lockstep" type="Dummy"/></resources>"#;
+    let rules = format!(r#"<rsc_location id="w" rsc="web" node="n3" score="100"/>{rule}"#);
+    cib(INSTANCE, maintenance, 3, primary, &rules).replace("</resources>", web)
 }
 
 fn promotions(sim: &Sim) -> Vec<usize> {
@@ -65,18 +73,12 @@ const QUESTIONS: [fn(&mut Sim); 3] = [
 
 #[test]
 fn a_probe_that_fails_in_maintenance_changes_nothing_elsewhere() {
-    let cib = |maintenance, primary| {
-        let web =
-            r#"<primitive id="web" class="ocf" provider="lockstep" type="Dummy"/></resources>"#;
-        let near = r#"<rsc_location id="w" rsc="web" node="n3" score="100"/>"#;
-        cib(INSTANCE, maintenance, 3, primary, near).replace("</resources>", web)
-    };
     let cases = (1..=5).flat_map(|code| ["n1", "n3"].map(|primary| (code, primary)));
     for (code, primary) in cases {
         for (way, ask) in QUESTIONS.iter().enumerate() {
             let mut sim = Sim::machines(3);
             for maintenance in [false, true] {
-                sim.configure_as(&cib(maintenance, primary));
+                sim.configure_as(&with_web(maintenance, primary, ""));
                 sim.run(5_000);
             }
             let before = (sim.services.clone(), sim.promoted.clone());
@@ -90,5 +92,35 @@ fn a_probe_that_fails_in_maintenance_changes_nothing_elsewhere() {
                 assert_eq!(after, before, "code {code}, way {way}, step {step}");
             }
         }
+    }
+}
+
+#[test]
+fn the_cure_for_lost_packets_takes_nothing_that_a_service_needs() {
+    let ban = |id| format!(r#"<rsc_location id="b" rsc="{id}" node="n2" score="-INFINITY"/>"#);
+    let plain = with_web(false, "n3", "");
+    let unmanaged = r#"Dummy"><meta_attributes id="u"><nvpair id="um" name="is-managed" value="false"/>
+        </meta_attributes></primitive>"#;
+    // The configuration, another node's mark, the number of instances, and whether n3 keeps the primary and web.
+    for (cib, other, instances, keeps) in [
+        (plain.clone(), None, 2, [false, false]),
+        (plain.clone(), Some(UNSTEADY), 2, [false, false]),
+        (with_web(false, "n3", &ban("c")), None, 2, [false, false]),
+        (with_web(false, "n3", &ban("c")), Some(STALLED), 2, [true, true]),
+        (plain.replace(r#"Dummy"/>"#, unmanaged), None, 3, [true, true]),
+    ] {
+        let mut sim = Sim::machines(3);
+        for cib in [&plain, &cib] {
+            sim.configure_as(cib);
+            sim.run(5_000);
+        }
+        for (at, mark) in other.map(|mark| (0, mark)).into_iter().chain([(2, UNSTEADY)]) {
+            sim.set_attribute(at, mark, "true");
+            sim.run(5_000);
+        }
+        let on_n3 = |service: &str| ("n3".to_owned(), service.to_owned());
+        let kept = [sim.promoted.contains(&on_n3("db")), sim.services.contains(&on_n3("web"))];
+        let running = sim.services.iter().filter(|(_, service)| service == "db").count();
+        assert_eq!((running, sim.promoted.len(), kept), (instances, 1, keeps), "{other:?} {cib}");
     }
 }

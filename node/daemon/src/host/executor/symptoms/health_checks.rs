@@ -173,7 +173,9 @@ async fn ask(target: &Target, address: &mut Option<SocketAddr>) -> Result<(), St
     };
     match exchange.await {
         Ok(status) if status.is_success() || status.is_redirection() => Ok(()),
-        Ok(status) => Err(format!("it answers {status}")),
+        Ok(status) => {
+            Err(format!("it answers {status} for {}", path.split('?').next().unwrap_or(path)))
+        }
         Err(error) => Err(error.to_string()),
     }
 }
@@ -216,7 +218,7 @@ mod tests {
             Some(Symptom::Checked { failure, .. }) => failure,
             other => panic!("{other:?}"),
         };
-        assert!(next().await.unwrap().ends_with("it answers 404 Not Found"));
+        assert!(next().await.unwrap().ends_with("it answers 404 Not Found for /up"));
         assert_eq!(next().await, None);
     }
 }
