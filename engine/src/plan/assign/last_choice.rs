@@ -12,7 +12,7 @@ use crate::plan::state::State;
 /// The attribute of a node that only gets a resource if no other node can have it.
 pub const LAST_CHOICE: &str = "#last-choice";
 
-/// The value of [`LAST_CHOICE`] with which a node also gives away what it runs, apart from unpromoted instances.
+/// The value of [`LAST_CHOICE`] with which a node also gives away the resources that it has, and gets no promotion.
 pub const RELIEVED: &str = "relieved";
 
 pub(super) fn is_relieved(state: &State, node: NodeId) -> bool {

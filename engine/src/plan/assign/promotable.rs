@@ -101,7 +101,9 @@ impl Assigner<'_> {
 
         let next_role = self.next_role(instance);
         match next_role {
-            Role::Started | Role::Unknown if is_relieved(self.world.state, node) => {
+            Role::Started | Role::Unknown
+                if is_relieved(self.world.state, node) && self.role(instance) != Role::Promoted =>
+            {
                 self.resources[instance].priority = Score::MINUS_INFINITY.value();
             }
             Role::Started | Role::Unknown => {

@@ -256,6 +256,7 @@ impl Seen<'_> {
         let vacancies = primaries::vacancies(self);
         failures::add(self, past, &vacancies, &mut overview);
         primaries::add(vacancies, past, &mut overview);
+        overview.problems.extend(primaries::in_doubt(self));
         overview.starting.sort();
         overview.starting.dedup();
         stalled::add_idle(self, past, &mut overview);

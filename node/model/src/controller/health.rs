@@ -124,7 +124,7 @@ pub struct Health {
     failed_disks: BTreeMap<String, String>,
     /// The nodes whose connections keep breaking.
     unsteady: BTreeSet<String>,
-    /// The nodes whose packets are lost, while those of the others arrive.
+    /// The nodes whose packets are lost, while those of the others arrive; or its own, if most are lost for long.
     lossy: BTreeSet<String>,
     /// The nodes whose packets are lost, if that concerns most of them. Then this controller can blame none.
     all_lossy: BTreeSet<String>,
@@ -325,7 +325,9 @@ impl Controller {
             Measured::Losses { node, sent, lost } => {
                 let others =
                     self.cluster.nodes().len().max(self.voting_nodes.len()).saturating_sub(1);
-                return self.observations.losses.add(node, sent, lost, others, now);
+                let Observations { own, losses, .. } = &mut self.observations;
+                losses.add(node, sent, lost, others, now);
+                return losses.suspect_own(&own.node, now);
             }
             Measured::LinkLost => return self.observations.excuse_connections(now),
         }

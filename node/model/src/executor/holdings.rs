@@ -243,8 +243,9 @@ impl Holdings {
             "" => format!("exit code {}", outcome.code.0),
             reason => reason.to_owned(),
         };
-        let Outcome { code, status, reason, .. } =
-            Outcome::error(format!("it may still run, and its agent cannot look ({why})"));
+        let Outcome { code, status, reason, .. } = Outcome::error(format!(
+            "it may still run, and its agent cannot look ({why}); a stop that fails leads to a fencing"
+        ));
         Outcome { code, status, reason, ..outcome }
     }
 

@@ -43,6 +43,8 @@ pub(super) fn prospects(cib: &Document, now: Timestamp) -> Option<Prospects> {
         } else {
             Role::Stopped
         };
+        prospects.kept_primaries +=
+            usize::from(role.min(seen.role) == Role::Promoted && seen.active_on.contains(&node));
         prospects.add_instance(resource.printable_id(), role, sure_role);
     }
     Some(prospects)

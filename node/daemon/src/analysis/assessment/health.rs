@@ -36,11 +36,13 @@ pub(super) fn add(known: &Knowledge, all: &mut Vec<Problem>) {
     let marked = unsteady::marked(&known.cib).chain(unsteady::marked_and_away(&known.cib));
     let dropping: BTreeSet<&str> =
         health.unsteady.iter().map(String::as_str).chain(marked).collect();
+    let mut unexplained = health.flapping.clone();
+    unexplained.retain(|(a, b)| !dropping.contains(a.as_str()) && !dropping.contains(b.as_str()));
     let found = causes
         .into_iter()
         .chain(broken)
         .chain(narrow(&health.narrow))
-        .chain(flapping(&health.flapping))
+        .chain(flapping(&unexplained))
         .chain(dropping.into_iter().map(|node| dropping_out(known, node)))
         .chain(stopped(&health.stopped).filter(|_| known.no_quorum.is_none()));
     for problem in found {
@@ -147,9 +149,9 @@ fn dropping_out(known: &Knowledge, node: &str) -> Problem {
     let state = if unsteady::is_emptied(cib, node) {
         "is in standby"
     } else if unsteady::is_relieved(cib, node) {
-        "only runs replicas and what cannot run elsewhere,"
+        "only keeps its instances of clones and what cannot move,"
     } else if unsteady::marked_and_away(cib).any(|away| away == node) {
-        "will be in standby after its return,"
+        "will be avoided after its return,"
     } else if !status::has_connection(cib, node) {
         return problem;
     } else {

@@ -11,6 +11,7 @@ use lockstep_engine::explain::{
 use lockstep_engine::id::{ActionId, ResourceId};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
+use lockstep_model::cluster::status::has_left_in_order;
 use lockstep_model::edit;
 use lockstep_model::edit::nvpairs::Pairs;
 use lockstep_model::orders::{Device, Reach};
@@ -149,7 +150,9 @@ fn within(seen: &Seen<'_>, top: ResourceId) -> Vec<Down> {
     let name = |id: ResourceId| seen.cluster.state.resources[id].config_id.as_str();
     let runs = |id: &ResourceId| role_then(seen, *id) != Role::Stopped;
     // Of what there is several times, some may have no place.
-    let running: BTreeSet<&str> = wanted.iter().filter(|id| runs(id)).map(|id| name(*id)).collect();
+    let left_alone = parts(seen, top).into_iter().filter(|id| runs_unmanaged(seen, *id));
+    let running: BTreeSet<&str> =
+        wanted.iter().copied().filter(runs).chain(left_alone).map(name).collect();
     let mut known = running.clone();
     let stopped: Vec<_> = wanted.iter().copied().filter(|id| known.insert(name(*id))).collect();
     let is_collective = |id: ResourceId| {
@@ -243,15 +246,19 @@ fn is_promoted(seen: &Seen<'_>, instances: &[ResourceId]) -> bool {
     may_be.peek().is_none() || may_be.any(|id| role_then(seen, *id) == Role::Promoted)
 }
 
-/// Whether a clone has a working primary that the cluster leaves alone.
-fn has_unmanaged_primary(seen: &Seen<'_>, clone: ResourceId) -> bool {
+/// Whether a primitive works, and the cluster leaves it alone. One on a lost node does not count.
+fn runs_unmanaged(seen: &Seen<'_>, id: ResourceId) -> bool {
     let state = &seen.cluster.state;
-    parts(seen, clone).into_iter().any(|id| {
-        let found = &state.resource_states[id];
-        (found.role == Role::Promoted && !found.failed)
-            && !seen.decided.transition.draft.resource[id].managed
-            && found.active_on.iter().any(|on| state.node_states[*on].online)
-    })
+    let found = &state.resource_states[id];
+    !(found.failed || seen.decided.transition.draft.resource[id].managed)
+        && found.active_on.iter().any(|on| {
+            state.node_states[*on].online || has_left_in_order(seen.cib, &state.nodes[*on].name)
+        })
+}
+
+fn has_unmanaged_primary(seen: &Seen<'_>, clone: ResourceId) -> bool {
+    let is_primary = |id| seen.cluster.state.resource_states[id].role == Role::Promoted;
+    parts(seen, clone).into_iter().any(|id| is_primary(id) && runs_unmanaged(seen, id))
 }
 
 pub(super) fn may_be_promoted(seen: &Seen<'_>, instance: ResourceId) -> bool {

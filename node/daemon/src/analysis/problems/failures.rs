@@ -90,7 +90,7 @@ fn described(
         (Severity::Error, ", and has no primary".to_owned())
     } else if is_probe(latest) && running.is_empty() && will_run(seen, name) {
         // A probe that hangs may be repeated for ever.
-        (Severity::Error, ", and does not run".to_owned())
+        (Severity::Error, ", and is not known to run".to_owned())
     } else {
         (Severity::Warning, outcome(seen, latest, &nodes, &running))
     };

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use lockstep_engine::Severity;
 use lockstep_engine::config::{Role, Variant};
 use lockstep_engine::id::ResourceId;
+use lockstep_model::cluster::view::left_behind::{LeftBehind, assumed_primaries};
 
 use super::{Overview, Past, Problem, Seen, down, stalled};
 
@@ -95,4 +96,16 @@ fn unpromoted(clone: &str, node: &str, past: &Past) -> Problem {
         .because(&format!("it is yet to be promoted on {node}"))
         .advised("wait: the cluster continues by itself. This shows what it is doing:")
         .helped_by("lockstep history show")
+}
+
+/// The problems of services whose primaries can only be on nodes that are shut down.
+pub(super) fn in_doubt(seen: &Seen<'_>) -> impl Iterator<Item = Problem> {
+    assumed_primaries(seen.cib).map(|LeftBehind { node, service }| {
+        Problem::new(Severity::Error, format!("{service} may have no primary"))
+            .because(&format!("its role on {node} was unknown when that was shut down, so no other instance is promoted"))
+            .of(service)
+            .at(node)
+            .advised(format!("switch {node} off, and use `lockstep node confirm-down`; or, on {node}:"))
+            .helped_by("systemctl start lockstep")
+    })
 }

@@ -118,6 +118,29 @@ fn only_surplus_services_that_no_plan_ends_are_problems() {
 }
 
 #[test]
+fn a_primary_on_a_stopped_node_is_only_an_error_if_its_role_is_assumed() {
+    let (promotable, maintenance) = (pair("promotable", "true"), pair("maintenance", "true"));
+    let resources = &format!(
+        r#"<clone id="c"><meta_attributes id="m">{promotable}</meta_attributes>{WEB}</clone>"#
+    );
+    let attributes = format!(r#"<instance_attributes id="a">{maintenance}</instance_attributes>"#);
+    let n2 = (
+        &*attributes,
+        r#"in_ccm="0" crmd="0" join="down" expected="down" lockstep-left-in-order="true""#,
+    );
+    for (mark, expected) in
+        [("", None), (r#"lockstep-assumed-primary="true""#, Some("web may have no primary"))]
+    {
+        let history_of_n2 = &done("promote").replace("class=", &format!("{mark} class="));
+        let problems =
+            Told { resources, n2, history: &done("start"), history_of_n2, ..Told::default() }
+                .problems(&[]);
+        let error = problems.iter().find(|it| it.severity == Severity::Error);
+        assert_eq!(error.map(Problem::headline), expected);
+    }
+}
+
+#[test]
 fn what_the_cluster_is_about_to_do_is_not_amiss() {
     assert_eq!(Told::default().lines(&[]), [""; 0]);
 }

@@ -86,7 +86,7 @@ fn with_attribute<'c>(cib: &'c Document, name: &'c str) -> impl Iterator<Item = 
     lists.filter(move |(_, list)| has_it(*list)).map(|(node, _)| node)
 }
 
-/// Whether a node keeps dropping out, and only keeps its unpromoted instances.
+/// Whether a node keeps dropping out, and only keeps instances of clones and what cannot move.
 #[doc(hidden)]
 pub fn is_relieved(cib: &Document, node: &str) -> bool {
     attributes::transient(cib, node, LAST_CHOICE) == Some(RELIEVED)
@@ -144,6 +144,7 @@ impl Cluster {
         if !Feature::AvoidsUnsteadyNodes.is_in(self.versions.level()) {
             return;
         }
+        let emptied = owned(with_attribute(&self.cib, EMPTIED));
         for (name, earlier) in
             [(LAST_CHOICE, Restriction::LastChoice), (EMPTIED, Restriction::Standby)]
         {
@@ -157,7 +158,9 @@ impl Cluster {
             .filter(|it| self.is_idle(it) && self.may_empty(it));
         self.restrict(owned(idle), Restriction::Standby, now);
         self.restrict(owned(hindered(&self.cib)), Restriction::LastChoice, now);
-        let unsteady = owned(marked(&self.cib).filter(|it| self.may_empty(it)));
+        let mut unsteady = owned(marked(&self.cib).filter(|it| self.may_empty(it)));
+        // A replica that was stopped must not take the place of one that is up to date.
+        unsteady.sort_by_key(|node| !emptied.contains(node));
         self.restrict(unsteady.clone(), Restriction::Standby, now);
         self.restrict(unsteady, Restriction::Relief, now);
         self.restrict(owned(marked(&self.cib)), Restriction::LastChoice, now);
@@ -179,7 +182,11 @@ impl Cluster {
         let possible = self.policy.prospects(&self.cib, now);
         for node in nodes {
             restriction.set(&mut self.cib, &node, true);
-            if !self.policy.prospects(&self.cib, now).are_as_good_as(&possible) {
+            let left = self.policy.prospects(&self.cib, now);
+            // A primary that is only demoted may follow its successor at once, and discard what that has not received.
+            let demotes = matches!(restriction, Restriction::Relief)
+                && left.kept_primaries < possible.kept_primaries;
+            if demotes || !left.are_as_good_as(&possible) {
                 restriction.set(&mut self.cib, &node, false);
             }
         }

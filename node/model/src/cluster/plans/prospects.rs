@@ -6,7 +6,11 @@ use lockstep_engine::config::Role;
 
 /// The prospects of the services that a plan lets run.
 #[derive(Debug, Default)]
-pub struct Prospects(BTreeMap<String, Prospect>);
+pub struct Prospects {
+    services: BTreeMap<String, Prospect>,
+    /// The number of primaries that stay where they are.
+    pub(crate) kept_primaries: usize,
+}
 
 /// An instance is sure of its role unless that takes a start or a promotion on a node that may be unable to do so.
 #[derive(Debug)]
@@ -22,7 +26,7 @@ impl Prospects {
             return;
         }
         let first = Prospect { best_role: role, best_sure_role: sure_role, sure_instances: 0 };
-        let known = self.0.entry(service.to_owned()).or_insert(first);
+        let known = self.services.entry(service.to_owned()).or_insert(first);
         known.best_role = known.best_role.max(role);
         known.best_sure_role = known.best_sure_role.max(sure_role);
         known.sure_instances += usize::from(sure_role > Role::Stopped);
@@ -31,8 +35,8 @@ impl Prospects {
     /// Whether each service keeps its roles, and most of its instances. A primary needs a replica, and other replicated
     /// services need a majority.
     pub(crate) fn are_as_good_as(&self, before: &Self) -> bool {
-        before.0.iter().all(|(service, before)| {
-            self.0.get(service).is_some_and(|now| {
+        before.services.iter().all(|(service, before)| {
+            self.services.get(service).is_some_and(|now| {
                 now.best_role >= before.best_role
                     && now.best_sure_role >= before.best_sure_role
                     && (before.sure_instances == 0

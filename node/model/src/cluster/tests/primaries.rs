@@ -3,6 +3,7 @@
 use crate::cluster::command::{Cleanup, Command};
 use crate::cluster::nodes::unsteady::{STALLED, UNSTEADY};
 use crate::controller::testing::Sim;
+use crate::controller::testing::loops::runs_on;
 
 const INSTANCE: &str = r#"<primitive id="db" class="ocf" provider="lockstep" type="Stateful"/>"#;
 
@@ -98,15 +99,18 @@ fn a_probe_that_fails_in_maintenance_changes_nothing_elsewhere() {
 #[test]
 fn the_cure_for_lost_packets_takes_nothing_that_a_service_needs() {
     let ban = |id| format!(r#"<rsc_location id="b" rsc="{id}" node="n2" score="-INFINITY"/>"#);
+    let follows =
+        r#"<rsc_colocation id="f" rsc="c" rsc-role="Promoted" with-rsc="web" score="INFINITY"/>"#;
     let plain = with_web(false, "n3", "");
     let unmanaged = r#"Dummy"><meta_attributes id="u"><nvpair id="um" name="is-managed" value="false"/>
         </meta_attributes></primitive>"#;
     // The configuration, another node's mark, the number of instances, and whether n3 keeps the primary and web.
     for (cib, other, instances, keeps) in [
         (plain.clone(), None, 2, [false, false]),
-        (plain.clone(), Some(UNSTEADY), 2, [false, false]),
-        (with_web(false, "n3", &ban("c")), None, 2, [false, false]),
-        (with_web(false, "n3", &ban("c")), Some(STALLED), 2, [true, true]),
+        (plain.clone(), Some(UNSTEADY), 2, [true, false]),
+        (with_web(false, "n3", &ban("c")), None, 2, [true, false]),
+        (with_web(false, "n3", &(ban("c") + follows)), None, 2, [true, true]),
+        (with_web(false, "n3", &ban("web")), Some(STALLED), 3, [true, true]),
         (plain.replace(r#"Dummy"/>"#, unmanaged), None, 3, [true, true]),
     ] {
         let mut sim = Sim::machines(3);
@@ -123,4 +127,16 @@ fn the_cure_for_lost_packets_takes_nothing_that_a_service_needs() {
         let running = sim.services.iter().filter(|(_, service)| service == "db").count();
         assert_eq!((running, sim.promoted.len(), kept), (instances, 1, keeps), "{other:?} {cib}");
     }
+}
+
+#[test]
+fn a_stopped_replica_does_not_replace_a_running_one_that_loses_packets_too() {
+    let mut sim = Sim::machines(3);
+    sim.configure_as(&with_web(false, "n1", ""));
+    for at in [2, 1] {
+        sim.run(5_000);
+        sim.set_attribute(at, UNSTEADY, "true");
+    }
+    sim.run(5_000);
+    assert_eq!(runs_on(&sim, "db"), ["n1", "n2"]);
 }

@@ -10,6 +10,9 @@ use crate::cluster::command::VERSION;
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::{base_name, status};
 
+/// The attribute of a history that only shows a primary because the role is unknown.
+pub(in crate::cluster) const ASSUMED_PRIMARY: &str = "lockstep-assumed-primary";
+
 /// A service that may still run on a node which is shut down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LeftBehind<'c> {
@@ -41,6 +44,16 @@ pub fn all(cib: &Document) -> Vec<LeftBehind<'_>> {
         running.map(move |(name, _)| LeftBehind { node, service: base_name(name) })
     };
     departed.flat_map(of_node).collect()
+}
+
+/// The instances that count as primaries, although they may be replicas.
+#[doc(hidden)]
+pub fn assumed_primaries(cib: &Document) -> impl Iterator<Item = LeftBehind<'_>> {
+    status::states(cib).flat_map(move |(node, state)| {
+        let assumed = status::histories(cib, state)
+            .filter(|(_, it)| cib.attr(*it, ASSUMED_PRIMARY).is_some());
+        assumed.map(move |(name, _)| LeftBehind { node, service: base_name(name) })
+    })
 }
 
 /// The fate of each of these under a configuration; `None` if the engine cannot read it.

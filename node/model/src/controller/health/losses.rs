@@ -27,6 +27,8 @@ pub(super) struct Losses {
     found_ms: BTreeMap<String, u64>,
     /// The nodes with losses when that last concerned most of them, and that time.
     widespread: (BTreeSet<String>, u64),
+    /// Since when they have been widespread without a break.
+    widespread_since_ms: Option<u64>,
 }
 
 #[derive(Debug)]
@@ -57,12 +59,25 @@ impl Losses {
         let usual: u64 = others.iter().rev().skip((nodes / 2).saturating_sub(1)).sum();
         packets.retain(|_, lost| *lost >= SOME_PACKETS);
         if packets.len() > 1 && packets.len() * 2 > nodes {
+            let goes_on = is_within(WITHIN_MS, self.widespread.1, now);
+            self.widespread_since_ms =
+                self.widespread_since_ms.filter(|_| goes_on).or(Some(now.monotonic_ms));
             self.widespread =
                 (packets.into_keys().take(MAX_NAMED).cloned().collect(), now.monotonic_ms);
         }
         let measurements = self.latest.iter().filter(|loss| loss.node == node).count();
         if measurements >= MEASUREMENTS && own >= PACKETS && own > 2 * usual {
             self.found_ms.insert(node, now.monotonic_ms);
+        }
+    }
+
+    /// Counts the own node as lossy if losses have just been widespread for longer than one outage shows. Only the sender
+    /// notices a loss, so no other controller can report that this machine's packets do not leave.
+    pub(super) fn suspect_own(&mut self, node: &str, now: Moment) {
+        let is_lasting =
+            self.widespread_since_ms.is_some_and(|since_ms| !is_within(WITHIN_MS, since_ms, now));
+        if is_lasting && self.widespread.1 == now.monotonic_ms {
+            self.found_ms.insert(node.to_owned(), now.monotonic_ms);
         }
     }
 

@@ -136,7 +136,20 @@ impl Controller {
 
     /// The nodes whose connections keep breaking, or lose many packets.
     pub(super) fn unsteady_nodes(&self, now: Moment) -> BTreeSet<String> {
-        &self.accused(now, |report| &report.unsteady) | &self.accused(now, |report| &report.lossy)
+        let mut nodes = &self.accused(now, |report| &report.unsteady)
+            | &self.accused(now, |report| &report.lossy);
+        nodes.extend(self.lossy_sender(now));
+        nodes
+    }
+
+    /// The node that loses packets to most others, while two voters or more lose none among themselves.
+    fn lossy_sender(&self, now: Moment) -> Option<String> {
+        let voters = self.observations.fresh(now).filter(|it| self.voting_nodes.contains(&it.node));
+        let sender = &voters.clone().find(|it| it.lossy.contains(&it.node))?.node;
+        let mut others = voters.filter(|it| it.node != *sender);
+        let is_sound =
+            |it: &Health| it.all_lossy.is_empty() && it.lossy.iter().all(|node| node == sender);
+        (others.clone().count() >= 2 && others.all(is_sound)).then(|| sender.clone())
     }
 
     /// The nodes whose disks pause, or which only small packets reach.

@@ -209,6 +209,9 @@ fn a_node_is_only_blamed_for_lasting_losses_that_others_do_not_have() {
         (&of_third, 20, 900, 5, &[]),
         (&everywhere, 20, 8, 2, &[]),
         (&[[0, 2], [2, 0]], 20, 8, 2, &[]),
+        (&[[2, 0], [2, 1]], 12, 8, 2, &[2]),
+        (&[[2, 0], [2, 1]], 6, 8, 2, &[]),
+        (&[[2, 0], [2, 1], [0, 1], [1, 0]], 20, 8, 2, &[]),
     ] {
         let mut all = Machines::new(3);
         for _ in 0..seconds {

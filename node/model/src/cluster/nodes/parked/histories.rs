@@ -5,11 +5,9 @@ use lockstep_engine::time::Timestamp;
 
 use crate::cluster::life::Phase;
 use crate::cluster::plans::policy::guarded;
+use crate::cluster::view::left_behind::ASSUMED_PRIMARY;
 use crate::cluster::{Cluster, base_name, status};
 use crate::orders::{KnownRole, Remains};
-
-/// The attribute of a history that only shows a primary because the role is unknown.
-const ASSUMED: &str = "lockstep-assumed-primary";
 
 impl Cluster {
     pub(in crate::cluster) fn show_all_parked_services(&mut self) {
@@ -52,14 +50,17 @@ impl Cluster {
         let mut cib = std::mem::replace(&mut self.cib, status::empty_cib());
         self.assume_role(&mut cib, node, resource, service, role);
         if is_primary && let Some(history) = status::resource_history(&cib, node, resource) {
-            cib.set_attr(history, ASSUMED, "true");
+            cib.set_attr(history, ASSUMED_PRIMARY, "true");
         }
         self.cib = cib;
     }
 
     fn known_role(&self, node: &str, resource: &str) -> Option<Role> {
         let history = status::resource_history(&self.cib, node, resource)?;
-        self.cib.attr(history, ASSUMED).is_none().then(|| self.role_on(&self.cib, node, resource))
+        self.cib
+            .attr(history, ASSUMED_PRIMARY)
+            .is_none()
+            .then(|| self.role_on(&self.cib, node, resource))
     }
 
     /// Whether fewer primaries of a service are known than it may have.
