@@ -197,7 +197,7 @@ impl Holdings {
     /// Takes in what the agent that started a resource answered to a monitor.
     pub(super) fn look(&mut self, resource: &str, outcome: &Outcome) -> Answer {
         if let Some(mut arrived) = self.absent.remove(resource) {
-            let runs = says_running(outcome);
+            let runs = outcome.has_found_service();
             if runs {
                 arrived.report.outcome = outcome.clone();
                 self.held.insert(resource.to_owned(), arrived);
@@ -209,7 +209,7 @@ impl Holdings {
         // for that, again and again.
         let unseen = self.unseen.remove(resource);
         let runs = if unseen && self.before_boot.contains(resource) {
-            says_running(outcome)
+            outcome.has_found_service()
         } else {
             !says_stopped(outcome)
         };
@@ -223,7 +223,7 @@ impl Holdings {
     /// stopped. Then the agent has not looked: a process outlives its program and its configuration.
     pub(super) fn is_overlooked(&self, resource: &str, outcome: &Outcome) -> bool {
         let has_run = |holding: &Holding| {
-            says_running(&holding.report.outcome)
+            holding.report.outcome.has_found_service()
                 && holding.operation().is_some_and(|it| !started_by(it).is_device())
         };
         says_impossible(outcome)
@@ -244,7 +244,7 @@ impl Holdings {
             reason => reason.to_owned(),
         };
         let Outcome { code, status, reason, .. } = Outcome::error(format!(
-            "it may still run, and its agent cannot look ({why}); a stop that fails leads to a fencing"
+            "it may still run, and its agent cannot look ({why}); its stop has to succeed"
         ));
         Outcome { code, status, reason, ..outcome }
     }
@@ -368,16 +368,10 @@ fn after(operation: &Operation, outcome: &Outcome) -> Option<bool> {
         "start" | "migrate_from" => Some(true),
         "reload" | "reload-agent" if succeeded => Some(true),
         "stop" if succeeded => Some(false),
-        "monitor" if says_running(outcome) => Some(true),
+        "monitor" if outcome.has_found_service() => Some(true),
         "monitor" if operation.interval_ms == 0 && says_stopped(outcome) => Some(false),
         _ => None,
     }
-}
-
-fn says_running(outcome: &Outcome) -> bool {
-    const RUNNING: [ResultCode; 3] =
-        [ResultCode::OK, ResultCode::RUNNING_PROMOTED, ResultCode::FAILED_PROMOTED];
-    outcome.status == Status::Done && RUNNING.contains(&outcome.code.effective())
 }
 
 fn says_impossible(outcome: &Outcome) -> bool {

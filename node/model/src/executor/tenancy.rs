@@ -37,6 +37,8 @@ pub(super) struct Clearing {
     last: Option<OrderKey>,
     /// The services that have failed to stop in this round.
     failed: BTreeSet<String>,
+    /// The services that were told to give up their role in this round.
+    demoted: BTreeSet<String>,
     /// Whether another service has stopped since the first of these failures.
     is_worth_repeating: bool,
 }
@@ -251,15 +253,21 @@ impl Executor {
         if clearing.is_worth_repeating && self.next_stop(&clearing.failed).is_none() {
             clearing = Clearing::default();
         }
-        let Some(stop) = self.next_stop(&clearing.failed) else {
+        let Some(mut next) = self.next_stop(&clearing.failed) else {
             let stuck = clearing.failed.pop_first().map(|resource| End::Stuck { resource });
             return self.end(stuck.unwrap_or(End::Superseded { number: 0 }), out);
         };
         // The sequence number grows with each stop, also across restarts.
         let [a, b, c, d, ..] = self.next_sequence.to_le_bytes();
         let key = OrderKey::unplanned(self.newest_transition, [a, b, c, d]);
-        self.clearing = Some(Clearing { last: Some(key), ..clearing });
-        self.begin_order(now_ms, Order { key, work: Work::Operate(stop) }, out);
+        // An agent may refuse to stop a primary, and roles are unknown after a restart. Only the stop has to succeed.
+        let demotes = next.parameter("CRM_meta_promoted_max").is_some()
+            && clearing.demoted.insert(next.resource.clone());
+        if demotes {
+            "demote".clone_into(&mut next.task);
+        }
+        self.clearing = Some(Clearing { last: (!demotes).then_some(key), ..clearing });
+        self.begin_order(now_ms, Order { key, work: Work::Operate(next) }, out);
     }
 
     fn next_stop(&self, failed: &BTreeSet<String>) -> Option<Operation> {

@@ -186,6 +186,12 @@ impl Outcome {
         matches!(self.code.effective(), ResultCode::OK | ResultCode::RUNNING_PROMOTED)
     }
 
+    /// Whether a monitor has seen its service, sound or failed. An error leaves that open.
+    pub(crate) fn has_found_service(&self) -> bool {
+        self.status == Status::Done
+            && (self.is_running() || self.code == ResultCode::FAILED_PROMOTED)
+    }
+
     /// Whether the result describes a state in which a resource may be.
     pub fn is_no_failure(&self) -> bool {
         matches!(

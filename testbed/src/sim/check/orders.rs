@@ -16,7 +16,7 @@ pub(crate) struct OrderChecks {
     begun: BTreeMap<String, MachineId>,
     /// The orders that these executors have run while their disks refused the journal.
     unrecorded: BTreeMap<String, Process>,
-    /// The executors that were told to stop all their services.
+    /// The executors that were told to demote and stop all their services.
     dismissed: BTreeSet<Process>,
 }
 
@@ -63,7 +63,9 @@ impl OrderChecks {
         order: &str,
         task: &str,
     ) -> Result<(), (&'static str, String)> {
-        if task == "stop" && self.dismissed.contains(&executor) && !self.ordered.contains_key(order)
+        if matches!(task, "demote" | "stop")
+            && self.dismissed.contains(&executor)
+            && !self.ordered.contains_key(order)
         {
             return Ok(());
         }

@@ -21,7 +21,8 @@ impl Cluster {
         let may_add = || match report.task.as_str() {
             "start" => !report.outcome.is_unrecorded(),
             "migrate_from" => was_stopped(),
-            "monitor" | REMAINS => report.outcome.code != ResultCode::NOT_RUNNING && was_stopped(),
+            "monitor" => report.outcome.has_found_service() && was_stopped(),
+            REMAINS => report.outcome.code != ResultCode::NOT_RUNNING && was_stopped(),
             _ => false,
         };
         if self.has_lives() && may_add() {

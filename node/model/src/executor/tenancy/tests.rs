@@ -1,7 +1,7 @@
 use super::*;
 use crate::executor::{Identity, Input};
 use crate::orders::tenure::Reaction;
-use crate::orders::{AgentName, Remains, ToExecutor};
+use crate::orders::{AgentName, Outcome, Remains, Status, ToExecutor};
 
 const HERE: Host = Host { machine: 1, boot: 1 };
 
@@ -89,4 +89,32 @@ fn a_controller_that_has_missed_a_migration_stops_the_service_as_it_was_sent() {
     let effects =
         executor.step(0, Input::Message { from: own, message: ToExecutor::Alone { order } });
     assert_eq!(effects.runs[0].operation.agent, agent("new"));
+}
+
+#[test]
+fn an_instance_from_before_a_fencing_is_demoted_and_then_stopped_in_any_case() {
+    let (mut executor, from) = (start(1, None, HERE), ConnectionId(1));
+    let agent = AgentName { class: "ocf".into(), provider: None, kind: "db".into() };
+    let parameters = vec![("CRM_meta_promoted_max".into(), "1".into())];
+    let work = Work::Operate(Operation {
+        resource: "db".into(),
+        parameters,
+        ..Operation::alone(agent, "start")
+    });
+    let order = Order { key: OrderKey { transition: 1, action: 1 }, work };
+    let mut tasks = Vec::new();
+    for message in [
+        ToExecutor::Lead { term: 1 },
+        ToExecutor::Order { term: 1, order },
+        ToExecutor::Dismiss { term: 1, why: Dismissal::StopServices },
+    ] {
+        let mut input = Input::Message { from, message };
+        while let Some(run) = executor.step(0, input).runs.pop() {
+            let code = ResultCode(i32::from(run.operation.task == "demote"));
+            input = Input::Ended { run: run.run, outcome: Outcome::new(code, Status::Done, "") };
+            tasks.push(run.operation.task);
+        }
+    }
+    assert_eq!(tasks, ["start", "demote", "stop"]);
+    assert_eq!(executor.tenancy().unwrap().end, Some(End::Superseded { number: 0 }));
 }
