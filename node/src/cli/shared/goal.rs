@@ -144,10 +144,22 @@ fn unmet(goal: Goal<'_>, cib: &Document, status: &Status) -> Option<String> {
         said += &format!("\n  {}: {}", resource.id, whereabouts(resource, status));
     }
     let about = |id: &str| about.iter().any(|one| one.names().any(|name| name == id));
-    for problem in problems_of(status, about) {
+    for problem in problems_of(status, about).chain(problems_of_destination(goal, status)) {
         said += &format!("\n  {}", sentence(problem));
     }
     Some(said)
+}
+
+/// Problems of the node to which a resource was to move, apart from those of resources.
+fn problems_of_destination<'s>(
+    goal: Goal<'_>,
+    status: &'s Status,
+) -> impl Iterator<Item = &'s TroubleText> {
+    status.amiss.iter().flatten().filter(move |problem| {
+        matches!(goal, Goal::On(_, node, _) if problem.nodes.iter().any(|it| it == node))
+            && problem.resource.is_none()
+            && problem.affects.is_empty()
+    })
 }
 
 /// Ends with an error if some resource does not run and never will by itself.
@@ -261,6 +273,22 @@ mod tests {
             Some("n2 still runs something\n  db: started on n2")
         );
         assert_eq!(unmet(Goal::Empty(&["n1".into()]), &on_n2), None);
+    }
+
+    #[test]
+    fn a_failed_move_names_the_problems_of_its_destination() {
+        let cib = r#"<cib><configuration><resources><primitive id="web"/></resources></configuration></cib>"#;
+        let cib = Document::parse(cib.as_bytes(), &Limits::default()).expect("it is XML");
+        let mut status = status(&[("web", "n1", "started")]);
+        status.amiss = Some(Vec::from(["n2", "n3"].map(|node| TroubleText {
+            text: format!("{node} keeps dropping out"),
+            nodes: vec![node.to_owned()],
+            ..TroubleText::default()
+        })));
+        assert_eq!(
+            super::unmet(Goal::On("web", "n2", Promoted(false)), &cib, &status).as_deref(),
+            Some("web stays on n1\n  web: started on n1\n  n2 keeps dropping out")
+        );
     }
 
     #[test]

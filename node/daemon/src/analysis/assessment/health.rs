@@ -149,7 +149,7 @@ fn dropping_out(known: &Knowledge, node: &str) -> Problem {
     let state = if unsteady::is_emptied(cib, node) {
         "is in standby"
     } else if unsteady::is_relieved(cib, node) {
-        "only keeps its instances of clones and what cannot move,"
+        "only keeps its instances of clones and what cannot move, and is promoted last,"
     } else if unsteady::marked_and_away(cib).any(|away| away == node) {
         "will be avoided after its return,"
     } else if !status::has_connection(cib, node) {

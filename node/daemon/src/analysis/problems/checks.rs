@@ -124,23 +124,31 @@ fn defect(
             fixed(problem, "synchronise the clocks")
         }
         (_, Verdict::LittleSpace { folder, bytes }) => little_space(&on, folder, *bytes),
-        (_, Verdict::CannotWrite { why }) => Problem::new(
-            Severity::Error,
-            format!("No service can start on {on}"),
-        )
-        .because(&format!(
-            "its disk cannot be written: {why}. Its services are still watched, and can be moved"
-        ))
-        .advised(format!(
-            "free some space on {on}, or repair its storage. If that takes long, put it into standby"
-        )),
-        (_, Verdict::DiskPauses) => Problem::new(Severity::Error, format!("The disk of {on} does not answer"))
-            .because("no service can start there. Its services are still watched, and can be moved")
-            .advised(format!("wait for the end of a backup or a snapshot, or repair the storage of {on}")),
+        (_, Verdict::CannotWrite { why }) => bad_disk(seen, &nodes, Some(why)),
+        (_, Verdict::DiskPauses) => bad_disk(seen, &nodes, None),
         (_, Verdict::LostKeys { missing }) => lost_keys(&on, missing),
         _ => return None,
     };
     Some(Problem { nodes, ..problem })
+}
+
+/// The problem of executors whose disks refuse with this error, or do not answer.
+fn bad_disk(seen: &Seen<'_>, nodes: &[String], error: Option<&str>) -> Problem {
+    let on = listed(nodes);
+    let is_online = nodes.iter().any(|node| status::has_connection(seen.cib, node));
+    let if_online = |text| if is_online { text } else { "" };
+    let watched = if_online(". Its services are still watched, and can be moved");
+    let Some(error) = error else {
+        return Problem::new(Severity::Error, format!("The disk of {on} does not answer"))
+            .because(&format!("no service can start there{watched}"))
+            .advised(format!(
+                "wait for the end of a backup or a snapshot, or repair the storage of {on}"
+            ));
+    };
+    let standby = if_online(". If that takes long, put it into standby");
+    Problem::new(Severity::Error, format!("No service can start on {on}"))
+        .because(&format!("its disk cannot be written: {error}{watched}"))
+        .advised(format!("free some space on {on}, or repair its storage{standby}"))
 }
 
 /// A running node whose keys are gone, together with their spare.

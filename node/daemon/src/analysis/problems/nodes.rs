@@ -213,7 +213,7 @@ fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
     };
     let mut problem = start(Problem::new(Severity::Warning, text));
     if past.had_bad_disk(fencing) {
-        problem = problem.continued("; it had been unable to write to its disk");
+        problem = problem.continued("; its disk had refused writes, and needs a repair first");
     }
     if fencing.action == "off" {
         problem = problem.advised(format!("to bring it back, switch {name} on. Then, there:"));
