@@ -8,7 +8,7 @@ use lockstep_engine::{Cluster, Input, plan};
 
 use crate::cluster::nodes::unsteady::hindered;
 use crate::cluster::plans::follow_up::{FOLLOW_UPS, changes_placement};
-use crate::cluster::plans::prospects::Prospects;
+use crate::cluster::plans::prospects::{Instance, Prospects};
 
 /// Whether a few plans, if all their actions succeed, leave each service where the next plan wants it.
 pub(super) fn comes_to_rest(cib: &Document, now: Timestamp) -> bool {
@@ -36,16 +36,9 @@ pub(super) fn prospects(cib: &Document, now: Timestamp) -> Option<Prospects> {
         let (role, seen) = (draft.resource[id].next_role, &state.resource_states[id]);
         let is_service = resource.agent().is_some() && !resource.fence_device;
         let Some(node) = draft.resource[id].node.filter(|_| is_service) else { continue };
-        let sure_role = if !hindered.contains(state.nodes[node].name.as_str()) {
-            role
-        } else if seen.active_on.contains(&node) {
-            role.min(seen.role)
-        } else {
-            Role::Stopped
-        };
-        prospects.kept_primaries +=
-            usize::from(role.min(seen.role) == Role::Promoted && seen.active_on.contains(&node));
-        prospects.add_instance(resource.printable_id(), role, sure_role);
+        let present = if seen.active_on.contains(&node) { seen.role } else { Role::Stopped };
+        let is_hindered = hindered.contains(state.nodes[node].name.as_str());
+        prospects.add(resource.printable_id(), Instance { role, present, is_hindered });
     }
     Some(prospects)
 }

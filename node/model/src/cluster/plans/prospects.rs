@@ -12,24 +12,42 @@ pub struct Prospects {
     pub(crate) kept_primaries: usize,
 }
 
-/// An instance is sure of its role unless that takes a start or a promotion on a node that may be unable to do so.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Prospect {
-    best_role: Role,
-    best_sure_role: Role,
-    sure_instances: usize,
+    best_role: Option<Role>,
+    /// An instance is sure of its role unless that takes a start or a promotion on a node that may be unable to do so.
+    sure: Instances,
+    /// The primaries and replicas that already run. A new instance has yet to get the data.
+    with_data: Instances,
+}
+
+#[derive(Debug, Default)]
+struct Instances {
+    best_role: Option<Role>,
+    count: usize,
+}
+
+/// An instance that a plan lets run.
+pub(crate) struct Instance {
+    pub(crate) role: Role,
+    /// Its present role on its next node.
+    pub(crate) present: Role,
+    /// Whether a start or a promotion on that node may fail.
+    pub(crate) is_hindered: bool,
 }
 
 impl Prospects {
-    pub(crate) fn add_instance(&mut self, service: &str, role: Role, sure_role: Role) {
+    pub(crate) fn add(&mut self, service: &str, Instance { role, present, is_hindered }: Instance) {
         if role <= Role::Stopped {
             return;
         }
-        let first = Prospect { best_role: role, best_sure_role: sure_role, sure_instances: 0 };
-        let known = self.services.entry(service.to_owned()).or_insert(first);
-        known.best_role = known.best_role.max(role);
-        known.best_sure_role = known.best_sure_role.max(sure_role);
-        known.sure_instances += usize::from(sure_role > Role::Stopped);
+        self.kept_primaries += usize::from(role.min(present) == Role::Promoted);
+        let known = self.services.entry(service.to_owned()).or_default();
+        known.best_role = known.best_role.max(Some(role));
+        known.sure.add(if is_hindered { role.min(present) } else { role });
+        if role >= Role::Unpromoted && present > Role::Stopped {
+            known.with_data.add(role);
+        }
     }
 
     /// Whether each service keeps its roles, and most of its instances. A primary needs a replica, and other replicated
@@ -38,10 +56,22 @@ impl Prospects {
         before.services.iter().all(|(service, before)| {
             self.services.get(service).is_some_and(|now| {
                 now.best_role >= before.best_role
-                    && now.best_sure_role >= before.best_sure_role
-                    && (before.sure_instances == 0
-                        || now.sure_instances * 2 > before.sure_instances)
+                    && now.sure.are_as_good_as(&before.sure)
+                    && now.with_data.are_as_good_as(&before.with_data)
             })
         })
+    }
+}
+
+impl Instances {
+    fn add(&mut self, role: Role) {
+        if role > Role::Stopped {
+            self.best_role = self.best_role.max(Some(role));
+            self.count += 1;
+        }
+    }
+
+    fn are_as_good_as(&self, before: &Self) -> bool {
+        self.best_role >= before.best_role && (before.count == 0 || self.count * 2 > before.count)
     }
 }
