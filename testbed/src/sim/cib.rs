@@ -9,6 +9,10 @@ use lockstep_consensus::random::Random;
 use super::variants::Variant;
 use super::{supplies, watchdog};
 
+/// The attributes of a node in maintenance.
+const MAINTENANCE: &str = r#"<instance_attributes id="upkeep">
+    <nvpair id="upkeep-on" name="maintenance" value="true"/></instance_attributes>"#;
+
 /// The provider of the simulator's agents in a CIB.
 pub(super) const PROVIDER: &str = "sim";
 
@@ -121,6 +125,7 @@ pub(super) struct Configuration {
     /// The value of `no-quorum-policy`.
     without_quorum: &'static str,
     pub(super) maintenance: bool,
+    pub(super) node_in_maintenance: Option<String>,
     /// Whether operations without a timeout of their own get a short one.
     pub(super) has_default_timeout: bool,
     /// Every id that was ever configured.
@@ -151,6 +156,7 @@ impl Configuration {
             shared_disks: None,
             without_quorum: policy_without_quorum(random, dated),
             maintenance: false,
+            node_in_maintenance: None,
             has_default_timeout: false,
             limits: BTreeMap::new(),
             dated,
@@ -318,7 +324,11 @@ impl Configuration {
         for (number, node) in (1..).zip(&self.nodes).filter(|(_, node)| {
             !self.removed.contains(*node) && self.remote.as_ref() != Some(*node)
         }) {
-            let _ = write!(xml, r#"<node id="{number}" uname="{node}"/>"#);
+            if self.node_in_maintenance.as_ref() == Some(node) {
+                let _ = write!(xml, r#"<node id="{number}" uname="{node}">{MAINTENANCE}</node>"#);
+            } else {
+                let _ = write!(xml, r#"<node id="{number}" uname="{node}"/>"#);
+            }
         }
         xml.push_str("</nodes><resources>");
         xml.extend(self.shared_disks.as_deref().map(super::shared_disks::fence_device));

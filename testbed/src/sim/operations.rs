@@ -164,6 +164,7 @@ impl World {
     /// Makes the operators' last changes, once all faults are over.
     pub(super) fn configure_last(&mut self) {
         self.configuration.maintenance = false;
+        self.configuration.node_in_maintenance = None;
         self.configuration.resources.iter_mut().for_each(|resource| resource.is_managed = true);
         let cib = self.configuration.to_xml().into_bytes();
         let command = Command::ReplaceConfig { expected: None, cib };

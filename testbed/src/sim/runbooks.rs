@@ -60,6 +60,10 @@ const WHILE_STOPPED: &[Runbook] = &[
     ("restore a backup", World::stop_and_restore),
 ];
 
+/// The steps of an upgrade in which no service moves. A seed that has them takes them in half of its turns.
+const IN_PLACE: Runbook =
+    ("restart Lockstep on a node in maintenance", World::restart_node_in_maintenance);
+
 /// The state of the operator. Seeds without runbooks run as if they did not exist.
 pub(super) struct Runbooks {
     random: Random,
@@ -92,6 +96,7 @@ pub(super) enum RunbookEvent {
     /// Refresh all resources, drop a stopped machine from the configuration, or remove it.
     Tidy(MachineId),
     EndMaintenance,
+    EndNodeMaintenance,
     /// A new machine joins under the name of a removed one.
     Join(MachineId),
     /// Tell the last controller to go on by force.
@@ -107,6 +112,9 @@ impl Runbooks {
             chosen.extend(WHILE_STOPPED);
         } else if Random::new(seed ^ 0x1055_e500).per_mille(300) {
             chosen.extend(AFTER_LOSSES);
+        }
+        if Random::new(seed ^ 0x0019_1ace).per_mille(250) {
+            chosen.resize(2 * chosen.len(), &IN_PLACE);
         }
         scenario.trouble_us += LONGER_US;
         scenario.fault_us *= 3;
@@ -141,6 +149,7 @@ impl World {
             RunbookEvent::StopAllInMaintenance => self.stop_all_in_maintenance(),
             RunbookEvent::Tidy(machine) => self.tidy(machine),
             RunbookEvent::EndMaintenance => _ = self.set_maintenance(false),
+            RunbookEvent::EndNodeMaintenance => self.set_node_maintenance(None),
             RunbookEvent::Restore => self.restore_backup(),
             RunbookEvent::Confirm { target, asked } => self.confirm_without_quorum(target, asked),
         }

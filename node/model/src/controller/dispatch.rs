@@ -152,7 +152,9 @@ impl Dispatch<'_> {
         {
             return Next::Nothing;
         }
-        if waits_for_probes(action) && transition.is_probing_for(synapse) {
+        if waits_for_probes(action) && transition.is_probing_for(synapse)
+            || cluster.promotes_blindly(action)
+        {
             return Next::Wait(Wait::Probes);
         }
         let builds_on_others =

@@ -98,8 +98,8 @@ impl World {
     /// A controller orders an executor to leave.
     pub(crate) fn note_leave_order(&mut self, by: MachineId, machine: MachineId) {
         let Some(controller) = &self.machines[by].controller else { return };
-        let services = self.machines[machine].services.keys();
-        let unmanaged = services.filter(|it| is_unmanaged(controller.core.cluster().cib(), it));
+        let (cib, state) = (controller.core.cluster().cib(), &self.machines[machine]);
+        let unmanaged = state.services.keys().filter(|it| is_unmanaged(cib, &state.name, it));
         self.checks.commands.unmanaged.insert(machine, unmanaged.cloned().collect());
     }
 
@@ -121,7 +121,7 @@ impl World {
         };
         let may_stay = |service: &String| {
             self.checks.commands.unmanaged.get(&machine).is_some_and(|all| all.contains(service))
-                || cib.is_some_and(|cib| is_unmanaged(cib, service))
+                || cib.is_some_and(|cib| is_unmanaged(cib, &state.name, service))
         };
         let left = state.services.keys().find(|it| !is_beyond_reach(it) && !may_stay(it));
         if let Some(service) = left {
@@ -145,9 +145,14 @@ impl World {
     }
 }
 
-fn is_unmanaged(cib: &Document, service: &str) -> bool {
+pub(super) fn is_in_maintenance(cib: &Document, node: &str) -> bool {
+    [status::option(cib, "maintenance-mode"), attributes::permanent(cib, node, "maintenance")]
+        .contains(&Some("true"))
+}
+
+fn is_unmanaged(cib: &Document, node: &str, service: &str) -> bool {
     let is_it = |resource: &view::Resource| service.split(':').next() == Some(&resource.id);
-    status::option(cib, "maintenance-mode") == Some("true")
+    is_in_maintenance(cib, node)
         || view::resources(cib).iter().any(|resource| is_it(resource) && resource.unmanaged)
 }
 

@@ -11,6 +11,7 @@ use lockstep_node::executor::{ConnectionId, FromExecutor};
 
 use super::super::cib::STATEFUL;
 use super::super::world::{MachineId, Part, Process, ServiceRole, World};
+use super::commands::is_in_maintenance;
 
 const RULE: &str = "2 (fenced before it is recovered)";
 
@@ -133,7 +134,7 @@ impl World {
         };
         let policy = status::option(cib, "no-quorum-policy");
         let is_stopping = matches!(policy, Some("stop" | "fence" | "demote"))
-            && status::option(cib, "maintenance-mode") != Some("true");
+            && !is_in_maintenance(cib, &state.name);
         // An executor that follows a leader has a quorum.
         let is_alone = state.executor.as_ref().is_some_and(|executor| {
             let own = executor.links.get(&machine).map(|link| ConnectionId(*link));

@@ -82,9 +82,7 @@ impl World {
         if is_removing && let Some(command) = managing_all(cluster) {
             // An unmanaged service holds up the removal of its node, and each change that deletes its connection.
             self.submit_soon(command);
-        } else if !self.waits_for_change()
-            && pairs(cluster.cib(), "maintenance-mode", "true").next().is_some()
-        {
+        } else if !self.waits_for_change() && maintenances(cluster.cib()).next().is_some() {
             self.configure_last();
         }
     }
@@ -441,10 +439,15 @@ fn pairs(cib: &Document, name: &str, value: &str) -> impl Iterator<Item = Elemen
     })
 }
 
+/// The settings that keep the cluster or a node in maintenance.
+fn maintenances(cib: &Document) -> impl Iterator<Item = ElementId> {
+    ["maintenance-mode", "maintenance"].into_iter().flat_map(|name| pairs(cib, name, "true"))
+}
+
 /// The change that only makes all resources managed, unless they are.
 fn managing_all(cluster: &Cluster) -> Option<Command> {
     let unmanaged = pairs(cluster.cib(), "is-managed", "false");
-    let all = Vec::from_iter(unmanaged.chain(pairs(cluster.cib(), "maintenance-mode", "true")));
+    let all = Vec::from_iter(unmanaged.chain(maintenances(cluster.cib())));
     let mut cib = all.first().map(|_| cluster.cib().clone())?;
     all.into_iter().for_each(|pair| cib.remove(pair));
     Some(Command::ReplaceConfig { expected: Some(cluster.epoch()), cib: cib.to_xml().into_bytes() })

@@ -1,5 +1,6 @@
 //! Goes on after machines are lost for good: with a new machine under an old name, or by force.
 
+use lockstep_consensus::types::{MemberStep, NodeId};
 use lockstep_node::cluster::command::Command;
 use lockstep_node::controller::{ByHand, Input};
 
@@ -97,7 +98,11 @@ impl World {
             let names = lost.iter().map(|machine| self.machines[*machine].name.clone());
             let left: Vec<_> = names.filter(|node| !cluster.is_removed(node)).collect();
             if left.is_empty() {
-                return;
+                // A survivor that has gone on by itself keeps the other controllers as learners.
+                let Some(other) = self.members().into_iter().find(|it| *it != survivor) else {
+                    return;
+                };
+                self.change_members(survivor, MemberStep::Remove { id: other as NodeId + 1 });
             }
             left.into_iter().for_each(|node| self.submit_soon(Command::RemoveNode { node }));
         } else {

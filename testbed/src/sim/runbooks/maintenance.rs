@@ -46,6 +46,25 @@ impl World {
         self.after_step(MISSING_US / 2, RunbookEvent::Start(machine));
     }
 
+    /// The other nodes stay managed meanwhile. The maintenance may end before the node is back.
+    pub(super) fn restart_node_in_maintenance(&mut self) {
+        if !self.may_leave_services_behind() {
+            return;
+        }
+        let machine = self.operator_draws(self.scenario.controllers as u64) as MachineId;
+        self.set_node_maintenance(Some(machine));
+        let start_us = CHANGE_US + 1 + self.operator_draws(STOP_US);
+        let end_us = start_us + self.operator_draws(2 * STOP_US);
+        self.after_step(CHANGE_US, RunbookEvent::Stop(machine));
+        self.after_step(start_us, RunbookEvent::Start(machine));
+        self.after_step(end_us, RunbookEvent::EndNodeMaintenance);
+    }
+
+    pub(super) fn set_node_maintenance(&mut self, machine: Option<MachineId>) {
+        self.configuration.node_in_maintenance = machine.map(|at| self.machines[at].name.clone());
+        self.replace_configuration();
+    }
+
     pub(super) fn tidy(&mut self, machine: MachineId) {
         match self.operator_draws(3) {
             0 => {

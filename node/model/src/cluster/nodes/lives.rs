@@ -14,6 +14,7 @@ use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::{self, Event, Hello, Life, Phase, Proof, Target};
 use crate::cluster::plans::policy::Reached;
 use crate::cluster::plans::transition::Transition;
+use crate::cluster::probes::unasked::may_run;
 use crate::cluster::{Cluster, NodeRecord, Refusal, attributes, status};
 use crate::orders::tenure::{Services, SignOff, Tenant};
 
@@ -265,11 +266,23 @@ impl Cluster {
         services.retain(|resource, _| !said.stopped.contains(resource));
         services.extend(said.running.clone());
         self.live(node, &Event::SignOff { tenant: said.tenant, services })?;
+        let was_in_use = self.shows_activity(node);
         self.forget_stopped(node, &said.stopped);
         // An operator shuts such a machine down in order to repair it.
         unsteady::remember(&mut self.cib, node, false);
         self.show_absence(node, true, news);
+        // In maintenance, the plan for the shutdown has left fence devices and failed services where they were.
+        if was_in_use {
+            self.interrupt(&format!("node {node} left"), news);
+        }
         Ok(())
+    }
+
+    /// Whether any resource may be active on a node, according to its history.
+    fn shows_activity(&self, node: &str) -> bool {
+        let state = status::find_state(&self.cib, node).into_iter();
+        let mut histories = state.flat_map(|state| status::histories(&self.cib, state));
+        histories.any(|(_, history)| may_run(&self.cib, history, self.versions.level()))
     }
 
     fn show_absence(&mut self, node: &str, clean: bool, news: &mut Vec<What>) {

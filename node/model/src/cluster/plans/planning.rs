@@ -1,6 +1,6 @@
 //! Makes, abandons and completes plans.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
@@ -210,10 +210,9 @@ impl Cluster {
         let mut first = self.stops_after_migrations(planned.clone(), carried);
         if self.has_lives() {
             let earlier = carried.iter().map(Carried::action);
-            let is_new = |probe: &&GraphAction| {
-                earlier.clone().all(|it| (&it.key, &it.node) != (&probe.key, &probe.node))
-            };
-            first.extend(self.circular_probes(graph).into_iter().filter(is_new).cloned());
+            let mut known = BTreeSet::from_iter(earlier.clone().map(key_and_node));
+            let probes = [self.circular_probes(graph), self.probes_for_promotions(graph)].concat();
+            first.extend(probes.into_iter().filter(|it| known.insert(key_and_node(it))).cloned());
             first.extend(self.fencings_of_receivers(&Vec::from_iter(planned.chain(earlier))));
         }
         first
@@ -281,6 +280,10 @@ impl Transition {
         let needs_no_order = |action| is_own(action) || unfences_too_early(action, lives, removed);
         self.due_elsewhere().find(|synapse| needs_no_order(self.action(*synapse)))
     }
+}
+
+fn key_and_node(action: &GraphAction) -> (&str, Option<&str>) {
+    (&action.key, action.node.as_ref().map(|node| node.name.as_str()))
 }
 
 /// Whether an action would give a node its storage back while services from before its fencing may run there. The engine

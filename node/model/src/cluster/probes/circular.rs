@@ -15,16 +15,17 @@ mod tests;
 impl Cluster {
     /// The probes that are part of a cycle, and whose nodes can answer now.
     pub(in crate::cluster) fn circular_probes<'g>(&self, graph: &'g Graph) -> Vec<&'g GraphAction> {
-        let can_answer = |node: &str| {
-            self.nodes.get(node).is_some_and(|record| record.online)
-                && (!self.is_remote(node) || self.connection(node).is_some())
-        };
         let action = |at: usize| &graph.synapses[at].action;
         awaited_by_cycles(graph)
             .filter(|at| is_probe(action(*at)) && waits_for_itself(graph, *at))
             .map(action)
-            .filter(|probe| probe.node.as_ref().is_some_and(|node| can_answer(&node.name)))
+            .filter(|probe| probe.node.as_ref().is_some_and(|node| self.can_answer(&node.name)))
             .collect()
+    }
+
+    pub(super) fn can_answer(&self, node: &str) -> bool {
+        self.nodes.get(node).is_some_and(|record| record.online)
+            && (!self.is_remote(node) || self.connection(node).is_some())
     }
 }
 

@@ -15,7 +15,7 @@ use lockstep_engine::value::boolean;
 use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::life::Phase;
 use crate::cluster::plans::action::{is_on, is_probe, resource};
-use crate::cluster::{Cluster, base_name, status};
+use crate::cluster::{Cluster, attributes, base_name, status};
 use crate::edit;
 use crate::orders::{AgentName, Remains, ResultCode};
 
@@ -25,14 +25,23 @@ impl Cluster {
         let cib = &self.cib;
         let mut constraints =
             edit::section(cib, "constraints").into_iter().flat_map(|all| cib.children(all));
+        let is_spared = |node: &String| {
+            let name = "resource-discovery-enabled";
+            let values =
+                [attributes::permanent(cib, node, name), attributes::transient(cib, node, name)];
+            values.into_iter().flatten().any(|value| !edit::is_true(value))
+        };
         status::option(cib, "enable-startup-probes").and_then(boolean) == Some(false)
+            || self.remote_names().any(is_spared)
             || constraints
                 .any(|one| cib.attr(one, "resource-discovery").is_some_and(|how| how != "always"))
     }
 
     /// Before a plan: makes the marked resources count as running that the plan would not probe.
     pub(in crate::cluster) fn assume_unprobed_run(&mut self, now: Timestamp) {
-        let marked = self.marked_resources(|_, state| status::is_member(&self.cib, state));
+        let marked = self.marked_resources(|node, state| {
+            status::is_member(&self.cib, state) || self.is_remote(node) && self.can_answer(node)
+        });
         if marked.is_empty() || !self.may_skip_probes() {
             return;
         }

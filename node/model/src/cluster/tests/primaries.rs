@@ -97,6 +97,30 @@ fn a_probe_that_fails_in_maintenance_changes_nothing_elsewhere() {
 }
 
 #[test]
+fn nothing_is_promoted_while_the_probe_of_the_primary_waits_for_an_unfencing() {
+    let disk = r#"type="fence_scsi"><meta_attributes id="f"><nvpair id="fp" name="provides" value="unfencing"/>
+        </meta_attributes></primitive>"#;
+    let group = format!(r#"<group id="g">{INSTANCE}</group>"#);
+    for (instance, code) in [(INSTANCE, 0), (INSTANCE, 1), (&group, 0), (&group, 1)] {
+        for (way, ask) in QUESTIONS.iter().enumerate() {
+            let mut sim = Sim::machines(3);
+            for maintenance in [false, true] {
+                let cib = cib(instance, maintenance, 3, "n3", "");
+                sim.configure_as(&cib.replace(r#"type="fence_x"/>"#, disk));
+                sim.run(5_000);
+            }
+            assert_eq!(promotions(&sim), [2]);
+            sim.forget_operations();
+            sim.durations_ms.insert("fence", 2_000);
+            sim.codes.insert("fence power", code);
+            ask(&mut sim);
+            sim.run(15_000);
+            assert_eq!(promotions(&sim), [0; 0], "code {code}, way {way}, {instance}");
+        }
+    }
+}
+
+#[test]
 fn the_cure_for_lost_packets_takes_nothing_that_a_service_needs() {
     let ban = |id| format!(r#"<rsc_location id="b" rsc="{id}" node="n2" score="-INFINITY"/>"#);
     let follows =
@@ -139,4 +163,17 @@ fn a_stopped_replica_does_not_replace_a_running_one_that_loses_packets_too() {
     }
     sim.run(5_000);
     assert_eq!(runs_on(&sim, "db"), ["n1", "n2"]);
+}
+
+#[test]
+fn a_spare_node_does_not_replace_a_primary_or_its_only_replica_that_loses_packets() {
+    for primary in ["n2", "n3"] {
+        let mut sim = Sim::machines(3);
+        sim.configure_as(&cib(INSTANCE, false, 2, primary, ""));
+        sim.run(5_000);
+        sim.set_attribute(1, UNSTEADY, "true");
+        sim.run(5_000);
+        assert_eq!(runs_on(&sim, "db"), ["n2", "n3"]);
+        assert_eq!(sim.promoted, [(primary.to_owned(), "db".to_owned())].into());
+    }
 }

@@ -308,6 +308,32 @@ fn nothing_migrates_to_a_remote_node_before_its_connection_has_started() {
 }
 
 #[test]
+fn a_refresh_does_not_lose_a_service_on_a_remote_node_that_may_not_be_probed() {
+    let plain = cib(REMOTE, "");
+    let spared = r#"<nodes><node id="n4" uname="n4" type="remote"><instance_attributes id="a">
+        <nvpair id="d" name="resource-discovery-enabled" value="false"/></instance_attributes></node></nodes>"#;
+    for cib in [
+        plain.replace(r#"id="db-n4""#, r#"id="db-n4" resource-discovery="never""#),
+        plain.replace("<nodes/>", spared),
+        cib(REMOTE, r#"<nvpair id="p" name="enable-startup-probes" value="false"/>"#),
+    ] {
+        let mut sim = upgraded(&cib);
+        sim.boot("n4", 1);
+        sim.play_but("");
+        // Only its stickiness keeps the service there now.
+        let sticky = r#"</constraints><rsc_defaults><meta_attributes id="s">
+            <nvpair id="s1" name="resource-stickiness" value="100"/></meta_attributes></rsc_defaults>"#;
+        let cib = cib.replace(r#"node="n4" score="10""#, r#"node="n4" score="0""#);
+        sim.configure_as(&cib.replace("</constraints>", sticky));
+        sim.play_but("");
+        let what = Cleanup { resource: Some("db".into()), everything: true, ..Cleanup::default() };
+        sim.propose(Command::Cleanup { what });
+        sim.play_but("");
+        assert_eq!(hosts(&sim, "db"), ["n4"], "{cib}");
+    }
+}
+
+#[test]
 fn a_remote_node_unfences_itself_if_members_cannot() {
     let disk = r#"type="fence_scsi">
         <meta_attributes id="m"><nvpair id="p" name="provides" value="unfencing"/></meta_attributes></primitive>"#;

@@ -131,6 +131,7 @@ impl Sim {
                 self.services.remove(&service);
                 self.promoted.remove(&service);
             }
+            "fence" if operation.parameter("action") == Some("on") => {}
             "fence" => self.clear_services(operation.parameter("plug").expect("a target")),
             _ => {}
         }
