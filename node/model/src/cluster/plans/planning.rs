@@ -82,7 +82,7 @@ impl Cluster {
             let record = action.node.as_ref().and_then(|node| self.nodes.get(&node.name));
             match action.kind {
                 GraphActionKind::Resource => {
-                    record.is_none_or(|record| record.online) && !self.connects_in_vain(action)
+                    record.is_none_or(|record| record.online) && !self.waits_for_node(action)
                 }
                 // The next plan has it again. It may pause for a minute, and would withhold stops meanwhile.
                 GraphActionKind::Cluster => action.to_task() != Task::Fence,
@@ -95,6 +95,15 @@ impl Cluster {
             under_way.iter().filter(|it| latest.and_then(|plan| plan.find(it.key)).is_none());
         carried.extend(self.previous.iter().flat_map(|plan| plan.revived(older.clone().copied())));
         Ok(carried)
+    }
+
+    /// Whether an action cannot succeed until a node is back or fenced. That has no time limit, and a plan that carried
+    /// the action would withhold all related work meanwhile.
+    fn waits_for_node(&self, action: &GraphAction) -> bool {
+        self.connects_in_vain(action)
+            || self.promotes_blindly(action)
+            || self.sender_against(action).is_some()
+            || self.receiver_against(action).is_some()
     }
 
     /// Makes the next plan, which continues the carried actions.
