@@ -23,11 +23,18 @@ pub fn fencing_report(action: &str, target: &str, device: &str) -> String {
     format!("{action} of {target} by {device}")
 }
 
-/// The device that fenced a node, according to the [`fencing_report`] about it. The action can be another
+/// The first device that fenced a node, according to the [`fencing_report`] about it. The action can be another
 /// one than was ordered: a device that cannot reboot a node switches it off and on.
 pub fn fencing_device<'r>(report: &'r str, target: &str) -> Option<&'r str> {
-    let (_, rest) = report.split_once(" of ")?;
-    rest.strip_prefix(target)?.strip_prefix(" by ")
+    fencing_devices(report, target).next()
+}
+
+/// All devices in the report of a level, which joins their reports with commas.
+pub(crate) fn fencing_devices<'r>(report: &'r str, target: &str) -> impl Iterator<Item = &'r str> {
+    report.split(", ").filter_map(move |part| {
+        let (action, rest) = part.split_once(" of ")?;
+        rest.strip_prefix(target)?.strip_prefix(" by ").filter(|_| !action.contains(' '))
+    })
 }
 
 /// The devices in the reason of a failed fencing, which has `DEVICE: why` for each, separated by semicolons.

@@ -15,7 +15,7 @@ use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Proof;
 use crate::cluster::plans::action::parameter;
 use crate::cluster::{Cluster, Refusal, attributes, base_name, status};
-use crate::orders::{OrderKey, Outcome, ResultCode, Status, WATCHDOG_AGENT, fencing_device};
+use crate::orders::{OrderKey, Outcome, ResultCode, Status, WATCHDOG_AGENT, fencing_devices};
 use crate::{edit, sbd};
 
 /// The transient attribute with which a node announces its armed watchdog. Its value is the time in
@@ -59,13 +59,17 @@ impl Cluster {
     }
 
     /// What a successful fencing with this report proves. A pill on a shared disk also relies on the target's watchdog.
+    /// A level needs each of its devices, so it proves no more than the weakest one. A deleted device may have been any.
     pub(in crate::cluster) fn proof_of(&self, target: &str, report: &str) -> Proof {
-        let device = fencing_device(report, target).map(base_name);
-        let uses_disks = match device.and_then(|id| edit::update::agent_of(&self.cib, id)) {
-            Some(agent) => sbd::is_agent(&agent.kind),
-            None => self.disk_announcement(target).is_some(),
+        let needs_watchdog = |device| {
+            let agent = edit::update::agent_of(&self.cib, base_name(device));
+            agent.is_none_or(|agent| sbd::is_agent(&agent.kind) || agent.kind == WATCHDOG_AGENT)
         };
-        if report == reset_report(target) || uses_disks { Proof::Watchdog } else { Proof::Device }
+        let is_weak =
+            fencing_devices(report, target).map(needs_watchdog).max().unwrap_or_else(|| {
+                report == reset_report(target) || self.disk_announcement(target).is_some()
+            });
+        if is_weak { Proof::Watchdog } else { Proof::Device }
     }
 
     /// Whether a node takes part and no plan fences it. A plan that fences it counts until the next

@@ -13,7 +13,7 @@ use crate::cluster::event::What;
 use crate::cluster::life::Phase;
 use crate::cluster::plans::action::{destination, resource};
 use crate::cluster::{Cluster, base_name};
-use crate::orders::fencing_device;
+use crate::orders::fencing_devices;
 
 #[cfg(test)]
 mod tests;
@@ -66,16 +66,16 @@ impl Cluster {
         false
     }
 
-    /// Whether a node may still run after the fencing with this report. A report names only the last device of a level.
+    /// Whether a node may still run after the fencing with this report.
     fn may_outlive(&self, target: &str, report: &str) -> bool {
         let devices = self.fence_devices();
         let one_takes_access =
             devices.iter().any(|it| it.unfences && !it.cuts_power && it.can_fence(target));
-        let Some(named) = fencing_device(report, target).map(base_name) else {
-            return one_takes_access;
+        let spares = |named| {
+            let device = devices.iter().find(|device| device.id == base_name(named));
+            device.is_none_or(|device| one_takes_access && !device.cuts_power)
         };
-        let last = devices.iter().find(|device| device.id == named);
-        last.is_none_or(|device| one_takes_access && !device.cuts_power)
+        fencing_devices(report, target).map(spares).min().unwrap_or(one_takes_access)
     }
 
     /// Lets go of the senders that are back, or were removed.

@@ -2,9 +2,10 @@
 
 use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::fencing::self_fencing::OFF_WITHIN;
+use crate::cluster::life::Proof;
 use crate::cluster::testing::{CIB, Rig, Scripted, cluster_step, graph, node_up};
 use crate::cluster::{Refusal, status};
-use crate::orders::OrderKey;
+use crate::orders::{OrderKey, fencing_report};
 
 /// n2 says that its watchdog is armed, and is lost; the next plan has it fenced.
 fn lost(options: &str) -> Rig {
@@ -108,4 +109,24 @@ fn where_half_may_go_on_by_devices_watchdogs_do_not_count() {
     assert_eq!(counts(3, true), Some(0), "as long as they take");
     assert_eq!(counts(2, false), None);
     assert_eq!(counts(4, true), None);
+}
+
+#[test]
+fn a_level_proves_no_more_than_its_weakest_device() {
+    let devices = ["sbd", "heuristics_ping", "ipmilan"]
+        .map(|kind| format!(r#"<primitive id="{kind}" class="stonith" type="fence_{kind}"/>"#));
+    let cib = CIB.replace("</resources>", &(devices.concat() + "</resources>")).into();
+    let mut rig = Rig::ready(&Scripted::new(Vec::new()));
+    rig.apply(Command::ReplaceConfig { expected: None, cib }).unwrap();
+    for (level, proof) in [
+        ("ipmilan", Proof::Device),
+        ("heuristics_ping ipmilan", Proof::Device),
+        ("sbd", Proof::Watchdog),
+        ("heuristics_ping sbd", Proof::Watchdog),
+        ("sbd heuristics_ping", Proof::Watchdog),
+        ("deleted", Proof::Watchdog),
+    ] {
+        let reports = Vec::from_iter(level.split(' ').map(|it| fencing_report("off", "n2", it)));
+        assert_eq!(rig.cluster().proof_of("n2", &reports.join(", ")), proof, "{level}");
+    }
 }
