@@ -195,6 +195,8 @@ struct Derived {
     uuid: String,
     /// Remote nodes and guests according to the configuration and the level.
     remote_nodes: BTreeMap<String, Reached>,
+    /// The resource in which each guest runs.
+    machines: BTreeMap<String, String>,
     /// Whether restoring a snapshot produced another graph than the one recorded in it.
     diverged_from_snapshot: bool,
     /// Writes the inputs of plans.
@@ -207,6 +209,7 @@ impl Derived {
         Self {
             uuid: uuid_of(name),
             remote_nodes: BTreeMap::new(),
+            machines: BTreeMap::new(),
             diverged_from_snapshot: false,
             inputs: Rewriter::default(),
         }

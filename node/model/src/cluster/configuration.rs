@@ -78,7 +78,7 @@ impl Cluster {
 
     /// A copy of the CIB for [`Self::undo_if_unsafe`], if that has anything to check.
     fn cib_for_undo(&self) -> Option<Document> {
-        let has_remote = self.derived.remote_nodes.values().any(|how| *how == Reached::Remote);
+        let has_remote = self.derived.remote_nodes.values().any(|how| *how != Reached::Container);
         let is_at_risk = has_remote || self.unreachable_services().next().is_some();
         (is_at_risk && self.has_lives()).then(|| self.cib.clone())
     }

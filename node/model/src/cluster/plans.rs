@@ -7,6 +7,7 @@ pub(super) mod dependence;
 pub(crate) mod follow_up;
 pub mod history;
 pub(crate) mod kind;
+pub(crate) mod obstacles;
 pub(super) mod pending;
 mod planning;
 pub mod policy;

@@ -6,10 +6,10 @@ pub(super) mod expiry;
 mod interrupted;
 pub(crate) mod migrations;
 pub(super) mod remains;
-mod roles;
 pub(crate) mod sent_as;
 pub(super) mod skipped;
 mod survivors;
 pub(super) mod unasked;
+mod unseen;
 #[doc(hidden)]
 pub mod whereabouts;

@@ -350,6 +350,7 @@ impl Cluster {
             policy,
         };
         cluster.derived.remote_nodes = cluster.remote_nodes_in_force();
+        cluster.derived.machines = cluster.find_machines();
         cluster.previous = cluster.recompute(snapshot.previous, carried_before)?;
         cluster.transition = cluster.recompute(snapshot.transition, carried)?;
         Ok(cluster)

@@ -33,9 +33,9 @@ pub use node::has_left_in_order;
 #[doc(hidden)]
 pub use node::{Offline, has_connection, unlist};
 pub(super) use node::{
-    connection_begins, connection_ends, forget_node, forget_unlisted, is_member, is_remote_state,
-    mark_deletion, mark_departure, member_is_remote, remote_is_fenced, show_as_remote, states,
-    with_deleted_connection,
+    connection_begins, connection_ends, forget_node, forget_node_but, forget_unlisted, is_member,
+    is_remote_state, mark_deletion, mark_departure, member_is_remote, remote_is_fenced,
+    show_as_remote, states, with_deleted_connection,
 };
 pub use node::{
     find_state, has_history, is_expected, member_since, members, node_is_expected_down,

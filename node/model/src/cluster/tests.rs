@@ -9,5 +9,6 @@ mod plans;
 mod primaries;
 mod results;
 mod self_fencing;
+mod stories;
 mod unanswered;
 mod upgrade;

@@ -59,12 +59,15 @@ impl Cluster {
             .map(|operation| (operation.task.as_str(), operation.interval_ms));
         let new_way = Feature::LearnsWhatRemains.is_in(self.versions.level());
         let configured = configured(&self.cib);
+        let unreached = self.lives.keys().filter(|node| self.is_out_of_reach(node));
+        let unreached = BTreeSet::from_iter(unreached.cloned());
+        let kept = self.unmanaged_guests();
         let mut cleaned = Vec::new();
         for (node, resource) in known(&self.cib) {
             let base = base_name(&resource);
             if what.node.as_ref().is_some_and(|wanted| *wanted != node)
                 || wanted.as_ref().is_some_and(|wanted| !wanted.contains(base))
-                || self.is_out_of_reach(&node)
+                || unreached.contains(&node)
                 // Only the failure of its connection has a remote node fenced.
                 || self.is_remote(&resource) && self.is_lost_with_services(&resource)
             {
@@ -79,7 +82,8 @@ impl Cluster {
             let history = status::resource_history(&self.cib, &node, &resource).is_some();
             // A resource that was removed from the configuration is not probed. The engine stops
             // it, and deletes its history.
-            let remains = new_way && !failed && !configured.contains(base);
+            let remains =
+                !failed && (new_way && !configured.contains(base) || kept.contains(&resource));
             let forget = history && (what.everything || failed) && !remains;
             if forget {
                 self.doubt_guests(&node, std::slice::from_ref(&resource));
@@ -110,9 +114,12 @@ impl Cluster {
             Phase::Lost if self.is_remote(node) => self.is_lost_with_services(node),
             Phase::Lost => self.is_guarded(node),
             Phase::Up => {
+                let is_connected =
+                    || status::has_connection(&self.cib, node) && self.can_answer(node);
                 self.is_remote(node)
-                    && !status::has_connection(&self.cib, node)
-                    && self.is_guarded(node)
+                    && (!is_connected() || self.is_connection_deleted(node))
+                    && self.accounts_for(node)
+                    && !self.is_idle(node)
             }
             Phase::Down | Phase::Fenced => false,
         })
@@ -120,7 +127,7 @@ impl Cluster {
 
     pub(super) fn is_lost_with_services(&self, node: &str) -> bool {
         let is_lost = self.lives.get(node).is_some_and(|life| life.phase == Phase::Lost);
-        is_lost && self.is_guarded(node) && !self.is_idle(node)
+        is_lost && self.accounts_for(node) && !self.is_idle(node)
     }
 
     /// Treats a resource as failed, as if a monitor had failed.

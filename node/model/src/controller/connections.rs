@@ -152,6 +152,7 @@ impl Controller {
                     host.is_some_and(|it| self.cluster.holds_connection(&it.name, node)),
                 ))
             }
+            Task::Stop if self.cluster.abandons_services(action) => None,
             // The remote executor continues, whichever node holds the connection.
             Task::Stop | Task::MigrateTo | Task::Reload | Task::ReloadAgent => {
                 Some(outcome_of(true))

@@ -24,6 +24,7 @@ use crate::cluster::command::Command;
 use crate::cluster::fencing::records::POSTPONED;
 use crate::cluster::fencing::self_fencing::is_unfencing;
 use crate::cluster::plans::action::{is_own, migration_target, resource, waits_for_probes};
+use crate::cluster::plans::obstacles::Obstacle;
 use crate::cluster::plans::transition::Transition;
 use crate::orders::{ConnectionId, Order, OrderKey, ToExecutor, Work};
 
@@ -90,6 +91,9 @@ pub enum Wait {
     /// This node may have stopped services without a quorum.
     #[doc(hidden)]
     News { node: String },
+    /// This node may still run the resource, and has yet to be probed or fenced.
+    #[doc(hidden)]
+    Unseen { node: String, resource: String },
 }
 
 impl std::fmt::Display for Wait {
@@ -114,6 +118,7 @@ impl std::fmt::Display for Wait {
             Self::Target { node } => write!(f, "{node} has yet to record the migration"),
             Self::Quorum { node, .. } => write!(f, "the cluster has no quorum without {node}"),
             Self::Migration { node, .. } => write!(f, "{node} may still complete a migration"),
+            Self::Unseen { node, resource } => write!(f, "{node} may still run {resource}"),
             Self::News { node } => {
                 write!(f, "{node} has yet to report what it did without a leader")
             }
@@ -152,9 +157,7 @@ impl Dispatch<'_> {
         {
             return Next::Nothing;
         }
-        if waits_for_probes(action) && transition.is_probing_for(synapse)
-            || cluster.promotes_blindly(action)
-        {
+        if waits_for_probes(action) && transition.is_probing_for(synapse) {
             return Next::Wait(Wait::Probes);
         }
         let builds_on_others =
@@ -168,11 +171,12 @@ impl Dispatch<'_> {
         if forgets_too_early(transition, synapse) {
             return Next::Wait(Wait::Stop);
         }
-        let fenced_end =
-            cluster.sender_against(action).or_else(|| cluster.receiver_against(action));
-        if let Some((node, resource)) = fenced_end.zip(resource(action)) {
-            let (node, resource) = (node.to_owned(), resource.to_owned());
-            return Next::Wait(Wait::Migration { node, resource });
+        if let Some((obstacle, resource)) = cluster.obstacle_to(action).zip(resource(action)) {
+            let resource = resource.to_owned();
+            return Next::Wait(match obstacle {
+                Obstacle::Unseen(node) => Wait::Unseen { node: node.to_owned(), resource },
+                Obstacle::Migration(node) => Wait::Migration { node: node.to_owned(), resource },
+            });
         }
         if let Some(node) = cluster.unclear_leaver(action) {
             return Next::Wait(Wait::NodeIsBusy { node: node.to_owned() });

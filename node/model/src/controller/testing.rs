@@ -25,6 +25,7 @@ use crate::cluster::testing::{Scripted, Step, graph};
 use crate::executor::{Executor, Record, StartRun};
 use crate::orders::{AgentName, ConnectionId, Inventory, Operation, OrderKey};
 use delivery::Parcel;
+pub use machines::ROUND_MS;
 
 const CIB: &str = r#"<cib><configuration><crm_config/><nodes><node id="1" uname="n1"/>
     <node id="2" uname="n2"/><node id="3" uname="n3"/></nodes><resources/><constraints/>
@@ -89,6 +90,8 @@ pub struct Sim {
     pub started_by: BTreeMap<(String, String), AgentName>,
     /// The services that are promoted.
     pub promoted: BTreeSet<(String, String)>,
+    /// The targets of successful fencings. Their services have ended, and the test decides about their processes.
+    pub fenced: Vec<String>,
 
     /// Events as reported by the leader.
     pub events: Vec<What>,

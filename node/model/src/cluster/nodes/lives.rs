@@ -158,6 +158,9 @@ impl Cluster {
         } else if is_new_process {
             status::recurring::forget_all(&mut self.cib, &node);
         }
+        if !is_new_tenure && !was_up && tenant.tenure.is_some() {
+            self.settle_marks(&node, services);
+        }
         if is_new_tenure || !was_up {
             self.show_arrival(&node, is_new_tenure);
         }
@@ -215,7 +218,9 @@ impl Cluster {
         self.reset_tickets_of(node);
         self.before_forgetting(node, news);
         let locks = self.locks_on(node);
-        status::forget_node(&mut self.cib, node);
+        let mut kept = Vec::from_iter(self.remote_names().cloned());
+        kept.retain(|connection| self.connects_into(connection, services));
+        status::forget_node_but(&mut self.cib, node, &kept);
         self.restore_locks(node, locks);
         for (resource, service) in services {
             status::suspect(&mut self.cib, node, resource, &service.agent);

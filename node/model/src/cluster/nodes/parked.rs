@@ -10,15 +10,12 @@ use lockstep_engine::time::Timestamp;
 
 use crate::cluster::life::Phase;
 use crate::cluster::plans::policy::{Reached, guarded};
+use crate::cluster::probes::unasked::is_doubtful;
 use crate::cluster::view::is_in_maintenance;
 use crate::cluster::view::left_behind::{self, Fate, LeftBehind};
 use crate::cluster::{Cluster, Refusal, base_name, status};
 use crate::orders::tenure::Services;
-use crate::orders::{Remains, ResultCode};
-
-/// The failures after which the engine takes a service for stopped.
-const ABSENT: [ResultCode; 3] =
-    [ResultCode::NOT_RUNNING, ResultCode::NOT_INSTALLED, ResultCode::INVALID_PARAMETER];
+use crate::orders::{AgentName, Remains};
 
 impl Cluster {
     /// The services that run on a node according to its history, or that were migrated there.
@@ -38,16 +35,9 @@ impl Cluster {
     pub fn doubtful_services(&self, node: &str) -> Services {
         let cib = &self.cib;
         let state = status::find_state(cib, node).into_iter();
-        let is_doubtful = |history| {
-            status::final_failure(cib, history).is_some_and(|entry| {
-                // A recurring monitor asks with the configured parameters. An unmanaged service keeps its earlier ones.
-                entry.interval_ms() != Some(0)
-                    || entry.code().is_some_and(|code| !ABSENT.contains(&ResultCode(code)))
-            })
-        };
         let histories = state.flat_map(|state| status::histories(cib, state));
         let services = histories
-            .filter(|(_, history)| is_doubtful(*history))
+            .filter(|(_, history)| is_doubtful(cib, *history))
             .filter_map(|(name, history)| Some((name.to_owned(), service_of(cib, history)?)));
         services.filter(|(_, service)| !service.is_device()).collect()
     }
@@ -89,17 +79,22 @@ impl Cluster {
         services
     }
 
-    /// Undoes a new configuration that lacks the connection to a remote node with services which no plan can stop.
-    /// Without its connection, the node could not be fenced either. Marks the other connections that were deleted.
+    /// Undoes a new configuration that lacks the connection to a remote node or guest with services which no plan can
+    /// stop. The node could not be fenced either. Marks the other remote nodes whose connections were deleted.
     pub(in crate::cluster) fn keep_needed_connections(
         &mut self,
         before: Document,
     ) -> Result<(), Refusal> {
         let (kept, is_guarded) = (self.policy.remote_nodes(&self.cib), self.is_fencing_enabled());
         let after = std::mem::replace(&mut self.cib, before);
-        let remote = self.derived.remote_nodes.iter().filter(|(_, how)| **how == Reached::Remote);
+        let remote = self.derived.remote_nodes.iter().filter(|(node, how)| match how {
+            Reached::Remote => true,
+            Reached::Guest => self.accounts_for(node),
+            // Its service is deleted with it.
+            Reached::Container => false,
+        });
         let remote: Vec<&String> = remote.map(|(node, _)| node).collect();
-        let is_new = |node: &str| status::with_deleted_connection(&self.cib).all(|it| it != node);
+        let is_new = |node: &str| !self.is_connection_deleted(node);
         for &node in remote.iter().filter(|node| is_guarded && !kept.contains_key(**node)) {
             let mut services = match self.lives.get(node).map(|life| &life.phase) {
                 None | Some(Phase::Down | Phase::Fenced) => continue,
@@ -107,6 +102,8 @@ impl Cluster {
                 Some(Phase::Up) => self.unmanaged_services(node),
                 Some(Phase::Lost | Phase::Parked(_)) => self.known_services(node),
             };
+            let marked = self.marked_resources(|other, _| other == node && is_new(node));
+            services.extend(marked.into_iter().map(|(_, name, agent)| (name, started_by(agent))));
             // A deleted connection may not have stopped yet when a later change makes a service unmanaged.
             let earlier = self.stranded_services(node, &self.cib);
             let stranded = self.stranded_services(node, &after).into_iter();
@@ -119,7 +116,7 @@ impl Cluster {
             }
         }
         self.cib = after;
-        for node in remote {
+        for node in remote.into_iter().filter(|node| !self.derived.machines.contains_key(*node)) {
             status::mark_deletion(&mut self.cib, node, !kept.contains_key(node));
         }
         Ok(())
@@ -152,6 +149,9 @@ impl Cluster {
 }
 
 fn service_of(cib: &Document, history: ElementId) -> Option<Remains> {
-    let agent = status::agent_of(cib, history)?;
-    Some(Remains { task: "start".to_owned(), agent, parameters: Vec::new() })
+    status::agent_of(cib, history).map(started_by)
+}
+
+fn started_by(agent: AgentName) -> Remains {
+    Remains { task: "start".to_owned(), agent, parameters: Vec::new() }
 }

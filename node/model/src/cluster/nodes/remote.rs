@@ -10,6 +10,7 @@
 //! stopped. After that, they are probed.
 
 mod absence;
+mod guests;
 
 pub(crate) use absence::LEAVING;
 
@@ -24,7 +25,7 @@ use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Phase;
-use crate::cluster::plans::action::{expected_code, is_on, meta};
+use crate::cluster::plans::action::{expected_code, is_on, meta, resource};
 use crate::cluster::plans::policy::Reached;
 use crate::cluster::probes::migrations;
 use crate::cluster::probes::unasked::may_run;
@@ -109,6 +110,7 @@ impl Cluster {
     /// Determines the remote nodes of the configuration, and marks their entries.
     pub(in crate::cluster) fn find_remote_nodes(&mut self) {
         self.derived.remote_nodes = self.remote_nodes_in_force();
+        self.derived.machines = self.find_machines();
         for node in self.derived.remote_nodes.keys() {
             if status::listed(&self.cib, node).is_some() {
                 status::ensure_remote_node(&mut self.cib, node);
@@ -144,7 +146,7 @@ impl Cluster {
                 if self.is_off(&node) && !self.is_removed(&node) {
                     attributes::set_transient(&mut self.cib, &node, SHUTDOWN, None);
                 }
-            } else if status::with_deleted_connection(&self.cib).any(|deleted| deleted == node) {
+            } else if self.is_connection_deleted(&node) {
                 self.show_deleted_connection(&node);
             } else if self.is_off(&node) || !self.is_removed(&node) {
                 self.allow_connection(&node);
@@ -171,6 +173,24 @@ impl Cluster {
         for (target, resource, sent) in failed.collect::<Vec<_>>() {
             self.show_as_running(&target, &resource, &sent);
         }
+    }
+
+    /// Whether a node's connection was deleted, and has yet to stop.
+    pub(in crate::cluster) fn is_connection_deleted(&self, node: &str) -> bool {
+        status::with_deleted_connection(&self.cib).any(|deleted| deleted == node)
+    }
+
+    /// Whether an action stops a deleted connection while its node may run services. The engine does not wait for the
+    /// fencing of that node, and no later plan would know it.
+    pub(crate) fn abandons_services(&self, action: &GraphAction) -> bool {
+        action.to_task() == Task::Stop
+            && resource(action).is_some_and(|node| {
+                self.is_remote(node)
+                    && self.is_connection_deleted(node)
+                    && self.may_run_services(node)
+                    && self.is_guarded(node)
+                    && !self.is_idle(node)
+            })
     }
 
     /// Lets any member hold a deleted connection. Without it, the engine knows neither the node nor its services.
@@ -232,6 +252,16 @@ impl Cluster {
     /// Returns whether the connection is a new one. Then the node's history only keeps the marks of what may run there:
     /// no plan would probe a resource that has been removed since.
     fn begin_connection(&mut self, node: &str) -> bool {
+        let open = self.open_histories(node);
+        let is_new = status::connection_begins(&mut self.cib, node, self.clock);
+        for (resource, agent) in open.iter().filter(|_| is_new) {
+            status::suspect(&mut self.cib, node, resource, agent);
+        }
+        is_new
+    }
+
+    /// The resources that may run on a node, by their histories or marks.
+    pub(super) fn open_histories(&self, node: &str) -> Vec<(String, AgentName)> {
         let (cib, level) = (&self.cib, self.versions.level());
         let state = status::find_state(cib, node).filter(|_| self.has_lives());
         let histories = state.into_iter().flat_map(|state| status::histories(cib, state));
@@ -239,12 +269,7 @@ impl Cluster {
             histories.filter(|(_, it)| status::is_trace(cib, *it) || may_run(cib, *it, level));
         let open =
             open.filter_map(|(name, it)| Some((name.to_owned(), status::agent_of(cib, it)?)));
-        let open: Vec<_> = open.collect();
-        let is_new = status::connection_begins(&mut self.cib, node, self.clock);
-        for (resource, agent) in open.iter().filter(|_| is_new) {
-            status::suspect(&mut self.cib, node, resource, agent);
-        }
-        is_new
+        open.collect()
     }
 
     /// A recurring check of a connection failed; `order` began it.

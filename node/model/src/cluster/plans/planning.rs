@@ -9,7 +9,7 @@ use lockstep_engine::assign::COUNTS_PRIMARIES;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
 use lockstep_engine::time::Timestamp;
 
-use super::action::{carry_out_here, guest_that_goes_down, is_own};
+use super::action::{carry_out_here, guest_that_goes_down, is_own, resource};
 use super::carried::Carried;
 use super::dependence::Input;
 use super::follow_up::EARLIER_ENDED;
@@ -95,15 +95,6 @@ impl Cluster {
             under_way.iter().filter(|it| latest.and_then(|plan| plan.find(it.key)).is_none());
         carried.extend(self.previous.iter().flat_map(|plan| plan.revived(older.clone().copied())));
         Ok(carried)
-    }
-
-    /// Whether an action cannot succeed until a node is back or fenced. That has no time limit, and a plan that carried
-    /// the action would withhold all related work meanwhile.
-    fn waits_for_node(&self, action: &GraphAction) -> bool {
-        self.connects_in_vain(action)
-            || self.promotes_blindly(action)
-            || self.sender_against(action).is_some()
-            || self.receiver_against(action).is_some()
     }
 
     /// Makes the next plan, which continues the carried actions.
@@ -245,18 +236,25 @@ impl Cluster {
     /// Completes actions that only concern this state, and detects the end of the plan.
     pub(in crate::cluster) fn advance(&mut self, news: &mut Vec<What>) {
         let removed = self.removed_remote_nodes();
+        let lost = self.remote_names().filter(|node| self.is_lost_with_services(node));
+        let lost = BTreeSet::from_iter(lost.cloned());
         let Some(transition) = &mut self.transition else {
             return;
         };
         let (mut went_down, mut clearings, mut erased) = (Vec::new(), Vec::new(), None);
         while let Some(synapse) = transition.next_own(&self.lives, &removed) {
             let action = transition.action(synapse).clone();
+            transition.confirm(synapse, true);
+            let clears = action.to_task() == Task::ClearFailCount;
+            // Only the failure of its connection has a remote node fenced.
+            if clears && resource(&action).is_some_and(|node| lost.contains(node)) {
+                continue;
+            }
             if carry_out_here(&mut self.cib, &action) {
                 erased = Some(action.clone());
             }
-            transition.confirm(synapse, true);
             went_down.extend(guest_that_goes_down(&action));
-            if action.to_task() == Task::ClearFailCount {
+            if clears {
                 clearings.push(action);
             }
         }
@@ -272,7 +270,7 @@ impl Cluster {
             self.resume_migrations();
         }
         for guest in went_down {
-            self.remote_is_down(&guest);
+            self.guest_is_given_up(&guest);
         }
         self.probe_unhandled(&clearings, news);
         if let Some(action) = erased {

@@ -23,7 +23,7 @@ impl Cluster {
             .collect()
     }
 
-    pub(super) fn can_answer(&self, node: &str) -> bool {
+    pub(in crate::cluster) fn can_answer(&self, node: &str) -> bool {
         self.nodes.get(node).is_some_and(|record| record.online)
             && (!self.is_remote(node) || self.connection(node).is_some())
     }

@@ -17,6 +17,7 @@ use crate::cluster::life::Phase;
 use crate::cluster::plans::action::{is_on, is_probe, resource};
 use crate::cluster::{Cluster, attributes, base_name, status};
 use crate::edit;
+use crate::orders::tenure::Services;
 use crate::orders::{AgentName, Remains, ResultCode};
 
 impl Cluster {
@@ -72,6 +73,19 @@ impl Cluster {
         }
     }
 
+    /// Takes the word of an executor that returns for the marks on its node. A start may never have reached it, and
+    /// without a probe the resource would count as running.
+    pub(in crate::cluster) fn settle_marks(&mut self, node: &str, held: &Services) {
+        if !self.may_skip_probes() {
+            return;
+        }
+        for (_, name, _) in self.marked_resources(|other, _| other == node) {
+            if !held.contains_key(&name) && !self.is_remote(&name) {
+                status::forget_resource(&mut self.cib, node, &name);
+            }
+        }
+    }
+
     /// Does `work` while the marked resources count as running on the nodes that no probe reaches. Then they do not
     /// start elsewhere, and whatever they depend on does not stop, before a fencing. Afterwards they are marks again,
     /// because a node that returns is probed.
@@ -110,7 +124,7 @@ impl Cluster {
     }
 
     /// The resources on these nodes that may be running and wait for a probe, each with its node and its agent.
-    pub(super) fn marked_resources(
+    pub(in crate::cluster) fn marked_resources(
         &self,
         is_meant: impl Fn(&str, ElementId) -> bool,
     ) -> Vec<(String, String, AgentName)> {

@@ -25,6 +25,10 @@ use crate::orders::{AgentName, OrderKey, Remains, ResultCode};
 const REMOVED: (ResultCode, &str) =
     (ResultCode::UNKNOWN_ERROR, "it was removed before it was probed");
 
+/// The failures after which the engine takes a service for stopped.
+const ABSENT: [ResultCode; 3] =
+    [ResultCode::NOT_RUNNING, ResultCode::NOT_INSTALLED, ResultCode::INVALID_PARAMETER];
+
 /// Deletes the entries of a resource's history, but keeps the mark that it may be running there.
 pub(in crate::cluster) fn forget(cib: &mut Document, node: &str, resource: &str, level: u16) {
     let Some(history) = status::resource_history(cib, node, resource) else {
@@ -46,6 +50,20 @@ pub(in crate::cluster) fn may_run(cib: &Document, history: ElementId, level: u16
         let is_in_doubt = last.interval_ms() != Some(0) && Feature::DoubtsMonitors.is_in(level);
         !has_stopped && (last.code() != Some(7) || is_in_doubt)
     })
+}
+
+/// Whether the latest operation of a resource has failed without showing that it is stopped.
+pub(in crate::cluster) fn is_doubtful(cib: &Document, history: ElementId) -> bool {
+    status::final_failure(cib, history).is_some_and(|entry| {
+        // A recurring monitor asks with the configured parameters. An unmanaged service keeps its earlier ones.
+        entry.interval_ms() != Some(0)
+            || entry.code().is_some_and(|code| !ABSENT.contains(&ResultCode(code)))
+    })
+}
+
+/// Whether a resource may run, in any role, although no result says so.
+pub(in crate::cluster) fn is_unknown(cib: &Document, history: ElementId) -> bool {
+    status::is_trace(cib, history) || is_doubtful(cib, history)
 }
 
 impl Cluster {
@@ -96,8 +114,7 @@ impl Cluster {
         let is_service = |agent: Option<AgentName>| agent.is_none_or(|it| it.class != "stonith");
         let is_suspected = |(resource, history): (&str, ElementId)| {
             is_service(status::agent_of(cib, history))
-                && (status::is_trace(cib, history)
-                    || status::last_change_failed(cib, node, resource))
+                && (is_unknown(cib, history) || status::last_change_failed(cib, node, resource))
         };
         let state = status::find_state(cib, node).into_iter();
         self.known_services(node).is_empty()

@@ -153,6 +153,18 @@ pub fn node_joined(cib: &mut Document, id: &str, name: &str, since: i64, fresh: 
     places::child_or_new(cib, lrm, "lrm_resources");
 }
 
+/// The same as [`forget_node`], but these resources keep their histories.
+pub(in crate::cluster) fn forget_node_but(cib: &mut Document, name: &str, kept: &[String]) {
+    let Some(state) = find_state(cib, name).filter(|_| !kept.is_empty()) else {
+        return forget_node(cib, name);
+    };
+    let others = super::histories(cib, state).filter(|(id, _)| kept.iter().all(|it| it != id));
+    for history in Vec::from_iter(others.map(|(_, history)| history)) {
+        cib.remove(history);
+    }
+    remove_children(cib, state, "transient_attributes");
+}
+
 /// Deletes the history and the transient attributes of a node, so that its resources are probed.
 pub(in crate::cluster) fn forget_node(cib: &mut Document, name: &str) {
     if let Some(state) = find_state(cib, name) {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::*;
 use crate::cluster::command::VERSION;
+use crate::controller::CONFIRMATION_MS;
 use crate::controller::testing::Sim;
 use crate::controller::testing::follower::{OWN, refusal, report};
 use crate::controller::{Input, Settings, WithoutQuorum};
@@ -267,6 +268,18 @@ fn an_operator_takes_the_place_of_a_fence_device() {
     let fencing = cluster.fencings().iter().next_back().expect("it is told");
     assert_eq!(fencing.detail, "confirmed by an operator");
     assert!(!cluster.nodes()["n2"].online);
+}
+
+#[test]
+fn a_confirmation_expires() {
+    for (waited_ms, holds) in [(CONFIRMATION_MS - 1_000, true), (CONFIRMATION_MS + 1_000, false)] {
+        let mut sim = follower(&cib("", "fence_scsi"));
+        lose_other(&mut sim);
+        sim.deliver(0, Input::ByHand(ByHand::IsDown { node: "n2".into() }));
+        sim.pass_time(waited_ms);
+        let take_over = Effect::TakeOver { attempt: 1, ended: [2].into() };
+        assert_eq!(prepared(&mut sim, 1).contains(&take_over), holds, "{waited_ms}");
+    }
 }
 
 #[test]

@@ -114,6 +114,8 @@ impl Sim {
         let service = (node.to_owned(), operation.resource.clone());
         let starter = self.started_by.get(&service);
         let is_known = starter.is_none_or(|starter| *starter == operation.agent);
+        let names = [format!("{} on {node}", describe(operation)), describe(operation)];
+        let given = names.iter().find_map(|name| self.codes.get(&**name)).copied();
         let mut code = 0;
         match operation.task.as_str() {
             "monitor" | "demote" if !self.services.contains(&service) => code = 7,
@@ -132,12 +134,14 @@ impl Sim {
                 self.promoted.remove(&service);
             }
             "fence" if operation.parameter("action") == Some("on") => {}
-            "fence" => self.clear_services(operation.parameter("plug").expect("a target")),
+            "fence" if given.is_none_or(|code| code == 0) => {
+                let target = operation.parameter("plug").expect("a target");
+                self.clear_services(target);
+                self.fenced.push(target.to_owned());
+            }
             _ => {}
         }
-        let names = [format!("{} on {node}", describe(operation)), describe(operation)];
-        let code = names.iter().find_map(|name| self.codes.get(&**name)).copied().unwrap_or(code);
-        let mut outcome = Outcome::new(ResultCode(code), Status::Done, "");
+        let mut outcome = Outcome::new(ResultCode(given.unwrap_or(code)), Status::Done, "");
         // This agent accepts all changes of its parameters while it runs.
         let reloads = operation.agent.kind == "Stateful" && operation.interval_ms == 0;
         outcome.restart_for = reloads.then(Vec::new);

@@ -14,7 +14,7 @@ use crate::orders::tenure::End;
 use crate::policy::Engine;
 
 /// Interval between two rounds of [`Sim::run`], in milliseconds.
-const ROUND_MS: u64 = 200;
+pub const ROUND_MS: u64 = 200;
 
 pub(super) fn name(at: usize) -> String {
     format!("n{}", at + 1)
@@ -59,6 +59,32 @@ impl Sim {
             self.deliver(at, Input::VotingNodes { nodes: (0..count).map(name).collect() });
         }
         self.run_executor(at);
+        self.elect_by_majority();
+    }
+
+    /// Adds a machine without a controller.
+    pub fn add_worker(&mut self) {
+        self.add_member(|_| unreachable!("a worker has no controller"));
+        self.run_executor(self.members.len() - 1);
+    }
+
+    /// Starts what has ended on a machine, and connects its executor again.
+    pub fn revive(&mut self, at: usize) {
+        self.disconnect(|_, node| node == name(at));
+        if self.voters.contains(&at) && !self.is_running(at) {
+            self.kill_executor(at);
+            self.boot_machine(at);
+        } else if self.nodes[&name(at)].has_exited {
+            self.run_executor(at);
+        } else {
+            (0..self.members.len()).for_each(|controller| self.connect(controller, &name(at)));
+        }
+    }
+
+    /// Ends both processes of a machine. Its services run on.
+    pub fn crash(&mut self, at: usize) {
+        self.kill_controller(at);
+        self.exit_executor(&name(at));
         self.elect_by_majority();
     }
 

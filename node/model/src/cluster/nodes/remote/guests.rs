@@ -1,0 +1,86 @@
+//! No device fences a guest. Its services end with its *machine*: the resource for its virtual machine or container.
+
+use std::collections::BTreeMap;
+
+use lockstep_engine::config::{Role, resolve};
+use lockstep_engine::time::Timestamp;
+
+use crate::cluster::life::Phase;
+use crate::cluster::plans::policy::{Reached, guarded};
+use crate::cluster::probes::unasked::is_unknown;
+use crate::cluster::{Cluster, status};
+use crate::orders::tenure::Services;
+
+impl Cluster {
+    /// The machine of each guest.
+    pub(in crate::cluster) fn find_machines(&self) -> BTreeMap<String, String> {
+        let has_guests = self.derived.remote_nodes.values().any(|how| *how != Reached::Remote);
+        let read = || guarded(|| resolve(&self.cib, Timestamp::utc(0)).ok()).flatten();
+        let Some((_, roster)) = has_guests.then(read).flatten() else { return BTreeMap::new() };
+        let guests = roster.resources.iter().filter_map(|connection| {
+            let machine = &roster.resources[connection.launcher?];
+            Some((
+                roster.nodes[connection.connection_to?].name.clone(),
+                machine.config_id.to_string(),
+            ))
+        });
+        guests.collect()
+    }
+
+    pub(in crate::cluster) fn is_guest(&self, node: &str) -> bool {
+        self.derived.machines.contains_key(node)
+    }
+
+    /// Whether what a node's history shows has to count as running, even if the node cannot be asked.
+    pub(in crate::cluster) fn accounts_for(&self, node: &str) -> bool {
+        if self.is_guest(node) {
+            self.lives.get(node).is_some_and(|life| life.phase == Phase::Up)
+                || self.may_machine_run(node)
+        } else {
+            self.is_guarded(node)
+        }
+    }
+
+    fn may_machine_run(&self, guest: &str) -> bool {
+        let (cib, Some(machine)) = (&self.cib, self.derived.machines.get(guest)) else {
+            return false;
+        };
+        self.lives.keys().filter(|host| self.may_run_services(host)).any(|host| {
+            status::history_or_trace(cib, host, machine).is_some_and(|history| {
+                is_unknown(cib, history)
+                    || self.role_on(cib, host, machine) != Role::Stopped
+                    || status::last_change_failed(cib, host, machine)
+            }) && (self.can_answer(host) || self.is_guarded(host))
+        })
+    }
+
+    /// A plan counts a guest as down. If that is only because its machine has yet to be probed, its services keep a mark.
+    pub(in crate::cluster) fn guest_is_given_up(&mut self, guest: &str) {
+        let open =
+            if self.may_machine_run(guest) { self.open_histories(guest) } else { Vec::new() };
+        self.remote_is_down(guest);
+        for (resource, agent) in open {
+            status::suspect(&mut self.cib, guest, &resource, &agent);
+        }
+    }
+
+    /// The connected guests whose machines are unmanaged.
+    pub(in crate::cluster) fn unmanaged_guests(&self) -> Vec<String> {
+        let mut unmanaged = BTreeMap::new();
+        let guests = self.derived.machines.keys().filter(|guest| {
+            self.connection(guest).filter(|_| self.has_lives()).is_some_and(|it| {
+                let services = unmanaged
+                    .entry(it.host)
+                    .or_insert_with_key(|host| self.unmanaged_services(host));
+                services.contains_key(*guest) || self.connects_into(guest, services)
+            })
+        });
+        guests.cloned().collect()
+    }
+
+    /// Whether a resource is the connection to a guest whose machine is one of these services. No probe finds such a
+    /// connection, and no plan starts it while the machine is unmanaged. So its history has to stay.
+    pub(in crate::cluster) fn connects_into(&self, resource: &str, services: &Services) -> bool {
+        self.derived.machines.get(resource).is_some_and(|machine| services.contains_key(machine))
+    }
+}

@@ -1,0 +1,31 @@
+//! What keeps an action from being carried out until a node is back or fenced. The graph does not show it.
+
+use lockstep_engine::graph::GraphAction;
+
+use crate::cluster::Cluster;
+
+/// Each names its node.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Obstacle<'c> {
+    /// The node may run an instance that the engine does not see.
+    Unseen(&'c str),
+    /// The node was fenced during a migration, and may still complete it.
+    Migration(&'c str),
+}
+
+impl Cluster {
+    pub(crate) fn obstacle_to(&self, action: &GraphAction) -> Option<Obstacle<'_>> {
+        let fenced_end = self.sender_against(action).or_else(|| self.receiver_against(action));
+        fenced_end
+            .map(Obstacle::Migration)
+            .or_else(|| self.unseen_rival(action).map(Obstacle::Unseen))
+    }
+
+    /// Whether an action waits for a node. That has no time limit, and a plan that carried the action would withhold all
+    /// related work meanwhile.
+    pub(super) fn waits_for_node(&self, action: &GraphAction) -> bool {
+        self.connects_in_vain(action)
+            || self.abandons_services(action)
+            || self.obstacle_to(action).is_some()
+    }
+}

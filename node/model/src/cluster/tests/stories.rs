@@ -1,0 +1,109 @@
+//! Plays what operators and faults can do to the node of a service, with real controllers, executors and engine.
+//!
+//! The exhaustive check of a life ends where the engine's input begins. These stories check that this input tells the
+//! engine all that a life knows. The service never runs twice, and it is back in the end. There is no exception.
+
+mod regressions;
+mod setting;
+mod stage;
+
+use setting::{Host, Peculiarity, Service, Setting, Switch};
+use stage::{Fate, Stage, Step};
+
+/// The times between two steps: none, within the plan that follows, and after it.
+const PAUSES_MS: [u64; 6] = [0, 200, 600, 1_400, 5_000, 5_000];
+const STEPS: usize = 8;
+
+#[derive(Clone, Debug)]
+struct Story {
+    setting: Setting,
+    /// Each with the pause after it.
+    steps: Vec<(Step, u64)>,
+}
+
+struct Dice(blake3::OutputReader);
+
+impl Dice {
+    fn pick<T: Copy>(&mut self, items: &[T]) -> T {
+        let mut bytes = [0; 2];
+        self.0.fill(&mut bytes);
+        items[usize::from(u16::from_le_bytes(bytes)) % items.len()]
+    }
+}
+
+impl Story {
+    fn of(seed: u64) -> Self {
+        let mut dice = Dice(blake3::Hasher::new().update(&seed.to_le_bytes()).finalize_xof());
+        let setting = Setting::drawn(&mut dice);
+        let steps = (0..STEPS).map(|_| (Step::drawn(&mut dice), dice.pick(&PAUSES_MS))).collect();
+        Self { setting, steps }
+    }
+
+    fn play(&self) -> Result<(), String> {
+        let mut stage = Stage::new(self.setting);
+        let played = self.steps.iter().try_for_each(|&(step, pause_ms)| {
+            stage.take(step);
+            stage.wait(pause_ms)
+        });
+        played.and_then(|()| stage.heal()).map_err(|rule| format!("{rule}\n{}", stage.events()))
+    }
+
+    /// The violated rule, with the steps that it takes.
+    fn finding(&self) -> Option<String> {
+        let rule = self.play().err()?;
+        let without = |at| {
+            let mut shorter = self.clone();
+            shorter.steps.remove(at);
+            shorter.finding()
+        };
+        (0..self.steps.len()).rev().find_map(without).or_else(|| Some(format!("{self:?}: {rule}")))
+    }
+}
+
+fn assert_all_hold(stories: impl Iterator<Item = Story>) {
+    let findings = Vec::from_iter(stories.filter_map(|story| story.finding()));
+    assert!(findings.is_empty(), "{}", findings.join("\n"));
+}
+
+#[test]
+fn a_few_random_stories_hold() {
+    assert_all_hold((0..40).map(Story::of));
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn many_random_stories_hold() {
+    assert_all_hold((0..10_000).map(Story::of));
+}
+
+#[test]
+fn the_stories_hold_that_once_found_a_fault() {
+    assert_all_hold(regressions::all());
+}
+
+#[test]
+fn no_service_notices_a_refresh_or_a_restart_in_maintenance() {
+    use Step::{Flip, Holder, Refresh};
+    let (leave, come_back) = (Holder(Fate::Leave), Holder(Fate::Return));
+    let (holder, cluster) = (Flip(Switch::HolderMaintenance), Flip(Switch::MaintenanceMode));
+    let connection = Flip(Switch::UnmanagedConnection);
+    for steps in [
+        &[Refresh][..],
+        &[connection, Refresh, connection],
+        &[holder, Refresh, holder],
+        &[holder, leave, come_back, holder],
+        &[holder, leave, Refresh, come_back, holder],
+        &[cluster, leave, come_back, cluster],
+    ] {
+        for host in [Host::Remote, Host::Guest] {
+            for service in [Service::Primitive, Service::UniqueClone, Service::Promotable] {
+                let mut stage = Stage::new(Setting(service, host, Peculiarity::Plain));
+                for step in steps {
+                    stage.take(*step);
+                    stage.wait(4_000).unwrap();
+                }
+                assert_eq!(stage.changes(), [""; 0], "{service:?} {host:?} {steps:?}");
+            }
+        }
+    }
+}
