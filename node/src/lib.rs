@@ -11,7 +11,7 @@ pub use cli::local_cluster;
 #[doc(hidden)]
 pub use lockstep_base::{clock, codec, exit, hex, lock, moment, process};
 #[doc(hidden)]
-pub use lockstep_daemon::analysis::{assessment, decisions, drill, incident, problems};
+pub use lockstep_daemon::analysis::{assessment, decisions, drill, incident, problems, rollout};
 #[doc(hidden)]
 pub use lockstep_daemon::host::{agent, config, executor, fabric, founding, security};
 #[doc(hidden)]

@@ -14,6 +14,7 @@ use lockstep_engine::parse::Document;
 use lockstep_node::agent::{FENCE, Fencing, Operation, Outcome, ResultCode, Status};
 use lockstep_node::edit::{self, nvpairs::Pairs};
 use lockstep_node::executor::{Input, RunId, StartRun};
+use lockstep_node::orders::fencing_report;
 use lockstep_node::orders::{Attempt, TARGET};
 use lockstep_node::process::Process as OsProcess;
 
@@ -588,6 +589,15 @@ impl World {
             ("monitor", Some(ServiceRole::Promoted)) => says(ResultCode::RUNNING_PROMOTED),
             ("promote" | "demote" | "reload-agent" | "migrate_from", None) if !device => {
                 says(ResultCode::NOT_RUNNING)
+            }
+            (FENCE, _) => {
+                let [action, target] = ["action", TARGET].map(|it| run.operation.parameter(it));
+                let report = fencing_report(
+                    action.unwrap_or("reboot"),
+                    target.unwrap_or_default(),
+                    resource,
+                );
+                Outcome::new(ResultCode::OK, Status::Done, report)
             }
             ("migrate_to", Some(_)) => says(ResultCode::UNKNOWN_ERROR),
             _ => says(ResultCode::OK),

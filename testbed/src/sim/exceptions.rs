@@ -15,6 +15,8 @@ enum Reason {
     OlderVersion,
     /// The manual names it as a limit of the product.
     Limit,
+    /// The simulator could check more.
+    Gap,
 }
 
 impl Reason {
@@ -25,11 +27,12 @@ impl Reason {
             Self::AskedFor => "asked for",
             Self::OlderVersion => "the older version",
             Self::Limit => "a limit",
+            Self::Gap => "a gap",
         }
     }
 }
 
-use Reason::{AskedFor, Limit, NotYetKnown, OlderVersion, Unknowable};
+use Reason::{AskedFor, Gap, Limit, NotYetKnown, OlderVersion, Unknowable};
 
 /// Each exception with its reason, its file, and a name in that file.
 const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
@@ -82,13 +85,13 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "cut_off_process",
     ),
     (
-        "A node that signs off while its watchdog is to fence it need not be reset. What runs there is checked.",
+        "Without devices, a node that signs off need not be reset for its fencing. What runs there is checked.",
         Unknowable,
         "check/commands.rs",
         "note_sign_off",
     ),
     (
-        "A service whose agent has reported a failure is not compared with the status.",
+        "A service whose agent has reported a failure is compared neither with the status nor with the state.",
         Unknowable,
         "check/status.rs",
         "has_failed",
@@ -106,10 +109,47 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "provable_since",
     ),
     (
+        "The status is not compared for nodes that it calls unknown or unclean, or that its controller cannot reach.",
+        Unknowable,
+        "check/status.rs",
+        "is_certain",
+    ),
+    (
+        "A pair need not tell a broken path from a dead machine.",
+        Unknowable,
+        "aftermath/half_broken.rs",
+        "needs_third",
+    ),
+    (
+        "A promise of `status` that depends on a promotion score only covers the replicas.",
+        Unknowable,
+        "aftermath.rs",
+        "promotion score",
+    ),
+    (
+        "Logs are only damaged beside a sound majority.",
+        Unknowable,
+        "damage.rs",
+        "has_sound_majority_without",
+    ),
+    (
+        "Where nothing may move, an executor only restarts while it waits for no agent, and its journal does not fail.",
+        Unknowable,
+        "faults.rs",
+        "is_busy",
+    ),
+    ("The time of a plan may be wrong by 15 s.", NotYetKnown, "check/time.rs", "TOLERANCE_S"),
+    (
         "`status` may be wrong for 6 or 12 s, while it says that it is behind, and during an action.",
         NotYetKnown,
         "check/status.rs",
         "tolerance_us",
+    ),
+    (
+        "`status` need not notice a service that ends on a node in maintenance, or that runs with earlier parameters.",
+        AskedFor,
+        "check/status.rs",
+        "is_unwatched",
     ),
     (
         "A confirmation ends a request for fencing.",
@@ -180,6 +220,24 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "knows_all",
     ),
     (
+        "Below the new level: no force, no check of an idle cluster, and a node that has left may be called lost.",
+        OlderVersion,
+        "upgrade.rs",
+        "has_life_cycle",
+    ),
+    (
+        "Harmless runs with watchdogs or shared disks have no upgrade.",
+        OlderVersion,
+        "world.rs",
+        "may_upgrade",
+    ),
+    (
+        "The journals of the older program are not damaged.",
+        OlderVersion,
+        "damage.rs",
+        "knows_tenures",
+    ),
+    (
         "A learner, or a program that was put back, may be too old.",
         OlderVersion,
         "upgrade.rs",
@@ -222,12 +280,72 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "has_forgotten_boot",
     ),
     (
-        "Without fence devices, an operator confirms a lost machine that has no controller.",
+        "Without fence devices, an operator confirms a lost worker, or a machine whose controller was removed.",
         Limit,
         "tenures.rs",
         "call_operator",
     ),
     ("Workers have no `no-quorum-policy`.", Limit, "check/lives.rs", "check_stopped"),
+    (
+        "Controllers may give up a restored backup after a time.",
+        Limit,
+        "runbooks/backups.rs",
+        "is_overdue",
+    ),
+    (
+        "An executor that stops services by itself needs no order, and does not wait for agents of earlier plans.",
+        Limit,
+        "check/overlaps.rs",
+        "UNPLANNED",
+    ),
+    (
+        "Only workers with power devices get namesakes, and never while their own executors run.",
+        Gap,
+        "namesakes.rs",
+        "is_possible",
+    ),
+    (
+        "Probes restore promotion scores, except where nothing may move.",
+        Gap,
+        "agents.rs",
+        "is_quiet_profile",
+    ),
+    (
+        "Rule 2 counts a machine as back when its executor starts, not when it joins.",
+        Gap,
+        "executor.rs",
+        "died_with",
+    ),
+    (
+        "What commands say about offline remote nodes is not checked.",
+        Gap,
+        "check/lives.rs",
+        "misreported",
+    ),
+    (
+        "Rule 13 asks for no service without a quorum, and an error about an unclean node covers all services.",
+        Gap,
+        "check/progress.rs",
+        "is_unclean",
+    ),
+    (
+        "Nothing has to name a half-broken machine that does not vote, or was fenced meanwhile.",
+        Gap,
+        "aftermath/half_broken.rs",
+        "before.voters",
+    ),
+    (
+        "Runs without fencing have no aftermath and no broken agents.",
+        Gap,
+        "world.rs",
+        "is_unfenced",
+    ),
+    (
+        "An operator only goes on by force with fence devices and three members or more. No aftermath follows.",
+        Gap,
+        "runbooks/losses.rs",
+        "lose_all_controllers_but_one",
+    ),
 ];
 
 #[test]

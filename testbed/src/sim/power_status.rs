@@ -1,7 +1,7 @@
 //! Fence devices that are asked whether a silent machine is off. Some answer late, wrongly, or not at all.
 
 use lockstep_consensus::random::Random;
-use lockstep_node::controller::{Input, PowerQuery};
+use lockstep_node::controller::{Input, PowerQuery, PowerStatus};
 
 use super::bugs::Bug;
 use super::world::{Event, MachineId, Part, Process, World, note};
@@ -18,6 +18,10 @@ impl World {
             random.per_mille(800)
         };
         let longest_us = if random.per_mille(250) { 20_000_000 } else { 300_000 };
+        let other = if self.machines[target].on { PowerStatus::On } else { PowerStatus::Unknown };
+        let status = if says_off { PowerStatus::Off } else { other };
+        let answers = query.devices().map(|call| (call.resource.clone(), status));
+        let says_off = query.is_proved_off(&answers.collect());
         let answer =
             Event::PowerAnswer { asker: self.process(asker, Part::Controller), query, says_off };
         self.after(1_000 + random.below(longest_us), answer);

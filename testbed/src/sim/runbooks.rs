@@ -4,7 +4,9 @@ mod addresses;
 mod backups;
 mod losses;
 mod maintenance;
+mod rolling;
 mod stopping;
+mod workers;
 
 use std::collections::BTreeSet;
 
@@ -14,7 +16,7 @@ use lockstep_node::controller::{ByHand, CONFIRMATION_MS, Input};
 
 use super::members::{FEWEST, Membership};
 use super::scenario::Scenario;
-use super::world::{Event, MachineId, Part, World, note};
+use super::world::{Event, MachineId, Part, Process, World, note};
 use backups::Backup;
 pub(super) use backups::StartUp;
 pub(super) use stopping::Unit;
@@ -60,6 +62,12 @@ const WHILE_STOPPED: &[Runbook] = &[
     ("restore a backup", World::stop_and_restore),
 ];
 
+/// Runbooks whose steps follow from the status. A seed that has them takes them in half of its turns.
+const BY_STATUS: &[Runbook] = &[
+    ("restart one machine after the other", World::begin_rollout),
+    ("stop a worker", World::stop_some_worker),
+];
+
 /// The steps of an upgrade in which no service moves. A seed that has them takes them in half of its turns.
 const IN_PLACE: Runbook =
     ("restart Lockstep on a node in maintenance", World::restart_node_in_maintenance);
@@ -73,6 +81,8 @@ pub(super) struct Runbooks {
     is_forced: bool,
     /// The log indexes of the removals of nodes.
     removals: BTreeSet<u64>,
+    /// The version at which a rolling restart has last stopped a machine; `None` before the first one begins.
+    chore: Option<u64>,
 }
 
 /// A step of a runbook.
@@ -101,6 +111,12 @@ pub(super) enum RunbookEvent {
     Join(MachineId),
     /// Tell the last controller to go on by force.
     Force(MachineId),
+    Rollout,
+    /// A worker that leaves asks for the status. It has last seen an action at this time.
+    WorkerLooks {
+        worker: Process,
+        busy_us: u64,
+    },
 }
 
 impl Runbooks {
@@ -115,6 +131,8 @@ impl Runbooks {
         }
         if Random::new(seed ^ 0x0019_1ace).per_mille(250) {
             chosen.resize(2 * chosen.len(), &IN_PLACE);
+        } else if Random::new(seed ^ 0x0b75_7a75).per_mille(200) {
+            chosen.extend(BY_STATUS.iter().cycle().take(chosen.len()));
         }
         scenario.trouble_us += LONGER_US;
         scenario.fault_us *= 3;
@@ -124,6 +142,7 @@ impl Runbooks {
             backup: Backup::default(),
             is_forced: false,
             removals: BTreeSet::new(),
+            chore: None,
         }
     }
 }
@@ -140,6 +159,8 @@ impl World {
         match event {
             RunbookEvent::Start(machine) => self.start_unit(machine),
             RunbookEvent::Force(machine) => self.force(machine),
+            RunbookEvent::Rollout => self.look_at_rollout(),
+            RunbookEvent::WorkerLooks { worker, busy_us } => self.worker_looks(worker, busy_us),
             _ if self.is_over() => {}
             RunbookEvent::Join(machine) => self.join_by_token(machine),
             RunbookEvent::Begin => self.begin_runbook(),

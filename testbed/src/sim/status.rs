@@ -2,7 +2,8 @@
 
 use lockstep_engine::Severity;
 use lockstep_node::assessment::{Assessment, Drilled, Knowledge, Observation, OwnFacts};
-use lockstep_node::http::types::DrillConditions;
+use lockstep_node::http::types::{DrillConditions, Status};
+use serde_json::json;
 
 use super::bugs::Bug;
 use super::world::{MachineId, Part, World};
@@ -27,6 +28,34 @@ impl World {
             }
         }
         Some(assessment)
+    }
+
+    /// The answer that a program gets, as far as decisions depend on it.
+    pub(super) fn api_status(&self, machine: MachineId, with_drills: bool) -> Option<Status> {
+        let controller = self.machines[machine].controller.as_ref()?;
+        let (core, mut known) = (&controller.core, self.knowledge(machine)?);
+        let plan = core.cluster().transition().map(|plan| {
+            let actions = core.under_way().map(|(order, _)| {
+                json!({"order": order.to_string(), "key": "", "node": "", "progress": "sent", "since": 0})
+            });
+            json!({
+                "transition": plan.number, "state": if plan.is_over() { "complete" } else { "running" },
+                "actions": Vec::from_iter(actions), "digest": "", "equal": [], "different": [], "voters": 0,
+            })
+        });
+        let status = json!({
+            "cluster": "", "epoch": "", "configured": true, "nodes": [], "resources": [], "diverged": {},
+            "controller": {"id": machine + 1, "leader": controller.role.leader, "node": "", "pid": 0, "role": "",
+                "term": 0, "commit": 0, "applied": 0, "in_charge": false, "disk_full": false, "peers": {}, "strangers": 0},
+            "plan": plan, "wanted": core.cluster().wanted(), "behind": known.behind,
+        });
+        let mut status: Status = serde_json::from_value(status).expect("it is a status");
+        status.fencing = core.cluster().fencings().iter().map(Into::into).collect();
+        if with_drills && status.is_at_rest() {
+            known.drilled = self.drilled(machine, &known);
+        }
+        self.assess(machine, &known)?.write_into(&mut status);
+        Some(status)
     }
 
     /// Whether a controller knows that its state is the present one.

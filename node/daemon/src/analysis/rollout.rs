@@ -35,14 +35,14 @@ pub struct Situation<'s> {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Next {
+pub enum Next {
     Step(RolloutStep),
     /// What happens meanwhile.
     Wait(String),
 }
 
 impl Situation<'_> {
-    pub(crate) fn next(self, rollout: &Rollout) -> Next {
+    pub fn next(self, rollout: &Rollout) -> Next {
         if let Some(why) = self.new_problem(rollout) {
             return Next::Step(RolloutStep::Stop { why });
         }

@@ -36,7 +36,8 @@ mod capacity;
 mod certificates;
 mod checker;
 mod container;
-mod departure;
+#[doc(hidden)]
+pub mod departure;
 mod dial;
 mod directory;
 pub mod journal;

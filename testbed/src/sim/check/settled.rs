@@ -386,7 +386,10 @@ pub(super) fn left_to_do(
 fn is_failed_monitor(cib: &Document, action: &GraphAction) -> bool {
     let place = action.node.as_ref().zip(action.primitive.as_ref());
     let history = place.and_then(|(node, it)| status::resource_history(cib, &node.name, &it.id));
-    let is_failure = |entry| cib.id(entry).is_some_and(|id| id.ends_with("_last_failure_0"));
+    let is_failure = |entry| {
+        cib.id(entry).is_some_and(|id| id.ends_with("_last_failure_0"))
+            && cib.attr(entry, "interval") == action.key.rsplit('_').next()
+    };
     action.task == "monitor"
         && !action.key.ends_with("_monitor_0")
         && history.is_some_and(|history| cib.children(history).any(is_failure))

@@ -28,7 +28,7 @@ pub(super) struct Departure {
 
 /// What a worker does next, by the cluster's status.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Next {
+pub enum Next {
     /// The executor ends, for this reason.
     End(&'static str),
     /// The cluster is carrying out a plan.
@@ -102,7 +102,7 @@ impl Departure {
     }
 }
 
-fn next(status: &Status, node: &str) -> Next {
+pub fn next(status: &Status, node: &str) -> Next {
     if !status.configured {
         return Next::End("the cluster has no configuration, so no service runs here");
     }
