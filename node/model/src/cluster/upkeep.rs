@@ -61,7 +61,7 @@ impl Cluster {
         let configured = configured(&self.cib);
         let unreached = self.lives.keys().filter(|node| self.is_out_of_reach(node));
         let unreached = BTreeSet::from_iter(unreached.cloned());
-        let kept = self.unmanaged_guests();
+        let kept = self.unmanaged_guests(|_| true);
         let mut cleaned = Vec::new();
         for (node, resource) in known(&self.cib) {
             let base = base_name(&resource);

@@ -4,7 +4,8 @@
 //! fails for one node would hold up every recovery. Instead, the engine does not see that node until the unfencing has
 //! succeeded, and each plan repeats it from the one before. Nothing runs there, as before the node had joined.
 //!
-//! A node that still runs something is in standby instead. A remote node that is off is kept out in the same way.
+//! A node that still runs something is in standby instead. A remote node that is off is kept out in the same way, and so
+//! is a lost guest whose machine is unmanaged.
 
 use std::borrow::Cow;
 
@@ -38,7 +39,8 @@ impl Cluster {
     pub(in crate::cluster) fn shut_out(&self, unfencings: &[GraphAction]) -> Vec<(String, bool)> {
         let targets = unfencings.iter().filter_map(|action| Some(&action.node.as_ref()?.name));
         let off = self.remote_names().filter(|it| self.is_off(it) && self.connection(it).is_some());
-        targets.chain(off).map(|node| (node.clone(), self.is_idle(node))).collect()
+        let guests = self.stranded_guests();
+        targets.chain(off).chain(&guests).map(|node| (node.clone(), self.is_idle(node))).collect()
     }
 
     /// Whether a node's latest fencing is an unfencing that has failed. The services that need one have stopped before.

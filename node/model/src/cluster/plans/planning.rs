@@ -117,6 +117,7 @@ impl Cluster {
         if self.has_lives() {
             self.count_all_primaries();
             self.pass_tickets_on(news);
+            self.drop_stale_connections();
             self.settle_connections(news);
             self.settle_senders(news);
             self.suspect_unasked();

@@ -51,12 +51,14 @@ impl Cluster {
             return;
         };
         let probed = probes(&trial.graph);
-        // A node that is to be fenced gets its probes if that is called off.
+        // A node that is to be fenced gets its probes if that is called off. If it also shuts down, the engine ignores
+        // a request for its fencing, and no start waits for that.
         let actions = trial.graph.synapses.iter().map(|synapse| &synapse.action);
         let fencings = Vec::from_iter(actions.filter(|it| is_switching_off(it)));
         for (node, name, agent) in marked {
             if probed.contains(&(node.as_str(), base_name(&name)))
                 || fencings.iter().any(|fencing| is_on(fencing, &node))
+                    && attributes::shutdown_asked(&self.cib, &node).is_none()
             {
                 continue;
             }

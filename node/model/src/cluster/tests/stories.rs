@@ -10,6 +10,8 @@ mod stage;
 use setting::{Host, Peculiarity, Service, Setting, Switch};
 use stage::{Fate, Stage, Step};
 
+use crate::controller::testing::loops::runs_on;
+
 /// The times between two steps: none, within the plan that follows, and after it.
 const PAUSES_MS: [u64; 6] = [0, 200, 600, 1_400, 5_000, 5_000];
 const STEPS: usize = 8;
@@ -41,10 +43,7 @@ impl Story {
 
     fn play(&self) -> Result<(), String> {
         let mut stage = Stage::new(self.setting);
-        let played = self.steps.iter().try_for_each(|&(step, pause_ms)| {
-            stage.take(step);
-            stage.wait(pause_ms)
-        });
+        let played = stage.play(&self.steps);
         played.and_then(|()| stage.heal()).map_err(|rule| format!("{rule}\n{}", stage.events()))
     }
 
@@ -98,12 +97,38 @@ fn no_service_notices_a_refresh_or_a_restart_in_maintenance() {
         for host in [Host::Remote, Host::Guest] {
             for service in [Service::Primitive, Service::UniqueClone, Service::Promotable] {
                 let mut stage = Stage::new(Setting(service, host, Peculiarity::Plain));
-                for step in steps {
-                    stage.take(*step);
-                    stage.wait(4_000).unwrap();
-                }
+                stage.play(&Vec::from_iter(steps.iter().map(|step| (*step, 4_000)))).unwrap();
                 assert_eq!(stage.changes(), [""; 0], "{service:?} {host:?} {steps:?}");
             }
         }
     }
+}
+
+fn guest_after(steps: &[(Step, u64)]) -> Stage {
+    let mut stage = Stage::new(Setting(Service::Primitive, Host::Guest, Peculiarity::Plain));
+    stage.play(steps).unwrap();
+    stage
+}
+
+#[test]
+fn a_guest_is_used_again_when_its_machine_has_left_a_host_in_maintenance() {
+    use Step::{EndVm, Flip, Holder};
+    let steps = [Flip(Switch::HolderMaintenance), Holder(Fate::Leave), EndVm, Holder(Fate::Return)];
+    let stage = guest_after(&steps.map(|step| (step, 8_000)));
+    assert_eq!(runs_on(&stage.sim, "db"), ["n4"], "{}", stage.events());
+}
+
+#[test]
+fn no_other_service_waits_for_a_lost_guest_that_is_unmanaged() {
+    let mut stage = guest_after(&[
+        (Step::Flip(Switch::UnmanagedConnection), 2_000),
+        (Step::Node(Fate::Silence), 0),
+        (Step::Refresh, 40_000),
+    ]);
+    let web = r#"<primitive id="web" class="ocf" provider="lockstep" type="Dummy"/></resources>"#;
+    let cib = stage.sim.leading().cluster().cib().to_xml().replace("</resources>", web);
+    stage.sim.configure_as(&cib);
+    stage.sim.run(5_000);
+    assert_eq!(runs_on(&stage.sim, "web").len(), 1, "{}", stage.events());
+    assert_eq!(runs_on(&stage.sim, "db"), ["n4"]);
 }

@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use lockstep_engine::config::{Role, resolve};
 use lockstep_engine::time::Timestamp;
 
+use super::Connection;
 use crate::cluster::life::Phase;
 use crate::cluster::plans::policy::{Reached, guarded};
 use crate::cluster::probes::unasked::is_unknown;
 use crate::cluster::{Cluster, status};
+use crate::orders::ResultCode;
 use crate::orders::tenure::Services;
 
 impl Cluster {
@@ -64,10 +66,41 @@ impl Cluster {
         }
     }
 
-    /// The connected guests whose machines are unmanaged.
-    pub(in crate::cluster) fn unmanaged_guests(&self) -> Vec<String> {
+    /// Before a plan: drops the connections on hosts where a probe has not found the machine. That may run elsewhere by
+    /// now, so the guest's services keep a mark.
+    pub(in crate::cluster) fn drop_stale_connections(&mut self) {
+        for (guest, machine) in self.derived.machines.clone() {
+            let Some(Connection { host, .. }) = self.connection(&guest) else { continue };
+            let history = status::resource_history(&self.cib, &host, &machine);
+            let is_absent = |it| {
+                status::entries(&self.cib, it).all(|entry| {
+                    (entry.task(), entry.code()) == ("monitor", Some(ResultCode::NOT_RUNNING.0))
+                        && entry.interval_ms() == Some(0)
+                })
+            };
+            if history.is_some_and(is_absent) {
+                status::forget_resource(&mut self.cib, &host, &guest);
+                for (resource, agent) in self.open_histories(&guest) {
+                    status::suspect(&mut self.cib, &guest, &resource, &agent);
+                }
+            }
+        }
+    }
+
+    /// The lost guests whose machines the engine may not restart. It would wait for their probes for ever.
+    pub(in crate::cluster) fn stranded_guests(&self) -> Vec<String> {
+        let is_lost =
+            |guest: &String| self.lives.get(guest).is_some_and(|it| it.phase != Phase::Up);
+        self.unmanaged_guests(is_lost)
+    }
+
+    /// The connected guests of some kind whose machines are unmanaged.
+    pub(in crate::cluster) fn unmanaged_guests(
+        &self,
+        is_meant: impl Fn(&String) -> bool,
+    ) -> Vec<String> {
         let mut unmanaged = BTreeMap::new();
-        let guests = self.derived.machines.keys().filter(|guest| {
+        let guests = self.derived.machines.keys().filter(|guest| is_meant(guest)).filter(|guest| {
             self.connection(guest).filter(|_| self.has_lives()).is_some_and(|it| {
                 let services = unmanaged
                     .entry(it.host)

@@ -1,6 +1,6 @@
 //! The shortest stories for faults that were found.
 
-use super::Fate::{Crash, Leave, RestartExecutor, Silence, SwitchOff};
+use super::Fate::{Crash, Leave, RestartExecutor, Silence, SwitchOff, Terminate};
 use super::Host::{Controller, Guest, Remote, Worker};
 use super::Peculiarity::{NoProbes, Plain, Unfencing};
 use super::Service::{Group, Primitive, Promotable, UniqueClone};
@@ -60,6 +60,10 @@ pub(super) fn all() -> impl Iterator<Item = Story> {
         story(
             Setting(Primitive, Guest, NoProbes),
             &[(Node(Silence), 600), (Flip(Standby), 5_000), (Refresh, 5_000)],
+        ),
+        story(
+            Setting(UniqueClone, Controller, NoProbes),
+            &[(Refresh, 0), (Node(Leave), 0), (Node(Terminate), 0), (Refresh, 200)],
         ),
         // A connection is deleted.
         story(

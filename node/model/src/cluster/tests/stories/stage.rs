@@ -26,6 +26,8 @@ pub(super) enum Step {
     FlipDevice,
     /// Probes and monitors on the node fail, or work again.
     FlipProbes,
+    /// The virtual machine of a guest ends by itself.
+    EndVm,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -49,13 +51,14 @@ impl Step {
             dice.pick(&[Leave, Leave, Silence, Crash, PowerCut, RestartExecutor, Return, Return]);
         let (flip, node) = (Self::Flip(dice.pick(&Switch::ALL)), Self::Node(fate));
         let request = Self::Node(dice.pick(&[Fate::Terminate, Fate::SwitchOff]));
-        let rare = dice.pick(&[request, Self::Cleanup, Self::FlipDevice, Self::FlipProbes]);
+        let rare =
+            dice.pick(&[request, Self::Cleanup, Self::FlipDevice, Self::FlipProbes, Self::EndVm]);
         dice.pick(&[flip, flip, node, Self::Holder(fate), Self::Refresh, rare])
     }
 }
 
 pub(super) struct Stage {
-    sim: Sim,
+    pub(super) sim: Sim,
     setting: Setting,
     switches: BTreeSet<Switch>,
     /// Whether a remote node waits for the stop of its connection.
@@ -84,7 +87,15 @@ impl Stage {
         stage
     }
 
-    pub(super) fn take(&mut self, step: Step) {
+    /// Takes each step, and then its pause.
+    pub(super) fn play(&mut self, steps: &[(Step, u64)]) -> Result<(), String> {
+        steps.iter().try_for_each(|&(step, pause_ms)| {
+            self.take(step);
+            self.wait(pause_ms)
+        })
+    }
+
+    fn take(&mut self, step: Step) {
         // The executor tells by its clock what came first.
         self.sim.stand_still(1);
         let host = self.setting.1;
@@ -101,6 +112,7 @@ impl Stage {
             }
             Step::Node(fate) => self.meet(host, fate),
             Step::Holder(fate) => self.meet(HOLDER, fate),
+            Step::EndVm => self.sim.services.retain(|(_, name)| name != "vm"),
             Step::FlipDevice => self.flip_failures(&["fence power"]),
             Step::FlipProbes if host == Host::Controller => {
                 self.flip_failures(&["probe db on n3", "probe db:0 on n3", "monitor db on n3"]);
@@ -163,7 +175,7 @@ impl Stage {
     }
 
     /// Lets time pass. Fails if the service runs twice, or if another node is fenced.
-    pub(super) fn wait(&mut self, milliseconds: u64) -> Result<(), String> {
+    fn wait(&mut self, milliseconds: u64) -> Result<(), String> {
         let Setting(service, host, _) = self.setting;
         for _ in 0..milliseconds / ROUND_MS {
             self.sim.run(ROUND_MS);
