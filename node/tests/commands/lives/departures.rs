@@ -116,3 +116,25 @@ fn a_worker_without_a_quorum_ends_with_an_error_if_its_service_stays() {
     assert_eq!(machines.exit_code("w1"), Some(1));
     assert_eq!(machines.db_hosts(), ["w1"]);
 }
+
+#[test]
+fn a_node_that_has_left_a_service_behind_is_fenced_before_that_is_recovered() {
+    for (hold, release) in [
+        ("lockstep node maintenance n2", "crm_attribute --node n2 --name maintenance --delete"),
+        ("lockstep resource unmanage db", "lockstep resource manage db"),
+        ("lockstep option set maintenance-mode=true", "lockstep option set maintenance-mode=false"),
+    ] {
+        let mut machines = Machines::running(&Setup::new(&["n1", "n2", "n3"], "n2"));
+        machines.until_db_runs_on(&["n2"]);
+        machines.ok(hold);
+        machines.signal("n2", "TERM");
+        assert_eq!(machines.exit_code("n2"), Some(0), "{hold}");
+        machines.ok(release);
+        machines.until_fencing_fails("n2");
+        assert_eq!(machines.db_hosts(), ["n2"], "{hold}");
+
+        machines.ok("rm n2/db.runs");
+        machines.wire("n2");
+        machines.wait_until("db starts again", || !machines.db_hosts().is_empty());
+    }
+}

@@ -4,17 +4,40 @@ use lockstep_node::config::Timers;
 
 use crate::harness::machines::{DB, Machines, Setup, device, pair};
 
-#[test]
-fn a_fenced_machine_stops_its_old_service_before_it_is_unfenced() {
+/// A cluster whose device only takes a node's storage.
+fn with_storage_fencing(db_on: &str) -> Machines {
     let nodes = ["n1", "n2", "n3", "w1"];
     let storage = device(&nodes, &pair("switch", "provides", "unfencing"));
-    let setup = Setup { resources: storage + DB, ..Setup::new(&nodes, "n1") };
+    let setup = Setup { resources: storage + DB, ..Setup::new(&nodes, db_on) };
     let mut machines = Machines::prepare(&setup);
     for node in nodes {
         machines.wire(node);
     }
     machines.start_all();
+    machines
+}
 
+#[test]
+fn a_machine_that_is_fenced_without_its_executor_does_not_return_with_its_service() {
+    let mut machines = with_storage_fencing("n3");
+    machines.until_db_runs_on(&["n3"]);
+    machines.ok("lockstep resource update db --option resource-stickiness=100");
+    machines.ok("lockstep constraint location db n1 --score 5");
+    machines.settle();
+    machines.ok(": >calls");
+    machines.kill("n3");
+    machines.executor("n3").kill();
+    machines.until_db_runs_on(&["n1", "n3"]);
+    assert!(machines.is_fenced("n3"));
+
+    machines.start("n3");
+    machines.wait_until("the node is unfenced", || !machines.is_fenced("n3"));
+    assert_eq!(machines.calls(), "start db on n1\nstop db on n3 while fenced\n");
+}
+
+#[test]
+fn a_fenced_machine_stops_its_old_service_before_it_is_unfenced() {
+    let mut machines = with_storage_fencing("n1");
     // The controller of n3 is down during the fencing, and so misses it.
     for (node, is_daemon_down) in [("w1", false), ("n2", false), ("n3", true)] {
         machines.ok(&format!("lockstep resource move db {node}"));

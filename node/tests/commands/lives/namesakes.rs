@@ -19,6 +19,15 @@ fn assert_is_kept_out(machines: &mut Machines, machine: &str) {
     assert_eq!(machines.db_hosts(), ["w1"]);
 }
 
+fn assert_join_is_refused(machines: &Machines) {
+    machines.ends(
+        "lockstep cluster token --worker --config n1/lockstep.toml |
+         lockstep cluster join - --node w1 --address 127.0.0.1:1 --data-dir $PWD/new --config $PWD/new.toml",
+        77,
+        "may still run",
+    );
+}
+
 #[test]
 fn another_machine_gets_the_name_of_a_node_only_when_that_node_is_down() {
     let mut machines = Machines::running(&Setup::new(&["n1", "w1"], "w1"));
@@ -39,16 +48,22 @@ fn another_machine_gets_the_name_of_a_node_only_when_that_node_is_down() {
 
     machines.kill("w1");
     machines.until_fencing_fails("w1");
-    machines.ends(
-        "lockstep cluster token --worker --config n1/lockstep.toml |
-         lockstep cluster join - --node w1 --address 127.0.0.1:1 --data-dir $PWD/new --config $PWD/new.toml",
-        77,
-        "may still run",
-    );
+    assert_join_is_refused(&machines);
     assert_is_kept_out(&mut machines, "copy");
     machines.kill("copy");
     assert_is_kept_out(&mut machines, "fresh");
 
     machines.ok("rm w1/db.runs; lockstep node confirm-down w1 --force");
     machines.until_db_runs_on(&["fresh"]);
+}
+
+#[test]
+fn the_removal_of_a_lost_node_does_not_free_its_name() {
+    let mut machines = Machines::running(&Setup::new(&["n1", "w1"], "w1"));
+    machines.until_db_runs_on(&["w1"]);
+    machines.kill("w1");
+    machines.until_fencing_fails("w1");
+    machines.ok("lockstep cluster remove w1");
+    assert_join_is_refused(&machines);
+    assert_eq!(machines.db_hosts(), ["w1"]);
 }

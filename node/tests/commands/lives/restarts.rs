@@ -22,7 +22,7 @@ fn assert_restart_is_harmless(machines: &mut Machines) {
     machines.settle();
     let calls = machines.calls();
     restart_executor(machines);
-    // The probes of a new resource only finish after the new executor has joined.
+    // The plan for a new resource only finishes after the new executor has joined.
     machines.ok("lockstep resource create canary ocf:lockstep:Dummy");
     machines.settle();
     assert_eq!(machines.calls(), calls);
@@ -49,6 +49,10 @@ fn a_restart_of_the_executor_changes_nothing_for_services() {
     machines.ok("lockstep constraint location db n1 --score 50");
     assert_restart_is_harmless(&mut machines);
     assert_eq!(machines.db_hosts(), ["w1"]);
+
+    machines.ok("lockstep option set enable-startup-probes=false");
+    assert_restart_is_harmless(&mut machines);
+    machines.ok("lockstep option unset enable-startup-probes");
 
     machines.ok("crm_attribute --node w1 --name standby --update on --lifetime reboot");
     machines.until_db_runs_on(&["n1"]);

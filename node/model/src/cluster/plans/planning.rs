@@ -279,6 +279,9 @@ impl Cluster {
         }
         if is_complete {
             self.follow_up();
+            if let Some((guest, host)) = self.stale_connections().first() {
+                self.wanted.get_or_insert_with(|| format!("the guest {guest} has left {host}"));
+            }
         }
     }
 }

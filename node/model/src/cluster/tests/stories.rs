@@ -119,6 +119,20 @@ fn a_guest_is_used_again_when_its_machine_has_left_a_host_in_maintenance() {
 }
 
 #[test]
+fn the_connection_follows_a_machine_that_was_moved_off_a_host_in_maintenance() {
+    let mut stage = guest_after(&[
+        (Step::Flip(Switch::HolderMaintenance), 2_000),
+        (Step::Holder(Fate::Leave), 2_000),
+    ]);
+    stage.sim.services.remove(&("n3".into(), "vm".into()));
+    stage.sim.services.insert(("n2".into(), "vm".into()));
+    stage.play(&[(Step::Holder(Fate::Return), 8_000)]).unwrap();
+    let connection = stage.sim.leading().cluster().connection("n4");
+    assert_eq!(connection.map(|it| it.host).as_deref(), Some("n2"), "{}", stage.events());
+    assert_eq!(runs_on(&stage.sim, "db"), ["n4"]);
+}
+
+#[test]
 fn no_other_service_waits_for_a_lost_guest_that_is_unmanaged() {
     let mut stage = guest_after(&[
         (Step::Flip(Switch::UnmanagedConnection), 2_000),

@@ -66,23 +66,27 @@ impl Cluster {
         }
     }
 
-    /// Before a plan: drops the connections on hosts where a probe has not found the machine. That may run elsewhere by
-    /// now, so the guest's services keep a mark.
+    /// The guests whose connections are on hosts where a probe has not found their machines, each with that host.
+    pub(in crate::cluster) fn stale_connections(&self) -> Vec<(String, String)> {
+        let guests = self.derived.machines.iter().filter(|_| self.has_lives());
+        let stale = guests.filter_map(|(guest, machine)| {
+            let Connection { host, .. } = self.connection(guest)?;
+            let history = status::resource_history(&self.cib, &host, machine)?;
+            let is_absent = status::entries(&self.cib, history).all(|entry| {
+                (entry.task(), entry.code()) == ("monitor", Some(ResultCode::NOT_RUNNING.0))
+                    && entry.interval_ms() == Some(0)
+            });
+            is_absent.then(|| (guest.clone(), host))
+        });
+        stale.collect()
+    }
+
+    /// Before a plan: drops those connections. A machine may run elsewhere by now, so its guest's services keep a mark.
     pub(in crate::cluster) fn drop_stale_connections(&mut self) {
-        for (guest, machine) in self.derived.machines.clone() {
-            let Some(Connection { host, .. }) = self.connection(&guest) else { continue };
-            let history = status::resource_history(&self.cib, &host, &machine);
-            let is_absent = |it| {
-                status::entries(&self.cib, it).all(|entry| {
-                    (entry.task(), entry.code()) == ("monitor", Some(ResultCode::NOT_RUNNING.0))
-                        && entry.interval_ms() == Some(0)
-                })
-            };
-            if history.is_some_and(is_absent) {
-                status::forget_resource(&mut self.cib, &host, &guest);
-                for (resource, agent) in self.open_histories(&guest) {
-                    status::suspect(&mut self.cib, &guest, &resource, &agent);
-                }
+        for (guest, host) in self.stale_connections() {
+            status::forget_resource(&mut self.cib, &host, &guest);
+            for (resource, agent) in self.open_histories(&guest) {
+                status::suspect(&mut self.cib, &guest, &resource, &agent);
             }
         }
     }
