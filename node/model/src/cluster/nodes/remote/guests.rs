@@ -81,7 +81,7 @@ impl Cluster {
         stale.collect()
     }
 
-    /// Before a plan: drops those connections. A machine may run elsewhere by now, so its guest's services keep a mark.
+    /// Before a plan: drops those connections. A machine may now run elsewhere, so its guest's services keep a mark.
     pub(in crate::cluster) fn drop_stale_connections(&mut self) {
         for (guest, host) in self.stale_connections() {
             status::forget_resource(&mut self.cib, &host, &guest);
