@@ -10,12 +10,14 @@ use lockstep_model::cluster::snapshot::Frozen;
 const ENTRIES: u64 = 5_000;
 /// Size of the log, in bytes, with the same effect. The log is also kept in memory.
 const SMALL_LOG_BYTES: u64 = 6 << 20;
+/// Time for applying the entries, with the same effect. A controller that restarts needs that time again.
+const WORK: Duration = Duration::from_secs(5);
 /// Size of the log, in bytes, after which a snapshot is made in any case.
 const LOG_BYTES: u64 = 64 << 20;
 /// Least number of entries between two snapshots.
 const FEWEST_ENTRIES: u64 = 100;
 /// Applying the entries between two snapshots takes at least this many times as long as making one. So snapshots take
-/// the same share of time in a cluster of any size, and a restart has little to apply again.
+/// the same share of time in a cluster of any size.
 const WORK_PER_SNAPSHOT: u32 = 10;
 
 /// What has happened since the latest snapshot.
@@ -42,7 +44,7 @@ impl Schedule {
 
     pub(super) fn is_due(&self, index: u64, log_bytes: u64) -> bool {
         let entries = index.saturating_sub(self.index);
-        let is_long = entries >= ENTRIES || log_bytes >= SMALL_LOG_BYTES;
+        let is_long = entries >= ENTRIES || log_bytes >= SMALL_LOG_BYTES || self.work >= WORK;
         let is_worth_it = is_long && self.work >= self.cost * WORK_PER_SNAPSHOT;
         entries >= FEWEST_ENTRIES && (is_worth_it || log_bytes >= LOG_BYTES)
     }
@@ -75,6 +77,15 @@ mod tests {
         assert!(!schedule.is_due(10 * ENTRIES, LOG_BYTES - 1));
         assert!(schedule.is_due(10 * ENTRIES, LOG_BYTES));
         schedule.add(Duration::from_secs(1));
-        assert!(schedule.is_due(2 * ENTRIES, 0) && !schedule.is_due(2 * ENTRIES - 1, 0));
+        assert!(schedule.is_due(2 * ENTRIES, 0));
+    }
+
+    #[test]
+    fn slow_plans_do_not_pile_up_for_the_next_restart() {
+        let mut schedule = Schedule::default();
+        schedule.add(WORK / 2);
+        assert!(!schedule.is_due(FEWEST_ENTRIES, 0));
+        schedule.add(WORK / 2);
+        assert!(schedule.is_due(FEWEST_ENTRIES, 0) && !schedule.is_due(FEWEST_ENTRIES - 1, 0));
     }
 }
