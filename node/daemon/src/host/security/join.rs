@@ -443,6 +443,14 @@ impl Doorkeeper {
                  confirm-down {node}` first. Otherwise give this one another name with `--node`"
             ));
         }
+        // A controller speaks for the node of its name, even if it is a witness or is stopped.
+        let has_controller = members.all().values().any(|(name, _)| *name == node);
+        if matches!(record.admits, Admits::Worker) && has_controller {
+            return Err(format!(
+                "a controller or witness is called '{node}': give this worker another name with `--node`, or run \
+                 `lockstep cluster remove {node}` first"
+            ));
+        }
         let failed = |error: &dyn std::fmt::Display| {
             tracing::error!(%error, node, "cannot let a node in");
             "the controller cannot use its files: see its log".to_owned()

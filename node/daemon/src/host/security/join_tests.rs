@@ -25,7 +25,7 @@ impl Members for Group {
     }
 
     async fn is_online(&self, node: &str) -> bool {
-        node == "n1"
+        node == "busy"
     }
 
     fn all(&self) -> BTreeMap<NodeId, (String, String)> {
@@ -125,12 +125,14 @@ async fn a_worker_gets_no_key_of_the_authority_and_is_no_member() {
 }
 
 #[tokio::test]
-async fn a_machine_with_the_name_of_one_that_is_online_is_not_let_in() {
+async fn a_machine_with_the_name_of_an_online_node_or_of_a_controller_is_not_let_in() {
     let host = Host::start().await;
-    for admits in [Admits::Worker, Admits::Controller] {
+    for (admits, name) in
+        [(Admits::Worker, "busy"), (Admits::Controller, "busy"), (Admits::Worker, "n1")]
+    {
         let token = host.token(admits);
-        let (refused, files) = host.join(&token, "n1").await;
-        let text = refused.expect_err("n1 is online").to_string();
+        let (refused, files) = host.join(&token, name).await;
+        let text = refused.expect_err("the name is taken").to_string();
         assert!(text.contains("another name"), "{text}");
         files.ensure_new().expect("it got nothing");
         // The token is good for another name.
