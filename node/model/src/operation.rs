@@ -201,11 +201,22 @@ fn delete(cib: &Document, id: &str, now: Timestamp) -> Result<Steps, Impossible>
     let resource = find(cib, id)?;
     let hold = Some(Hold::whole(id.to_owned(), Purpose::Deletion));
     let hold = hold.filter(|hold| hold.is_running(cib, now));
-    let mut members = cib.subtree(resource).filter(|e| edit::is_resource(cib, *e));
-    match members.find(|e| !is_managed(cib, *e)).and_then(|e| cib.id(e)) {
-        Some(unmanaged) if hold.is_some() => Err(Impossible::CannotStop(unmanaged.to_owned())),
-        _ => Ok(Steps { hold, last: Step::Delete(id.to_owned()) }),
+    match hold.as_ref().and_then(|_| unmanaged_inside(cib, resource, now)) {
+        Some(unmanaged) => Err(Impossible::CannotStop(unmanaged)),
+        None => Ok(Steps { hold, last: Step::Delete(id.to_owned()) }),
     }
+}
+
+/// An unmanaged member of a resource, or an unmanaged service in the guest of a member.
+fn unmanaged_inside(cib: &Document, resource: ElementId, now: Timestamp) -> Option<String> {
+    let members = || cib.subtree(resource).filter(|e| edit::is_resource(cib, *e));
+    if let Some(member) = members().find(|e| !is_managed(cib, *e)) {
+        return cib.id(member).map(str::to_owned);
+    }
+    members().filter_map(|e| meta::get(cib, e, "remote-node")).find_map(|guest| {
+        let mut unmanaged = view::resources_at(cib, now).into_iter().filter(|it| it.unmanaged);
+        unmanaged.find(|it| it.active.iter().any(|on| on.node == guest)).map(|it| it.id)
+    })
 }
 
 fn find(cib: &Document, id: &str) -> Result<ElementId, Impossible> {

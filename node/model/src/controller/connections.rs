@@ -57,8 +57,13 @@ impl Controller {
         let known = |key| leading.connections.get(&key).copied();
         let mut connections = BTreeMap::new();
         let mut asked = Vec::new();
+        // An abandoned plan has dropped its actions, and the next one is yet to repeat them.
+        let is_abandoned = self.cluster.transition().is_some_and(|plan| plan.aborted.is_some());
+        let mut connecting_ms =
+            if is_abandoned { leading.connecting_ms.clone() } else { BTreeMap::new() };
         for (key, action, node) in self.actions_on_connections() {
-            let mut pending = known(key).unwrap_or(Pending::since(now.monotonic_ms));
+            let since_ms = *leading.connecting_ms.get(&action.key).unwrap_or(&now.monotonic_ms);
+            let mut pending = known(key).unwrap_or(Pending::since(since_ms));
             if !pending.asked
                 && let Some(peer) = self.peers.get(node)
             {
@@ -72,6 +77,11 @@ impl Controller {
             {
                 pending.proposed = true;
                 out.push(propose(now, Command::Connection { key, outcome }));
+            }
+            if pending.proposed {
+                connecting_ms.remove(&action.key);
+            } else {
+                connecting_ms.insert(action.key.clone(), since_ms);
             }
             connections.insert(key, pending);
         }
@@ -88,6 +98,7 @@ impl Controller {
         }
         if let Some(leading) = &mut self.leading {
             leading.connections = connections;
+            leading.connecting_ms = connecting_ms;
             for node in asked {
                 leading.awaits_standing(&node);
             }

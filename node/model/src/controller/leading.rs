@@ -100,6 +100,8 @@ pub(super) struct Leading {
     pub(super) unanswered: Unanswered,
     /// Actions on connections to remote nodes that are under way.
     pub(super) connections: BTreeMap<OrderKey, Pending>,
+    /// Since when those without a result have been waiting, by their keys. The next plan continues the wait.
+    pub(super) connecting_ms: BTreeMap<String, u64>,
     /// Since when the workers of these remote nodes are expected to end.
     pub(super) leaving_ms: BTreeMap<String, u64>,
     /// Nodes without a fence device that are expected to reset themselves.
@@ -177,6 +179,7 @@ impl Leading {
             open_orders: BTreeMap::new(),
             unanswered: Unanswered::default(),
             connections: BTreeMap::new(),
+            connecting_ms: BTreeMap::new(),
             leaving_ms: BTreeMap::new(),
             resets: BTreeMap::new(),
             origins: None,

@@ -116,6 +116,14 @@ impl Cluster {
             }
         }
         self.cib = after;
+        // A guest that is off has lost its services. Without its machine, the engine could not tell.
+        for (guest, how) in &self.derived.remote_nodes {
+            if *how == Reached::Guest && !kept.contains_key(guest) && !remote.contains(&guest) {
+                for (resource, _) in self.open_histories(guest) {
+                    status::forget_resource(&mut self.cib, guest, &resource);
+                }
+            }
+        }
         for node in remote.into_iter().filter(|node| !self.derived.machines.contains_key(*node)) {
             status::mark_deletion(&mut self.cib, node, !kept.contains_key(node));
         }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use lockstep_engine::parse::Document;
 use lockstep_engine::places;
+use lockstep_engine::time::Timestamp;
 
 use crate::cluster::command::{Cleanup, Command, Lifetime};
 use crate::cluster::event::What;
@@ -14,6 +15,7 @@ use crate::controller::testing::Sim;
 use crate::controller::testing::loops::cleanup;
 use crate::controller::testing::loops::upgraded;
 use crate::executor::Record;
+use crate::operation::{Impossible, Operation};
 use crate::orders::Outcome;
 use crate::policy::Engine;
 
@@ -37,6 +39,16 @@ const REMOTE: &str = r#"
     <primitive id="power" class="stonith" type="fence_story"/>
     <primitive id="n4" class="ocf" provider="pacemaker" type="remote">
       <operations><op id="n4-monitor" name="monitor" interval="5s"/></operations></primitive>"#;
+
+const POWER: &str = r#"<primitive id="power" class="stonith" type="fence_story"/>"#;
+
+const GUEST: &str = r#"<primitive id="vm" class="ocf" provider="lockstep" type="Dummy">
+        <meta_attributes id="vm-meta"><nvpair id="vm-node" name="remote-node" value="n4"/></meta_attributes>
+        <operations><op id="vm-monitor" name="monitor" interval="2s"/></operations></primitive>"#;
+
+fn cib_with_guest() -> String {
+    cib(&format!("{POWER}{GUEST}"), "").replace(r#"rsc="n4" node="n1""#, r#"rsc="vm" node="n1""#)
+}
 
 fn with_remote_node() -> Sim {
     let mut sim = upgraded(&cib(REMOTE, ""));
@@ -79,7 +91,7 @@ fn the_connection_to_a_node_that_may_run_a_service_cannot_be_deleted() {
     let mut sim = with_remote_node();
     sim.power_off("n4");
     sim.pass_time(1_100);
-    let without = cib(r#"<primitive id="power" class="stonith" type="fence_story"/>"#, "");
+    let without = cib(POWER, "");
     sim.configure_as(&without);
     assert!(sim.leading().cluster().is_remote("n4"));
     sim.play();
@@ -89,7 +101,7 @@ fn the_connection_to_a_node_that_may_run_a_service_cannot_be_deleted() {
 
 #[test]
 fn no_service_becomes_unmanaged_with_or_after_the_deletion_of_its_connection() {
-    let without = cib(r#"<primitive id="power" class="stonith" type="fence_story"/>"#, "");
+    let without = cib(POWER, "");
     let option = r#"<meta_attributes id="m"><nvpair id="i" name="is-managed" value="false"/></meta_attributes>"#;
     let unmanaged = without.replace("<operations>", &format!("{option}<operations>"));
     for changes in [vec![&unmanaged], vec![&without, &unmanaged]] {
@@ -442,6 +454,46 @@ fn a_connection_is_awaited_until_its_start_is_over_time() {
 }
 
 #[test]
+fn new_plans_neither_extend_nor_shorten_the_wait_for_a_connection() {
+    for (cib, timeout_ms) in [(cib(REMOTE, ""), 20_000), (cib_with_guest(), 60_000)] {
+        let mut sim = upgraded(&cib);
+        for round in 0..7 {
+            set(&mut sim, "n2", "load", &round.to_string());
+            let failures = state(&sim).to_xml().matches(r#"name="fail-count-n4#start_0""#).count();
+            assert_eq!(failures, usize::from(round >= 4), "round {round}");
+            sim.pass_time(timeout_ms * 3 / 10);
+        }
+    }
+}
+
+#[test]
+fn a_guest_with_an_unmanaged_service_is_only_deleted_when_it_is_off() {
+    let option = r#"<meta_attributes id="m"><nvpair id="i" name="is-managed" value="false"/></meta_attributes>"#;
+    let monitor = r#"<operations><op id="db-monitor""#;
+    let unmanaged = |cib: &str| cib.replace(monitor, &format!("{option}{monitor}"));
+    let mut sim = upgraded(&cib_with_guest());
+    sim.play();
+    sim.boot("n4", 1);
+    sim.play();
+    sim.configure_as(&unmanaged(&cib_with_guest()));
+    sim.play();
+    let steps = Operation::Delete("vm".into()).steps(state(&sim), Timestamp::utc(0));
+    assert!(matches!(steps, Err(Impossible::CannotStop(id)) if id == "db"));
+
+    let stopped = r#"<nvpair id="t" name="target-role" value="Stopped"/><nvpair id="vm-node""#;
+    sim.configure_as(&unmanaged(&cib_with_guest()).replace(r#"<nvpair id="vm-node""#, stopped));
+    sim.play();
+    sim.power_off("n4");
+    sim.services.retain(|(node, _)| node != "n4");
+    sim.pass_time(2_000);
+    for cib in [unmanaged(&cib(POWER, "")), cib(POWER, "")] {
+        sim.configure_as(&cib);
+        sim.play_failing(|_, operation| operation.task == "fence");
+    }
+    assert!(["n1", "n2", "n3"].iter().any(|node| runs(&sim, node, "db")), "{:?}", sim.services);
+}
+
+#[test]
 fn a_lost_remote_node_is_fenced_before_its_service_runs_elsewhere() {
     let mut sim = with_remote_node();
     sim.power_off("n4");
@@ -551,11 +603,8 @@ fn the_host_of_a_connection_is_lost_and_what_runs_at_its_other_end_runs_on() {
 
 #[test]
 fn what_runs_in_a_guest_is_started_again_with_it() {
-    let guest = r#"<primitive id="vm" class="ocf" provider="lockstep" type="Dummy">
-        <meta_attributes id="vm-meta"><nvpair id="vm-node" name="remote-node" value="n4"/></meta_attributes>
-        <operations><op id="vm-monitor" name="monitor" interval="2s"/></operations></primitive>"#;
     let without = r#"<nvpair id="o1" name="stonith-enabled" value="false"/>"#;
-    let cib = cib(guest, without).replace(r#"rsc="n4" node="n1""#, r#"rsc="vm" node="n1""#);
+    let cib = cib(GUEST, without).replace(r#"rsc="n4" node="n1""#, r#"rsc="vm" node="n1""#);
     let mut sim = upgraded(&cib);
     sim.play();
     assert!(runs(&sim, "n1", "vm"));
