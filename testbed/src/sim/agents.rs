@@ -256,7 +256,7 @@ impl World {
         (effects, over, last)
     }
 
-    /// Levels of devices that switch one plug each. The only effect is the moment at which both plugs are off.
+    /// Levels of devices that switch one plug or both. The only effect is the moment at which both plugs are off.
     fn play_levels(&mut self, machine: MachineId, fencing: &Fencing) -> Course {
         let (mut effects, mut over, mut last) = (Vec::new(), 0, Ending::Honest);
         for (level, attempts) in fencing.levels.iter().enumerate() {
@@ -268,7 +268,8 @@ impl World {
                 let action = operation.parameter("action");
                 if effect.is_some() && action != Some("on") {
                     off.insert(&operation.resource);
-                    let effect = effect.filter(|_| off.len() == 2);
+                    let has_both = self.switched(operation).is_some_and(|it| it.entirely);
+                    let effect = effect.filter(|_| off.len() == 2 || has_both);
                     effects.extend(effect.map(|at| (over + at, Step::Effect(level))));
                 }
                 if action != Some("off") {
@@ -443,11 +444,10 @@ impl World {
         present
     }
 
-    /// Sets the promotion score of a stateful service. Where nothing may move, no probe restores it: not every agent
-    /// does that.
+    /// Sets the promotion score of a stateful service.
     fn score(&mut self, machine: MachineId, operation: &Operation, runs: bool) -> Option<u64> {
         let task = match operation.task.as_str() {
-            "monitor" if runs && operation.interval_ms == 0 && !self.is_quiet_profile() => "start",
+            "monitor" if runs && operation.interval_ms == 0 && self.probes_set_scores => "start",
             task => task,
         };
         let is_favourite = self.agents_have_favourites

@@ -97,6 +97,8 @@ impl Constraint {
 #[derive(Clone, Debug)]
 pub(super) struct Configuration {
     pub(super) nodes: Vec<String>,
+    /// The number of further machines, which join without being listed.
+    pub(super) newcomers: usize,
     /// The nodes that were removed for good.
     pub(super) removed: BTreeSet<String>,
     pub(super) resources: Vec<Resource>,
@@ -108,6 +110,10 @@ pub(super) struct Configuration {
     /// Whether each of several devices fences every node, so that one stands in for another.
     fence_in_turn: bool,
     pub(super) variant: Option<Variant>,
+    /// Whether a third device switches both plugs of a machine, after the first level has failed.
+    pub(super) has_second_level: bool,
+    /// Whether monitors have an `on-fail`, and clones that run everywhere only require a quorum.
+    pub(super) has_reactions: bool,
     /// The node that takes part through a connection resource.
     pub(super) remote: Option<String>,
     /// Whether each node has two plugs.
@@ -139,6 +145,7 @@ impl Configuration {
     pub(super) fn new(random: &mut Random, nodes: Vec<String>, dated: bool) -> Self {
         let mut configuration = Self {
             nodes,
+            newcomers: 0,
             removed: BTreeSet::new(),
             resources: Vec::new(),
             constraints: Vec::new(),
@@ -147,6 +154,8 @@ impl Configuration {
             fence_devices: 1 + usize::from(random.per_mille(300)),
             fence_in_turn: random.per_mille(500),
             variant: None,
+            has_second_level: false,
+            has_reactions: false,
             remote: None,
             double_supplies: false,
             fences_storage: false,
@@ -332,13 +341,7 @@ impl Configuration {
         }
         xml.push_str("</nodes><resources>");
         xml.extend(self.shared_disks.as_deref().map(super::shared_disks::fence_device));
-        let devices = match self.variant {
-            _ if self.watchdogs || self.shared_disks.is_some() => 0,
-            Some(Variant::Unfenced) => 0,
-            Some(Variant::Levels) => 2,
-            _ => self.fence_devices,
-        };
-        for device in 0..devices {
+        for device in 0..self.devices() {
             self.fence_device(&mut xml, device);
         }
         if let Some(id) = self.remote.as_ref().filter(|node| !self.removed.contains(*node)) {
@@ -355,7 +358,7 @@ impl Configuration {
             );
         }
         for resource in &self.resources {
-            resource.write(&mut xml, &self.nodes);
+            resource.write(&mut xml, self);
         }
         xml.push_str("</resources><constraints>");
         for constraint in &self.constraints {
@@ -375,8 +378,12 @@ impl Configuration {
         xml.push_str("</constraints>");
         if self.has_levels() {
             xml.push_str(
-                r#"<fencing-topology><fencing-level id="l1" index="1" target-pattern="n.*" devices="fence0,fence1"/></fencing-topology>"#,
+                r#"<fencing-topology><fencing-level id="l1" index="1" target-pattern="n.*" devices="fence0,fence1"/>"#,
             );
+            xml.extend(self.has_second_level.then_some(
+                r#"<fencing-level id="l2" index="2" target-pattern="n.*" devices="fence2"/>"#,
+            ));
+            xml.push_str("</fencing-topology>");
         }
         let _ = write!(
             xml,
@@ -390,6 +397,16 @@ impl Configuration {
         }
         xml.push_str("</configuration><status/></cib>");
         xml
+    }
+
+    /// The number of fence devices in the CIB, without that of shared disks.
+    pub(super) fn devices(&self) -> usize {
+        match self.variant {
+            _ if self.watchdogs || self.shared_disks.is_some() => 0,
+            Some(Variant::Unfenced) => 0,
+            Some(Variant::Levels) => 2 + usize::from(self.has_second_level),
+            _ => self.fence_devices,
+        }
     }
 
     pub(super) fn is_fenced(&self) -> bool {
@@ -423,8 +440,10 @@ impl Configuration {
             pairs(xml, &id, &[("disks", &self.added_disks.to_string())]);
         }
         if self.has_levels() {
-            let all =
-                (1..=self.nodes.len() + 1).map(|n| format!("n{n}:n{n}{}", ["a", "b"][device]));
+            let all = (1..=self.nodes.len() + 1).map(|n| match ["a", "b"].get(device) {
+                Some(supply) => format!("n{n}:n{n}{supply}"),
+                None => format!("n{n}:n{n}a,n{n}b"),
+            });
             pairs(xml, &id, &[("pcmk_host_map", &all.collect::<Vec<_>>().join(";"))]);
         } else if self.double_supplies {
             let joins = format!("n{}", self.nodes.len() + 1);
@@ -468,7 +487,7 @@ impl Resource {
         self.version ^= 2;
     }
 
-    fn write(&self, xml: &mut String, nodes: &[String]) {
+    fn write(&self, xml: &mut String, all: &Configuration) {
         let id = &self.id;
         let mut meta: Vec<(&str, String)> = Vec::new();
         if self.stopped {
@@ -486,13 +505,17 @@ impl Resource {
         if self.can_migrate {
             meta.push(("allow-migrate", "true".into()));
         }
+        // Any other resource would ask to be started beside its lost instance.
+        if all.has_reactions && self.shape == Shape::Clone(all.nodes.len() + all.newcomers) {
+            meta.push(("requires", "quorum".into()));
+        }
         match self.shape {
-            Shape::Primitive => self.primitive(xml, id, &meta, nodes),
+            Shape::Primitive => self.primitive(xml, id, &meta, all),
             Shape::Group(members) => {
                 let _ = write!(xml, r#"<group id="{id}">"#);
                 meta_attributes(xml, id, &meta);
                 for member in 0..members {
-                    self.primitive(xml, &format!("{id}m{member}"), &[], nodes);
+                    self.primitive(xml, &format!("{id}m{member}"), &[], all);
                 }
                 xml.push_str("</group>");
             }
@@ -505,13 +528,13 @@ impl Resource {
                 }
                 let _ = write!(xml, r#"<clone id="{id}">"#);
                 meta_attributes(xml, id, &meta);
-                self.primitive(xml, &format!("{id}i"), &[], nodes);
+                self.primitive(xml, &format!("{id}i"), &[], all);
                 xml.push_str("</clone>");
             }
         }
     }
 
-    fn primitive(&self, xml: &mut String, id: &str, meta: &[(&str, String)], nodes: &[String]) {
+    fn primitive(&self, xml: &mut String, id: &str, meta: &[(&str, String)], all: &Configuration) {
         let stateful = matches!(self.shape, Shape::Promotable(_));
         let kind = if stateful { STATEFUL } else { "Dummy" };
         let other = if self.version / 2 % 2 == 1 { OTHER } else { "" };
@@ -522,21 +545,27 @@ impl Resource {
         );
         pairs(xml, id, &[("version", &self.version.to_string())]);
         if stateful {
-            let favourite = &nodes[self.favourite % nodes.len()];
+            let favourite = &all.nodes[self.favourite % all.nodes.len()];
             pairs(xml, id, &[("favourite", favourite)]);
         }
         xml.push_str("</instance_attributes>");
         meta_attributes(xml, id, meta);
         let seconds = self.monitor_s;
+        let on_fail = |reactions: &[&str]| {
+            let reaction = reactions.get(seconds as usize - 1).filter(|_| all.has_reactions);
+            reaction.map(|reaction| format!(r#" on-fail="{reaction}""#)).unwrap_or_default()
+        };
         let _ = write!(
             xml,
-            r#"<operations><op id="{id}-m" name="monitor" interval="{seconds}s" timeout="3s"/>"#
+            r#"<operations><op id="{id}-m" name="monitor" interval="{seconds}s" timeout="3s"{}/>"#,
+            on_fail(&["fence", "standby", "stop"])
         );
         if stateful {
             let more = seconds + 1;
             let _ = write!(
                 xml,
-                r#"<op id="{id}-p" name="monitor" role="Promoted" interval="{more}s" timeout="3s"/>"#
+                r#"<op id="{id}-p" name="monitor" role="Promoted" interval="{more}s" timeout="3s"{}/>"#,
+                on_fail(&["fence", "standby", "demote", "demote"])
             );
         }
         for task in ["start", "stop", "promote", "demote"] {

@@ -199,6 +199,18 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "check/progress.rs",
         "has_given_up",
     ),
+    (
+        "An operator cancels a rolling restart that a fault has stopped, or whose next machine cannot be spared.",
+        AskedFor,
+        "runbooks/rolling.rs",
+        "is_given_up",
+    ),
+    (
+        "Only clones that run on every machine have `requires=quorum`. Others would ask to run twice.",
+        AskedFor,
+        "cib.rs",
+        "requires",
+    ),
     ("A later change voids a promise of `status`.", AskedFor, "aftermath.rs", "changes"),
     (
         "Rule 7 does not apply to watchdogs, halves and runbooks, which end services on purpose.",
@@ -299,28 +311,10 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "UNPLANNED",
     ),
     (
-        "Only workers with power devices get namesakes, and never while their own executors run.",
+        "Only workers get namesakes, and never while their own executors run.",
         Gap,
         "namesakes.rs",
         "is_possible",
-    ),
-    (
-        "Probes restore promotion scores, except where nothing may move.",
-        Gap,
-        "agents.rs",
-        "is_quiet_profile",
-    ),
-    (
-        "Rule 2 counts a machine as back when its executor starts, not when it joins.",
-        Gap,
-        "executor.rs",
-        "died_with",
-    ),
-    (
-        "What commands say about offline remote nodes is not checked.",
-        Gap,
-        "check/lives.rs",
-        "misreported",
     ),
     (
         "Rule 13 asks for no service without a quorum, and an error about an unclean node covers all services.",
@@ -334,14 +328,9 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "aftermath/half_broken.rs",
         "before.voters",
     ),
+    ("Runs without fencing have no aftermath and no failed syncs.", Gap, "world.rs", "is_unfenced"),
     (
-        "Runs without fencing have no aftermath and no broken agents.",
-        Gap,
-        "world.rs",
-        "is_unfenced",
-    ),
-    (
-        "An operator only goes on by force with fence devices and three members or more. No aftermath follows.",
+        "An operator only goes on by force with fence devices. No aftermath follows.",
         Gap,
         "runbooks/losses.rs",
         "lose_all_controllers_but_one",

@@ -129,8 +129,7 @@ impl World {
             recovered.records.len()
         );
         self.store_tenancy(machine, core.tenancy().cloned());
-        // An executor that is back is asked for the services on its node.
-        self.machines[machine].died_with.clear();
+        self.machines[machine].executors_since_loss.push(unix_us);
         self.machines[machine].executors_since_boot.push(unix_us);
         self.machines[machine].executor = Some(ExecutorProcess {
             core,

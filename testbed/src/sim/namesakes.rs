@@ -12,9 +12,7 @@ impl World {
         let is_possible = machine >= self.scenario.controllers
             && state.executor.is_some()
             && state.on_predecessor.is_empty()
-            && self.has_fence_devices()
             && self.configuration.is_fenced()
-            && !self.configuration.fences_storage
             && self.has_life_cycle();
         if !is_possible {
             return;

@@ -19,6 +19,7 @@ use super::scenario::Scenario;
 use super::world::{Event, MachineId, Part, Process, World, note};
 use backups::Backup;
 pub(super) use backups::StartUp;
+use rolling::Rolling;
 pub(super) use stopping::Unit;
 
 /// Time until the first runbook, in microseconds: services have to run first.
@@ -81,8 +82,8 @@ pub(super) struct Runbooks {
     is_forced: bool,
     /// The log indexes of the removals of nodes.
     removals: BTreeSet<u64>,
-    /// The version at which a rolling restart has last stopped a machine; `None` before the first one begins.
-    chore: Option<u64>,
+    /// `None` before the first rolling restart begins.
+    rolling: Option<Rolling>,
 }
 
 /// A step of a runbook.
@@ -142,7 +143,7 @@ impl Runbooks {
             backup: Backup::default(),
             is_forced: false,
             removals: BTreeSet::new(),
-            chore: None,
+            rolling: None,
         }
     }
 }

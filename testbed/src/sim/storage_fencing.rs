@@ -26,6 +26,7 @@ impl World {
         state.has_storage = false;
         state.cut_off_process = state.executor.as_ref().map(|it| it.core.identity().incarnation);
         state.died_with.clear();
+        state.on_predecessor.clear();
         state.executors_since_boot.clear();
     }
 

@@ -59,6 +59,12 @@ const FIRST_AMBUSH_US: u64 = 5_000_000;
 
 /// Runs in which some resources are not probed on the node that they prefer, per thousand.
 const SKIPS_PROBES: u64 = 150;
+/// Runs with faults of machines in which probes set promotion scores, per thousand.
+const PROBES_SET_SCORES: u64 = 700;
+/// Runs of the mixed mode in which resources have `on-fail` and `requires`, per thousand.
+const REACTIONS: u64 = 150;
+/// Runs with a fencing level that have a second one, per thousand.
+const SECOND_LEVEL: u64 = 500;
 
 struct Scheduled {
     at: (u64, u64),
@@ -138,6 +144,8 @@ pub(super) struct World {
     pub(super) configuration: Configuration,
     /// Whether the agents of promotable clones give one node a higher score.
     pub(super) agents_have_favourites: bool,
+    /// Whether they set their scores in probes, too. Not every agent does.
+    pub(super) probes_set_scores: bool,
     pub(super) client: Client,
     pub(super) runbooks: Option<Runbooks>,
     pub(super) checks: Checks,
@@ -198,6 +206,7 @@ impl World {
             .collect();
         let quiet = scenario.profile == Profile::ControlPlane;
         let mut configuration = Configuration::new(&mut random.fork(), nodes, !quiet);
+        configuration.newcomers = newcomers(&scenario);
         if setup.size == Size::Huge {
             configuration.fill(&mut random.fork());
         }
@@ -205,13 +214,17 @@ impl World {
         configuration.remote =
             (variant == Some(Variant::Remote)).then(|| machines[scenario.controllers].name.clone());
         let has_levels = variant == Some(Variant::Levels);
+        let draws = |salt: u64, share| Random::new(simulation.seed ^ salt).per_mille(share);
+        let probes_set_scores =
+            scenario.profile != Profile::ControlPlane && draws(0x05c0_4e50, PROBES_SET_SCORES);
+        configuration.has_second_level = has_levels && draws(0x2e7e_1000, SECOND_LEVEL);
+        configuration.has_reactions = simulation.mode.is_mixed() && draws(0x04fa_1100, REACTIONS);
         configuration.double_supplies = has_levels || supplies::are_double(simulation.seed);
         // The older level would unfence a node that still runs its services, and relies on probes after any restart.
         if upgrade.is_none() {
             configuration.fences_storage =
                 !has_levels && !is_unfenced && storage_fencing::is_used(simulation.seed, setup);
-            configuration.skips_probes =
-                Random::new(simulation.seed ^ 0xd15c).per_mille(SKIPS_PROBES);
+            configuration.skips_probes = draws(0xd15c, SKIPS_PROBES);
         }
         configuration.watchdogs = setup.fencing == Fencing::Watchdogs;
         configuration.shared_disks = shared_disks.as_ref().map(SharedDisks::paths);
@@ -224,7 +237,7 @@ impl World {
         }
         Self {
             aftermath: Aftermath::of(simulation, setup, &scenario).filter(|_| !is_unfenced),
-            broken_agents: BrokenAgents::of(simulation, setup, &scenario).filter(|_| !is_unfenced),
+            broken_agents: BrokenAgents::of(simulation, setup, &scenario),
             network: Network::default(),
             links: BTreeMap::new(),
             half_open: HalfOpen::new(),
@@ -252,6 +265,7 @@ impl World {
             machines,
             configuration,
             agents_have_favourites: true,
+            probes_set_scores,
             checks,
             upgrade,
             overtaking: Overtaking::of(simulation.seed),

@@ -117,7 +117,15 @@ impl Situation<'_> {
             }
             // Without services, there are no drills.
             _ if self.status.resources.iter().all(ResourceStatus::is_fence_device) => None,
-            _ => Some(format!("drills check whether {node} can be spared")),
+            _ => Some(self.why_no_reserve(node)),
+        }
+    }
+
+    /// A status with an error has no good news from drills, however long one waits.
+    fn why_no_reserve(self, node: &str) -> String {
+        match self.status.amiss.iter().flatten().find(|problem| problem.severity == "error") {
+            Some(error) => format!("{node} cannot be spared during an error: {}", error.text),
+            None => format!("drills check whether {node} can be spared"),
         }
     }
 

@@ -136,7 +136,7 @@ impl World {
                 let target = &self.machines[target].name;
                 let of_device =
                     |at| Subject::Device { device: format!("fence{at}"), target: target.clone() };
-                (0..self.configuration.fence_devices).map(of_device).collect()
+                (0..self.configuration.devices()).map(of_device).collect()
             }
             Some(Damage::Programs(damaged)) if damaged == machine => {
                 let services = self.configuration.limits.keys();

@@ -49,6 +49,14 @@ impl World {
         let misreported = self.machines.iter().find_map(|state| misreported(cluster, &state.name));
         let gone = Vec::from_iter((0..self.machines.len()).filter(is_gone));
         self.checks.lives.ended.extend(gone.into_iter().map(|machine| (machine, (0, Phase::Down))));
+        let is_back = |at: &MachineId| {
+            let state = &self.machines[*at];
+            let record = cluster.nodes().get(&state.name);
+            record.is_some_and(|it| state.executors_since_loss.contains(&it.incarnation))
+        };
+        for machine in Vec::from_iter((0..self.machines.len()).filter(is_back)) {
+            self.machines[machine].died_with.clear();
+        }
         if let Some(what) = misreported {
             self.violate(super::COMMANDS_RULE, what);
         }
@@ -170,6 +178,7 @@ impl World {
 }
 
 /// What `node shutdown` would say about an offline node now, if its life does not bear that out.
+/// That command does not take remote nodes.
 fn misreported(cluster: &Cluster, node: &str) -> Option<String> {
     cluster.nodes().get(node).filter(|record| !record.online && !cluster.is_remote(node))?;
     let (verdict, life) = (Offline::of(cluster.cib(), node), cluster.life(node)?);

@@ -61,7 +61,7 @@ impl World {
                     if self.is_overdue() {
                         self.not_settled();
                     }
-                } else if self.follow_late_plan() {
+                } else if !self.begin_last_rollout() && self.follow_late_plan() {
                     self.phase = Phase::Done;
                     note!(self, "all is well");
                     self.check_end();
@@ -139,7 +139,7 @@ impl World {
     }
 
     /// Whether the time in which the cluster has to settle is over.
-    fn is_overdue(&self) -> bool {
+    pub(in crate::sim) fn is_overdue(&self) -> bool {
         match self.phase {
             Phase::Settling => self.now > self.scenario.settle_us,
             Phase::Healed { until } => self.now > until,
@@ -238,6 +238,9 @@ impl World {
         if let Some(node) = impaired(cluster.cib()).next().filter(|_| self.greys.are_over()) {
             return Some(format!("{node} still counts as impaired"));
         }
+        if cluster.rollout().is_unfinished() {
+            return Some("a rolling restart has not finished".into());
+        }
         if let Some(wanted) = cluster.wanted() {
             return Some(format!("a plan is wanted: {wanted}"));
         }
@@ -293,7 +296,7 @@ impl World {
     /// comes back to where it was and still finds something to do. Colocations with a clone that
     /// contradict each other do that, and orders that wait for each other, in Pacemaker's
     /// `crm_simulate` as well. That is what was asked for, and no controller can do better.
-    fn has_no_rest(&self) -> bool {
+    pub(in crate::sim) fn has_no_rest(&self) -> bool {
         let leader = self.leader();
         let core = leader.and_then(|leader| {
             let controller = self.machines[leader].controller.as_ref()?;

@@ -55,7 +55,7 @@ impl World {
     pub(super) fn lose_all_controllers_but_one(&mut self) {
         let is_forced = self.runbooks.as_ref().is_some_and(|runbooks| runbooks.is_forced);
         let members = self.members();
-        if is_forced || !self.has_fence_devices() || members.len() < 3 || !self.has_life_cycle() {
+        if is_forced || !self.has_fence_devices() || members.len() < 2 || !self.has_life_cycle() {
             return;
         }
         let survivor = members[self.operator_draws(members.len() as u64) as usize];

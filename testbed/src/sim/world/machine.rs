@@ -60,6 +60,8 @@ pub(crate) struct Machine {
     /// Services that ran here when the power failed and that the cluster may still believe to run:
     /// no node may assume that they have stopped until the machine is fenced or back.
     pub(crate) died_with: BTreeMap<String, ServiceRole>,
+    /// The incarnations of the executors that have started since then. The machine is back when one of them joins.
+    pub(crate) executors_since_loss: Vec<u64>,
     /// Services that have ended with the power while the executor kept no record of boots.
     pub(crate) ended_unrecorded: BTreeSet<String>,
     /// Services on an earlier machine of this name, which is cut off and has not been fenced.
@@ -125,6 +127,7 @@ impl Machine {
             frozen_until: 0,
             services: BTreeMap::new(),
             died_with: BTreeMap::new(),
+            executors_since_loss: Vec::new(),
             ended_unrecorded: BTreeSet::new(),
             on_predecessor: BTreeMap::new(),
             hardware: 0,
@@ -230,6 +233,9 @@ impl World {
         let died = std::mem::take(&mut state.services);
         if state.tenancy.is_none() {
             state.ended_unrecorded.extend(died.keys().cloned());
+        }
+        if !died.is_empty() {
+            state.executors_since_loss.clear();
         }
         state.died_with.extend(died.into_iter().filter(|_| state.has_storage));
         state.pushed_in.clear();
