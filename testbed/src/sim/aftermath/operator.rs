@@ -26,21 +26,34 @@ pub(super) struct Operator {
     until_us: u64,
     /// How often each remedy was carried out.
     tried: BTreeMap<String, u32>,
+    /// The resource that is being stopped for a restart.
+    restarting: Option<String>,
 }
 
 impl Operator {
     pub(super) fn new(now: u64) -> Self {
-        Self { next_us: now, until_us: now + LIMIT_US, tried: BTreeMap::new() }
+        Self { next_us: now, until_us: now + LIMIT_US, tried: BTreeMap::new(), restarting: None }
     }
 
     /// The worst of the problems whose remedies were tried least.
     fn choose(&mut self, problems: Vec<Problem>) -> Option<Problem> {
-        let remedy = |problem: &Problem| format!("{:?} {:?}", problem.help, problem.nodes);
         let helped = problems.into_iter().filter(|problem| problem.help.is_some());
         let chosen = helped.min_by_key(|problem| self.tried.get(&remedy(problem)).copied())?;
         *self.tried.entry(remedy(&chosen)).or_default() += 1;
         Some(chosen)
     }
+
+    /// The resource that an advice says to restart, once its command has been tried.
+    fn begin_restart(&mut self, problem: &Problem) -> Option<String> {
+        let is_due = problem.advice.as_ref()?.contains("restart the resource")
+            && self.tried.get(&remedy(problem)) > Some(&1);
+        self.restarting = problem.resource.clone().filter(|_| is_due);
+        self.restarting.clone()
+    }
+}
+
+fn remedy(problem: &Problem) -> String {
+    format!("{:?} {:?}", problem.help, problem.nodes)
 }
 
 impl World {
@@ -70,6 +83,9 @@ impl World {
             }
             return;
         };
+        if let Some(id) = self.operator().and_then(|operator| operator.restarting.take()) {
+            return self.begin(asked, &Operation::Start(id));
+        }
         let errors = status.problems.iter().filter(|problem| problem.severity == Severity::Error);
         let errors = errors.map(|problem| {
             format!("{} ({})", problem.text, problem.help.as_deref().unwrap_or_default())
@@ -92,7 +108,10 @@ impl World {
                 problem.help.as_deref().unwrap_or_default()
             );
             self.repair(problem.advice.as_deref().unwrap_or_default());
-            self.type_command(asked, &problem);
+            match self.operator().and_then(|operator| operator.begin_restart(&problem)) {
+                Some(id) => self.begin(asked, &Operation::Stop(id)),
+                None => self.type_command(asked, &problem),
+            }
         }
     }
 

@@ -58,9 +58,12 @@ impl World {
         let Some((_, cluster)) = self.leading_state() else { return };
         let rollout = cluster.rollout().clone();
         let is_last = self.rolling().is_some_and(|it| it.before_last.is_some());
+        // To the engine, a node that is shutting down looks like a circle, too.
+        let awaits_rest =
+            rollout.turn.as_ref().is_none_or(|it| !matches!(it.stage, Stage::Restarting { .. }));
         let is_given_up = rollout.is_unfinished()
             && self.is_over()
-            && (rollout.stopped.is_some() || self.has_no_rest());
+            && (rollout.stopped.is_some() || awaits_rest && self.has_no_rest());
         let step = match self.decide_rollout(&rollout) {
             _ if is_given_up => Some(RolloutStep::Cancel),
             Some(Next::Step(RolloutStep::Stop { why })) if is_last => {
@@ -104,7 +107,7 @@ impl World {
         if std::mem::replace(&mut self.rolling()?.chore, rollout.version) == rollout.version {
             return None;
         }
-        if self.machines[machine].controller.is_some() {
+        if self.machines[machine].controller.is_some() && self.members().contains(&machine) {
             self.stop_unit(machine);
             self.start_unit(machine);
         } else {

@@ -190,7 +190,7 @@ fn described(seen: &Seen<'_>, down: &Down) -> Problem {
             } else if has(CauseKind::NoScore) {
                 problem
                     .helped_by(format!("lockstep resource refresh {name}"))
-                    .advised("if the data is ready, let the agent look again:")
+                    .advised("if the data is ready, restart the resource, or first let the agent look again:")
             } else {
                 undone(seen, name, problem)
             }

@@ -332,8 +332,8 @@ fn a_database_without_a_primary_is_an_error() {
         told.lines(&[]),
         [
             "Error: db-clone has nothing promoted: no instance can be promoted, because none has a promotion score: \
-             the agent sets it with `crm_attribute --promotion` once its data is ready → if the data is ready, let the agent look again: \
-             lockstep resource refresh db-clone"
+             the agent sets it with `crm_attribute --promotion` once its data is ready → if the data is ready, restart the \
+             resource, or first let the agent look again: lockstep resource refresh db-clone"
         ]
     );
 }
