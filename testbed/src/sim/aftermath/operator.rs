@@ -108,7 +108,10 @@ impl World {
                 problem.help.as_deref().unwrap_or_default()
             );
             self.repair(problem.advice.as_deref().unwrap_or_default());
-            match self.operator().and_then(|operator| operator.begin_restart(&problem)) {
+            // If probes set scores, a refresh has to be enough.
+            let may_restart = !self.probes_set_scores;
+            let operator = self.operator().filter(|_| may_restart);
+            match operator.and_then(|operator| operator.begin_restart(&problem)) {
                 Some(id) => self.begin(asked, &Operation::Stop(id)),
                 None => self.type_command(asked, &problem),
             }

@@ -78,6 +78,8 @@ mod tests {
         assert!(schedule.is_due(10 * ENTRIES, LOG_BYTES));
         schedule.add(Duration::from_secs(1));
         assert!(schedule.is_due(2 * ENTRIES, 0));
+        schedule.begin(ENTRIES, Duration::ZERO);
+        assert!(schedule.is_due(2 * ENTRIES, 0) && !schedule.is_due(2 * ENTRIES - 1, 0));
     }
 
     #[test]
