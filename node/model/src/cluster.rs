@@ -130,8 +130,8 @@ pub enum Refusal {
     /// A new resource has the agent of a deleted one, which may be running on a node that does not answer.
     #[doc(hidden)]
     #[error(
-        "'{new}' could be a second copy of '{old}', which has the same agent and may still run on {node}: first start \
-         Lockstep there, fence that node, or confirm that it is down"
+        "'{new}' could be a second copy of '{old}', which has the same agent and may still run on {node}: first let the \
+         cluster stop it there, fence that node, or confirm that it is down. See `lockstep status`"
     )]
     MayBeRenamed { node: String, old: String, new: String },
 }

@@ -8,6 +8,7 @@ use lockstep_engine::{patch, places};
 use super::command::{Command, Epoch};
 use super::event::What;
 use super::levels::feature::Feature;
+use super::nodes::renaming::LeftRunning;
 use super::plans::policy::Reached;
 use super::{Cluster, Refusal, status};
 use crate::edit::{self, meta};
@@ -33,7 +34,7 @@ impl Cluster {
                 format!("a <{}> without <configuration> is not a CIB", given.name(given.root()));
             return Err(Refusal::NotACib(message));
         };
-        let (has_watchdogs, before) = (self.has_noted_watchdogs(), self.cib_for_undo());
+        let (has_watchdogs, before) = (self.has_noted_watchdogs(), self.state_for_undo());
         let devices = self.devices_in_use();
         let root = self.cib.root();
         if let Some(old) = self.cib.child(root, "configuration") {
@@ -67,7 +68,7 @@ impl Cluster {
                 "a patch can only change parts of a configuration".into(),
             ));
         }
-        let (has_watchdogs, before) = (self.has_noted_watchdogs(), self.cib_for_undo());
+        let (has_watchdogs, before) = (self.has_noted_watchdogs(), self.state_for_undo());
         let devices = self.devices_in_use();
         patch::apply(&mut self.cib, &diff).map_err(|error| Refusal::NotACib(error.to_string()))?;
         self.undo_if_unsafe(before)?;
@@ -76,17 +77,17 @@ impl Cluster {
         Ok(())
     }
 
-    /// A copy of the CIB for [`Self::undo_if_unsafe`], if that has anything to check.
-    fn cib_for_undo(&self) -> Option<Document> {
+    /// What [`Self::undo_if_unsafe`] compares with, if that has anything to check.
+    fn state_for_undo(&self) -> Option<(Document, LeftRunning)> {
         let has_remote = self.derived.remote_nodes.values().any(|how| *how != Reached::Container);
-        let is_at_risk = has_remote || self.unreachable_services().next().is_some();
-        (is_at_risk && self.has_lives()).then(|| self.cib.clone())
+        let left = self.has_lives().then(|| self.left_running())?;
+        (has_remote || !left.is_empty()).then(|| (self.cib.clone(), left))
     }
 
     /// Undoes a new configuration with which the cluster would lose track of a service.
-    fn undo_if_unsafe(&mut self, before: Option<Document>) -> Result<(), Refusal> {
-        let Some(before) = before else { return Ok(()) };
-        if let Some(refusal) = self.objection_to_new_names(&before) {
+    fn undo_if_unsafe(&mut self, before: Option<(Document, LeftRunning)>) -> Result<(), Refusal> {
+        let Some((before, left)) = before else { return Ok(()) };
+        if let Some(refusal) = self.objection_to_new_names(&left, &before) {
             self.cib = before;
             return Err(refusal);
         }

@@ -8,7 +8,7 @@ pub(super) mod membership;
 pub(super) mod parked;
 pub mod remote;
 pub mod removal;
-mod renaming;
+pub(super) mod renaming;
 pub mod rollout;
 #[doc(hidden)]
 pub mod rotation;

@@ -160,6 +160,6 @@ fn service_of(cib: &Document, history: ElementId) -> Option<Remains> {
     status::agent_of(cib, history).map(started_by)
 }
 
-fn started_by(agent: AgentName) -> Remains {
+pub(super) fn started_by(agent: AgentName) -> Remains {
     Remains { task: "start".to_owned(), agent, parameters: Vec::new() }
 }
