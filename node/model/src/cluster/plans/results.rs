@@ -290,6 +290,10 @@ impl Cluster {
                     node: node.to_owned(),
                 };
                 let is_doubted = success && task == Task::Stop && self.doubt_stop(node, resource);
+                let ignored = meta(action, "on_fail") == Some("ignore");
+                if !success && !ignored && task == Task::Stop {
+                    self.note_role_at_failed_stop(node, resource);
+                }
                 self.track_arrival(node, action, outcome.code);
                 let recorded = self.as_recorded(node, resource, action, outcome);
                 self.policy.record(&mut self.cib, &recorded, &result);
@@ -306,7 +310,6 @@ impl Cluster {
                         self.interrupt(&format!("a killed agent of {resource} has ended"), news);
                     }
                 }
-                let ignored = meta(action, "on_fail") == Some("ignore");
                 if !success && !ignored {
                     let interval_ms = interval_ms(action);
                     let at = outcome.began_at;

@@ -3,6 +3,9 @@
 //! After a refresh, or in a new tenure, only a mark is left of a running instance. The engine takes it for stopped. It
 //! lets starts wait for probes on members, but not promotions, and nothing waits for a node without a connection. It also
 //! takes the services of such a guest for stopped, even if it may not stop the guest's machine.
+//!
+//! A failed stop replaces the entries that tell the role of an instance. Unless its node is fenced, the engine takes it
+//! for a replica.
 
 use std::collections::BTreeSet;
 
@@ -14,6 +17,9 @@ use lockstep_engine::parse::ElementId;
 use super::unasked::is_unknown;
 use crate::cluster::plans::action::{is_on, is_probe, meta, resource};
 use crate::cluster::{Cluster, base_name, status};
+
+/// The attribute of a history whose instance may have been promoted when its latest stop failed.
+const MAY_BE_PROMOTED: &str = "lockstep-may-be-promoted";
 
 impl Cluster {
     /// A node with an unseen instance, beside which a start or a promotion could be one too many. A probe or a fencing
@@ -39,7 +45,34 @@ impl Cluster {
     fn is_unseen(&self, node: &str, history: ElementId) -> bool {
         let is_misread =
             self.is_guest(node) || self.is_remote(node) && is_unknown(&self.cib, history);
-        status::is_trace(&self.cib, history) || is_misread && !self.can_answer(node)
+        status::is_trace(&self.cib, history)
+            || is_misread && !self.can_answer(node)
+            || self.is_stuck_primary(history)
+    }
+
+    fn is_stuck_primary(&self, history: ElementId) -> bool {
+        self.cib.attr(history, MAY_BE_PROMOTED).is_some()
+            && status::final_failure(&self.cib, history).is_some_and(|it| it.task() == "stop")
+    }
+
+    /// Before a failed stop is recorded: keeps on record whether its instance may be promoted.
+    pub(in crate::cluster) fn note_role_at_failed_stop(&mut self, node: &str, resource: &str) {
+        let history = status::history_or_trace(&self.cib, node, resource);
+        let Some(history) = history.filter(|_| self.has_lives() && self.is_promotable(resource))
+        else {
+            return;
+        };
+        let has_failed_probe = status::final_failure(&self.cib, history)
+            .is_some_and(|it| (it.task(), it.interval_ms()) == ("monitor", Some(0)));
+        if status::role_in(&self.cib, history, self.versions.level()) == Role::Promoted
+            || status::is_trace(&self.cib, history)
+            || has_failed_probe
+            || self.is_stuck_primary(history)
+        {
+            self.cib.set_attr(history, MAY_BE_PROMOTED, "true");
+        } else if let Some(name) = self.cib.find_name(MAY_BE_PROMOTED) {
+            self.cib.remove_attr(history, name);
+        }
     }
 
     /// The histories of the instances on a node that may already have the role that an action gives.
@@ -50,6 +83,7 @@ impl Cluster {
         let histories = state.flat_map(|state| status::histories(cib, state));
         histories.filter(|(name, _)| competes(name, action)).map(|(_, it)| it).filter(move |it| {
             match status::role_in(cib, *it, self.versions.level()) {
+                _ if self.is_stuck_primary(*it) => true,
                 Role::Stopped => is_unknown(cib, *it),
                 role => is_start || role == Role::Promoted,
             }

@@ -58,6 +58,45 @@ fn no_second_primary_is_promoted_beside_one_in_maintenance() {
     }
 }
 
+#[test]
+fn a_blocked_instance_keeps_the_place_of_the_primary_unless_it_was_demoted() {
+    let instance = INSTANCE.replace(
+        "/>",
+        r#"><operations><op id="o" name="stop" interval="0" on-fail="block"/></operations></primitive>"#,
+    );
+    let ban = r#"<rsc_location id="b" rsc="c" node="n3" score="-INFINITY"/>"#;
+    // What fails, whether a refresh comes before the ban and during the stop, and the number of promotions.
+    for (failing, refreshes, promoted) in [
+        (&["stop db on n3"][..], [false, false], 1),
+        (&["stop db on n3", "demote db on n3"], [false, false], 0),
+        (&["stop db on n3", "demote db on n3"], [false, true], 0),
+        (&["stop db on n3", "probe db on n3"], [true, false], 0),
+    ] {
+        let mut sim = Sim::machines(3);
+        sim.configure_as(&cib(&instance, false, 3, "n3", ""));
+        sim.run(5_000);
+        sim.forget_operations();
+        sim.codes.extend(failing.iter().map(|operation| (*operation, 1)));
+        sim.durations_ms.insert("stop", 2_000);
+        for is_refreshed in refreshes {
+            if is_refreshed {
+                QUESTIONS[0](&mut sim);
+            }
+            sim.configure_as(&cib(&instance, false, 3, "n1", ban));
+            sim.run(1_000);
+        }
+        sim.run(15_000);
+        let case = format!("{failing:?} {refreshes:?} {:?}", sim.operations(2));
+        assert!(sim.operations(2).contains(&"stop db".to_owned()), "{case}");
+        assert_eq!(promotions(&sim).len(), promoted, "{case}");
+
+        sim.codes.clear();
+        sim.commit(Command::Cleanup { what: Cleanup::default() });
+        sim.run(15_000);
+        assert_eq!(sim.promoted, [("n1".to_owned(), "db".to_owned())].into(), "{case}");
+    }
+}
+
 /// The ways in which the cluster comes to ask n3 about its services again.
 const QUESTIONS: [fn(&mut Sim); 3] = [
     |sim| sim.commit(Command::Cleanup { what: Cleanup { everything: true, ..Cleanup::default() } }),
