@@ -352,7 +352,7 @@ impl Controller {
                     leading.open_orders.insert(key, order);
                     round.jobs.add(action);
                     if action.to_task() == Task::Fence {
-                        fencings.push((node.clone(), key, action));
+                        fencings.push((node.clone(), connection, key, action));
                     }
                     let order = Order { key, work };
                     out.push(tell(connection, ToExecutor::Order { term: self.term, order }));
@@ -361,8 +361,8 @@ impl Controller {
                 }
             }
         }
-        for (node, key, action) in fencings {
-            self.late_effects.sent((&node, key), action, &self.cluster, now);
+        for (node, connection, key, action) in fencings {
+            self.late_effects.sent((&node, connection, key), action, &self.cluster, now);
         }
         spared.into_iter().for_each(|node| self.postponed.note(node, now));
         leading.round = Some(round);

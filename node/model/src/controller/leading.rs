@@ -373,6 +373,9 @@ impl Controller {
         };
         let node = peer.executor.node.clone();
         let following = leading.nodes.entry(node.clone()).or_default();
+        if let FromExecutor::Refused { key, .. } = message {
+            self.late_effects.refused(connection, key);
+        }
         match message {
             FromExecutor::Holds { services, reported } => {
                 following.services = Some(services);

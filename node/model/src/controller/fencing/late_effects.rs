@@ -17,7 +17,7 @@ use super::retry::target_of;
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
 use crate::cluster::fencing::self_fencing::{is_switching_off, is_unfencing};
-use crate::orders::{FENCE, OrderKey};
+use crate::orders::{ConnectionId, FENCE, OrderKey};
 
 #[derive(Debug, Default)]
 pub(in crate::controller) struct LateEffects {
@@ -32,6 +32,8 @@ pub(in crate::controller) struct LateEffects {
 #[derive(Debug)]
 struct Unanswered {
     executor: String,
+    /// The connection that has carried the order, unless the executor has refused it.
+    connection: Option<ConnectionId>,
     order: OrderKey,
     target: String,
     until_ms: u64,
@@ -72,7 +74,7 @@ impl LateEffects {
     /// Takes in an action that is sent to an executor.
     pub(in crate::controller) fn sent(
         &mut self,
-        (executor, order): (&str, OrderKey),
+        (executor, connection, order): (&str, ConnectionId, OrderKey),
         action: &GraphAction,
         cluster: &Cluster,
         now: Moment,
@@ -80,8 +82,27 @@ impl LateEffects {
         if let Some(target) = action.node.as_ref().filter(|_| is_switching_off(action)) {
             let (executor, target) = (executor.to_owned(), target.name.clone());
             let until_ms = now.monotonic_ms.saturating_add(longest_ms(cluster));
-            self.unanswered.push(Unanswered { executor, order, target, until_ms });
+            let connection = Some(connection);
+            self.unanswered.push(Unanswered { executor, connection, order, target, until_ms });
         }
+    }
+
+    /// Takes in that an executor has refused an order.
+    pub(in crate::controller) fn refused(&mut self, connection: ConnectionId, order: OrderKey) {
+        for fencing in self.unanswered.iter_mut().filter(|it| it.order == order) {
+            fencing.connection.take_if(|own| *own == connection);
+        }
+    }
+
+    /// The connections whose executors still owe the result of a node's fencing. The plan may already have a failure
+    /// from another executor, which had the same order before.
+    pub(in crate::controller) fn fencers(
+        &self,
+        node: &str,
+        now: Moment,
+    ) -> impl Iterator<Item = ConnectionId> {
+        let open = self.unanswered.iter().filter(move |it| now.monotonic_ms < it.until_ms);
+        open.filter(move |it| it.target == node).filter_map(|it| it.connection)
     }
 
     /// Notes the unfencings that the leader may be ordering.

@@ -104,7 +104,11 @@ impl Controller {
                 }));
                 continue;
             }
-            if is_unfit || !has_joined && must_wait(&self.cluster, leading, &peer.executor) {
+            let mut fencers = self.late_effects.fencers(node, now);
+            let has_fencer = fencers.any(|it| self.nodes_by_connection.contains_key(&it));
+            if is_unfit
+                || !has_joined && must_wait(&self.cluster, leading, &peer.executor, has_fencer)
+            {
                 if stage != Some(Stage::Barred) {
                     leading.keep_waiting(node, Stage::Barred);
                 }
@@ -192,7 +196,8 @@ fn dismissal(cluster: &Cluster, peer: &Peer, refusal: Refusal) -> Option<Dismiss
     }
 }
 
-fn must_wait(cluster: &Cluster, leading: &Leading, executor: &Joined) -> bool {
+/// `has_fencer` tells whether a connected executor is still fencing the node.
+fn must_wait(cluster: &Cluster, leading: &Leading, executor: &Joined, has_fencer: bool) -> bool {
     let node = executor.node.as_str();
     if cluster.is_held(node) {
         return true;
@@ -208,6 +213,8 @@ fn must_wait(cluster: &Cluster, leading: &Leading, executor: &Joined) -> bool {
     };
     // A node that has reset itself usually need not wait, unless more depends on the result.
     let needs_result = || cluster.is_about_to_be_held(node) || cluster.is_fencing_requested(node);
-    leading.open_orders.keys().any(fences_it)
+    // A confirmation ends the wait for a device that hangs.
+    has_fencer && cluster.may_run_services(node)
+        || leading.open_orders.keys().any(fences_it)
         || leading.resets.keys().any(fences_it) && needs_result()
 }

@@ -149,6 +149,27 @@ fn a_node_that_is_back_before_the_result_of_its_fencing_joins_after_it() {
 }
 
 #[test]
+fn a_node_joins_only_after_each_connected_executor_has_ended_its_fencing() {
+    let mut sim = settled();
+    sim.name_tenure("n3");
+    sim.power_off("n3");
+    sim.pass_time(1_100);
+    let (first, order) = sim.fencing_of("n3").expect("a fencing");
+    let second = if first == "n1" { "n2" } else { "n1" };
+    sim.disconnect(|_, node| node == first);
+    sim.pass_time(100);
+    assert!(sim.find_agent(|node, it| node == second && it.task == "fence").is_some());
+    sim.boot("n3", 2);
+    sim.end(&first, &order, 1);
+    (0..3).for_each(|controller| sim.connect(controller, &first));
+    // The next attempt is due after a second.
+    (0..5).for_each(|_| drop(sim.pass_time(100)));
+    assert!(!is_online(&sim, "n3"));
+    sim.play_but("");
+    assert!(is_online(&sim, "n3"));
+}
+
+#[test]
 fn one_of_two_voters_is_fenced_when_it_has_lost_its_vote_or_that_takes_too_long() {
     let voting =
         |nodes: &[&str]| Input::VotingNodes { nodes: nodes.iter().map(|&n| n.into()).collect() };
