@@ -6,6 +6,7 @@ pub(super) mod expiry;
 mod interrupted;
 pub(crate) mod migrations;
 pub(super) mod remains;
+mod removed;
 pub(crate) mod sent_as;
 pub(super) mod skipped;
 mod survivors;

@@ -26,6 +26,7 @@ use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Phase;
 use crate::cluster::plans::action::{expected_code, is_on, meta, resource};
+use crate::cluster::plans::carried::Carried;
 use crate::cluster::plans::policy::Reached;
 use crate::cluster::probes::migrations;
 use crate::cluster::probes::unasked::may_run;
@@ -154,23 +155,30 @@ impl Cluster {
         }
     }
 
-    /// Shows a service as running on the remote node to which its migration has failed. The engine only does that for
-    /// targets that are members.
-    pub(in crate::cluster) fn show_failed_arrivals(&mut self) {
+    /// Shows a service as running on the remote node to which it was sent, if that migration has failed or was given up
+    /// halfway. The engine only does that for targets that are members.
+    pub(in crate::cluster) fn show_unfinished_arrivals(&mut self, carried: &[Carried]) {
         if self.derived.remote_nodes.is_empty() || self.additions.arrivals.is_empty() {
             return;
         }
         let origins = migrations::origins(&self.cib);
-        let failed = self.arrivals().filter(|(target, resource, _)| {
-            let source = origins.get(&((*resource).to_owned(), (*target).to_owned()));
+        let goes_on = |name: &str| {
+            let mut actions = carried.iter().map(Carried::action);
+            actions.any(|it| it.to_task() == Task::MigrateFrom && resource(it) == Some(name))
+        };
+        let is_over = |source: &String, name: &str| {
+            status::last_change_failed(&self.cib, source, name)
+                || migrations::has_sent(&self.cib, source, name) && !goes_on(name)
+        };
+        let unfinished = self.arrivals().filter(|(target, name, _)| {
+            let source = origins.get(&((*name).to_owned(), (*target).to_owned()));
             self.is_remote(target)
                 && self.may_run_services(target)
-                && source
-                    .is_some_and(|source| status::last_change_failed(&self.cib, source, resource))
+                && source.is_some_and(|source| is_over(source, name))
         });
-        let failed =
-            failed.map(|(target, resource, sent)| (target.to_owned(), resource.to_owned(), sent));
-        for (target, resource, sent) in failed.collect::<Vec<_>>() {
+        let unfinished = unfinished
+            .map(|(target, resource, sent)| (target.to_owned(), resource.to_owned(), sent));
+        for (target, resource, sent) in unfinished.collect::<Vec<_>>() {
             self.show_as_running(&target, &resource, &sent);
         }
     }

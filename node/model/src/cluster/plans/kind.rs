@@ -97,6 +97,19 @@ impl Kind {
         }
     }
 
+    /// Whether an action is safe before its inputs, and the next plan then does without it.
+    pub(crate) const fn may_come_first(self) -> bool {
+        match self {
+            Self::Probe | Self::Cancel | Self::Clear => true,
+            // Each plan has these again.
+            Self::NotifyBefore | Self::NotifyAfter | Self::Ordering => false,
+            // These rely on the action before them.
+            Self::Monitor | Self::Delete => false,
+            Self::Start | Self::Promote | Self::MigrateFrom | Self::Reload | Self::Custom => false,
+            Self::Stop | Self::Demote | Self::MigrateTo | Self::Fencing | Self::Shutdown => false,
+        }
+    }
+
     pub(crate) const fn row(self) -> Row {
         use Then::{GoOn, PlanAfterwards, Recover};
         let (effect, success, failure) = match self {

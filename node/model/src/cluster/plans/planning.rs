@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use lockstep_engine::action::Task;
 use lockstep_engine::assign::COUNTS_PRIMARIES;
-use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
+use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::time::Timestamp;
 
 use super::action::{carry_out_here, guest_that_goes_down, is_own, resource};
@@ -14,6 +14,7 @@ use super::carried::Carried;
 use super::dependence::Input;
 use super::follow_up::EARLIER_ENDED;
 use super::history::{Record, SavedPlan};
+use super::policy::Planned;
 use super::transition::Transition;
 use crate::cluster::command::Running;
 use crate::cluster::event::What;
@@ -123,7 +124,7 @@ impl Cluster {
             self.suspect_unasked();
             self.renew_unhandled(now, &carried);
             self.show_removed_as_down();
-            self.show_failed_arrivals();
+            self.show_unfinished_arrivals(&carried);
             self.show_all_parked_services();
             self.assume_unprobed_run(now);
         }
@@ -134,11 +135,11 @@ impl Cluster {
         let level = self.versions.level();
         let unfencings = self.failed_unfencings();
         let hidden = self.shut_out(&unfencings);
-        let (input, planned) =
-            self.with_suspects_running(|Self { derived, cib, policy, .. }| {
-                let cib = shut_out::hide(cib, &hidden);
-                (derived.inputs.share(&cib), policy.plan(&cib, number, now, level))
-            });
+        let (input, planned) = self.with_suspects_running(|this| {
+            let mut cib = shut_out::hide(&this.cib, &hidden);
+            this.hide_removed_in_maintenance(&mut cib, now);
+            (this.derived.inputs.share(&cib), this.policy.plan(&cib, number, now, level))
+        });
         for unfencing in unfencings {
             if carried.iter().all(|it| it.action().key != unfencing.key) {
                 carried.push(ahead(unfencing));
@@ -175,10 +176,11 @@ impl Cluster {
                 if self.doubt_absences(&planned.graph) {
                     carried.extend(self.inquire(now, &carried).into_iter().map(ahead));
                 }
-                carried.extend(self.preparations(&planned.graph, &carried).into_iter().map(ahead));
-                let input = Some(Input { cib: &self.cib, now, policy: &*self.policy });
-                let transition = Transition::of_plan(number, index, now, planned, input, carried)
-                    .at_level(level);
+                let input = Input { cib: &self.cib, now, policy: &*self.policy };
+                carried.extend(self.preparations(&planned, &carried, input).into_iter().map(ahead));
+                let transition =
+                    Transition::of_plan(number, index, now, planned, Some(input), carried)
+                        .at_level(level);
                 news.push(What::Planned { transition: number, digest, actions, reason });
                 self.transition = Some(transition);
                 self.note_planned_fencings();
@@ -206,14 +208,22 @@ impl Cluster {
     }
 
     /// The actions that have to come before a graph, although the engine does not order them so.
-    fn preparations(&self, graph: &Graph, carried: &[Carried]) -> Vec<GraphAction> {
+    fn preparations(
+        &self,
+        plan: &Planned,
+        carried: &[Carried],
+        input: Input<'_>,
+    ) -> Vec<GraphAction> {
+        let graph = &plan.graph;
         let planned = graph.synapses.iter().map(|synapse| &synapse.action);
-        let mut first = self.stops_after_migrations(planned.clone(), carried);
+        let stops = self.stops_after_migrations(planned.clone(), carried);
+        let mut first = in_turn(stops, plan, carried, input);
         if self.has_lives() {
             let earlier = carried.iter().map(Carried::action);
             let mut known = BTreeSet::from_iter(earlier.clone().map(key_and_node));
-            let probes = [self.circular_probes(graph), self.probes_for_promotions(graph)].concat();
-            first.extend(probes.into_iter().filter(|it| known.insert(key_and_node(it))).cloned());
+            let early =
+                [self.ways_out_of_cycles(graph), self.probes_for_promotions(graph)].concat();
+            first.extend(early.into_iter().filter(|it| known.insert(key_and_node(it))).cloned());
             first.extend(self.fencings_of_receivers(&Vec::from_iter(planned.chain(earlier))));
         }
         first
@@ -291,6 +301,25 @@ impl Transition {
         let needs_no_order = |action| is_own(action) || unfences_too_early(action, lives, removed);
         self.due_elsewhere().find(|synapse| needs_no_order(self.action(*synapse)))
     }
+}
+
+/// Those of a plan's actions that wait neither for each other nor for an earlier plan. The rest is left to the next plan.
+fn in_turn(
+    mut actions: Vec<GraphAction>,
+    plan: &Planned,
+    carried: &[Carried],
+    input: Input<'_>,
+) -> Vec<GraphAction> {
+    if actions.is_empty() {
+        return actions;
+    }
+    let trial = Transition::of_plan(0, 0, input.now, plan.clone(), Some(input), carried.to_vec());
+    let all = BTreeSet::from_iter(actions.iter().filter_map(|it| trial.synapse_of(it.id)));
+    actions.retain(|action| {
+        let synapse = trial.synapse_of(action.id);
+        synapse.is_some_and(|at| trial.is_open(at) && trial.all_before(at).is_disjoint(&all))
+    });
+    actions
 }
 
 fn key_and_node(action: &GraphAction) -> (&str, Option<&str>) {

@@ -1,25 +1,29 @@
-//! Probes that wait for themselves.
+//! Actions that wait for themselves.
 //!
-//! A stop waits for the probes of what depends on its service. A probe in turn waits until its node is unfenced or
-//! connected again, and both of these wait for the stops there. Such a plan would do nothing, and so would the next one.
-//! The node can already answer, so its probes come first.
+//! The engine lets most actions on a node wait until that node is unfenced or connected again, and both of these wait for
+//! the stops there. A stop in turn waits for some of those actions, for example for the probes of what depends on its
+//! service. Such a plan would do nothing, and so would the next one. The node can already answer, so the actions come
+//! first that only change the status.
 
 use lockstep_engine::graph::{Graph, GraphAction};
 
 use crate::cluster::Cluster;
-use crate::cluster::plans::action::is_probe;
+use crate::cluster::plans::kind::Kind;
 
 #[cfg(test)]
 mod tests;
 
 impl Cluster {
-    /// The probes that are part of a cycle, and whose nodes can answer now.
-    pub(in crate::cluster) fn circular_probes<'g>(&self, graph: &'g Graph) -> Vec<&'g GraphAction> {
+    /// The actions of cycles that need not wait, and whose nodes can answer now.
+    pub(in crate::cluster) fn ways_out_of_cycles<'g>(
+        &self,
+        graph: &'g Graph,
+    ) -> Vec<&'g GraphAction> {
         let action = |at: usize| &graph.synapses[at].action;
         awaited_by_cycles(graph)
-            .filter(|at| is_probe(action(*at)) && waits_for_itself(graph, *at))
+            .filter(|at| Kind::of(action(*at)).may_come_first() && waits_for_itself(graph, *at))
             .map(action)
-            .filter(|probe| probe.node.as_ref().is_some_and(|node| self.can_answer(&node.name)))
+            .filter(|it| it.node.as_ref().is_some_and(|node| self.can_answer(&node.name)))
             .collect()
     }
 

@@ -237,6 +237,13 @@ pub(in crate::cluster) fn forget_if_complete(
     }
 }
 
+/// Whether the first half of a migration from a node has succeeded.
+pub(in crate::cluster) fn has_sent(cib: &Document, node: &str, resource: &str) -> bool {
+    let history = status::resource_history(cib, node, resource).into_iter();
+    let mut all = history.flat_map(|history| entries(cib, history));
+    all.any(|entry| entry.sent_to().is_some() && entry.code() == Some(0))
+}
+
 /// Whether the latest change of a resource on a node is a migration that its target has completed.
 pub(super) fn has_arrived(cib: &Document, node: &str, resource: &str) -> bool {
     let history = status::resource_history(cib, node, resource).into_iter();

@@ -146,3 +146,20 @@ fn no_other_service_waits_for_a_lost_guest_that_is_unmanaged() {
     assert_eq!(runs_on(&stage.sim, "web").len(), 1, "{}", stage.events());
     assert_eq!(runs_on(&stage.sim, "db"), ["n4"]);
 }
+
+#[test]
+fn a_deleted_clone_only_keeps_its_instance_on_a_node_in_maintenance() {
+    for service in [Service::Clone, Service::UniqueClone, Service::Promotable] {
+        for host in [Host::Controller, Host::Worker, Host::Remote] {
+            let mut stage = Stage::new(Setting(service, host, Peculiarity::Plain));
+            let steps =
+                [Switch::NodeMaintenance, Switch::Deleted].map(|it| (Step::Flip(it), 5_000));
+            stage.play(&steps).unwrap();
+            let running = stage.sim.services.iter().filter(|(_, name)| name.starts_with("db"));
+            let nodes = Vec::from_iter(running.map(|(node, _)| node));
+            assert_eq!(nodes, [host.name()], "{service:?} {host:?}\n{}", stage.events());
+            stage.play(&[(Step::Flip(Switch::NodeMaintenance), 5_000)]).unwrap();
+            assert!(stage.sim.services.iter().all(|(_, name)| !name.starts_with("db")));
+        }
+    }
+}

@@ -12,8 +12,7 @@ use crate::cluster::event::What;
 use crate::cluster::plans::policy::Policy;
 use crate::cluster::{attributes, status};
 use crate::controller::testing::Sim;
-use crate::controller::testing::loops::cleanup;
-use crate::controller::testing::loops::upgraded;
+use crate::controller::testing::loops::{cleanup, runs_on, upgraded};
 use crate::executor::Record;
 use crate::operation::{Impossible, Operation};
 use crate::orders::Outcome;
@@ -742,5 +741,39 @@ fn a_node_that_is_lost_during_maintenance_is_fenced_after_it_whatever_was_asked_
         sim.pass_time(1_000);
         sim.play();
         assert!(["n1", "n2", "n3"].iter().any(|node| runs(&sim, node, "db")), "{attribute}");
+    }
+}
+
+#[test]
+fn a_migration_that_is_given_up_halfway_starts_no_second_copy() {
+    let delay = r#"<nvpair id="d" name="transition-delay" value="3s"/>"#;
+    let migrates = r#"type="Dummy"><meta_attributes id="m"><nvpair id="a" name="allow-migrate" value="true"/>
+        </meta_attributes><operations><op id="db-monitor""#;
+    for (n4, target) in [(REMOTE, "n3"), (REMOTE, "n4"), (&format!("{POWER}{GUEST}"), "n4")] {
+        let holder = if n4 == REMOTE { "n4" } else { "vm" };
+        let preferring = |node: &str| {
+            let cib = cib(n4, delay).replace(r#"rsc="n4""#, &format!(r#"rsc="{holder}""#));
+            let cib = cib.replace(r#"rsc="db" node="n4""#, &format!(r#"rsc="db" node="{node}""#));
+            cib.replace("type=\"Dummy\">\n            <operations><op id=\"db-monitor\"", migrates)
+        };
+        let mut sim = upgraded(&preferring("n2"));
+        sim.boot("n4", 1);
+        (0..3).for_each(|_| sim.play_but(""));
+        sim.configure_as(&preferring(target));
+        sim.play_but("migrate_to db");
+        let (_, order, _) = sim.find_agent(|_, it| it.task == "migrate_to").expect("a migration");
+        sim.services.remove(&("n2".into(), "db".into()));
+        sim.services.insert((target.into(), "db".into()));
+
+        let silent = ["n1", target];
+        sim.disconnect(|_, node| silent.contains(&node));
+        sim.pass_time(1_100);
+        sim.end("n2", &order, 0);
+        for node in silent {
+            (0..3).for_each(|controller| sim.connect(controller, node));
+        }
+        sim.configure_as(&preferring("n2"));
+        (0..3).for_each(|_| sim.play_but(""));
+        assert_eq!(runs_on(&sim, "db").len(), 1, "{target} {holder}");
     }
 }

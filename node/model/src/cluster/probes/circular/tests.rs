@@ -4,7 +4,7 @@ use crate::cluster::command::{Cleanup, Command};
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::{runs_on, upgraded};
 
-/// The services `a`, `b` and `c` run on the remote node n4, whose connection n1 holds. Changes replace the comments.
+/// The services run on the remote node n4, whose connection n1 holds. Changes replace the comments.
 const CIB: &str = r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config><cluster_property_set id="o">
     <nvpair id="delay" name="transition-delay" value="200ms"/></cluster_property_set></crm_config><nodes/><resources>
     <primitive id="device" class="stonith" type="fence_scsi">
@@ -14,10 +14,17 @@ const CIB: &str = r#"<cib validate-with="pacemaker-4.0"><configuration><crm_conf
       <operations><op id="n4-monitor" name="monitor" interval="5s"/></operations></primitive>
     <group id="g"><primitive id="a" class="ocf" provider="lockstep" type="Dummy"><!--a--></primitive><!--member-->
       <primitive id="b" class="ocf" provider="lockstep" type="Dummy"/></group>
-    <primitive id="c" class="ocf" provider="lockstep" type="Dummy"/></resources><constraints>
+    <primitive id="c" class="ocf" provider="lockstep" type="Dummy"/>
+    <primitive id="d" class="ocf" provider="lockstep" type="Dummy"><!--d--></primitive>
+    <clone id="db"><meta_attributes id="dbm"><nvpair id="db1" name="promotable" value="true"/>
+      <nvpair id="db2" name="notify" value="true"/></meta_attributes>
+      <primitive id="e" class="ocf" provider="lockstep" type="Stateful"><operations>
+        <op id="e1" name="monitor" interval="7s"/><op id="e2" name="monitor" interval="8s" role="Promoted"/>
+      </operations></primitive></clone></resources><constraints>
+    <rsc_location id="l5" rsc="db" role="Promoted" node="n4" score="10"/>
     <rsc_location id="l1" rsc="n4" node="n1" score="10"/><rsc_location id="l2" rsc="device" node="n3" score="10"/>
     <rsc_location id="l3" rsc="g" node="n4" score="10"/><rsc_location id="l4" rsc="c" node="n4" score="10"/>
-    <rsc_order id="order" first="g" then="c"/></constraints></configuration><status/></cib>"#;
+    <rsc_location id="l6" rsc="d" node="n4" score="10"/><rsc_order id="order" first="g" then="c"/></constraints></configuration><status/></cib>"#;
 
 #[derive(Clone, Copy, Debug)]
 enum Change {
@@ -41,7 +48,29 @@ const OF_NODE: [Change; 6] = [
     Lose("n1"),
 ];
 
-const OF_SERVICES: [&[Change]; 8] = [
+const REMOVE_D: [Change; 2] = [
+    Edit(r#"<rsc_location id="l6" rsc="d" node="n4" score="10"/>"#, ""),
+    Edit(
+        r#"<primitive id="d" class="ocf" provider="lockstep" type="Dummy"><!--d--></primitive>"#,
+        "",
+    ),
+];
+
+const OF_SERVICES: [&[Change]; 16] = [
+    &REMOVE_D,
+    &[Fail("d", "n4"), REMOVE_D[0], REMOVE_D[1]],
+    &[Refresh("d"), REMOVE_D[0], REMOVE_D[1]],
+    &[Edit(r#"type="Dummy"><!--d-->"#, r#"type="Stateful">"#)],
+    &[
+        Fail("d", "n4"),
+        Edit(
+            "<!--d-->",
+            r#"<instance_attributes id="z"><nvpair id="z1" name="z" value="1"/></instance_attributes>"#,
+        ),
+    ],
+    &[Edit(r#"role="Promoted" node="n4""#, r#"role="Promoted" node="n3""#)],
+    &[Edit(r#"role="Promoted" node="n4" score="10""#, r#"node="n4" score="-INFINITY""#)],
+    &[Fail("e", "n4")],
     &[Refresh("a")],
     &[Refresh("b")],
     &[Refresh("c"), Fail("a", "n4")],
@@ -64,6 +93,7 @@ fn after<'c>(changes: impl Iterator<Item = &'c Change>) -> Sim {
     sim.boot("n4", 1);
     sim.play_but("");
     assert_eq!(runs_on(&sim, "c"), ["n4"]);
+    assert!(sim.promoted.contains(&("n4".into(), "e".into())));
     for change in changes {
         match *change {
             Edit(from, to) => {

@@ -61,6 +61,11 @@ impl Hosts {
 
     /// Lets `db` prefer a node, unless that is empty.
     fn configure(&mut self, preferred: &str) {
+        self.configure_with("", preferred);
+    }
+
+    /// The same with further attributes of the order.
+    fn configure_with(&mut self, order: &str, preferred: &str) {
         let guests = String::from_iter(["db", "app"].map(|id| {
             format!(
                 r#"<primitive id="{id}" class="ocf" provider="p" type="T"><operations>
@@ -76,7 +81,7 @@ impl Hosts {
         let cib = format!(
             r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config><cluster_property_set id="o">
             <nvpair id="f" name="fencing-enabled" value="false"/></cluster_property_set></crm_config><nodes>{nodes}</nodes>
-            <resources>{guests}</resources><constraints><rsc_order id="c" first="db" then="app"/>{location}</constraints>
+            <resources>{guests}</resources><constraints><rsc_order id="c" first="db" then="app" {order}/>{location}</constraints>
             <rsc_defaults><meta_attributes id="d"><nvpair id="m" name="allow-migrate" value="true"/>
             <nvpair id="s" name="resource-stickiness" value="100"/></meta_attributes></rsc_defaults></configuration></cib>"#
         );
@@ -93,10 +98,17 @@ impl Hosts {
 
     /// Carries out the next action, or makes the next plan. Returns whether there was anything to do.
     fn step(&mut self) -> bool {
+        self.step_but("")
+    }
+
+    /// The same, but leaves the actions with this task waiting.
+    fn step_but(&mut self, task: &str) -> bool {
         let plan = self.cluster.transition();
         let next = plan.and_then(|plan| {
-            let mut due =
-                plan.due().filter(|at| self.cluster.unclear_leaver(plan.action(*at)).is_none());
+            let mut due = plan.due().filter(|at| {
+                let action = plan.action(*at);
+                action.task != task && self.cluster.unclear_leaver(action).is_none()
+            });
             due.next().map(|at| (plan.order_of(at), plan.action(at).clone()))
         });
         match next {
@@ -411,4 +423,20 @@ fn the_target_of_a_failed_migration_is_asked_again_if_its_probe_fails() {
     (hosts.migration, hosts.deaf) = (Migration::Fails([true, false]), vec!["n2"; 2]);
     hosts.configure("n2");
     assert_eq!(hosts.settle(), ["migrate_to db n1"]);
+}
+
+#[test]
+fn the_stops_after_two_migrations_keep_the_order_of_their_resources() {
+    let mut hosts = Hosts::new();
+    hosts.configure_with(r#"kind="Optional""#, "");
+    hosts.standby(Some("on"));
+    let has_arrived = |hosts: &Hosts, guest: &str| {
+        crate::cluster::probes::migrations::has_arrived(hosts.cluster.cib(), "n1", guest)
+    };
+    while !(has_arrived(&hosts, "db") && has_arrived(&hosts, "app")) {
+        assert!(hosts.step_but("stop"), "{:?}", hosts.calls);
+    }
+    hosts.calls.clear();
+    hosts.standby(None);
+    assert_eq!(hosts.settle(), ["stop app n1", "stop db n1"]);
 }
