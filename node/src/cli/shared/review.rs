@@ -306,8 +306,10 @@ impl Change<'_> {
             require_quorum(live)?;
         }
         match left_behind::danger(before, after) {
-            Some(danger) if live.is_file() || live.is_dry_run() => output::remark(&danger),
-            Some(danger) => live.confirm(&danger, consent.outages, Unattended::Proceeds)?,
+            Some(danger) if live.is_file() || live.is_dry_run() || consent.outages => {
+                output::remark(&danger);
+            }
+            Some(danger) => live.confirm(&danger, false, Unattended::Proceeds)?,
             None => {}
         }
         let predict = || self.predict(live);

@@ -192,7 +192,7 @@ impl Live {
             let left_ms = deadline_ms.saturating_sub(clock.monotonic_ms());
             if left_ms == 0 {
                 let seconds = patience.timeout;
-                let doing = pending(&self.status().unwrap_or(status));
+                let doing = pending(&self.status().unwrap_or(status), since);
                 let message = format!("not finished after {seconds} s: {doing}");
                 return Err(Failure::new(Exit::Timeout, message));
             }
@@ -239,8 +239,8 @@ fn awaits_silent_node(status: &Status) -> bool {
     is_leader && status.nodes.iter().any(|node| node.online && !node.connected)
 }
 
-/// Describes the work that the cluster has left to do.
-fn pending(status: &Status) -> String {
+/// Describes the work that the cluster has left to do after the change at this index.
+fn pending(status: &Status, index: u64) -> String {
     let under_way = status.plan.as_ref().and_then(waits);
     match (&status.wanted, under_way) {
         _ if status.controller.leader.is_none() => "there is no leader".to_owned(),
@@ -248,6 +248,9 @@ fn pending(status: &Status) -> String {
         (Some(reason), None) => format!("a new plan is due ({reason})"),
         (None, Some(plan)) => plan,
         (None, None) if awaits_silent_node(status) => "a node does not answer".to_owned(),
-        (None, None) => "this controller has not applied the change yet".to_owned(),
+        (None, None) if status.controller.applied < index => {
+            "this controller has not applied the change yet".to_owned()
+        }
+        (None, None) => "the cluster can do no more, and `lockstep status` says why".to_owned(),
     }
 }

@@ -60,7 +60,8 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
     // A remote node or a guest is missing if its connection does not run, and that is a resource.
     let is_member = node.kind == "cluster node";
     if is_missing_remote(seen, name) {
-        return Some(missing_remote(name));
+        let left = left_on(seen, name).map(|left| format!("; it may still run {left}"));
+        return Some(missing_remote(name).continued(&left.unwrap_or_default()));
     }
     if past.listed_again.contains(name) {
         return Some(
@@ -164,6 +165,16 @@ pub(super) fn is_missing_remote(seen: &Seen<'_>, name: &str) -> bool {
     })
 }
 
+/// A list of the services that may still run on a node which is offline, if there are any.
+fn left_on(seen: &Seen<'_>, name: &str) -> Option<String> {
+    let mut left = services_on(seen, name);
+    if left.is_empty() {
+        let here = left_behind::all(seen.cib).into_iter().filter(|left| left.node == name);
+        left.extend(here.map(|left| left.service.to_owned()));
+    }
+    (!left.is_empty()).then(|| listed(&left))
+}
+
 /// A node that is away: it was shut down, or it was fenced and has not come back.
 fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
     let start = |problem: Problem| {
@@ -178,15 +189,9 @@ fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
     // A node that left in order keeps its history; fencing deletes it.
     let latest = past.fencings_of(name).next_back();
     let Some(fencing) = latest.filter(|_| !status::has_history(seen.cib, name)) else {
-        let mut problem = Problem::new(Severity::Notice, format!("{name} is shut down"));
-        let mut left = services_on(seen, name);
-        if left.is_empty() {
-            let here = left_behind::all(seen.cib).into_iter().filter(|left| left.node == name);
-            left.extend(here.map(|left| left.service.to_owned()));
-        }
-        if !left.is_empty() {
-            problem = problem.continued(&format!(", and may still run {}", listed(&left)));
-        }
+        let left = left_on(seen, name).map(|left| format!(", and may still run {left}"));
+        let problem = Problem::new(Severity::Notice, format!("{name} is shut down"))
+            .continued(&left.unwrap_or_default());
         if !past.removed.contains(name) {
             return start(problem);
         }

@@ -1,4 +1,4 @@
-//! The services that nodes have left running when they were shut down.
+//! The services that nodes have left running when they were shut down, or lost their connections.
 //!
 //! Without fencing, the engine takes most such nodes for empty. So this reads their histories itself.
 
@@ -13,7 +13,7 @@ use crate::cluster::{base_name, status};
 /// The attribute of a history that only shows a primary because the role is unknown.
 pub(in crate::cluster) const ASSUMED_PRIMARY: &str = "lockstep-assumed-primary";
 
-/// A service that may still run on a node which is shut down.
+/// A service that may still run on a node which is shut down, or on a remote node without a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LeftBehind<'c> {
     pub node: &'c str,
@@ -35,7 +35,10 @@ pub enum Fate {
 
 /// All of them, by node.
 pub fn all(cib: &Document) -> Vec<LeftBehind<'_>> {
-    let departed = status::states(cib).filter(|(node, _)| status::has_left_in_order(cib, node));
+    let departed = status::states(cib).filter(|(node, _)| {
+        status::has_left_in_order(cib, node)
+            || status::is_remote_state(cib, node) && !status::has_connection(cib, node)
+    });
     let of_node = |(node, state)| {
         let running = status::histories(cib, state).filter(|(_, history)| {
             status::role_in(cib, *history, VERSION) != Role::Stopped
