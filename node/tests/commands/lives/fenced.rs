@@ -80,3 +80,21 @@ fn a_machine_whose_controller_answers_cannot_be_confirmed_down() {
     machines.until("rm -f n2/db.runs; lockstep node confirm-down n2 --force");
     machines.wait_until("db starts again", || !machines.db_hosts().is_empty());
 }
+
+#[test]
+fn a_confirmation_that_has_brought_no_quorum_expires() {
+    let mut machines = Machines::running(&Setup::new(&["n1", "n2", "n3", "n4"], "n3"));
+    for node in ["n3", "n4"] {
+        machines.signal(node, "STOP");
+        machines.executor(node).kill();
+    }
+    for node in ["n3", "n4"] {
+        machines.kill(node);
+    }
+    machines.until("lockstep status | grep 'lockstep node confirm-down n3'");
+    machines.until("lockstep node confirm-down n3 --force 2>&1 | grep 'holds for 60 s'");
+
+    // The machine may have booted since.
+    machines.wire("n3");
+    machines.wait_until("n3 is fenced after all", || machines.is_fenced("n3"));
+}
