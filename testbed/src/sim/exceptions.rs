@@ -61,6 +61,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "hardware",
     ),
     (
+        "If the log does not know a machine, a copy looks like a boot. An operator lets the cluster fence it.",
+        Unknowable,
+        "check/settled.rs",
+        "may_be_copy",
+    ),
+    (
         "A fencing may run again on another executor, if the first one is lost.",
         Unknowable,
         "check/orders.rs",
@@ -311,29 +317,16 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "UNPLANNED",
     ),
     (
-        "Only workers get namesakes, and never while their own executors run.",
+        "No namesake runs beside the executor of its original. Controllers only get one with fence devices.",
         Gap,
         "namesakes.rs",
         "is_possible",
-    ),
-    (
-        "Rule 13 asks for no service without a quorum, and an error about an unclean node covers all services.",
-        Gap,
-        "check/progress.rs",
-        "is_unclean",
     ),
     (
         "Nothing has to name a half-broken machine that does not vote, or was fenced meanwhile.",
         Gap,
         "aftermath/half_broken.rs",
         "before.voters",
-    ),
-    ("Runs without fencing have no aftermath and no failed syncs.", Gap, "world.rs", "is_unfenced"),
-    (
-        "An operator only goes on by force with fence devices. No aftermath follows.",
-        Gap,
-        "runbooks/losses.rs",
-        "lose_all_controllers_but_one",
     ),
 ];
 

@@ -42,12 +42,12 @@ impl World {
             return;
         }
         let (may_lose_machines, machines) = (self.may_lose_machines(), self.machines.len());
-        let controllers = self.scenario.controllers;
+        let (controllers, is_fenced) = (self.scenario.controllers, self.configuration.is_fenced());
         let Some(failed) = &mut self.failed_syncs else {
             return;
         };
         // An executor that ends may stay away until its node is lost.
-        let is_log = !may_lose_machines || failed.random.per_mille(500);
+        let is_log = !may_lose_machines || !is_fenced || failed.random.per_mille(500);
         let among = if is_log { controllers } else { machines };
         let machine = failed.random.below(among as u64) as MachineId;
         let power_cut = (may_lose_machines && failed.random.per_mille(500))

@@ -78,9 +78,9 @@ pub(super) const FAULTS: &[Fault] = &[
         let victim = w.some_machine();
         w.lose_power(victim, true);
     }),
-    fault("another machine takes a worker's name", 2, false, |w| {
+    fault("another machine takes a node's name", 2, false, |w| {
         let victim = w.some_machine();
-        w.replace_worker(victim);
+        w.replace_machine(victim);
     }),
     fault("a controller stands still", 2, true, |w| {
         let victim = w.some_controller();

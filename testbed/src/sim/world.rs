@@ -236,7 +236,7 @@ impl World {
             }
         }
         Self {
-            aftermath: Aftermath::of(simulation, setup, &scenario).filter(|_| !is_unfenced),
+            aftermath: Aftermath::of(simulation, setup, &scenario),
             broken_agents: BrokenAgents::of(simulation, setup, &scenario),
             network: Network::default(),
             links: BTreeMap::new(),
@@ -269,7 +269,7 @@ impl World {
             checks,
             upgrade,
             overtaking: Overtaking::of(simulation.seed),
-            failed_syncs: FailedSyncs::of(simulation.seed).filter(|_| !is_unfenced),
+            failed_syncs: FailedSyncs::of(simulation.seed),
             aim: is_aimed.then(|| Aim::new(simulation.seed)),
             ambushes,
             // The plans of a huge cluster would fill the memory.

@@ -55,7 +55,9 @@ impl World {
             0 | 1 if self.configuration.watchdogs => Some(Damage::Watchdog(controller)),
             2 => Some(Damage::Programs(machine)),
             3 => Some(Damage::FullDisk(controller)),
-            5.. => Some(Damage::Grey(self.some_grey(self.scenario.voters))),
+            5.. if self.configuration.is_fenced() => {
+                Some(Damage::Grey(self.some_grey(self.scenario.voters)))
+            }
             _ => None,
         };
         note!(self, "AFTERMATH: damage {damage:?}");

@@ -78,6 +78,10 @@ impl World {
         else {
             // The message with which a controller ends names its disk.
             self.repair("repair the storage");
+            let left = (0..self.scenario.controllers).filter(|at| !self.is_lost_for_good(*at));
+            if let [only] = Vec::from_iter(left)[..] {
+                self.bring_back(&self.machines[only].name.clone());
+            }
             if is_late {
                 self.violate(STATUS_RULE, "no controller gives a status".into());
             }

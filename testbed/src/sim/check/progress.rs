@@ -198,9 +198,7 @@ impl World {
         let current = answers.find(|(known, _)| known.behind.is_none() || self.leader().is_none());
         let earlier = std::mem::take(&mut self.checks.progress.unreported);
         let earlier_replicas = std::mem::take(&mut self.checks.progress.only_replicas);
-        let Some((_, status)) = current.filter(|(known, _)| known.no_quorum.is_none()) else {
-            return;
-        };
+        let Some((_, status)) = current else { return };
         let enabled =
             status.placement.resources.iter().filter(|one| !one.disabled && !is_virtual(one));
         for service in enabled.filter(|service| !is_reported(&status, service)) {
@@ -258,18 +256,11 @@ fn attempt_s(broken_calls: u64) -> u64 {
     NOTICE_S + SOUND_CALLS_S + broken_calls * ACTION_TIMEOUT_S + FENCING_TIMEOUT_S
 }
 
-/// Whether an error with a cause is about a service, or about a node that has to be fenced before any recovery.
+/// Whether an error with a cause is about a service.
 fn is_reported(status: &Assessment, service: &ResourceStatus) -> bool {
-    let is_unclean =
-        |name: &String| {
-            status.placement.nodes.iter().any(|node| {
-                node.name == *name && node.states.iter().any(|state| state == "unclean")
-            })
-        };
     let is_about_it = |problem: &Problem| {
         let mut named = problem.resource.iter().chain(&problem.affects);
         named.any(|id| service.names().any(|name| name == id))
-            || problem.nodes.iter().any(is_unclean)
     };
     let has_cause = |problem: &Problem| problem.text.contains(": ");
     status

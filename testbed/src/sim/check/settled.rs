@@ -79,8 +79,14 @@ impl World {
         let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
         let Some(cluster) = leader.map(|leader| leader.core.cluster()) else { return };
         let is_removing = cluster.nodes().keys().any(|node| cluster.is_removed(node));
-        if is_removing && let Some(command) = managing_all(cluster) {
-            // An unmanaged service holds up the removal of its node, and each change that deletes its connection.
+        let mut excluded =
+            leader.into_iter().flat_map(|leader| leader.core.exclusions().into_keys());
+        let may_be_copy = excluded
+            .any(|node| self.machine_of(&node).is_some_and(|at| !self.has_named_machine(at)));
+        if (is_removing || may_be_copy)
+            && let Some(command) = managing_all(cluster)
+        {
+            // An unmanaged service holds up the removal and the fencing of its node, and the deletion of its connection.
             self.submit_soon(command);
         } else if !self.waits_for_change() && maintenances(cluster.cib()).next().is_some() {
             self.configure_last();

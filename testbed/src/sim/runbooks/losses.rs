@@ -51,11 +51,10 @@ impl World {
         self.after_about(1_000_000, Event::PowerOn(machine));
     }
 
-    /// Without fence devices, the survivor would be reset by its watchdog.
     pub(super) fn lose_all_controllers_but_one(&mut self) {
         let is_forced = self.runbooks.as_ref().is_some_and(|runbooks| runbooks.is_forced);
         let members = self.members();
-        if is_forced || !self.has_fence_devices() || members.len() < 2 || !self.has_life_cycle() {
+        if is_forced || members.len() < 2 || !self.has_life_cycle() {
             return;
         }
         let survivor = members[self.operator_draws(members.len() as u64) as usize];
@@ -86,8 +85,6 @@ impl World {
             }
             runbooks.is_forced = true;
             runbooks.chosen.clear();
-            // One controller has no reserve to test.
-            self.aftermath = None;
             for machine in &lost {
                 self.machines[*machine].unplugged_until = NEVER_US;
                 self.machines[*machine].died_with.clear();
