@@ -4,6 +4,7 @@
 //! refused if no probe would show that a resource takes a service over. A resource may do that if it has the agent of
 //! the service, and is new or gains one of its parameters.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::config::Evaluation;
@@ -17,7 +18,6 @@ use crate::cluster::life::Phase;
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::{Cluster, Refusal, status};
 use crate::edit;
-use crate::orders::Remains;
 use crate::orders::tenure::Services;
 
 #[cfg(test)]
@@ -30,19 +30,30 @@ pub(in crate::cluster) struct LeftRunning {
     reachable: Vec<(String, Services)>,
 }
 
-/// The configured primitives before and after a change, by the names under which they run.
-struct Change<'c> {
-    cib: &'c Document,
-    before: BTreeMap<String, Definition>,
-    after: BTreeMap<String, Definition>,
+/// The primitives of a CIB, by the names under which they run.
+struct Primitives {
+    /// Those that are configured, or that bundles imply.
+    configured: BTreeMap<String, Definition>,
+    unmanaged: BTreeSet<String>,
 }
 
 struct Definition {
     agent: String,
-    parameters: Parameters,
+    parameters: BTreeSet<(String, String)>,
 }
 
-type Parameters = BTreeSet<(String, String)>;
+/// Something that a service has given up, and by which another resource may take it over.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Claim<'a> {
+    /// Any new resource may be that service: only the agent knows which parameters identify one, and their defaults.
+    Name,
+    Parameter(&'a (String, String)),
+    /// All parameters, by their digest. Only that is left in a history if an earlier change has replaced them.
+    Digest(Cow<'a, str>),
+}
+
+/// A service, with its node and the other services there.
+type Place<'a> = (&'a str, &'a str, &'a Services);
 
 impl LeftRunning {
     pub(in crate::cluster) fn is_empty(&self) -> bool {
@@ -100,89 +111,96 @@ impl Cluster {
         if left.is_empty() || !self.is_fencing_enabled() {
             return None;
         }
-        let change = Change::of(before, &self.cib, Timestamp::utc(self.clock))?;
-        let unreachable = change.successions(&left.unreachable);
-        let unprobed = change.successions(&left.reachable).filter(|(node, old, new)| {
-            change.before.contains_key(*new) && self.unmanaged_services(node).contains_key(*old)
-        });
-        let (node, old, new) = unreachable.chain(unprobed).next()?;
-        let [node, old, new] = [node, old, new].map(str::to_owned);
-        Some(Refusal::MayBeRenamed { node, old, new })
-    }
-}
-
-impl<'c> Change<'c> {
-    /// `None` if the resources are the same, or if the engine cannot read them.
-    fn of(before: &Document, after: &'c Document, now: Timestamp) -> Option<Self> {
         let resources = |cib| Some((cib, edit::section(cib, "resources")?));
-        if resources(before).zip(resources(after)).is_some_and(|(a, b)| edit::is_same(a, b)) {
+        if resources(before).zip(resources(&self.cib)).is_some_and(|(a, b)| edit::is_same(a, b)) {
             return None;
         }
-        let mut change =
-            Self { cib: after, before: primitives(before, now)?, after: primitives(after, now)? };
-        change
-            .before
-            .retain(|name, old| change.after.get(name).is_none_or(|it| it.agent == old.agent));
-        Some(change)
-    }
-
-    /// Each node with each of its services that another resource may take over, and that resource.
-    fn successions<'a>(
-        &'a self,
-        nodes: &'a [(String, Services)],
-    ) -> impl Iterator<Item = (&'a str, &'a str, &'a str)> {
-        let changed = self.after.iter().filter(|(name, new)| {
-            self.before.get(*name).is_none_or(|old| old.parameters != new.parameters)
-        });
-        changed.flat_map(move |(new, Definition { agent, .. })| {
-            let others = nodes.iter().filter(move |(_, services)| {
-                services.get(new).is_none_or(|own| own.agent.kind != *agent)
-            });
-            let all = others.flat_map(|(node, services)| services.iter().map(move |it| (node, it)));
-            all.filter(move |(node, (old, service))| {
-                service.agent.kind == *agent && self.hands_over(node, old, service, new)
-            })
-            .map(move |(node, (old, _))| (node.as_str(), old.as_str(), new.as_str()))
+        let now = Timestamp::utc(self.clock);
+        let change = [&Primitives::of(before, now)?, &Primitives::of(&self.cib, now)?];
+        let [before, after] = change;
+        let unreachable = self.given_up(&left.unreachable, change, |_| true);
+        let reachable = self.given_up(&left.reachable, change, |it| before.unmanaged.contains(it));
+        after.configured.iter().find_map(|(new, wanted)| {
+            let earlier = before.get(new, &wanted.agent);
+            let is_other = |(.., beside): &&Place<'_>| {
+                beside.get(new).is_none_or(|own| own.agent.kind != wanted.agent)
+            };
+            let (node, old, _) = wanted.gained(earlier).into_iter().find_map(|claim| {
+                let key = (wanted.agent.as_str(), claim);
+                let unprobed = reachable.get(&key).filter(|_| earlier.is_some());
+                unreachable.get(&key).into_iter().chain(unprobed).flatten().find(is_other).copied()
+            })?;
+            Some(Refusal::MayBeRenamed { node: node.into(), old: old.into(), new: new.clone() })
         })
     }
 
-    /// Whether a resource gets something that described a service, and no longer does.
-    fn hands_over(&self, node: &str, old: &str, service: &Remains, new: &str) -> bool {
-        let kept = self.after.get(old).filter(|it| it.agent == service.agent.kind);
-        let (earlier, wanted) = (self.before.get(new), &self.after[new].parameters);
-        // Only the agent knows which parameters identify a service, and what their defaults are.
-        if kept.is_none() && earlier.is_none() {
-            return true;
+    /// What the chosen services run with and are no longer configured with, by their agents.
+    fn given_up<'a>(
+        &'a self,
+        nodes: &'a [(String, Services)],
+        [before, after]: [&'a Primitives; 2],
+        is_chosen: impl Fn(&str) -> bool,
+    ) -> BTreeMap<(&'a str, Claim<'a>), Vec<Place<'a>>> {
+        let mut found: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (node, services) in nodes {
+            for (name, service) in services.iter().filter(|(name, _)| is_chosen(name)) {
+                let agent = service.agent.kind.as_str();
+                let earlier = before.get(name, agent).into_iter().flat_map(|it| &it.parameters);
+                let parameters = service.parameters.iter().chain(earlier).map(Claim::Parameter);
+                let digests = self.digests(node, name).map(|it| Claim::Digest(it.into()));
+                let kept = after.get(name, agent).map(|it| it.gained(None)).unwrap_or_default();
+                let all = parameters.chain(digests).chain([Claim::Name]);
+                for claim in all.filter(|claim| !kept.contains(claim)) {
+                    found.entry((agent, claim)).or_default().push((&**node, &**name, services));
+                }
+            }
         }
-        let mut had = Parameters::from_iter(service.parameters.iter().cloned());
-        had.extend(self.before.get(old).into_iter().flat_map(|it| it.parameters.clone()));
-        if self.has_run_with(node, old, wanted) {
-            had.extend(wanted.iter().cloned());
-        }
-        let lacks =
-            |it: Option<&Definition>, pair| it.is_none_or(|it| !it.parameters.contains(pair));
-        wanted.intersection(&had).any(|pair| lacks(earlier, pair) && lacks(kept, pair))
+        found
     }
 
-    /// Whether a history shows exactly these parameters. An earlier change may have given others to its resource.
-    fn has_run_with(&self, node: &str, resource: &str, parameters: &Parameters) -> bool {
-        let digest = Digest::of(parameters.iter().map(|(name, value)| (name, value)));
-        let history = status::resource_history(self.cib, node, resource).into_iter();
-        let mut entries = history.flat_map(|history| self.cib.children(history));
-        entries.any(|entry| self.cib.attr(entry, "op-digest") == Some(digest.as_str()))
+    fn digests(&self, node: &str, resource: &str) -> impl Iterator<Item = &str> {
+        let history = status::resource_history(&self.cib, node, resource).into_iter();
+        let entries = history.flat_map(|history| self.cib.children(history));
+        entries.filter_map(|entry| self.cib.attr(entry, "op-digest"))
     }
 }
 
-/// All configured primitives, also those that bundles imply.
-fn primitives(cib: &Document, now: Timestamp) -> Option<BTreeMap<String, Definition>> {
-    let read = guarded(|| lockstep_engine::Cluster::read(cib, now).ok())??;
-    let mut evaluation = Evaluation::new(cib, now);
-    let all = read.state.resources.iter().filter(|resource| !resource.removed);
-    let definitions = all.filter_map(|resource| {
-        let agent = resource.agent()?.agent.clone();
-        let pairs = resource.parameters_on(&mut evaluation, None).into_iter();
-        let parameters = pairs.map(|(name, value)| (name.to_string(), value.to_string())).collect();
-        Some((resource.printable_id().to_owned(), Definition { agent, parameters }))
-    });
-    Some(definitions.collect())
+impl Definition {
+    /// What a resource claims with this definition, and did not with its earlier one.
+    fn gained(&self, earlier: Option<&Self>) -> Vec<Claim<'_>> {
+        let is_new = |pair: &_| earlier.is_none_or(|it| !it.parameters.contains(pair));
+        let gained = self.parameters.iter().filter(|pair| is_new(pair));
+        let mut claims = Vec::from_iter(gained.map(Claim::Parameter));
+        if !claims.is_empty() {
+            let digest = Digest::of(self.parameters.iter().map(|(name, value)| (name, value)));
+            claims.push(Claim::Digest(digest.as_str().to_owned().into()));
+        }
+        claims.extend(earlier.is_none().then_some(Claim::Name));
+        claims
+    }
+}
+
+impl Primitives {
+    /// `None` if the engine cannot read the CIB.
+    fn of(cib: &Document, now: Timestamp) -> Option<Self> {
+        let state = guarded(|| lockstep_engine::Cluster::read(cib, now).ok())??.state;
+        let mut evaluation = Evaluation::new(cib, now);
+        let configured = state.resources.iter().filter(|it| !it.removed).filter_map(|resource| {
+            let agent = resource.agent()?.agent.clone();
+            let pairs = resource.parameters_on(&mut evaluation, None).into_iter();
+            let parameters = pairs.map(|(name, value)| (name.to_string(), value.to_string()));
+            let definition = Definition { agent, parameters: parameters.collect() };
+            Some((resource.printable_id().to_owned(), definition))
+        });
+        let unmanaged =
+            state.resources.enumerate().filter(|(id, _)| !state.resource_states[*id].managed);
+        Some(Self {
+            configured: configured.collect(),
+            unmanaged: unmanaged.map(|(_, it)| it.printable_id().to_owned()).collect(),
+        })
+    }
+
+    fn get(&self, name: &str, agent: &str) -> Option<&Definition> {
+        self.configured.get(name).filter(|it| it.agent == agent)
+    }
 }
