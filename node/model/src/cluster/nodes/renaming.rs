@@ -67,7 +67,7 @@ impl Cluster {
         let unreachable = self.lives.keys().map(|node| (node.clone(), self.out_of_reach(node)));
         let may_be_unmanaged = self.has_unmanaged_setting();
         let answering = self.lives.keys().filter(|node| may_be_unmanaged && self.can_answer(node));
-        let reachable = answering.map(|node| (node.clone(), self.known_services(node)));
+        let reachable = answering.map(|node| (node.clone(), self.open_services(node)));
         LeftRunning {
             unreachable: unreachable.filter(has_services).collect(),
             reachable: reachable.filter(has_services).collect(),
@@ -80,12 +80,18 @@ impl Cluster {
             Some((Phase::Parked(services), _)) => services.clone(),
             Some(_) if self.is_remote(node) => {
                 let is_in_doubt = !self.can_answer(node) && self.accounts_for(node);
-                let open = if is_in_doubt { self.open_histories(node) } else { Vec::new() };
-                open.into_iter().map(|(name, agent)| (name, started_by(agent))).collect()
+                if is_in_doubt { self.open_services(node) } else { Services::new() }
             }
             Some((Phase::Lost, spared)) => spared.services.clone(),
             Some((Phase::Up | Phase::Down | Phase::Fenced, _)) | None => Services::new(),
         }
+    }
+
+    /// These include a service that its monitor misses, because that asks with changed parameters.
+    fn open_services(&self, node: &str) -> Services {
+        let open = self.open_histories(node).into_iter();
+        let open = open.map(|(name, agent)| (name, started_by(agent)));
+        open.filter(|(_, service)| !service.is_device()).collect()
     }
 
     /// Whether any setting could leave a service alone. That is quicker to see than the engine's state.

@@ -72,14 +72,16 @@ fn cib(host: Host, addresses: Addresses) -> String {
 
 /// Changes the resources, and keeps the nodes. Returns whether the cluster has accepted that.
 fn configure(sim: &mut Sim, host: Host, addresses: Addresses) -> bool {
+    configure_as(sim, &cib(host, addresses))
+}
+
+fn configure_as(sim: &mut Sim, sections: &str) -> bool {
     let cluster = sim.leading().cluster();
     let (epoch, present) = (cluster.epoch(), cluster.cib());
     let mut nodes = String::new();
     edit::section(present, "nodes").inspect(|section| present.write_xml(*section, &mut nodes));
     sim.configure_as(&format!(
-        r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/>{nodes}{}</configuration></cib>"#,
-        cib(host, addresses)
-    ));
+        r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/>{nodes}{sections}</configuration></cib>"#));
     let is_accepted = sim.leading().cluster().epoch() != epoch;
     sim.run(3_000);
     is_accepted
@@ -146,4 +148,22 @@ fn on_a_node_that_answers_only_a_new_resource_may_take_over_an_unmanaged_service
             assert_eq!((is_accepted, is_probed), (is_new, is_new), "{host:?} {steps:?}");
         }
     }
+}
+
+#[test]
+fn a_service_keeps_its_parameters_although_its_monitor_misses_it() {
+    let unmanaged = r#"<meta_attributes id="u"><nvpair id="um" name="is-managed" value="false"/></meta_attributes>
+        <operations><op id="o" name="monitor" interval="1s"/></operations><instance_attributes id="b-i">"#;
+    let with = |addresses| {
+        cib(Host::Worker, addresses).replace(r#"<instance_attributes id="b-i">"#, unmanaged)
+    };
+    let mut sim = Sim::machines(3);
+    sim.add_worker();
+    configure(&mut sim, Host::Worker, AT_FIRST);
+    assert!(configure_as(&mut sim, &with(AT_FIRST)));
+    sim.codes.insert("monitor b on n4", 7);
+    assert!(configure_as(&mut sim, &with([Some(1), Some(8), None])));
+    assert!(sim.services.contains(&("n4".into(), "b".into())));
+    assert!(!sim.leading().cluster().known_services("n4").contains_key("b"));
+    assert!(!configure_as(&mut sim, &with([Some(2), Some(8), None])));
 }
