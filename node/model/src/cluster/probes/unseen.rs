@@ -29,8 +29,11 @@ impl Cluster {
         let is_promotion = action.to_task() == Task::Promote;
         let mut nodes = self.lives.keys().filter(|node| is_promotion || self.is_remote(node));
         let node = nodes.find(|node| {
-            self.rivals_on(node, action).any(|it| self.is_unseen(node, it))
-                && self.accounts_for(node)
+            self.rivals_on(node, action).any(|it| {
+                // Without fencing, only a node that is silent counts as empty.
+                self.is_stuck_primary(it) && self.can_answer(node)
+                    || self.is_unseen(node, it) && self.accounts_for(node)
+            })
         })?;
         let present = self.lives.keys().flat_map(|node| self.rivals_on(node, action));
         let plan = self.transition.iter();
