@@ -7,10 +7,10 @@ mod interrupted;
 pub(crate) mod migrations;
 pub(super) mod remains;
 mod removed;
+mod rivals;
 pub(crate) mod sent_as;
 pub(super) mod skipped;
 mod survivors;
 pub(super) mod unasked;
-mod unseen;
 #[doc(hidden)]
 pub mod whereabouts;

@@ -7,6 +7,7 @@ mod held;
 mod nodes;
 mod plans;
 mod primaries;
+mod reshaping;
 mod results;
 mod self_fencing;
 mod stories;

@@ -91,7 +91,7 @@ pub enum Wait {
     /// This node may have stopped services without a quorum.
     #[doc(hidden)]
     News { node: String },
-    /// This node may still run the resource, and has yet to be probed or fenced.
+    /// This node may still run the resource, and has yet to stop it, or to be probed or fenced.
     #[doc(hidden)]
     Unseen { node: String, resource: String },
 }
@@ -174,7 +174,7 @@ impl Dispatch<'_> {
         if let Some((obstacle, resource)) = cluster.obstacle_to(action).zip(resource(action)) {
             let resource = resource.to_owned();
             return Next::Wait(match obstacle {
-                Obstacle::Unseen(node) => Wait::Unseen { node: node.to_owned(), resource },
+                Obstacle::Rival(node) => Wait::Unseen { node: node.to_owned(), resource },
                 Obstacle::Migration(node) => Wait::Migration { node: node.to_owned(), resource },
             });
         }

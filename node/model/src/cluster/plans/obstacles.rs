@@ -7,8 +7,8 @@ use crate::cluster::Cluster;
 /// Each names its node.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Obstacle<'c> {
-    /// The node may run an instance that the engine does not see.
-    Unseen(&'c str),
+    /// The node may run an instance that leaves no room for another one.
+    Rival(&'c str),
     /// The node was fenced during a migration, and may still complete it.
     Migration(&'c str),
 }
@@ -16,9 +16,7 @@ pub(crate) enum Obstacle<'c> {
 impl Cluster {
     pub(crate) fn obstacle_to(&self, action: &GraphAction) -> Option<Obstacle<'_>> {
         let fenced_end = self.sender_against(action).or_else(|| self.receiver_against(action));
-        fenced_end
-            .map(Obstacle::Migration)
-            .or_else(|| self.unseen_rival(action).map(Obstacle::Unseen))
+        fenced_end.map(Obstacle::Migration).or_else(|| self.rival_of(action).map(Obstacle::Rival))
     }
 
     /// Whether an action waits for a node. That has no time limit, and a plan that carried the action would withhold all

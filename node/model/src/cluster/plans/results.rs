@@ -291,8 +291,8 @@ impl Cluster {
                 };
                 let is_doubted = success && task == Task::Stop && self.doubt_stop(node, resource);
                 let ignored = meta(action, "on_fail") == Some("ignore");
-                if !success && !ignored && task == Task::Stop {
-                    self.note_role_at_failed_stop(node, resource);
+                if !success && task == Task::Stop {
+                    self.note_failed_stop(node, resource, ignored);
                 }
                 self.track_arrival(node, action, outcome.code);
                 let recorded = self.as_recorded(node, resource, action, outcome);

@@ -1,0 +1,183 @@
+//! Holds back a start or a promotion while the instances that may have its role already reach their limit.
+//!
+//! The engine plans such an action in three cases:
+//!
+//! - It does not see an instance. After a refresh, or in a new tenure, only a mark is left of one. The engine lets starts
+//!   wait for probes on members, but not promotions, and nothing waits for a node without a connection. It also takes
+//!   the services of such a guest for stopped, even if it may not stop the guest's machine.
+//! - It takes a primary for a replica, because a failed stop has replaced the entries that tell the role.
+//! - The members of a cloned group run on different nodes, and one of them cannot be stopped.
+
+use std::collections::BTreeSet;
+
+use lockstep_engine::action::Task;
+use lockstep_engine::config::Role;
+use lockstep_engine::graph::{Graph, GraphAction};
+use lockstep_engine::parse::ElementId;
+
+use super::unasked::is_unknown;
+use crate::cluster::plans::action::{is_on, is_probe, meta, resource};
+use crate::cluster::{Cluster, base_name, status};
+
+/// The attribute of a history whose instance may have been promoted when its latest stop failed.
+const MAY_BE_PROMOTED: &str = "lockstep-may-be-promoted";
+
+/// The attribute of a history whose latest failed stop has `on-fail=ignore`.
+const IS_IGNORED: &str = "lockstep-stop-is-ignored";
+
+impl Cluster {
+    /// A node with an instance beside which a start or a promotion could be one too many. A stop, a probe or a fencing
+    /// ends that.
+    pub(in crate::cluster) fn rival_of(&self, action: &GraphAction) -> Option<&str> {
+        let is_start = action.to_task() == Task::Start;
+        // A node has one instance of a name at most.
+        let limit = limit_of(action).filter(|limit| !is_start || *limit < self.lives.len())?;
+        // The search reads all histories of a node. On members, the engine orders single resources strictly.
+        let is_single = is_start && meta(action, "clone").is_none();
+        let rivals_on = |node| self.rivals_on(node, action).map(move |_| node);
+        let nodes = self.lives.keys().map(String::as_str);
+        let nodes = nodes.filter(|node| !is_single || self.is_remote(node));
+        let rivals = Vec::from_iter(nodes.flat_map(rivals_on));
+        let first = *rivals.first()?;
+        let plan = self.transition.iter();
+        let due = plan.flat_map(|plan| plan.ready().map(|at| plan.action(at))).filter(|it| {
+            let is_same = (&it.key, &it.node) == (&action.key, &action.node);
+            let is_counted = is_start && rivals.iter().any(|node| is_on(it, node));
+            let name = it.primitive.as_ref().map(|it| it.id.as_str());
+            !is_same
+                && !is_counted
+                && it.task == action.task
+                && name.is_some_and(|name| competes(name, action))
+        });
+        (rivals.len() + due.count() >= limit).then_some(first)
+    }
+
+    fn is_unseen(&self, node: &str, history: ElementId) -> bool {
+        let is_misread =
+            self.is_guest(node) || self.is_remote(node) && is_unknown(&self.cib, history);
+        status::is_trace(&self.cib, history)
+            || is_misread && !self.can_answer(node)
+            || self.is_stuck_primary(history)
+    }
+
+    fn is_stuck_primary(&self, history: ElementId) -> bool {
+        self.cib.attr(history, MAY_BE_PROMOTED).is_some() && self.has_failed_stop(history)
+    }
+
+    fn has_failed_stop(&self, history: ElementId) -> bool {
+        status::final_failure(&self.cib, history).is_some_and(|it| it.task() == "stop")
+    }
+
+    /// Before a failed stop is recorded: keeps on record what may be left of its instance.
+    pub(in crate::cluster) fn note_failed_stop(
+        &mut self,
+        node: &str,
+        resource: &str,
+        is_ignored: bool,
+    ) {
+        let history = status::history_or_trace(&self.cib, node, resource);
+        let Some(history) = history.filter(|_| self.has_lives()) else { return };
+        let has_failed_probe = status::final_failure(&self.cib, history)
+            .is_some_and(|it| (it.task(), it.interval_ms()) == ("monitor", Some(0)));
+        let may_be_promoted = !is_ignored
+            && self.is_promotable(resource)
+            && (self.may_be_promoted(history)
+                || status::is_trace(&self.cib, history)
+                || has_failed_probe);
+        for (name, holds) in [(MAY_BE_PROMOTED, may_be_promoted), (IS_IGNORED, is_ignored)] {
+            if holds {
+                self.cib.set_attr(history, name, "true");
+            } else if let Some(name) = self.cib.find_name(name) {
+                self.cib.remove_attr(history, name);
+            }
+        }
+    }
+
+    /// After a failed stop, only its mark tells: the entry of an earlier monitor may be left, and that of a demotion gone.
+    fn may_be_promoted(&self, history: ElementId) -> bool {
+        if self.has_failed_stop(history) {
+            return self.is_stuck_primary(history);
+        }
+        status::role_in(&self.cib, history, self.versions.level()) == Role::Promoted
+    }
+
+    fn may_be_active(&self, history: ElementId) -> bool {
+        if self.has_failed_stop(history) {
+            return self.cib.attr(history, IS_IGNORED).is_none();
+        }
+        status::role_in(&self.cib, history, self.versions.level()) != Role::Stopped
+            || is_unknown(&self.cib, history)
+    }
+
+    /// The histories of the instances on a node that may already have the role that an action gives.
+    fn rivals_on(&self, node: &str, action: &GraphAction) -> impl Iterator<Item = ElementId> {
+        let (cib, is_start) = (&self.cib, action.to_task() == Task::Start);
+        // Without fencing, a node that is silent counts as empty.
+        let counts = self.may_run_services(node)
+            && (self.can_answer(node) || self.accounts_for(node))
+            && !(is_start && is_on(action, node));
+        let state = status::find_state(cib, node).filter(|_| counts).into_iter();
+        let histories = state.flat_map(|state| status::histories(cib, state));
+        histories.filter(|(name, _)| competes(name, action)).map(|(_, it)| it).filter(move |it| {
+            let is_unseen = self.is_unseen(node, *it);
+            let has_unknown_role = || {
+                status::role_in(cib, *it, self.versions.level()) == Role::Stopped
+                    && self.may_be_active(*it)
+            };
+            let may_have_role = if is_start {
+                self.may_be_active(*it)
+            } else {
+                self.may_be_promoted(*it) || is_unseen && has_unknown_role()
+            };
+            // For an instance that the engine sees, `requires` decides whether anything waits for its fencing.
+            may_have_role && (is_unseen || !self.is_to_be_fenced(node))
+        })
+    }
+
+    /// The probes that promotions wait for, if they are not due at once. A node needs no unfencing to look at what it
+    /// already runs.
+    pub(in crate::cluster) fn probes_for_promotions<'g>(
+        &self,
+        graph: &'g Graph,
+    ) -> Vec<&'g GraphAction> {
+        let actions = graph.synapses.iter().map(|synapse| &synapse.action);
+        let promoted: BTreeSet<&str> =
+            actions.filter(|it| it.to_task() == Task::Promote).filter_map(resource).collect();
+        let waiting = graph.synapses.iter().filter(|synapse| !synapse.inputs.is_empty());
+        waiting
+            .map(|synapse| &synapse.action)
+            .filter(|it| resource(it).is_some_and(|name| promoted.contains(name)) && is_probe(it))
+            .filter(|probe| {
+                probe.node.as_ref().is_some_and(|node| {
+                    self.can_answer(&node.name) && self.is_marked_on(&node.name, probe)
+                })
+            })
+            .collect()
+    }
+
+    fn is_marked_on(&self, node: &str, action: &GraphAction) -> bool {
+        let primitive = action.primitive.as_ref();
+        let history = primitive.and_then(|it| status::history_or_trace(&self.cib, node, &it.id));
+        history.is_some_and(|history| status::is_trace(&self.cib, history))
+    }
+}
+
+/// The number of instances that may have the role that an action gives. `None` unless it starts or promotes a service.
+fn limit_of(action: &GraphAction) -> Option<usize> {
+    action.primitive.as_ref().filter(|it| it.class != "stonith")?;
+    let option = match action.to_task() {
+        Task::Promote => "promoted_max",
+        Task::Start if meta(action, "globally_unique") == Some("true") => return Some(1),
+        Task::Start => "clone_max",
+        _ => return None,
+    };
+    Some(meta(action, option).and_then(|limit| limit.parse().ok()).unwrap_or(1))
+}
+
+/// Whether a resource shares that limit. The instances of a unique clone only share the one for primaries.
+fn competes(name: &str, action: &GraphAction) -> bool {
+    action.primitive.as_ref().is_some_and(|own| match action.to_task() {
+        Task::Promote => base_name(name) == base_name(&own.id),
+        _ => name == own.id,
+    })
+}
