@@ -159,6 +159,13 @@ impl Controller {
             && last.is_some_and(|last| self.own.host == Some(last))
     }
 
+    /// Whether the log has another machine as this node. A machine's identity may change during a boot.
+    pub(super) fn is_namesake(&self) -> bool {
+        let life = self.own.node.as_ref().and_then(|node| self.cluster.life(node));
+        let both = life.and_then(|life| life.tenant.tenure).zip(self.own.host);
+        both.is_some_and(|(known, own)| known.machine != own.machine && known.boot != own.boot)
+    }
+
     /// Whether this boot has had a tenure that may be in the missing part of the log, and whose executor has not connected.
     pub(super) fn has_unseen_tenure(&self, life: Option<&Life>) -> bool {
         let known = life.and_then(|life| life.tenant.tenure).map_or(0, |it| it.number);

@@ -96,6 +96,10 @@ impl<W: Device, D: Disks> SelfFencing<W, D> {
         controller: &Controller,
         asked_ms: u64,
     ) -> Result<Vec<Command>, String> {
+        // A promise of this watchdog would count for the other machine.
+        if controller.is_namesake() {
+            return Ok(Vec::new());
+        }
         let mut commands = Vec::from_iter(self.is_let_go().then(|| standby(controller)).flatten());
         if self.source != Source::Default && !self.is_for_disks() && !controller.has_stopped() {
             self.watchdog.guard.set_node_lost_ms(controller.node_lost_ms());

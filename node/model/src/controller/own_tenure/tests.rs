@@ -293,10 +293,11 @@ fn a_copy_waits_until_the_original_is_fenced() {
     sim.boot_machine(0);
     sim.run(4_000);
     assert_eq!(sim.leading().exclusions(), [("n1".to_owned(), Exclusion::NameIsTaken)].into());
-    assert!(hosts(&sim).is_empty());
+    assert!(hosts(&sim).is_empty() && sim.controller(0).is_namesake());
     sim.commit(sim.leading().cluster().confirmation("n1".into()));
     sim.run(4_000);
     assert_eq!((phase(&sim), hosts(&sim).len()), (Phase::Up, 1));
+    assert!(!sim.controller(0).is_namesake());
 }
 
 #[test]
