@@ -133,6 +133,7 @@ impl Cluster {
     /// example.
     pub(in crate::cluster) fn settle_connections(&mut self, news: &mut Vec<What>) {
         for node in Vec::from_iter(self.derived.remote_nodes.keys().cloned()) {
+            self.renew_failures_if_lost(&node);
             if let Some(connection) = self.connection(&node) {
                 let is_lost = self.lives.get(&node).is_some_and(|life| life.phase == Phase::Lost);
                 if is_lost && self.is_guarded(&node) {
@@ -156,7 +157,7 @@ impl Cluster {
     }
 
     /// Shows a service as running on the remote node to which it was sent, if that migration has failed or was given up
-    /// halfway. The engine only does that for targets that are members.
+    /// halfway. The engine only does that for targets that are members. An open inquiry may yet find that it has stayed.
     pub(in crate::cluster) fn show_unfinished_arrivals(&mut self, carried: &[Carried]) {
         if self.derived.remote_nodes.is_empty() || self.additions.arrivals.is_empty() {
             return;
@@ -174,6 +175,7 @@ impl Cluster {
             let source = origins.get(&((*name).to_owned(), (*target).to_owned()));
             self.is_remote(target)
                 && self.may_run_services(target)
+                && !self.inquiries.contains_key(*name)
                 && source.is_some_and(|source| is_over(source, name))
         });
         let unfinished = unfinished
@@ -269,7 +271,7 @@ impl Cluster {
     }
 
     /// The resources that may run on a node, by their histories or marks.
-    pub(super) fn open_histories(&self, node: &str) -> Vec<(String, AgentName)> {
+    pub(in crate::cluster) fn open_histories(&self, node: &str) -> Vec<(String, AgentName)> {
         let (cib, level) = (&self.cib, self.versions.level());
         let state = status::find_state(cib, node).filter(|_| self.has_lives());
         let histories = state.into_iter().flat_map(|state| status::histories(cib, state));

@@ -100,6 +100,8 @@ pub(crate) fn hindered(cib: &Document) -> BTreeSet<&str> {
 #[derive(Clone, Copy)]
 enum Restriction {
     Standby,
+    /// The standby of a node without services. It is only a precaution, so it may move nothing between other nodes.
+    IdleStandby,
     Relief,
     LastChoice,
 }
@@ -107,7 +109,7 @@ enum Restriction {
 impl Restriction {
     fn set(self, cib: &mut Document, node: &str, holds: bool) {
         let (names, value): (&[&str], _) = match self {
-            Self::Standby => (&[STANDBY, EMPTIED], "true"),
+            Self::Standby | Self::IdleStandby => (&[STANDBY, EMPTIED], "true"),
             Self::Relief => (&[LAST_CHOICE], RELIEVED),
             Self::LastChoice => (&[LAST_CHOICE], "true"),
         };
@@ -156,7 +158,7 @@ impl Cluster {
         // A bad disk does no harm to running services. Such nodes come first, so that no other one is emptied onto them.
         let idle = with_attribute(&self.cib, UNWRITABLE)
             .filter(|it| self.is_idle(it) && self.may_empty(it));
-        self.restrict(owned(idle), Restriction::Standby, now);
+        self.restrict(owned(idle), Restriction::IdleStandby, now);
         self.restrict(owned(hindered(&self.cib)), Restriction::LastChoice, now);
         let mut unsteady = owned(marked(&self.cib).filter(|it| self.may_empty(it)));
         // A replica that was stopped must not take the place of one that is up to date.
@@ -183,10 +185,13 @@ impl Cluster {
         for node in nodes {
             restriction.set(&mut self.cib, &node, true);
             let left = self.policy.prospects(&self.cib, now);
-            // A primary that is only demoted may follow its successor at once, and discard what that has not received.
-            let demotes = matches!(restriction, Restriction::Relief)
-                && left.kept_primaries < possible.kept_primaries;
-            if demotes || !left.are_as_good_as(&possible) {
+            let disturbs = match restriction {
+                // A primary that is only demoted may follow its successor at once, and discard what that has not received.
+                Restriction::Relief => left.kept_primaries < possible.kept_primaries,
+                Restriction::IdleStandby => left.kept < possible.kept,
+                Restriction::Standby | Restriction::LastChoice => false,
+            };
+            if disturbs || !left.are_as_good_as(&possible) {
                 restriction.set(&mut self.cib, &node, false);
             }
         }

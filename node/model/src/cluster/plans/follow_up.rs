@@ -4,9 +4,12 @@
 //! to a state in which the engine wants something else. Without a follow-up, that service would move at the next
 //! unrelated event, long after the operator has left.
 
-use lockstep_engine::action::Task;
-use lockstep_engine::graph::{Graph, GraphActionKind};
+use std::collections::BTreeSet;
 
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
+
+use super::action::is_probe;
 use crate::cluster::Cluster;
 use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::levels::feature::Feature;
@@ -28,6 +31,21 @@ pub(crate) fn changes_placement(graph: &Graph) -> bool {
                 Task::Start | Task::Stop | Task::Promote | Task::Demote | Task::MigrateTo
             )
     })
+}
+
+/// Whether only the next graph has the monitor of an instance that was promoted. With `on-fail=demote`, the engine counts
+/// on the monitor that has failed, although the demotion ends it.
+fn leaves_primary_unwatched(done: &Graph, next: &Graph) -> bool {
+    let is_monitor = |it: &GraphAction| it.to_task() == Task::Monitor && !is_probe(it);
+    let promoted = places(done, |it| it.to_task() == Task::Promote);
+    let (watched, due) = (places(done, is_monitor), places(next, is_monitor));
+    promoted.difference(&watched).any(|place| due.contains(place))
+}
+
+/// The resources of the chosen actions, each with its node.
+fn places(graph: &Graph, is_chosen: impl Fn(&GraphAction) -> bool) -> BTreeSet<(&str, &str)> {
+    let chosen = graph.synapses.iter().map(|synapse| &synapse.action).filter(|it| is_chosen(it));
+    chosen.filter_map(|it| Some((&*it.primitive.as_ref()?.id, &*it.node.as_ref()?.name))).collect()
 }
 
 impl Cluster {
@@ -63,14 +81,13 @@ impl Cluster {
         let level = self.versions.level();
         let may_follow = Feature::FollowsUp.is_in(level) && self.wanted.is_none();
         let completed = self.transition.as_ref().filter(|_| may_follow);
-        let Some(now) = completed.filter(|it| self.may_leave_work(&it.graph)).map(|it| it.now)
-        else {
+        let Some(done) = completed.filter(|it| self.may_leave_work(&it.graph)) else { return };
+        let Ok(next) = self.policy.plan(&self.cib, self.planned + 1, done.now, level) else {
             return;
         };
-        let next = self.policy.plan(&self.cib, self.planned + 1, now, level);
-        if next.is_ok_and(|next| changes_placement(&next.graph))
-            && self.policy.comes_to_rest(&self.cib, now)
-        {
+        let has_work = changes_placement(&next.graph)
+            || self.has_lives() && leaves_primary_unwatched(&done.graph, &next.graph);
+        if has_work && self.policy.comes_to_rest(&self.cib, done.now) {
             self.wanted = Some(REASON.to_owned());
         }
     }

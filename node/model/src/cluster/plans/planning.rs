@@ -124,13 +124,15 @@ impl Cluster {
             self.suspect_unasked();
             self.renew_unhandled(now, &carried);
             self.show_removed_as_down();
-            self.show_unfinished_arrivals(&carried);
             self.show_all_parked_services();
             self.assume_unprobed_run(now);
         }
         self.avoid_sick_nodes(now);
         let ahead = |action| Carried::ahead_of(number, action);
         carried.extend(self.inquire(now, &carried).into_iter().map(ahead));
+        if self.has_lives() {
+            self.show_unfinished_arrivals(&carried);
+        }
         self.retire_marks(now);
         let level = self.versions.level();
         let unfencings = self.failed_unfencings();

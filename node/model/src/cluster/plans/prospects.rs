@@ -8,6 +8,8 @@ use lockstep_engine::config::Role;
 #[derive(Debug, Default)]
 pub struct Prospects {
     services: BTreeMap<String, Prospect>,
+    /// The number of instances that stay where they are.
+    pub(crate) kept: usize,
     /// The number of primaries that stay where they are.
     pub(crate) kept_primaries: usize,
 }
@@ -41,6 +43,7 @@ impl Prospects {
         if role <= Role::Stopped {
             return;
         }
+        self.kept += usize::from(present > Role::Stopped);
         self.kept_primaries += usize::from(role.min(present) == Role::Promoted);
         let known = self.services.entry(service.to_owned()).or_default();
         known.best_role = known.best_role.max(Some(role));

@@ -59,6 +59,16 @@ impl Cluster {
         }
     }
 
+    /// Before a plan: renews the failures on a lost remote node. No probe could follow their expiry, and the engine only
+    /// fences such a node for the services that it sees there.
+    pub(in crate::cluster) fn renew_failures_if_lost(&mut self, node: &str) {
+        if self.is_lost_with_services(node) {
+            for (resource, _) in self.open_histories(node) {
+                status::renew_failure(&mut self.cib, node, &resource, self.clock);
+            }
+        }
+    }
+
     /// After the present plan has cleared failures: forgets the histories that end with one of them.
     pub(in crate::cluster) fn probe_unhandled(
         &mut self,

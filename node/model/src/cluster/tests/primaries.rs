@@ -66,14 +66,22 @@ fn a_blocked_instance_keeps_the_place_of_the_primary_unless_it_was_demoted() {
     );
     let ban = r#"<rsc_location id="b" rsc="c" node="n3" score="-INFINITY"/>"#;
     // What fails, whether a refresh comes before the ban and during the stop, and the number of promotions.
-    for (failing, refreshes, promoted) in [
+    let cases = [
         (&["stop db on n3"][..], [false, false], 1),
         (&["stop db on n3", "demote db on n3"], [false, false], 0),
         (&["stop db on n3", "demote db on n3"], [false, true], 0),
         (&["stop db on n3", "probe db on n3"], [true, false], 0),
-    ] {
+    ];
+    let unfenced = r#"<crm_config><cluster_property_set id="s">
+        <nvpair id="f" name="fencing-enabled" value="false"/></cluster_property_set></crm_config>"#;
+    let settings = [(&*instance, "<crm_config/>"), (INSTANCE, unfenced)];
+    for ((failing, refreshes, promoted), (instance, options)) in
+        cases.into_iter().flat_map(|case| settings.map(|setting| (case, setting)))
+    {
+        let cib =
+            |node, rule| cib(instance, false, 3, node, rule).replace("<crm_config/>", options);
         let mut sim = Sim::machines(3);
-        sim.configure_as(&cib(&instance, false, 3, "n3", ""));
+        sim.configure_as(&cib("n3", ""));
         sim.run(5_000);
         sim.forget_operations();
         sim.codes.extend(failing.iter().map(|operation| (*operation, 1)));
@@ -82,11 +90,11 @@ fn a_blocked_instance_keeps_the_place_of_the_primary_unless_it_was_demoted() {
             if is_refreshed {
                 QUESTIONS[0](&mut sim);
             }
-            sim.configure_as(&cib(&instance, false, 3, "n1", ban));
+            sim.configure_as(&cib("n1", ban));
             sim.run(1_000);
         }
         sim.run(15_000);
-        let case = format!("{failing:?} {refreshes:?} {:?}", sim.operations(2));
+        let case = format!("{failing:?} {refreshes:?} {options} {:?}", sim.operations(2));
         assert!(sim.operations(2).contains(&"stop db".to_owned()), "{case}");
         assert_eq!(promotions(&sim).len(), promoted, "{case}");
 
@@ -214,5 +222,38 @@ fn a_spare_node_does_not_replace_a_primary_or_its_only_replica_that_loses_packet
         sim.run(5_000);
         assert_eq!(runs_on(&sim, "db"), ["n2", "n3"]);
         assert_eq!(sim.promoted, [(primary.to_owned(), "db".to_owned())].into());
+    }
+}
+
+#[test]
+fn a_failed_stop_holds_no_place_if_it_is_to_be_ignored() {
+    let ban = r#"<rsc_location id="b" rsc="c" node="n3" score="-INFINITY"/>"#;
+    for instances in [1, 3] {
+        let operations = r#"><operations><op id="o" name="stop" interval="0" on-fail="ignore"/>
+            <op id="w" name="monitor" interval="2s" role="Promoted"/></operations></primitive>"#;
+        let instance = INSTANCE.replace("/>", operations);
+        let mut sim = Sim::machines(3);
+        sim.codes.insert("stop db on n3", 1);
+        for (preferred, rule) in [("n3", ""), ("n1", ban)] {
+            let place = format!(r#"<rsc_location id="i" rsc="c" node="{preferred}" score="50"/>"#);
+            sim.configure_as(&cib(&instance, false, instances, preferred, &(place + rule)));
+            sim.run(8_000);
+            let expected = [(preferred.to_owned(), "db".to_owned())].into();
+            assert_eq!(sim.promoted, expected, "{instances}");
+        }
+    }
+}
+
+#[test]
+fn a_primary_is_watched_again_after_it_was_demoted_and_promoted_for_a_failure() {
+    let operations = r#"><operations><op id="w" name="monitor" interval="2s" role="Promoted" on-fail="demote"/>
+        </operations></primitive>"#;
+    let mut sim = Sim::machines(3);
+    sim.configure_as(&cib(&INSTANCE.replace("/>", operations), false, 3, "n3", ""));
+    sim.run(5_000);
+    for failure in 1..=3 {
+        sim.promoted.clear();
+        sim.run(6_000);
+        assert_eq!(sim.promoted.len(), 1, "failure {failure}");
     }
 }

@@ -1,14 +1,15 @@
 //! Plays what operators and faults can do to the node of a service, with real controllers, executors and engine.
 //!
 //! The exhaustive check of a life ends where the engine's input begins. These stories check that this input tells the
-//! engine all that a life knows. The service never runs twice, and it is back in the end. There is no exception.
+//! engine all that a life knows. The service never runs twice, and it is back in the end, with its node or
+//! without it.
 
 mod regressions;
 mod setting;
 mod stage;
 
 use setting::{Host, Peculiarity, Service, Setting, Switch};
-use stage::{Fate, Stage, Step};
+use stage::{Ending, Fate, Stage, Step};
 
 use crate::controller::testing::loops::runs_on;
 
@@ -42,9 +43,11 @@ impl Story {
     }
 
     fn play(&self) -> Result<(), String> {
-        let mut stage = Stage::new(self.setting);
-        let played = stage.play(&self.steps);
-        played.and_then(|()| stage.heal()).map_err(|rule| format!("{rule}\n{}", stage.events()))
+        [Ending::NodeReturns, Ending::NodeDies].into_iter().try_for_each(|ending| {
+            let mut stage = Stage::new(self.setting);
+            let played = stage.play(&self.steps).and_then(|()| stage.heal(ending));
+            played.map_err(|rule| format!("{ending:?}: {rule}\n{}", stage.events()))
+        })
     }
 
     /// The violated rule, with the steps that it takes.
@@ -160,6 +163,24 @@ fn a_deleted_clone_only_keeps_its_instance_on_a_node_in_maintenance() {
             assert_eq!(nodes, [host.name()], "{service:?} {host:?}\n{}", stage.events());
             stage.play(&[(Step::Flip(Switch::NodeMaintenance), 5_000)]).unwrap();
             assert!(stage.sim.services.iter().all(|(_, name)| !name.starts_with("db")));
+        }
+    }
+}
+
+#[test]
+fn a_service_is_back_if_its_remote_node_dies_while_no_quorum_holds_the_connection() {
+    use Step::{FlipProbes, Refresh};
+    for steps in [&[][..], &[(Refresh, 0)], &[(FlipProbes, 0), (Refresh, 2_000)]] {
+        for peculiarity in [Peculiarity::Plain, Peculiarity::Forgets] {
+            let mut stage = Stage::new(Setting(Service::Primitive, Host::Remote, peculiarity));
+            stage.sim.durations_ms.insert("stop", 5_000);
+            stage.play(steps).unwrap();
+            stage.sim.cut_power(&[0, 1, 3]);
+            stage.sim.run(20_000);
+            (0..2).for_each(|machine| stage.sim.revive(machine));
+            stage.sim.run(1_000);
+            let healed = stage.heal(Ending::NodeDies);
+            assert_eq!(healed, Ok(()), "{peculiarity:?} {steps:?}\n{}", stage.events());
         }
     }
 }

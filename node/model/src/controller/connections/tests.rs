@@ -744,24 +744,42 @@ fn a_node_that_is_lost_during_maintenance_is_fenced_after_it_whatever_was_asked_
     }
 }
 
-#[test]
-fn a_migration_that_is_given_up_halfway_starts_no_second_copy() {
+/// A cluster that has begun to migrate `db` from n2, with the order for that, and the configuration that takes it back.
+fn migrating(n4: &str, target: &str) -> (Sim, String, String) {
     let delay = r#"<nvpair id="d" name="transition-delay" value="3s"/>"#;
     let migrates = r#"type="Dummy"><meta_attributes id="m"><nvpair id="a" name="allow-migrate" value="true"/>
         </meta_attributes><operations><op id="db-monitor""#;
+    let holder = if n4 == REMOTE { "n4" } else { "vm" };
+    let preferring = |node: &str| {
+        let cib = cib(n4, delay).replace(r#"rsc="n4""#, &format!(r#"rsc="{holder}""#));
+        let cib = cib.replace(r#"rsc="db" node="n4""#, &format!(r#"rsc="db" node="{node}""#));
+        cib.replace("type=\"Dummy\">\n            <operations><op id=\"db-monitor\"", migrates)
+    };
+    let mut sim = upgraded(&preferring("n2"));
+    sim.boot("n4", 1);
+    (0..3).for_each(|_| sim.play_but(""));
+    sim.configure_as(&preferring(target));
+    sim.play_but("migrate_to db");
+    let (_, order, _) = sim.find_agent(|_, it| it.task == "migrate_to").expect("a migration");
+    (sim, order, preferring("n2"))
+}
+
+#[test]
+fn a_service_stays_where_it_is_if_its_migration_fails() {
     for (n4, target) in [(REMOTE, "n3"), (REMOTE, "n4"), (&format!("{POWER}{GUEST}"), "n4")] {
-        let holder = if n4 == REMOTE { "n4" } else { "vm" };
-        let preferring = |node: &str| {
-            let cib = cib(n4, delay).replace(r#"rsc="n4""#, &format!(r#"rsc="{holder}""#));
-            let cib = cib.replace(r#"rsc="db" node="n4""#, &format!(r#"rsc="db" node="{node}""#));
-            cib.replace("type=\"Dummy\">\n            <operations><op id=\"db-monitor\"", migrates)
-        };
-        let mut sim = upgraded(&preferring("n2"));
-        sim.boot("n4", 1);
+        let (mut sim, order, _) = migrating(n4, target);
+        sim.forget_operations();
+        sim.end("n2", &order, 1);
         (0..3).for_each(|_| sim.play_but(""));
-        sim.configure_as(&preferring(target));
-        sim.play_but("migrate_to db");
-        let (_, order, _) = sim.find_agent(|_, it| it.task == "migrate_to").expect("a migration");
+        assert_eq!(runs_on(&sim, "db"), ["n2"], "{target} {n4}");
+        assert!(!sim.operations(1).contains(&"stop db".to_owned()), "{target} {n4}");
+    }
+}
+
+#[test]
+fn a_migration_that_is_given_up_halfway_starts_no_second_copy() {
+    for (n4, target) in [(REMOTE, "n3"), (REMOTE, "n4"), (&format!("{POWER}{GUEST}"), "n4")] {
+        let (mut sim, order, back) = migrating(n4, target);
         sim.services.remove(&("n2".into(), "db".into()));
         sim.services.insert((target.into(), "db".into()));
 
@@ -772,8 +790,8 @@ fn a_migration_that_is_given_up_halfway_starts_no_second_copy() {
         for node in silent {
             (0..3).for_each(|controller| sim.connect(controller, node));
         }
-        sim.configure_as(&preferring("n2"));
+        sim.configure_as(&back);
         (0..3).for_each(|_| sim.play_but(""));
-        assert_eq!(runs_on(&sim, "db").len(), 1, "{target} {holder}");
+        assert_eq!(runs_on(&sim, "db").len(), 1, "{target} {n4}");
     }
 }

@@ -37,6 +37,8 @@ pub(super) enum Peculiarity {
     Unfencing,
     NoProbes,
     ShutdownLock,
+    /// All failures expire, and the connection to a remote node has a `reconnect_interval`.
+    Forgets,
     /// The service has a monitor with this `on-fail`.
     OnFail(&'static str),
 }
@@ -72,7 +74,7 @@ impl Switch {
 
 impl Setting {
     pub(super) fn drawn(dice: &mut Dice) -> Self {
-        use Peculiarity::{NoProbes, OnFail, Plain, ShutdownLock, Unfencing};
+        use Peculiarity::{Forgets, NoProbes, OnFail, Plain, ShutdownLock, Unfencing};
         use Service::{Clone, Group, Primitive, Promotable, PromotableGroup, UniqueClone};
         let watched = OnFail(dice.pick(&["restart", "fence", "standby"]));
         Self(
@@ -85,7 +87,7 @@ impl Setting {
                 Host::Guest,
                 Host::Guest,
             ]),
-            dice.pick(&[Plain, watched, Unfencing, NoProbes, ShutdownLock]),
+            dice.pick(&[Plain, watched, Unfencing, NoProbes, ShutdownLock, Forgets]),
         )
     }
 
@@ -111,7 +113,9 @@ impl Setting {
         }
         if !is_on(Switch::Unlisted) {
             nodes += &host.entry(is_on(Switch::NodeMaintenance), is_on(Switch::Standby));
-            if let Some((id, definition)) = host.connection(!is_on(Switch::UnmanagedConnection)) {
+            if let Some((id, definition)) =
+                host.connection(!is_on(Switch::UnmanagedConnection), peculiarity)
+            {
                 resources += &definition;
                 constraints +=
                     &format!(r#"<rsc_location id="h" rsc="{id}" node="n3" score="100"/>"#);
@@ -152,7 +156,11 @@ impl Host {
     }
 
     /// The resource through which the node takes part: its id and its definition.
-    fn connection(self, is_managed: bool) -> Option<(&'static str, String)> {
+    fn connection(
+        self,
+        is_managed: bool,
+        peculiarity: Peculiarity,
+    ) -> Option<(&'static str, String)> {
         let (id, agent, more): (_, _, &[Pair<'_>]) = match self {
             Self::Controller | Self::Worker => return None,
             Self::Remote => ("n4", "remote", &[]),
@@ -160,8 +168,14 @@ impl Host {
         };
         let meta =
             pairs("meta_attributes", id, &[&[("is-managed", &is_managed as _)], more].concat());
+        let parameters = match (self, peculiarity) {
+            (Self::Remote, Peculiarity::Forgets) => {
+                pairs("instance_attributes", id, &[("reconnect_interval", &"10s")])
+            }
+            _ => String::new(),
+        };
         let definition = format!(
-            r#"<primitive id="{id}" class="ocf" provider="pacemaker" type="{agent}">{meta}
+            r#"<primitive id="{id}" class="ocf" provider="pacemaker" type="{agent}">{meta}{parameters}
             <operations><op id="{id}-monitor" name="monitor" interval="10s"/></operations></primitive>"#
         );
         Some((id, definition))
@@ -198,7 +212,12 @@ impl Service {
     }
 
     fn definition(self, is_managed: bool, peculiarity: Peculiarity) -> String {
-        let meta = pairs("meta_attributes", "service", &[("is-managed", &is_managed)]);
+        let timeout = if peculiarity == Peculiarity::Forgets { "4s" } else { "0" };
+        let meta = pairs(
+            "meta_attributes",
+            "service",
+            &[("is-managed", &is_managed), ("failure-timeout", &timeout)],
+        );
         let primitive = |id: &str, meta: &str| {
             let monitors = match peculiarity {
                 Peculiarity::OnFail(reaction) => format!(

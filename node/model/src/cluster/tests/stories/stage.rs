@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Dice;
-use super::setting::{Host, Setting, Switch};
+use super::setting::{Host, Peculiarity, Setting, Switch};
 use crate::cluster::attributes::{SHUTDOWN, TERMINATE};
 use crate::cluster::command::{Cleanup, Command, PowerAction};
 use crate::controller::testing::{ROUND_MS, Sim};
@@ -42,6 +42,13 @@ pub(super) enum Fate {
     /// An operator asks for a fencing, by the attribute or by the command.
     Terminate,
     SwitchOff,
+}
+
+/// What becomes of the service's node when the faults end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Ending {
+    NodeReturns,
+    NodeDies,
 }
 
 impl Step {
@@ -200,14 +207,24 @@ impl Stage {
     }
 
     /// Takes all changes back, first without the node. Fails unless the service comes back.
-    pub(super) fn heal(&mut self) -> Result<(), String> {
+    pub(super) fn heal(&mut self, ending: Ending) -> Result<(), String> {
         self.switches.clear();
         self.configure();
         self.wait(3_000)?;
         self.sim.codes.clear();
+        let Setting(_, host, peculiarity) = self.setting;
+        // A service that is locked to its node has to wait for it.
+        let stays_away = ending == Ending::NodeDies && peculiarity != Peculiarity::ShutdownLock;
+        if stays_away {
+            self.take(Step::Node(Fate::PowerCut));
+        }
         for _ in 0..BACK_WITHIN_MS / 6_000 {
-            self.take(Step::Holder(Fate::Return));
-            self.take(Step::Node(Fate::Return));
+            if !stays_away || host != HOLDER {
+                self.take(Step::Holder(Fate::Return));
+            }
+            if !stays_away {
+                self.take(Step::Node(Fate::Return));
+            }
             self.wait(6_000)?;
             if self.running().len() == self.setting.0.instances().len() {
                 return Ok(());
