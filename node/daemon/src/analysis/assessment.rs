@@ -130,6 +130,7 @@ impl Knowledge {
             facts.repeated.clear();
             facts.hold_ups.clear();
             facts.migrations.clear();
+            facts.rivals.clear();
         }
     }
 
@@ -146,6 +147,7 @@ impl Knowledge {
         controllers::add(self, &mut all);
         all.extend(waits::pauses(self, &starting));
         all.extend(waits::problems(self, &starting));
+        all.extend(waits::held_back(&self.facts, &starting, &unprobed));
         all.extend(clocks::problems(self));
         if self.no_quorum.is_none() {
             all.extend(placement.silent_remote_nodes().map(|it| missing_remote(it).at(it)));
@@ -163,6 +165,7 @@ impl Knowledge {
         }
         if self.no_quorum.is_none() {
             controllers::add_silent(&mut all, &self.voters, &self.health);
+            all.extend(controllers::silent_learners(&self.voters, &placement));
             all.extend(controllers::device_without_vote(&self.voters));
             all.extend(links::unconnected(&self.facts, &self.health.broken));
             // A repeated action is the better description of the same loop.

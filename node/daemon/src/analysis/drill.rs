@@ -164,7 +164,11 @@ impl Baseline {
         let obstacle = |node: &str| {
             Some((node.to_owned(), obstacle_to_fencing(self.sandbox.cluster(), node)?))
         };
-        members.into_iter().filter_map(obstacle).collect()
+        // A node only announces its watchdog when it is back.
+        let cluster = self.sandbox.cluster();
+        let by_itself = cluster.counts_on_watchdogs().is_some() || cluster.has_shared_disks();
+        let is_judged = |node: &&str| !by_itself || status::is_expected(self.cib(), node);
+        members.into_iter().filter(is_judged).filter_map(obstacle).collect()
     }
 
     fn cib(&self) -> &Document {

@@ -117,6 +117,9 @@ impl Situation<'_> {
             }
             // Without services, there are no drills.
             _ if self.status.resources.iter().all(ResourceStatus::is_fence_device) => None,
+            _ if self.status.all_nodes().filter(|it| it.online).count() < 2 => {
+                Some(format!("{node} cannot be spared: no other node is online"))
+            }
             _ => Some(self.why_no_reserve(node)),
         }
     }

@@ -227,6 +227,19 @@ pub(super) fn add_silent(problems: &mut Vec<Problem>, voters: &Voters, health: &
     }
 }
 
+/// The online nodes whose controllers have lost their votes, and do not answer. Half of a pair is left like that.
+pub(super) fn silent_learners(voters: &Voters, placement: &Placement) -> Vec<Problem> {
+    let online = placement.nodes.iter().filter(|node| node.online).map(|node| &node.name);
+    let problems = online.filter(|node| voters.silent_learners.contains(node)).map(|node| {
+        Problem::new(Severity::Warning, format!("The controller of {node} does not answer"))
+            .because("it has no vote until it is back, and cannot take over")
+            .at(node)
+            .helped_by("systemctl restart lockstep")
+            .advised(format!("on {node}:"))
+    });
+    problems.collect()
+}
+
 /// Corrects the advice to start a machine without a controller. The CIB does not say which nodes have one.
 pub(super) fn name_units(problems: &mut [Problem], voters: &Voters, past: &Past) {
     let is_worker =

@@ -48,6 +48,9 @@ pub struct OwnFacts {
     /// For each of these resources, the others that wait for it.
     #[doc(hidden)]
     pub behind_migrations: BTreeMap<String, Vec<String>>,
+    /// The resources that wait, each with a node whose instance leaves no room for another one.
+    #[doc(hidden)]
+    pub rivals: BTreeMap<String, String>,
     /// The state of its links to the other controllers.
     pub links: Vec<ControllerLinks>,
     pub link_numbers: LinkNumbers,
@@ -71,8 +74,13 @@ impl OwnFacts {
             Wait::Migration { resource, .. } => Some((resource.clone(), controller.behind(*order))),
             _ => None,
         });
+        let rivals = waiting.values().filter_map(|wait| match wait {
+            Wait::Unseen { node, resource } => Some((resource.clone(), node.clone())),
+            _ => None,
+        });
         Self {
             node: node.to_owned(),
+            rivals: rivals.collect(),
             migrations: migrations.collect(),
             behind_migrations: behind_migrations.collect(),
             awaited: controller.awaited_nodes(now),
@@ -100,6 +108,9 @@ pub struct Voters {
     pub silent: BTreeMap<String, i64>,
     /// For those of them that cannot be connected to: the address, and the error.
     pub errors: BTreeMap<String, (String, String)>,
+    /// The nodes of the controllers without a vote that do not answer.
+    #[doc(hidden)]
+    pub silent_learners: Vec<String>,
     /// The quorum device, if there is one.
     #[doc(hidden)]
     pub device: Option<QuorumDevice>,

@@ -1,11 +1,13 @@
 //! Work that the leader has planned and cannot begin yet.
 
+use std::collections::BTreeSet;
+
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
 use lockstep_engine::explain::quoted;
 use lockstep_model::controller::HoldUp;
 
-use super::{Knowledge, Voters};
+use super::{Knowledge, OwnFacts, Voters};
 use crate::analysis::problems::{Problem, repeated};
 
 /// Upper bound on the running actions that get a problem each, and on the names in one problem.
@@ -28,6 +30,26 @@ pub(super) fn problems(known: &Knowledge, starting: &[String]) -> Vec<Problem> {
         .chain(migrations)
         .chain(hold_ups)
         .collect()
+}
+
+/// The services that run nowhere, and whose start waits for the end of another instance.
+pub(super) fn held_back(
+    facts: &[OwnFacts],
+    starting: &[String],
+    unprobed: &BTreeSet<String>,
+) -> Vec<Problem> {
+    let rivals = facts.iter().flat_map(|facts| &facts.rivals);
+    let down = rivals.filter(|(name, _)| starting.contains(name) && !unprobed.contains(*name));
+    let problems = down.map(|(name, node)| {
+        let problem = Problem::new(Severity::Error, format!("{name} waits"))
+            .because(&format!("{node} may still run it, so it is not started elsewhere"))
+            .of(name)
+            .at(node)
+            .advised(format!("let the cluster reach and manage {node}, or fence that node. Then:"))
+            .helped_by(format!("lockstep resource refresh {}", quoted(name)));
+        Problem { affects: vec![name.clone()], ..problem }
+    });
+    problems.collect()
 }
 
 /// The actions that are repeated with pauses, each with the services that are about to start and wait for it.
@@ -85,4 +107,19 @@ fn unfinished_migration(resource: &str, node: &str) -> Problem {
         .at(node)
         .advised(format!("reboot {node} with Lockstep; or switch it off, and confirm that:"))
         .helped_by(format!("lockstep node confirm-down {}", quoted(node)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_start_that_is_held_back_is_an_error_unless_the_service_runs_or_is_being_probed() {
+        let rivals = ["db", "dns", "web"].map(|name| (name.to_owned(), "n3".to_owned())).into();
+        let facts = OwnFacts { rivals, ..OwnFacts::default() };
+        let problems = held_back(&[facts], &["db".into(), "dns".into()], &["dns".into()].into());
+        let texts = Vec::from_iter(problems.iter().map(|it| (it.severity, it.text.as_str())));
+        let text = "db waits: n3 may still run it, so it is not started elsewhere";
+        assert_eq!(texts, [(Severity::Error, text)]);
+    }
 }

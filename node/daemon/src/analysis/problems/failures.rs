@@ -30,7 +30,8 @@ pub(super) fn add(seen: &Seen<'_>, past: &Past, vacancies: &[Vacancy], overview:
         by_resource.entry(failure.resource.clone()).or_default().push(failure);
     }
     for (name, mut all) in by_resource {
-        all.sort_by_key(|failure| failure.at);
+        // What blocks an instance matters more than what was recovered since.
+        all.sort_by_key(|failure| (state.resource_states[failure.of].blocked, failure.at));
         if let Some(latest) = all.pop() {
             let at = latest.at;
             if overview.down.contains_key(&name) {
@@ -51,7 +52,7 @@ pub(super) fn add(seen: &Seen<'_>, past: &Past, vacancies: &[Vacancy], overview:
     }
 }
 
-/// The problem of a resource with these failures, oldest first.
+/// The problem of a resource with these failures. The last one counts most.
 fn described(
     seen: &Seen<'_>,
     past: &Past,
@@ -103,6 +104,11 @@ fn described(
     if !blocked && (MANY..INFINITY).contains(&count) {
         why += &left(seen, latest.of, name, &latest.node);
     }
+    let state = &seen.cluster.state;
+    let mut leaving = state.nodes.enumerate().filter(|(id, _)| state.node_states[*id].shutdown);
+    if blocked && leaving.any(|(_, node)| node.name == latest.node) {
+        why += &format!("; the shutdown of {} waits for it", latest.node);
+    }
     let since = match count {
         1 => latest.at,
         _ => past.first_failure(&latest.key, &latest.node, counted_on(seen, name, &latest.node)),
@@ -116,7 +122,7 @@ fn described(
 }
 
 /// The nodes on which a resource runs without a failure.
-fn running(seen: &Seen<'_>, name: &str) -> Vec<String> {
+pub(super) fn running(seen: &Seen<'_>, name: &str) -> Vec<String> {
     let state = &seen.cluster.state;
     let instances = state.resources.enumerate().filter(|(_, resource)| resource.config_id == name);
     let observed = instances.map(|(id, _)| &state.resource_states[id]);

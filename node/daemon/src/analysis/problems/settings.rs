@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use lockstep_engine::config::{Role, Variant};
 use lockstep_engine::id::ResourceId;
+use lockstep_engine::value::duration_ms;
 use lockstep_engine::{Severity, places};
+use lockstep_model::cluster::status;
 use lockstep_model::edit::place::Placed;
 use lockstep_model::edit::{self, constrain};
 
-use super::{Overview, Problem, Seen, down};
+use super::{Overview, Problem, Seen, down, failures};
 
 pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
     for mut problem in problems(seen) {
@@ -82,6 +84,18 @@ fn left_down(seen: &Seen<'_>, among: impl Iterator<Item = ResourceId>) -> BTreeS
     stopped.into_iter().map(name).filter(|name| !running.contains(name)).collect()
 }
 
+/// The enabled primitives among these resources that have failed, and have no healthy instance.
+fn failed_everywhere(seen: &Seen<'_>, among: impl Iterator<Item = ResourceId>) -> Vec<String> {
+    let state = &seen.cluster.state;
+    let failed = among.filter(|id| {
+        matches!(state.resources[*id].variant, Variant::Primitive(_))
+            && state.resource_states[*id].failed
+            && !down::is_disabled(seen, *id)
+    });
+    let names = failed.map(|id| state.resources[id].config_id.clone());
+    names.filter(|name| failures::running(seen, name).is_empty()).collect()
+}
+
 fn notice(text: String, help: String) -> Problem {
     Problem::new(Severity::Notice, text).helped_by(help)
 }
@@ -93,13 +107,25 @@ pub(super) fn add_fencing(seen: &Seen<'_>, overview: &mut Overview) {
         return;
     }
     const WHY: &str = "there is no fence device";
-    let resources = seen.cluster.state.resources.enumerate();
-    let managed = resources.filter(|(_, resource)| resource.meta.managed).map(|(id, _)| id);
-    let waiting = left_down(seen, managed);
+    let managed = || {
+        let resources = seen.cluster.state.resources.enumerate();
+        resources.filter(|(_, resource)| resource.meta.managed).map(|(id, _)| id)
+    };
+    let mut waiting = left_down(seen, managed());
+    // No failure is recovered either.
+    waiting.extend(failed_everywhere(seen, managed()));
+    let wants_watchdogs = status::option(seen.cib, "fencing-watchdog-timeout")
+        .and_then(duration_ms)
+        .is_some_and(|ms| ms != 0);
+    let hint = if wants_watchdogs {
+        "watchdogs only replace one with three controllers or more; "
+    } else {
+        ""
+    };
     let problem = Problem::new(Severity::Error, format!("Nothing will start: {WHY}"))
         .helped_by("lockstep option set fencing-enabled=false")
         .advised(
-            "add one with `lockstep fence create`; or accept that a lost node may damage data:",
+            format!("{hint}add one with `lockstep fence create`; or accept that a lost node may damage data:"),
         );
     let affects = waiting.iter().cloned().collect();
     overview.problems.push(Problem { affects, ..problem });

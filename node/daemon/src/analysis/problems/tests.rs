@@ -9,6 +9,7 @@ const NOW: i64 = 1_777_896_000;
 struct Told<'t> {
     options: &'t str,
     resources: &'t str,
+    device: &'t str,
     constraints: &'t str,
     /// Attributes of n2, and its `node_state`.
     n2: (&'t str, &'t str),
@@ -26,6 +27,7 @@ impl Default for Told<'_> {
         Self {
             options: "",
             resources: WEB,
+            device: POWER,
             constraints: "",
             n2: ("", HERE),
             history: "",
@@ -47,6 +49,7 @@ impl Told<'_> {
         let Self {
             options,
             resources,
+            device,
             constraints,
             n2: (attributes, state),
             history,
@@ -56,7 +59,7 @@ impl Told<'_> {
             r#"<cib validate-with="pacemaker-4.0" have-quorum="1" dc-uuid="1"><configuration>
             <crm_config><cluster_property_set id="o">{options}</cluster_property_set></crm_config>
             <nodes><node id="1" uname="n1"/><node id="2" uname="n2">{attributes}</node></nodes>
-            <resources>{resources}{POWER}</resources><constraints>{constraints}</constraints></configuration>
+            <resources>{resources}{device}</resources><constraints>{constraints}</constraints></configuration>
             <status><node_state id="1" uname="n1" {HERE}><lrm id="1"><lrm_resources>{history}</lrm_resources></lrm>
             </node_state><node_state id="2" uname="n2" {state}><lrm id="2">
             <lrm_resources>{history_of_n2}</lrm_resources></lrm></node_state></status></cib>"#
@@ -156,6 +159,30 @@ fn a_failure_is_told_with_the_agents_words_and_what_helps() {
              log web`, fix the cause, then: lockstep resource cleanup web"
         ]
     );
+}
+
+#[test]
+fn without_a_fence_device_no_failure_is_called_recovered() {
+    let (history, options) = (&failed("start", 1, ""), &pair("fencing-watchdog-timeout", "10s"));
+    let problems = Told { options, device: "", history, ..Told::default() }.problems(&[]);
+    let [problem] = &problems[..] else { panic!("{problems:#?}") };
+    assert_eq!(problem.affects, ["web"]);
+    assert!(problem.help.as_ref().is_some_and(|it| it.contains("three controllers")));
+}
+
+#[test]
+fn a_blocked_instance_is_named_before_later_failures_and_with_the_shutdown_that_it_holds_up() {
+    let blocks = r#"><operations><op id="s" name="stop" interval="0" on-fail="block"/></operations></primitive>"#;
+    let resources = &format!(r#"<clone id="c">{}</clone>"#, WEB.replace("/>", blocks));
+    let history = &failed("start", 1, "").replace(&(NOW - 10).to_string(), &NOW.to_string());
+    let shutdown = pair("shutdown", "1");
+    let history_of_n2 = &failed("stop", 1, "busy");
+    let leaving = format!(r#"<instance_attributes id="a">{shutdown}</instance_attributes>"#);
+    let told = Told { resources, history, history_of_n2, n2: (&leaving, HERE), ..Told::default() };
+    let lines = told.lines(&[]);
+    let expected = "Error: web could not be stopped on n2, and is left alone until that is cleaned up: busy; the \
+                    shutdown of n2 waits for it";
+    assert!(lines.iter().any(|line| line.starts_with(expected)), "{lines:#?}");
 }
 
 #[test]

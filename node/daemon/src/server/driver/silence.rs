@@ -116,11 +116,18 @@ impl CoreHandle {
             let is_unreached = !members.voters.contains(id) && silent.contains_key(id);
             QuorumDevice { node: node.clone(), address, is_unreached }
         });
-        let silent = silent.into_iter().filter(|(id, _)| members.voters.contains(id));
+        let (silent, learners): (Vec<_>, Vec<_>) =
+            silent.into_iter().partition(|(id, _)| members.voters.contains(id));
         let name = |id| members.names.get(&id).cloned().unwrap_or_default();
         let controllers = members.names.values().cloned().collect();
-        let mut voters =
-            Voters { count: members.voters.len(), device, controllers, ..Voters::default() };
+        let silent_learners = learners.into_iter().map(|(id, _)| name(id)).collect();
+        let mut voters = Voters {
+            count: members.voters.len(),
+            device,
+            controllers,
+            silent_learners,
+            ..Voters::default()
+        };
         for (id, Silent { since, error }) in silent {
             voters.silent.insert(name(id), since);
             // A controller that refuses a connection can be reached, and its reason is a problem of its own.
