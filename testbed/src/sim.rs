@@ -57,6 +57,7 @@ mod storage_fencing;
 mod supplies;
 mod tenures;
 mod trace;
+mod twins;
 mod upgrade;
 mod variants;
 mod watchdog;

@@ -38,8 +38,7 @@ pub(super) struct Aftermath {
 }
 
 enum Stage {
-    /// A date is about to change the plan, for example the expiry of a failure, or a fence device is about to
-    /// act. The damage would be blamed for that.
+    /// A date is about to change the plan, for example the expiry of a failure. The damage would be blamed for that.
     Waiting {
         until_us: u64,
     },
@@ -81,7 +80,7 @@ impl World {
             return;
         }
         self.phase = Phase::Aftermath;
-        if self.awaits_date() || self.is_device_late() {
+        if self.awaits_date() {
             return self
                 .enter(Stage::Waiting { until_us: self.now + 2 * NEAR_S as u64 * 1_000_000 });
         }
@@ -113,10 +112,7 @@ impl World {
         let Some(aftermath) = &self.aftermath else { return };
         match &aftermath.stage {
             Stage::Waiting { until_us }
-                if self.now < *until_us
-                    && (self.awaits_date()
-                        || self.is_device_late()
-                        || self.unsettled().is_some()) => {}
+                if self.now < *until_us && (self.awaits_date() || self.unsettled().is_some()) => {}
             Stage::Waiting { .. } => self.begin_damage(),
             Stage::Damaged { until_us, .. } if self.now < *until_us => {}
             &Stage::Damaged { was_promised, .. } if self.has_unchecked_machine() => {

@@ -114,8 +114,12 @@ pub(super) struct Configuration {
     pub(super) has_second_level: bool,
     /// Whether monitors have an `on-fail`, and clones that run everywhere only require a quorum.
     pub(super) has_reactions: bool,
+    /// Whether a failed stop blocks its resource, instead of having its node fenced.
+    pub(super) blocks_stops: bool,
     /// The node that takes part through a connection resource.
     pub(super) remote: Option<String>,
+    /// The machine that only votes.
+    pub(super) witness: Option<String>,
     /// Whether each node has two plugs.
     pub(super) double_supplies: bool,
     /// Whether fence devices take a machine's storage instead of its power.
@@ -156,7 +160,9 @@ impl Configuration {
             variant: None,
             has_second_level: false,
             has_reactions: false,
+            blocks_stops: false,
             remote: None,
+            witness: None,
             double_supplies: false,
             fences_storage: false,
             added_disks: 0,
@@ -331,7 +337,8 @@ impl Configuration {
         }
         xml.push_str("</cluster_property_set></crm_config><nodes>");
         for (number, node) in (1..).zip(&self.nodes).filter(|(_, node)| {
-            !self.removed.contains(*node) && self.remote.as_ref() != Some(*node)
+            !self.removed.contains(*node)
+                && ![&self.remote, &self.witness].iter().any(|it| it.as_ref() == Some(*node))
         }) {
             if self.node_in_maintenance.as_ref() == Some(node) {
                 let _ = write!(xml, r#"<node id="{number}" uname="{node}">{MAINTENANCE}</node>"#);
@@ -570,9 +577,11 @@ impl Resource {
         }
         for task in ["start", "stop", "promote", "demote"] {
             if stateful || !task.ends_with("mote") {
+                let blocks = all.blocks_stops && task == "stop";
+                let on_fail = if blocks { r#" on-fail="block""# } else { "" };
                 let _ = write!(
                     xml,
-                    r#"<op id="{id}-{task}" name="{task}" interval="0" timeout="{ACTION_TIMEOUT_S}s"/>"#
+                    r#"<op id="{id}-{task}" name="{task}" interval="0" timeout="{ACTION_TIMEOUT_S}s"{on_fail}/>"#
                 );
             }
         }

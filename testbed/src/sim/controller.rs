@@ -9,6 +9,7 @@ mod writes;
 
 use std::collections::{BTreeMap, VecDeque};
 
+use lockstep_consensus::group::Input::Witness;
 use lockstep_consensus::group::{Group, GroupConfig, Persist};
 use lockstep_consensus::log::{Identity, LogStore, StoreError};
 use lockstep_consensus::types::RoleChange;
@@ -154,7 +155,12 @@ impl World {
         let policy = super::policy::of(self.bug, machine, &clock, self.plans.clone());
         let name = &self.machines[machine].name;
         let core = Controller::new(settings, self.with_decisions(machine, policy));
-        let core = core.on_node(name, self.scenario.without_quorum);
+        let is_witness = self.is_witness(machine);
+        let core = if is_witness {
+            core.on_machine(name)
+        } else {
+            core.on_node(name, self.scenario.without_quorum)
+        };
         let core = core.on_host(self.machines[machine].host());
         let core = core.with_tenancy(self.machines[machine].tenancy.as_ref());
         let core = self.with_version(machine, core);
@@ -194,7 +200,7 @@ impl World {
             self.after(wait, Event::Dial(process, other));
         }
         self.peers_connect(machine);
-        self.step_group(machine, Vec::new());
+        self.step_group(machine, Vec::from_iter(is_witness.then_some(Witness(true))));
     }
 
     /// Holds back all inputs of a controller's core for this many microseconds.

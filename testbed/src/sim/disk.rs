@@ -68,6 +68,18 @@ impl Disk {
         Self { inner: MemoryFolder::new(), flaw, is_read_only: ReadOnly::default() }
     }
 
+    /// Another disk with the files that this one has now.
+    pub(super) fn copy(&self) -> Self {
+        let mut inner = MemoryFolder::new();
+        let copied = self.inner.list_now().iter().try_for_each(|name| {
+            let mut file = inner.create(name)?;
+            file.write_at(0, &self.inner.read_now(name))?;
+            file.sync()
+        });
+        copied.and_then(|()| inner.sync()).expect("a new folder has no faults");
+        Self { inner, flaw: self.flaw, is_read_only: ReadOnly::default() }
+    }
+
     /// The machine loses its power.
     pub(super) fn lose_power(&mut self, random: &mut Random) {
         self.inner = self.inner.crash(random);

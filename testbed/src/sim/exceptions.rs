@@ -15,8 +15,6 @@ enum Reason {
     OlderVersion,
     /// The manual names it as a limit of the product.
     Limit,
-    /// The simulator could check more.
-    Gap,
 }
 
 impl Reason {
@@ -27,12 +25,11 @@ impl Reason {
             Self::AskedFor => "asked for",
             Self::OlderVersion => "the older version",
             Self::Limit => "a limit",
-            Self::Gap => "a gap",
         }
     }
 }
 
-use Reason::{AskedFor, Gap, Limit, NotYetKnown, OlderVersion, Unknowable};
+use Reason::{AskedFor, Limit, NotYetKnown, OlderVersion, Unknowable};
 
 /// Each exception with its reason, its file, and a name in that file.
 const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
@@ -79,7 +76,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "is_unrecorded",
     ),
     (
-        "A fence device may act late on an order that it already has. The aftermath begins after that.",
+        "A fence device may act late on an order that it already has. The faults are over after that.",
         Unknowable,
         "agents.rs",
         "is_device_late",
@@ -194,10 +191,10 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "end_late_maintenance",
     ),
     (
-        "No node fences itself, so an operator cleans up a failed stop on a cluster's only node.",
+        "An operator cleans up a failed stop on a cluster's only node, without fencing, or with `on-fail=block`.",
         Limit,
         "check/settled.rs",
-        "help_last_node",
+        "clean_up_failed_stops",
     ),
     (
         "A fencing that has failed `fencing-max-attempts` times waits for the next event.",
@@ -317,16 +314,16 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "UNPLANNED",
     ),
     (
-        "No namesake runs beside the executor of its original. Controllers only get one with fence devices.",
-        Gap,
+        "Where no fencing can end a namesake's wait, an operator confirms that the first machine is off.",
+        Unknowable,
         "namesakes.rs",
-        "is_possible",
+        "confirm_predecessors",
     ),
     (
-        "Nothing has to name a half-broken machine that does not vote, or was fenced meanwhile.",
-        Gap,
+        "A witness does not lead, so a broken path between the two nodes beside it may get one fenced.",
+        Limit,
         "aftermath/half_broken.rs",
-        "before.voters",
+        "is_witness",
     ),
 ];
 

@@ -58,7 +58,7 @@ pub(super) struct ExecutorProcess {
 
 impl World {
     pub(super) fn start_executor(&mut self, machine: MachineId) {
-        if self.greys.has(Grey::NoExecutor(machine)) {
+        if self.greys.has(Grey::NoExecutor(machine)) || self.is_witness(machine) {
             return;
         }
         let state = &self.machines[machine];

@@ -450,6 +450,7 @@ impl World {
         self.phase = Phase::Healed { until };
         self.damage.clocks_right_us = self.now;
         self.end_all_greys();
+        self.scrap_twin();
         self.network.heal();
         self.no_fencing_until = 0;
         self.configure_last();

@@ -156,6 +156,7 @@ impl World {
             2 => Grey::BrokenPath(machine, (machine + 1 + below(controllers - 1)) % controllers),
             3 => Grey::SmallPackets(machine),
             4 => Grey::Lossy(machine),
+            _ if self.is_witness(machine) => Grey::ReadOnly(machine),
             _ => Grey::NoExecutor(machine),
         }
     }

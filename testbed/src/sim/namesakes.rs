@@ -1,7 +1,10 @@
 //! Machines that take the name of a node which is cut off and keeps running.
 //!
 //! The newcomer is a new installation of a worker, or a copy of any node's disk. It gets the node's address. The fence
-//! device of that name still switches the first machine.
+//! device of that name still switches the first machine, and so does that machine's own watchdog.
+
+use lockstep_node::cluster::command::Command;
+use lockstep_node::controller::Exclusion;
 
 use super::disk::Disk;
 use super::world::{Event, MachineId, World, note};
@@ -10,8 +13,7 @@ impl World {
     pub(super) fn replace_machine(&mut self, machine: MachineId) {
         let state = &self.machines[machine];
         let is_worker = machine >= self.scenario.controllers;
-        let is_possible = (is_worker
-            || self.has_fence_devices() && self.has_named_machine(machine))
+        let is_possible = (is_worker || self.has_named_machine(machine))
             && state.executor.is_some()
             && state.on_predecessor.is_empty()
             && self.configuration.is_fenced()
@@ -19,16 +21,53 @@ impl World {
         if !is_possible {
             return;
         }
+        if let Some(at) = state.watchdog.reset_at().filter(|_| !self.has_fence_devices()) {
+            self.after(at.saturating_sub(self.now), Event::PredecessorResets(machine));
+        }
+        let running = self.machines[machine].services.clone();
         self.power_off(machine);
         let is_copy = self.random.per_mille(500) || !is_worker;
         note!(self, "another machine is called n{}; it is a copy: {is_copy}", machine + 1);
         let state = &mut self.machines[machine];
-        state.on_predecessor = std::mem::take(&mut state.died_with);
+        let goes_on = state.died_with.extract_if(.., |name, _| running.contains_key(name));
+        state.on_predecessor = goes_on.collect();
         state.hardware += 1;
         if !is_copy {
             (state.journal_disk, state.tenancy) = (Disk::for_journal(self.bug), None);
         }
         self.after_about(1_000_000, Event::PowerOn(machine));
+    }
+
+    pub(super) fn reset_predecessor(&mut self, machine: MachineId) {
+        note!(self, "the watchdog resets the earlier n{}", machine + 1);
+        self.machines[machine].on_predecessor.clear();
+    }
+
+    /// Where no fencing can end a namesake's wait, an operator switches the first machine off, and confirms that.
+    pub(super) fn confirm_predecessors(&mut self) {
+        let Some(leader) = self.leader() else { return };
+        let Some(own) = &self.machines[leader].controller else { return };
+        let cluster = own.core.cluster();
+        let cannot_be_fenced = |node: &str| {
+            let latest = cluster.fencings().iter().rfind(|fencing| fencing.target == node);
+            let has_no_watchdog = latest.is_some_and(|fencing| !fencing.succeeded)
+                || cluster.life(node).is_some_and(|life| !life.phase.is_open())
+                || own.group.members().voters.len() < 3;
+            cluster.nodes().values().all(|record| !record.online)
+                || !self.has_fence_devices() && has_no_watchdog
+        };
+        let mut excluded = own.core.exclusions().into_iter();
+        let found =
+            excluded.find(|(node, why)| *why == Exclusion::NameIsTaken && cannot_be_fenced(node));
+        let Some((machine, node)) =
+            found.and_then(|(node, _)| Some((self.machine_of(&node)?, node)))
+        else {
+            return;
+        };
+        note!(self, "OPERATOR: confirms that the earlier {node} is off");
+        self.machines[machine].on_predecessor.clear();
+        self.machines[machine].died_with.clear();
+        self.submit(leader, Command::ConfirmFenced { node });
     }
 
     /// Whether the log knows the identity of a node's machine. The older program does not tell it.

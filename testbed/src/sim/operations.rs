@@ -271,6 +271,9 @@ impl World {
         let change = self.client.changes.remove(&number);
         self.summary.acknowledged += 1;
         note!(self, "acknowledged: change {number}, {outcome:?}");
+        if matches!(outcome, Err(Refusal::MayBeRenamed { .. })) && self.is_over() {
+            self.manage_all();
+        }
         if let (Some(change), Some(process), Ok(())) = (change, process, outcome) {
             self.check_accepted(process.machine, &change.command);
         }
@@ -359,12 +362,14 @@ impl World {
     pub(super) fn confirm_down(&mut self, machine: MachineId) {
         let node = self.machines[machine].name.clone();
         note!(self, "{node} is unplugged");
-        self.power_off(machine);
-        let plug = &mut self.machines[machine].unplugged_until;
-        *plug = (*plug).max(self.now + 2 * PATIENCE_US);
-        self.machines[machine].died_with.clear();
-        self.machines[machine].on_predecessor.clear();
-        self.after(1_000, Event::PowerOn(machine));
+        for machine in self.with_twin(machine) {
+            self.power_off(machine);
+            let state = &mut self.machines[machine];
+            state.unplugged_until = state.unplugged_until.max(self.now + 2 * PATIENCE_US);
+            state.died_with.clear();
+            state.on_predecessor.clear();
+            self.after(1_000, Event::PowerOn(machine));
+        }
         let wait = self.random.below(5_000_000);
         let change = self.want(Command::ConfirmFenced { node }, false);
         self.after(wait, Event::ClientAgain(change));

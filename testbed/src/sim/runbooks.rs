@@ -211,8 +211,10 @@ impl World {
             let node = self.machines[target].name.clone();
             note!(self, "controller {} is told that {node} is down", asked + 1);
             // The plug stays out for as long as the confirmation holds.
-            let plug = &mut self.machines[target].unplugged_until;
-            *plug = (*plug).max(self.now + CONFIRMATION_MS * 1_100);
+            for machine in self.with_twin(target) {
+                let plug = &mut self.machines[machine].unplugged_until;
+                *plug = (*plug).max(self.now + CONFIRMATION_MS * 1_100);
+            }
             self.core_hears(asked, Input::ByHand(ByHand::IsDown { node }));
         }
     }

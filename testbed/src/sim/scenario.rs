@@ -105,6 +105,11 @@ impl Scenario {
         scenario
     }
 
+    /// The number of machines with a name of their own.
+    pub(super) fn machines(&self) -> usize {
+        self.controllers + self.workers
+    }
+
     pub(super) fn of(random: &mut Random) -> Self {
         let profile = match random.below(400) {
             0 => Profile::Large,

@@ -85,6 +85,10 @@ impl World {
                 None => drop(known.voters.silent.insert(self.machines[other].name.clone(), 0)),
             }
         }
+        let members = controller.group.members();
+        let learners = members.learners.iter().map(|id| *id as MachineId - 1);
+        let silent = learners.filter(|at| self.machines[*at].controller.is_none());
+        known.voters.silent_learners = silent.map(|at| self.machines[at].name.clone()).collect();
         Some(known)
     }
 

@@ -2,9 +2,10 @@
 
 use lockstep_consensus::random::Random;
 
+use super::Simulation;
 use super::faults::FAULTS;
 use super::mode::{Faults, Fencing, Operator, Setup, Size};
-use super::scenario::Scenario;
+use super::scenario::{Profile, Scenario};
 
 /// Runs with each variant, per thousand of those that can have it.
 const SHARE: u64 = 150;
@@ -19,13 +20,28 @@ pub(super) enum Variant {
     Unfenced,
     /// Machines reset themselves, except for workers. An operator confirms those.
     UnguardedWorkers,
+    /// The last of the first voters is a witness.
+    Witness,
+    /// A copy of the first worker runs beside it.
+    Twins,
 }
 
 impl Variant {
     /// Draws the variant of a seed, and adapts its scenario.
-    pub(super) fn of(seed: u64, setup: Setup, scenario: &mut Scenario) -> Option<Self> {
-        let mut random = Random::new(seed ^ 0x7a41_a275);
-        let all = [Self::Remote, Self::Levels, Self::Unfenced, Self::UnguardedWorkers];
+    pub(super) fn of(
+        simulation: &Simulation,
+        setup: Setup,
+        scenario: &mut Scenario,
+    ) -> Option<Self> {
+        let mut random = Random::new(simulation.seed ^ 0x7a41_a275);
+        let all = [
+            Self::Remote,
+            Self::Levels,
+            Self::Unfenced,
+            Self::UnguardedWorkers,
+            Self::Witness,
+            Self::Twins,
+        ];
         let at = random.below(1_000) / SHARE;
         let variant = *all.get(at as usize)?;
         let has_devices = setup.fencing == Fencing::Devices;
@@ -39,11 +55,19 @@ impl Variant {
                     && (size, faults, operator) == (Size::Odd, Faults::Random, Operator::Everyday)
             }
             Self::UnguardedWorkers => !has_devices && setup.faults != Faults::Harmless,
+            Self::Witness => simulation.mode.is_mixed() && setup.size == Size::Odd,
+            Self::Twins => {
+                simulation.mode.is_mixed()
+                    && has_devices
+                    && scenario.workers > 0
+                    && scenario.profile == Profile::Mixed
+                    && setup.faults != Faults::Harmless
+            }
         };
         match fits.then_some(variant)? {
             Self::Unfenced => spare_running_machines(scenario),
             Self::UnguardedWorkers => scenario.workers = 1 + random.below(2) as usize,
-            Self::Remote | Self::Levels => {}
+            Self::Remote | Self::Levels | Self::Witness | Self::Twins => {}
         }
         Some(variant)
     }

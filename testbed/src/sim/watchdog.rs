@@ -40,6 +40,11 @@ impl Timer {
         Self { reset_at: None, timeout_ms: if is_fixed { FIXED_MS } else { DEFAULT_MS }, is_fixed }
     }
 
+    /// The time at which it resets the machine, if it runs.
+    pub(super) fn reset_at(&self) -> Option<u64> {
+        self.reset_at
+    }
+
     pub(super) fn stop(&mut self) {
         self.reset_at = None;
     }
@@ -129,6 +134,9 @@ impl World {
         machine: MachineId,
         act: impl FnOnce(&mut SelfFencing, &Controller) -> Result<T, String>,
     ) -> T {
+        if self.is_witness(machine) {
+            return T::default();
+        }
         let is_missing = self.lacks_watchdog(machine) || self.is_watchdog_busy(machine);
         let Some(own) = self.controller(machine) else { return T::default() };
         own.self_fencing.hardware().0.is_missing = is_missing;

@@ -34,6 +34,7 @@ use super::scenario::{Profile, Scenario};
 use super::shared_disks::SharedDisks;
 use super::situations::Situations;
 use super::trace::Trace;
+use super::twins::Twins;
 use super::upgrade::{Program, Upgrade};
 use super::variants::Variant;
 use super::watchdog::Timer;
@@ -48,6 +49,8 @@ pub(super) type MachineId = usize;
 
 /// Raft's unit of time.
 pub(super) const TICK_US: u64 = 20_000;
+/// A time that no run reaches.
+pub(super) const FOREVER_US: u64 = u64::MAX / 4;
 /// Time between two ticks of a controller's core, in microseconds.
 const CORE_TICK_US: u64 = 100_000;
 /// Time between two looks at the connections, in microseconds.
@@ -63,6 +66,8 @@ const SKIPS_PROBES: u64 = 150;
 const PROBES_SET_SCORES: u64 = 700;
 /// Runs of the mixed mode in which resources have `on-fail` and `requires`, per thousand.
 const REACTIONS: u64 = 150;
+/// Runs of the mixed mode in which failed stops have `on-fail=block`, per thousand.
+const BLOCKS: u64 = 100;
 /// Runs with a fencing level that have a second one, per thousand.
 const SECOND_LEVEL: u64 = 500;
 
@@ -131,6 +136,7 @@ pub(super) struct World {
     pub(super) no_fencing_until: u64,
     /// A machine that no fence device can switch, even after the end of the run.
     pub(super) broken_plug: Option<MachineId>,
+    pub(super) twins: Option<Twins>,
     pub(super) upgrade: Option<Upgrade>,
     pub(super) overtaking: Option<Overtaking>,
     pub(super) failed_syncs: Option<FailedSyncs>,
@@ -180,13 +186,13 @@ impl World {
         // A watchdog resets a machine whose controller is too old to start.
         let may_upgrade = setup.faults != Faults::Harmless || setup.fencing == Fencing::Devices;
         let upgrade = Upgrade::of(simulation.seed).filter(|_| may_upgrade);
-        let variant = Variant::of(simulation.seed, setup, &mut scenario);
+        let variant = Variant::of(simulation, setup, &mut scenario);
         let is_unfenced = variant == Some(Variant::Unfenced);
         let has_runbooks = setup.operator == Operator::Runbooks;
         let runbooks = has_runbooks.then(|| Runbooks::new(simulation.seed, &mut scenario));
         let is_aimed = setup.faults == Faults::Aimed;
         let mut clocks = random.fork();
-        let count = scenario.controllers + scenario.workers;
+        let count = scenario.machines();
         let mut machines: Vec<Machine> = (1..=count)
             .map(|number| {
                 let clock = MachineClock {
@@ -204,6 +210,12 @@ impl World {
             .iter()
             .map(|machine| machine.name.clone())
             .collect();
+        let twins = (variant == Some(Variant::Twins)).then(|| Twins::of(&scenario));
+        if let Some(Machine { name, clock, watchdog, .. }) = twins.map(|it| &machines[it.original])
+        {
+            let copy = Machine::new(name.clone(), *clock, *watchdog, simulation.bug);
+            machines.push(Machine { unplugged_until: FOREVER_US, ..copy });
+        }
         let quiet = scenario.profile == Profile::ControlPlane;
         let mut configuration = Configuration::new(&mut random.fork(), nodes, !quiet);
         configuration.newcomers = newcomers(&scenario);
@@ -213,17 +225,22 @@ impl World {
         configuration.variant = variant;
         configuration.remote =
             (variant == Some(Variant::Remote)).then(|| machines[scenario.controllers].name.clone());
+        configuration.witness =
+            (variant == Some(Variant::Witness)).then(|| machines[scenario.voters - 1].name.clone());
         let has_levels = variant == Some(Variant::Levels);
         let draws = |salt: u64, share| Random::new(simulation.seed ^ salt).per_mille(share);
         let probes_set_scores =
             scenario.profile != Profile::ControlPlane && draws(0x05c0_4e50, PROBES_SET_SCORES);
         configuration.has_second_level = has_levels && draws(0x2e7e_1000, SECOND_LEVEL);
         configuration.has_reactions = simulation.mode.is_mixed() && draws(0x04fa_1100, REACTIONS);
+        configuration.blocks_stops = simulation.mode.is_mixed() && draws(0x0b10_c500, BLOCKS);
         configuration.double_supplies = has_levels || supplies::are_double(simulation.seed);
         // The older level would unfence a node that still runs its services, and relies on probes after any restart.
         if upgrade.is_none() {
-            configuration.fences_storage =
-                !has_levels && !is_unfenced && storage_fencing::is_used(simulation.seed, setup);
+            configuration.fences_storage = !has_levels
+                && !is_unfenced
+                && twins.is_none()
+                && storage_fencing::is_used(simulation.seed, setup);
             configuration.skips_probes = draws(0xd15c, SKIPS_PROBES);
         }
         configuration.watchdogs = setup.fencing == Fencing::Watchdogs;
@@ -267,6 +284,7 @@ impl World {
             agents_have_favourites: true,
             probes_set_scores,
             checks,
+            twins,
             upgrade,
             overtaking: Overtaking::of(simulation.seed),
             failed_syncs: FailedSyncs::of(simulation.seed),
@@ -283,8 +301,8 @@ impl World {
     pub(super) fn run(&mut self) -> Result<(), Finding> {
         note!(self, "{:?}, {:?}, {:?}", self.setup, self.configuration.variant, self.scenario);
         self.plan_grey_fault();
-        let (count, newcomers) = (self.machines.len(), newcomers(&self.scenario));
-        for machine in 0..self.machines.len() {
+        let (count, newcomers) = (self.scenario.machines(), newcomers(&self.scenario));
+        for machine in 0..count {
             let most = if machine < count - newcomers { 1_500_000 } else { 15_000_000 };
             let wait = self.random.below(most);
             self.after(wait, Event::PowerOn(machine));
@@ -339,6 +357,7 @@ impl World {
         self.phase = Phase::Trouble;
         self.begin_upgrade();
         self.plan_overtaking();
+        self.plan_twin();
         self.plan_failed_sync();
         self.plan_strike();
         if self.ambushes.is_some() {
@@ -414,6 +433,17 @@ impl World {
 
     pub(super) fn machine_of(&self, name: &str) -> Option<MachineId> {
         let number: usize = name.strip_prefix('n')?.parse().ok()?;
-        (1..=self.machines.len()).contains(&number).then(|| number - 1)
+        let machine = (1..=self.scenario.machines()).contains(&number).then(|| number - 1)?;
+        Some(self.twins.map_or(machine, |twins| twins.tenant_for(machine)))
+    }
+
+    pub(super) fn is_witness(&self, machine: MachineId) -> bool {
+        self.configuration.witness.as_ref() == Some(&self.machines[machine].name)
+    }
+
+    /// The machines that the cluster's nodes stand for, with their places.
+    pub(super) fn nodes(&self) -> impl Iterator<Item = (MachineId, &Machine)> {
+        let all = self.machines.iter().enumerate();
+        all.filter(|(at, it)| self.machine_of(&it.name) == Some(*at) && !self.is_witness(*at))
     }
 }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use lockstep_node::problems::Problem;
+
 use super::super::check::STATUS_RULE;
 use super::super::grey::Grey;
 use super::super::members::Membership;
@@ -29,7 +31,7 @@ impl World {
             let machine = &self.machines[*at];
             machine.membership == Membership::Member
                 && machine.controller.is_some()
-                && machine.executor.is_some()
+                && (machine.executor.is_some() || self.is_witness(*at))
         };
         let before = Before {
             services: self.machines.iter().map(|machine| machine.services.clone()).collect(),
@@ -58,30 +60,33 @@ impl World {
             Grey::Lossy(machine) => ("keeps dropping out", vec![machine]),
             Grey::NoExecutor(machine) => ("does not start", vec![machine]),
         };
-        if !machines.iter().all(|machine| before.voters.contains(machine)) {
-            return;
-        }
         // It takes a third controller to tell a broken path from a dead machine, and two to blame a machine.
         let needs_third = matches!(grey, Grey::BrokenPath(..) | Grey::Lossy(_));
-        if needs_third && before.voters.len() < 3 {
+        let needs_second = matches!(grey, Grey::ClosedPort(_) | Grey::SmallPackets(_));
+        if before.voters.len() <= usize::from(needs_second) + 2 * usize::from(needs_third) {
             return;
         }
-        self.check_mildest_cure(grey, &before);
-        // A machine that has been fenced meanwhile is another problem.
-        if machines
-            .iter()
-            .any(|at| !self.machines[*at].on || self.machines[*at].boots != before.boots[*at])
-        {
+        let all_voted = machines.iter().all(|machine| before.voters.contains(machine));
+        if all_voted {
+            self.check_mildest_cure(grey, &before);
+        }
+        let is_steady =
+            |at: &MachineId| self.machines[*at].on && self.machines[*at].boots == before.boots[*at];
+        // The reports of a voter show the cause. Of other members, only the effect may show.
+        let has_cause = all_voted && machines.iter().all(is_steady);
+        let members =
+            machines.iter().filter(|at| self.machines[**at].membership == Membership::Member);
+        let names = Vec::from_iter(members.map(|at| self.machines[*at].name.clone()));
+        if names.is_empty() || matches!(grey, Grey::BrokenPath(..)) && names.len() < 2 {
             return;
         }
-        for at in before
-            .voters
-            .into_iter()
-            .filter(|at| self.machines[*at].boots == before.boots[*at])
-            .collect::<Vec<_>>()
-        {
+        let is_named = |problem: &Problem| {
+            problem.text.contains(cause)
+                || !has_cause && names.iter().any(|name| problem.text.contains(name))
+        };
+        for at in Vec::from_iter(before.voters.iter().copied().filter(is_steady)) {
             let Some((_, status)) = self.quick_status(at) else { continue };
-            if !status.problems.iter().any(|problem| problem.text.contains(cause)) {
+            if !status.problems.iter().any(is_named) {
                 for problem in &status.problems {
                     note!(self, "controller {} says: {}", at + 1, problem.text);
                 }
@@ -97,7 +102,11 @@ impl World {
     /// that cannot decide.
     fn check_mildest_cure(&mut self, grey: Grey, before: &Before) {
         let is_harmless = match grey {
-            Grey::BrokenPath(..) | Grey::ClosedPort(_) => true,
+            // A witness does not lead, so a third node has to.
+            Grey::BrokenPath(..) => {
+                before.voters.iter().filter(|at| !self.is_witness(**at)).count() > 2
+            }
+            Grey::ClosedPort(_) => true,
             Grey::ReadOnly(_) => self.has_fence_devices() && before.voters.len() > 2,
             Grey::Frozen { .. } => self.has_fence_devices(),
             _ => false,

@@ -28,11 +28,11 @@ pub(crate) struct LifeChecks {
 impl World {
     /// Compares the tenures that have just ended with their machines, when the first controller applies an entry.
     pub(crate) fn check_lives(&mut self, by: MachineId, index: u64) {
-        let Some(controller) =
-            self.machines[by].controller.as_ref().filter(|_| index > self.checks.lives.index)
-        else {
+        if index <= self.checks.lives.index {
             return;
-        };
+        }
+        self.follow_twins(by);
+        let Some(controller) = &self.machines[by].controller else { return };
         self.checks.lives.index = index;
         let ended = self.machines.iter().enumerate().filter_map(|(machine, state)| {
             let life =

@@ -13,6 +13,7 @@ use lockstep_node::cluster::policy::Policy;
 use lockstep_node::cluster::status;
 use lockstep_node::cluster::transition::Transition;
 use lockstep_node::cluster::view;
+use lockstep_node::controller::Exclusion;
 use lockstep_node::policy::Engine;
 
 use super::super::runbooks::Unit;
@@ -55,7 +56,8 @@ impl World {
             Phase::Healed { .. } => {
                 self.let_held_nodes_in();
                 self.end_late_maintenance();
-                self.help_last_node();
+                self.clean_up_failed_stops();
+                self.confirm_predecessors();
                 self.upgrade_forgotten_remote();
                 if self.unsettled().is_some() {
                     if self.is_overdue() {
@@ -79,31 +81,51 @@ impl World {
         let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
         let Some(cluster) = leader.map(|leader| leader.core.cluster()) else { return };
         let is_removing = cluster.nodes().keys().any(|node| cluster.is_removed(node));
-        let mut excluded =
-            leader.into_iter().flat_map(|leader| leader.core.exclusions().into_keys());
-        let may_be_copy = excluded
-            .any(|node| self.machine_of(&node).is_some_and(|at| !self.has_named_machine(at)));
+        let mut excluded = leader.into_iter().flat_map(|leader| leader.core.exclusions());
+        let may_be_copy = excluded.any(|(node, why)| {
+            why == Exclusion::NameIsTaken
+                && self.machine_of(&node).is_some_and(|at| !self.has_named_machine(at))
+        });
         if (is_removing || may_be_copy)
             && let Some(command) = managing_all(cluster)
         {
             // An unmanaged service holds up the removal and the fencing of its node, and the deletion of its connection.
             self.submit_soon(command);
-        } else if !self.waits_for_change() && maintenances(cluster.cib()).next().is_some() {
+        } else if !self.waits_for_change() && exemptions(cluster.cib()).next().is_some() {
             self.configure_last();
         }
     }
 
-    /// No other node can fence the last one. Its operator cleans up the failure, if the status says so.
-    fn help_last_node(&mut self) {
+    /// Lets the cluster stop a service that another resource might take over, as the refusal of that change advises.
+    pub(in crate::sim) fn manage_all(&mut self) {
+        let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
+        if let Some(command) = leader.and_then(|leader| managing_all(leader.core.cluster())) {
+            self.submit_soon(command);
+        }
+    }
+
+    /// No fencing follows a failed stop on the only node, without fencing, or with `on-fail=block`. An operator cleans it
+    /// up, if the status says so.
+    fn clean_up_failed_stops(&mut self) {
         let Some(leader) = self.leader() else { return };
         let Some(controller) = &self.machines[leader].controller else { return };
         let cluster = controller.core.cluster();
-        let mut nodes = self.machines.iter().filter(|machine| !cluster.is_removed(&machine.name));
-        let (Some(last), None) = (nodes.next(), nodes.next()) else { return };
-        let remedy = format!("lockstep resource cleanup --node {}", last.name);
+        let is_alone = self.nodes().filter(|(_, it)| !cluster.is_removed(&it.name)).count() == 1;
+        let is_asked_for = self.configuration.blocks_stops || !self.configuration.is_fenced();
+        if !(is_alone || is_asked_for && has_failed_stop(cluster.cib())) {
+            return;
+        }
         let problems = self.quick_status(leader).map(|(_, it)| it.problems).unwrap_or_default();
-        if problems.iter().any(|problem| problem.command.as_ref() == Some(&remedy)) {
-            let what = Cleanup { node: Some(last.name.clone()), ..Cleanup::default() };
+        for command in problems.into_iter().filter_map(|problem| problem.command) {
+            let what = match command.split(' ').collect::<Vec<_>>()[..] {
+                ["lockstep", "resource", "cleanup", "--node", node] if is_alone => {
+                    Cleanup { node: Some(node.into()), ..Cleanup::default() }
+                }
+                ["lockstep", "resource", "cleanup", id, ..] if is_asked_for => {
+                    Cleanup { resource: Some(id.into()), ..Cleanup::default() }
+                }
+                _ => continue,
+            };
             self.submit_soon(Command::Cleanup { what });
         }
     }
@@ -170,6 +192,9 @@ impl World {
         if self.is_monitor_doomed() && matches!(self.phase, Phase::Healed { .. }) {
             return Some("a fault of a monitor has not ended".into());
         }
+        if self.is_device_late() && self.is_over() {
+            return Some("a fence device has yet to act".into());
+        }
         if self.has_disk_fault() {
             return Some("a fault of a shared disk or a watchdog has not ended".into());
         }
@@ -178,6 +203,10 @@ impl World {
         }
         if let Some(machine) = self.machines.iter().find(|machine| machine.unit != Unit::Running) {
             return Some(format!("{} is {:?}", machine.name, machine.unit));
+        }
+        let mut stopping = self.machines.iter().filter_map(|machine| machine.stopping_worker);
+        if let Some(worker) = stopping.find(|worker| self.lives(*worker)) {
+            return Some(format!("worker n{} is stopping", worker.machine + 1));
         }
         let Some(leader) = self.leader() else {
             return Some("there is no leader".into());
@@ -209,7 +238,7 @@ impl World {
         if !core.is_in_charge() || !cluster.is_configured() {
             return Some("the leader is not in charge".into());
         }
-        for (number, machine) in (1..).zip(&self.machines) {
+        for (number, machine) in self.nodes().map(|(at, machine)| (at + 1, machine)) {
             let record = cluster.nodes().get(&machine.name);
             let here = machine.executor.is_some() && core.is_connected(&machine.name);
             let online = here && record.is_some_and(|record| record.online);
@@ -321,7 +350,7 @@ impl World {
             {
                 continue;
             }
-            for machine in &self.machines {
+            for (_, machine) in self.nodes() {
                 // On a node that is lost, what ran there counts as running until it is fenced.
                 let node = core.cluster().nodes().get(&machine.name);
                 let is_lost = node.is_some_and(|node| !node.online);
@@ -404,6 +433,13 @@ fn is_failed_monitor(cib: &Document, action: &GraphAction) -> bool {
         && history.is_some_and(|history| cib.children(history).any(is_failure))
 }
 
+fn has_failed_stop(cib: &Document) -> bool {
+    cib.descendants(cib.root()).any(|entry| {
+        cib.attr(entry, "operation") == Some("stop")
+            && cib.attr(entry, "rc-code").is_some_and(|code| code != "0")
+    })
+}
+
 /// Whether plans that are carried out one after the other come back to where they were.
 pub(super) fn goes_round(cib: &Document, now: Timestamp) -> bool {
     let settings = simulate::Settings {
@@ -451,15 +487,15 @@ fn pairs(cib: &Document, name: &str, value: &str) -> impl Iterator<Item = Elemen
     })
 }
 
-/// The settings that keep the cluster or a node in maintenance.
-fn maintenances(cib: &Document) -> impl Iterator<Item = ElementId> {
-    ["maintenance-mode", "maintenance"].into_iter().flat_map(|name| pairs(cib, name, "true"))
+/// The settings that keep the cluster or a node in maintenance, or a resource unmanaged.
+fn exemptions(cib: &Document) -> impl Iterator<Item = ElementId> {
+    let all = [("is-managed", "false"), ("maintenance-mode", "true"), ("maintenance", "true")];
+    all.into_iter().flat_map(|(name, value)| pairs(cib, name, value))
 }
 
 /// The change that only makes all resources managed, unless they are.
 fn managing_all(cluster: &Cluster) -> Option<Command> {
-    let unmanaged = pairs(cluster.cib(), "is-managed", "false");
-    let all = Vec::from_iter(unmanaged.chain(maintenances(cluster.cib())));
+    let all = Vec::from_iter(exemptions(cluster.cib()));
     let mut cib = all.first().map(|_| cluster.cib().clone())?;
     all.into_iter().for_each(|pair| cib.remove(pair));
     Some(Command::ReplaceConfig { expected: Some(cluster.epoch()), cib: cib.to_xml().into_bytes() })

@@ -5,24 +5,22 @@ use lockstep_node::cluster::command::Command;
 use lockstep_node::controller::{ByHand, Input};
 
 use super::super::disk::Disk;
-use super::super::world::{Event, MachineId, World, note};
+use super::super::world::{Event, FOREVER_US, MachineId, World, note};
 use super::{EVERY_US, RunbookEvent};
 
 /// Time for which machines stay off if the operator does not go on by force, in microseconds.
 const OUTAGE_US: u64 = 20_000_000;
 /// Pause between two attempts to go on by force, in microseconds. An attempt is valid for 5 s.
 const AGAIN_US: u64 = 6_000_000;
-/// A time that no run reaches.
-const NEVER_US: u64 = u64::MAX / 4;
 
 impl World {
     /// No command can be typed on such a machine.
     pub(in crate::sim) fn is_lost_for_good(&self, machine: MachineId) -> bool {
-        self.machines[machine].unplugged_until == NEVER_US
+        self.machines[machine].unplugged_until == FOREVER_US
     }
 
     pub(super) fn replace_by_token(&mut self) {
-        let machine = self.machines.len() - 1;
+        let machine = self.scenario.machines() - 1;
         let is_remote = self.configuration.remote.as_ref() == Some(&self.machines[machine].name);
         if machine >= self.scenario.controllers && !is_remote {
             self.remove_machine(machine);
@@ -58,6 +56,9 @@ impl World {
             return;
         }
         let survivor = members[self.operator_draws(members.len() as u64) as usize];
+        if self.is_witness(survivor) {
+            return;
+        }
         for machine in (0..self.scenario.controllers).filter(|machine| *machine != survivor) {
             let plug = &mut self.machines[machine].unplugged_until;
             *plug = (*plug).max(self.now + OUTAGE_US);
@@ -86,7 +87,7 @@ impl World {
             runbooks.is_forced = true;
             runbooks.chosen.clear();
             for machine in &lost {
-                self.machines[*machine].unplugged_until = NEVER_US;
+                self.machines[*machine].unplugged_until = FOREVER_US;
                 self.machines[*machine].died_with.clear();
             }
         }

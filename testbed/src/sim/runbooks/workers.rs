@@ -23,6 +23,7 @@ impl World {
         let worker = self.process(machine, Part::Executor);
         if self.lives(worker) {
             note!(self, "worker n{} is told to stop", machine + 1);
+            self.machines[machine].stopping_worker = Some(worker);
             self.agent_says(machine, SHUTDOWN.into(), Some(&self.date(machine).to_string()));
             self.after_step(POLL_US, RunbookEvent::WorkerLooks { worker, busy_us: self.now });
         }

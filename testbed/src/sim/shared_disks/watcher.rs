@@ -180,8 +180,9 @@ impl World {
             Some(Announcement::Watching(watch)) => watch.slots.iter().all(Option::is_some),
             _ => false,
         };
-        let machines = self.members().into_iter().map(|machine| &self.machines[machine]);
+        let machines = self.members().into_iter().filter(|at| !self.is_witness(*at));
         machines
+            .map(|at| &self.machines[at])
             .filter(|machine| !machine.left && !cluster.is_removed(&machine.name))
             .map(|machine| &*machine.name)
             .find(|node| !watches(node))

@@ -72,6 +72,10 @@ pub(crate) enum Event {
     Wear(usize),
     /// The report of another controller arrives.
     Health(Process, Box<Health>),
+    /// A copy of a worker starts beside it.
+    CopyMachine,
+    /// The watchdog resets the earlier machine of this name.
+    PredecessorResets(MachineId),
     /// A leader is to be overtaken.
     Overtake,
     /// Let a sync fail.
@@ -155,6 +159,8 @@ impl World {
             Event::Health(..) => {}
             Event::Fault => self.strike(),
             Event::FaultEnds(ending) => self.fault_ends(ending),
+            Event::CopyMachine => self.copy_machine(),
+            Event::PredecessorResets(machine) => self.reset_predecessor(machine),
             Event::Overtake => self.overtaking_is_due(),
             Event::FailSync => self.fail_sync(),
             Event::CutPower(machine) => self.cut_power(machine),

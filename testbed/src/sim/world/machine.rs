@@ -94,6 +94,8 @@ pub(crate) struct Machine {
     /// Whether it left the cluster in order. It comes back when its operator wants it.
     pub(crate) left: bool,
     pub(crate) unit: Unit,
+    /// The latest process of a worker that was told to stop.
+    pub(crate) stopping_worker: Option<Process>,
     /// The ids of the executor's processes since the machine was switched on.
     pub(crate) executors_since_boot: Vec<u64>,
     /// Its address, if that is not the one with which it joined.
@@ -146,6 +148,7 @@ impl Machine {
             watchdog,
             left: false,
             unit: Unit::Running,
+            stopping_worker: None,
             executors_since_boot: Vec::new(),
             new_address: None,
             has_restored_file: false,

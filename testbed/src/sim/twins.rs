@@ -1,0 +1,89 @@
+//! A copy of a worker that runs beside its original, like a cloned virtual machine.
+//!
+//! Both executors connect under one name. Fence devices and migrations reach the machine that has last joined.
+
+use super::scenario::Scenario;
+use super::world::{Event, FOREVER_US, MachineId, World, note};
+
+/// Mean time between two copies, in microseconds.
+const EVERY_US: u64 = 8_000_000;
+
+/// The least identity of a copy's hardware.
+const HARDWARE: u64 = 1 << 32;
+
+/// The two machines of one name.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Twins {
+    pub(super) original: MachineId,
+    /// The last of all machines. It is off until the first copy is made.
+    pub(super) copy: MachineId,
+    /// The one that has last joined.
+    tenant: MachineId,
+}
+
+impl Twins {
+    pub(super) fn of(scenario: &Scenario) -> Self {
+        let original = scenario.controllers;
+        Self { original, copy: scenario.machines(), tenant: original }
+    }
+
+    /// The machine that stands for the name of this one.
+    pub(super) fn tenant_for(self, machine: MachineId) -> MachineId {
+        if [self.original, self.copy].contains(&machine) { self.tenant } else { machine }
+    }
+}
+
+impl World {
+    pub(super) fn plan_twin(&mut self) {
+        if self.twins.is_some() {
+            self.after_about(EVERY_US, Event::CopyMachine);
+        }
+    }
+
+    /// Starts a new copy of the original, unless the earlier one has become the node.
+    pub(super) fn copy_machine(&mut self) {
+        let Some(Twins { original, copy, tenant }) = self.twins.filter(|_| self.is_trouble())
+        else {
+            return;
+        };
+        self.plan_twin();
+        if tenant == copy || !self.has_life_cycle() {
+            return;
+        }
+        note!(self, "FAULT: n{} is a copy of n{}, which runs on", copy + 1, original + 1);
+        self.summary.faults += 1;
+        self.power_off(copy);
+        let Ok([from, to]) = self.machines.get_disjoint_mut([original, copy]) else { return };
+        (to.journal_disk, to.tenancy) = (from.journal_disk.copy(), from.tenancy.clone());
+        (to.program, to.has_damaged_journal) = (from.program, from.has_damaged_journal);
+        (to.hardware, to.unplugged_until) = (to.hardware.max(HARDWARE) + 1, from.unplugged_until);
+        // No two boots have the same id.
+        to.boots = to.boots.max(HARDWARE);
+        self.after(1_000, Event::PowerOn(copy));
+    }
+
+    /// Notes which of the two has joined, according to this controller's state.
+    pub(super) fn follow_twins(&mut self, by: MachineId) {
+        let (Some(twins), Some(own)) = (&mut self.twins, &self.machines[by].controller) else {
+            return;
+        };
+        if let Some(life) = own.core.cluster().life(&self.machines[twins.copy].name) {
+            let is_copy = life.tenant.tenure.is_some_and(|tenure| tenure.machine >= HARDWARE);
+            twins.tenant = if is_copy { twins.copy } else { twins.original };
+        }
+    }
+
+    /// An operator switches the copy off for good.
+    pub(super) fn scrap_twin(&mut self) {
+        if let Some(Twins { copy, .. }) = self.twins {
+            self.machines[copy].unplugged_until = FOREVER_US;
+            self.power_off(copy);
+        }
+    }
+
+    /// The machines that have the name of this one.
+    pub(super) fn with_twin(&self, machine: MachineId) -> Vec<MachineId> {
+        let both = self.twins.map(|twins| vec![twins.original, twins.copy]);
+        both.filter(|both| both.contains(&machine)).unwrap_or_else(|| vec![machine])
+    }
+}
