@@ -612,7 +612,9 @@ impl World {
 
     /// An executor ends what an earlier one left running.
     pub(super) fn kill_run(&mut self, machine: MachineId, process: OsProcess) {
-        if let Some(run) = self.cut_short(process.started) {
+        // The journal of a copy names the processes of its original.
+        let is_here = self.runs.get(&process.started).is_some_and(|run| run.machine == machine);
+        if is_here && let Some(run) = self.cut_short(process.started) {
             note!(
                 self,
                 "n{} ends the orphaned {} of {}",

@@ -67,10 +67,13 @@ impl World {
         let (Some(twins), Some(own)) = (&mut self.twins, &self.machines[by].controller) else {
             return;
         };
-        if let Some(life) = own.core.cluster().life(&self.machines[twins.copy].name) {
-            let is_copy = life.tenant.tenure.is_some_and(|tenure| tenure.machine >= HARDWARE);
-            twins.tenant = if is_copy { twins.copy } else { twins.original };
-        }
+        let record = own.core.cluster().nodes().get(&self.machines[twins.copy].name);
+        let has_joined = |at: &MachineId| {
+            record
+                .is_some_and(|it| self.machines[*at].executors_since_loss.contains(&it.incarnation))
+        };
+        twins.tenant =
+            [twins.original, twins.copy].into_iter().find(has_joined).unwrap_or(twins.tenant);
     }
 
     /// An operator switches the copy off for good.

@@ -165,7 +165,7 @@ impl Knowledge {
         }
         if self.no_quorum.is_none() {
             controllers::add_silent(&mut all, &self.voters, &self.health);
-            all.extend(controllers::silent_learners(&self.voters, &placement));
+            all.extend(controllers::silent_learners(self));
             all.extend(controllers::device_without_vote(&self.voters));
             all.extend(links::unconnected(&self.facts, &self.health.broken));
             // A repeated action is the better description of the same loop.

@@ -190,9 +190,15 @@ impl Dispatch<'_> {
         if let Some(node) = leading.unaware_target(action, self.peers) {
             return Next::Wait(Wait::Target { node: node.to_owned() });
         }
+        let has_failed = || {
+            let place = action.node.as_ref().zip(action.primitive.as_ref());
+            place.is_some_and(|(node, it)| cluster.has_failed(&node.name, &it.id))
+        };
+        let is_pausing = leading.repeats.is_pausing(action, now.monotonic_ms)
+            || leading.repeats.spares_primary(transition, synapse, now.monotonic_ms)
+                && !has_failed();
         // What depends on the rest of an abandoned plan waits for it.
-        if !transition.is_abandoned(synapse) && leading.repeats.is_pausing(action, now.monotonic_ms)
-        {
+        if is_pausing && !transition.is_abandoned(synapse) {
             return Next::Wait(Wait::Repeated);
         }
         if let Some(node) = action.node.as_ref().filter(|_| action.to_task() == Task::Fence) {

@@ -243,6 +243,22 @@ impl Repeats {
         pause.is_some_and(|(series, pause_ms)| now_ms < series.latest_ms.saturating_add(pause_ms))
     }
 
+    /// Whether a synapse only demotes a primary for a promotion elsewhere that has to wait. Then that primary stays
+    /// during the pause.
+    pub(super) fn spares_primary(&self, plan: &Transition, synapse: u32, now_ms: u64) -> bool {
+        let demotion = plan.action(synapse);
+        if demotion.to_task() != Task::Demote || self.failures.0.is_empty() {
+            return false;
+        }
+        let later = followers(plan, synapse).into_iter().map(|at| plan.action(at));
+        let (own, others): (Vec<_>, Vec<_>) = later
+            .filter(|it| resource(it) == resource(demotion))
+            .partition(|it| it.node == demotion.node);
+        let is_paused =
+            |it: &&GraphAction| it.to_task() == Task::Promote && self.is_pausing(it, now_ms);
+        own.iter().all(|it| it.to_task() != Task::Stop) && others.iter().any(is_paused)
+    }
+
     fn pause_of(&self, action: &GraphAction) -> Option<(&Series, u64)> {
         let all = [&self.failures, &self.crashes, &self.successes].into_iter();
         let all = all.filter_map(|it| it.find(action));
@@ -274,13 +290,18 @@ impl Controller {
     }
 }
 
-/// The starts and promotions that follow a synapse, directly or not.
-pub(super) fn recoveries_after(plan: &Transition, synapse: u32) -> BTreeSet<Recovery> {
+/// The synapses that follow one, directly or not.
+fn followers(plan: &Transition, synapse: u32) -> BTreeSet<u32> {
     let (mut open, mut found) = (vec![synapse], BTreeSet::new());
     while let Some(at) = open.pop() {
         open.extend(plan.followers(at).iter().filter(|next| found.insert(**next)));
     }
-    let actions = found.into_iter().map(|at| plan.action(at));
+    found
+}
+
+/// The starts and promotions among them.
+pub(super) fn recoveries_after(plan: &Transition, synapse: u32) -> BTreeSet<Recovery> {
+    let actions = followers(plan, synapse).into_iter().map(|at| plan.action(at));
     let recoveries = actions.filter(|it| matches!(it.to_task(), Task::Start | Task::Promote));
     let described = recoveries.filter_map(|action| {
         let resource = base_name(resource(action)?).to_owned();

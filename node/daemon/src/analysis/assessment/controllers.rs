@@ -3,12 +3,16 @@
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
 use lockstep_engine::explain::quoted;
+use lockstep_model::cluster::status::member_since;
 use lockstep_model::controller::Outlook;
 use lockstep_model::controller::health::Survey;
 
 use super::{Knowledge, Placement, QuorumDevice, Voters, level};
 use crate::analysis::problems::{self, Past, Problem};
 use crate::api::types::{ResourceStatus, Status};
+
+/// The time within which the controller of a node answers once its executor has joined, in seconds.
+const FOLLOWS_WITHIN_S: i64 = 10;
 
 /// A certificate is renewed when a third of its lifetime is left. With as little as this left,
 /// renewal must have failed for a long time.
@@ -228,9 +232,12 @@ pub(super) fn add_silent(problems: &mut Vec<Problem>, voters: &Voters, health: &
 }
 
 /// The online nodes whose controllers have lost their votes, and do not answer. Half of a pair is left like that.
-pub(super) fn silent_learners(voters: &Voters, placement: &Placement) -> Vec<Problem> {
-    let online = placement.nodes.iter().filter(|node| node.online).map(|node| &node.name);
-    let problems = online.filter(|node| voters.silent_learners.contains(node)).map(|node| {
+pub(super) fn silent_learners(known: &Knowledge) -> Vec<Problem> {
+    let has_had_time = |node: &&String| {
+        member_since(&known.cib, node)
+            .is_some_and(|since| known.now.seconds.saturating_sub(since) >= FOLLOWS_WITHIN_S)
+    };
+    let problems = known.voters.silent_learners.iter().filter(has_had_time).map(|node| {
         Problem::new(Severity::Warning, format!("The controller of {node} does not answer"))
             .because("it has no vote until it is back, and cannot take over")
             .at(node)

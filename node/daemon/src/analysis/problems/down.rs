@@ -11,6 +11,7 @@ use lockstep_engine::explain::{
 use lockstep_engine::id::{ActionId, ResourceId};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
+use lockstep_model::cluster::nodes::unsteady::is_relieved;
 use lockstep_model::cluster::status::has_left_in_order;
 use lockstep_model::edit;
 use lockstep_model::edit::nvpairs::Pairs;
@@ -223,8 +224,12 @@ fn not_promoted(seen: &Seen<'_>, clone: ResourceId) -> Down {
     let explained = seen.explainer.resource(clone, None);
     let of_promotion = explained.facts.iter().find_map(|fact| match fact {
         Why::Need(Demand::Promotions { of, .. }) => {
-            let is_unscored =
-                |one: &Candidate| one.priority.value() == NO_SCORE && one.barred.is_empty();
+            // That restriction hides the score, and is only set where it costs no primary.
+            let is_hidden =
+                |one: &Candidate| one.node.as_ref().is_some_and(|it| is_relieved(seen.cib, it));
+            let is_unscored = |one: &Candidate| {
+                (one.priority.value() == NO_SCORE || is_hidden(one)) && one.barred.is_empty()
+            };
             let kind =
                 if of.iter().all(is_unscored) { CauseKind::NoScore } else { CauseKind::Other };
             Some(Reason { kind, ..Reason::other(fact.text()) })

@@ -100,6 +100,10 @@ impl Membership {
         if let Some(leader) = status.leader {
             return Err(NotByHand::Led(leader));
         }
+        if self.core.ask(|view| view.config().executor).await == Some(false) {
+            let why = "it has no node, like a witness. Start one of the other controllers instead";
+            return Err(NotByHand::Refused(why.to_owned()));
+        }
         if !force {
             let names = &status.members.names;
             let missing = status.missing.keys().filter_map(|id| names.get(id));

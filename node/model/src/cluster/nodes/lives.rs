@@ -293,6 +293,7 @@ impl Cluster {
     fn show_absence(&mut self, node: &str, clean: bool, news: &mut Vec<What>) {
         hidden_attributes::forget(&mut self.cib, node);
         news.push(What::NodeLost { node: node.to_owned(), clean });
+        self.note_open_migrations(node);
         if let Some(reached) = self.derived.remote_nodes.get(node) {
             // A virtual machine restarts for that, so it gets time until its connection is checked again. A container
             // only lives as long as its executor.
@@ -303,7 +304,6 @@ impl Cluster {
             self.leave_out_if_off(node, news);
             return self.give_up_on(node, news);
         }
-        self.note_open_migrations(node);
         if clean {
             self.show_departure(node);
         } else {

@@ -317,10 +317,13 @@ fn in_turn(
     }
     let trial = Transition::of_plan(0, 0, input.now, plan.clone(), Some(input), carried.to_vec());
     let all = BTreeSet::from_iter(actions.iter().filter_map(|it| trial.synapse_of(it.id)));
-    actions.retain(|action| {
-        let synapse = trial.synapse_of(action.id);
-        synapse.is_some_and(|at| trial.is_open(at) && trial.all_before(at).is_disjoint(&all))
-    });
+    // In a cycle, an action also waits for itself. No later plan would resolve that.
+    let is_first = |at: u32| {
+        let before = trial.all_before(at);
+        before.intersection(&all).all(|other| trial.all_before(*other).contains(&at))
+    };
+    actions
+        .retain(|it| trial.synapse_of(it.id).is_some_and(|at| trial.is_open(at) && is_first(at)));
     actions
 }
 

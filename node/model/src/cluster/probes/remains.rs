@@ -154,6 +154,12 @@ impl Cluster {
             .is_some_and(|it| edit::is_promotable(&self.cib, it))
     }
 
+    /// Whether the history of a resource on a node ends with a failure.
+    pub(crate) fn has_failed(&self, node: &str, resource: &str) -> bool {
+        let history = status::resource_history(&self.cib, node, resource);
+        history.is_some_and(|it| status::final_failure(&self.cib, it).is_some())
+    }
+
     pub(in crate::cluster) fn role_on(&self, cib: &Document, node: &str, resource: &str) -> Role {
         let history = status::resource_history(cib, node, resource);
         history.map_or(Role::Stopped, |it| status::role_in(cib, it, self.versions.level()))

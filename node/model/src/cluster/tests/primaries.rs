@@ -257,3 +257,17 @@ fn a_primary_is_watched_again_after_it_was_demoted_and_promoted_for_a_failure() 
         assert_eq!(sim.promoted.len(), 1, "failure {failure}");
     }
 }
+
+#[test]
+fn a_primary_stays_while_a_failing_promotion_of_the_favourite_pauses() {
+    let mut sim = Sim::machines(3);
+    sim.codes.insert("promote db on n3", 1);
+    sim.configure_as(&cib(INSTANCE, false, 3, "n3", ""));
+    sim.run(30_000);
+    let served_s = (0..60).filter(|_| {
+        sim.run(1_000);
+        sim.promoted.iter().any(|(node, _)| node != "n3")
+    });
+    let served_s = served_s.count();
+    assert!(served_s >= 45, "there was a primary for {served_s} of 60 s");
+}

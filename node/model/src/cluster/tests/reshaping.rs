@@ -1,4 +1,4 @@
-//! Services that are grouped or cloned anew while one of them cannot be stopped, with the real engine.
+//! Services that are put into other groups or clones while one of them cannot be stopped, with the real engine.
 
 use crate::cluster::command::{Cleanup, Command};
 use crate::controller::testing::loops::runs_on;
