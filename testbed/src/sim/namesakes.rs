@@ -29,8 +29,9 @@ impl World {
         let is_copy = self.random.per_mille(500) || !is_worker;
         note!(self, "another machine is called n{}; it is a copy: {is_copy}", machine + 1);
         let state = &mut self.machines[machine];
-        let goes_on = state.died_with.extract_if(.., |name, _| running.contains_key(name));
-        state.on_predecessor = goes_on.collect();
+        let all = std::mem::take(&mut state.died_with).into_iter();
+        (state.on_predecessor, state.died_with) =
+            all.partition(|(name, _)| running.contains_key(name));
         state.hardware += 1;
         if !is_copy {
             (state.journal_disk, state.tenancy) = (Disk::for_journal(self.bug), None);
