@@ -34,8 +34,7 @@ impl Cluster {
     /// With shared disks, a node that is not trusted runs on as long as it can read them.
     pub fn counts_on_watchdogs(&self) -> Option<u64> {
         let cib = &self.cib;
-        let wait = status::option(cib, "fencing-watchdog-timeout");
-        let wait_ms = wait.and_then(duration_ms).filter(|ms| *ms != 0)?;
+        let wait_ms = configured_wait_ms(cib)?;
         let is_off = status::option(cib, "fencing-enabled").and_then(boolean) == Some(false);
         let half_goes_on = self.voters.is_multiple_of(2) && has_device(cib);
         let counts = Feature::CountsOnWatchdogs.is_in(self.versions.level())
@@ -136,12 +135,20 @@ impl Cluster {
     /// Notes the watchdogs in a new configuration. Operators replace the configuration with files that lack the
     /// option. Until the next node announces its watchdog, the engine would leave everything as it is.
     pub(in crate::cluster) fn keep_watchdogs(&mut self) {
+        // A cluster that has lost controllers cannot fence by watchdogs, and still has to start its services.
+        let has_shrunk =
+            self.has_lives() && self.voters <= 2 && configured_wait_ms(&self.cib).is_some();
         if Feature::KeepsWatchdogs.is_in(self.versions.level())
-            && self.counts_on_watchdogs().is_some()
+            && (self.counts_on_watchdogs().is_some() || has_shrunk)
         {
             edit::option::set(&mut self.cib, HAVE_WATCHDOG, "true");
         }
     }
+}
+
+/// The value of `fencing-watchdog-timeout`, unless that turns watchdogs off.
+fn configured_wait_ms(cib: &Document) -> Option<i64> {
+    status::option(cib, "fencing-watchdog-timeout").and_then(duration_ms).filter(|ms| *ms != 0)
 }
 
 /// The report of a fencing by a node's own watchdog. The log and snapshots contain it, so its form stays the same.
