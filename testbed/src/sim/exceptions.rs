@@ -15,6 +15,8 @@ enum Reason {
     OlderVersion,
     /// The manual names it as a limit of the product.
     Limit,
+    /// The simulator could check more.
+    Gap,
 }
 
 impl Reason {
@@ -25,11 +27,12 @@ impl Reason {
             Self::AskedFor => "asked for",
             Self::OlderVersion => "the older version",
             Self::Limit => "a limit",
+            Self::Gap => "a gap",
         }
     }
 }
 
-use Reason::{AskedFor, Limit, NotYetKnown, OlderVersion, Unknowable};
+use Reason::{AskedFor, Gap, Limit, NotYetKnown, OlderVersion, Unknowable};
 
 /// Each exception with its reason, its file, and a name in that file.
 const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
@@ -191,7 +194,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "attempts_asked_for",
     ),
     (
-        "After the faults, an operator ends maintenance and lets held nodes in.",
+        "After the faults, an operator ends maintenance, manages all resources, and lets held nodes in.",
         AskedFor,
         "check/settled.rs",
         "end_late_maintenance",
@@ -330,6 +333,24 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         Limit,
         "aftermath/half_broken.rs",
         "is_witness",
+    ),
+    (
+        "An operator does not go on by force with a witness, which refuses that.",
+        Limit,
+        "runbooks/losses.rs",
+        "is_witness",
+    ),
+    (
+        "Only copies of workers run beside their originals, and only where devices cut the power.",
+        Gap,
+        "variants.rs",
+        "Twins",
+    ),
+    (
+        "Nothing has to name a half-broken machine without a controller, nor the cause on a fenced one or a learner.",
+        Gap,
+        "aftermath/half_broken.rs",
+        "has_cause",
     ),
 ];
 
