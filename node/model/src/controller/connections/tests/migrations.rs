@@ -1,0 +1,86 @@
+//! Tests migrations to and from remote nodes and guests.
+
+use super::{GUEST, POWER, REMOTE, cib};
+use crate::controller::testing::Sim;
+use crate::controller::testing::loops::{runs_on, upgraded};
+
+/// A cluster that has begun to migrate `db` to a node, with the order for that, and a configuration that prefers another.
+fn migrating(n4: &str, [source, target, next]: [&str; 3]) -> (Sim, String, String) {
+    let delay = r#"<nvpair id="d" name="transition-delay" value="3s"/>"#;
+    let migrates = r#"type="Dummy"><meta_attributes id="m"><nvpair id="a" name="allow-migrate" value="true"/>
+        </meta_attributes><operations><op id="db-monitor""#;
+    let holder = if n4 == REMOTE { "n4" } else { "vm" };
+    let preferring = |node: &str| {
+        let cib = cib(n4, delay).replace(r#"rsc="n4""#, &format!(r#"rsc="{holder}""#));
+        let cib = cib.replace(r#"rsc="db" node="n4""#, &format!(r#"rsc="db" node="{node}""#));
+        cib.replace("type=\"Dummy\">\n            <operations><op id=\"db-monitor\"", migrates)
+    };
+    let mut sim = upgraded(&preferring(source));
+    sim.boot("n4", 1);
+    (0..3).for_each(|_| sim.play_but(""));
+    assert_eq!(runs_on(&sim, "db"), [source]);
+    sim.configure_as(&preferring(target));
+    sim.play_but("migrate_to db");
+    let (_, order, _) = sim.find_agent(|_, it| it.task == "migrate_to").expect("a migration");
+    (sim, order, preferring(next))
+}
+
+#[test]
+fn a_service_stays_where_it_is_if_its_migration_fails() {
+    for (n4, target) in [(REMOTE, "n3"), (REMOTE, "n4"), (&format!("{POWER}{GUEST}"), "n4")] {
+        let (mut sim, order, _) = migrating(n4, ["n2", target, "n2"]);
+        sim.forget_operations();
+        sim.end("n2", &order, 1);
+        (0..3).for_each(|_| sim.play_but(""));
+        assert_eq!(runs_on(&sim, "db"), ["n2"], "{target} {n4}");
+        assert!(!sim.operations(1).contains(&"stop db".to_owned()), "{target} {n4}");
+    }
+}
+
+#[test]
+fn a_migration_that_is_given_up_halfway_starts_no_second_copy() {
+    for (n4, target) in [(REMOTE, "n3"), (REMOTE, "n4"), (&format!("{POWER}{GUEST}"), "n4")] {
+        let (mut sim, order, back) = migrating(n4, ["n2", target, "n2"]);
+        sim.services.remove(&("n2".into(), "db".into()));
+        sim.services.insert((target.into(), "db".into()));
+
+        let silent = ["n1", target];
+        sim.disconnect(|_, node| silent.contains(&node));
+        sim.pass_time(1_100);
+        sim.end("n2", &order, 0);
+        for node in silent {
+            (0..3).for_each(|controller| sim.connect(controller, node));
+        }
+        sim.configure_as(&back);
+        (0..3).for_each(|_| sim.play_but(""));
+        assert_eq!(runs_on(&sim, "db").len(), 1, "{target} {n4}");
+    }
+}
+
+#[test]
+fn a_migration_that_loses_one_of_its_ends_leaves_one_copy() {
+    let guest = &format!("{POWER}{GUEST}");
+    let ways = [["n2", "n3", "n1"], ["n2", "n4", "n3"], ["n4", "n2", "n3"]];
+    for (n4, way) in [REMOTE, guest].into_iter().flat_map(|n4| ways.map(|way| (n4, way))) {
+        for (lost, has_arrived, is_abandoned) in (0..8).map(|it| (it % 2, it & 2 > 0, it & 4 > 0)) {
+            let (mut sim, order, elsewhere) = migrating(n4, way);
+            if has_arrived {
+                sim.services.remove(&(way[0].into(), "db".into()));
+                sim.services.insert((way[1].into(), "db".into()));
+            }
+            if is_abandoned {
+                // No inquiry looks for a service that cannot migrate.
+                sim.configure_as(&elsewhere.replace("allow-migrate", "description"));
+            }
+            sim.power_off(way[lost]);
+            if lost == 1 {
+                sim.end(way[0], &order, 1);
+            }
+            (0..2).for_each(|_| sim.play_but(""));
+            sim.boot(way[lost], 99);
+            (0..4).for_each(|_| sim.play_but(""));
+            let case = format!("{way:?} {lost} {has_arrived} {is_abandoned} {n4}");
+            assert_eq!(runs_on(&sim, "db").len(), 1, "{case}");
+        }
+    }
+}
