@@ -127,6 +127,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "needs_third",
     ),
     (
+        "A single voter need not name a closed port or lost packets: it has no other voter to compare with.",
+        Unknowable,
+        "aftermath/half_broken.rs",
+        "needs_second",
+    ),
+    (
         "A promise of `status` that depends on a promotion score only covers the replicas.",
         Unknowable,
         "aftermath.rs",

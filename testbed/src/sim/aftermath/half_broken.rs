@@ -103,8 +103,9 @@ impl World {
     fn check_mildest_cure(&mut self, grey: Grey, before: &Before) {
         let is_harmless = match grey {
             // A witness does not lead, so a third node has to.
-            Grey::BrokenPath(..) => {
-                before.voters.iter().filter(|at| !self.is_witness(**at)).count() > 2
+            Grey::BrokenPath(a, b) => {
+                let nodes = before.voters.iter().filter(|at| !self.is_witness(**at)).count();
+                nodes > 2 || self.is_witness(a) || self.is_witness(b)
             }
             Grey::ClosedPort(_) => true,
             Grey::ReadOnly(_) => self.has_fence_devices() && before.voters.len() > 2,

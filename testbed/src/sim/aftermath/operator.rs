@@ -144,9 +144,6 @@ impl World {
             ["lockstep", "node", "online", node] => self.submit_soon(without(node, "standby")),
             ["lockstep", "node", "ready", node] => self.submit_soon(without(node, "maintenance")),
             ["lockstep", "option", "unset", name] => self.edit(at, |cib| option::unset(cib, name)),
-            ["lockstep", "option", "set", setting] => self.edit(at, |cib| {
-                setting.split_once('=').map(|(name, value)| option::set(cib, name, value))
-            }),
             ["lockstep", "resource", "defaults", setting] => self.edit(at, |cib| {
                 setting.split_once('=').map(|(name, value)| edit::defaults::set(cib, name, value))
             }),

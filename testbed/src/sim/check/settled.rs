@@ -6,13 +6,13 @@ use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Input, plan, simulate};
-use lockstep_node::cluster::Cluster;
 use lockstep_node::cluster::command::{Cleanup, Command, VERSION};
 use lockstep_node::cluster::nodes::unsteady::impaired;
 use lockstep_node::cluster::policy::Policy;
 use lockstep_node::cluster::status;
 use lockstep_node::cluster::transition::Transition;
 use lockstep_node::cluster::view;
+use lockstep_node::cluster::{Cluster, base_name};
 use lockstep_node::controller::Exclusion;
 use lockstep_node::policy::Engine;
 
@@ -86,11 +86,9 @@ impl World {
             why == Exclusion::NameIsTaken
                 && self.machine_of(&node).is_some_and(|at| !self.has_named_machine(at))
         });
-        if (is_removing || may_be_copy)
-            && let Some(command) = managing_all(cluster)
-        {
+        if (is_removing || may_be_copy) && managing_all(cluster).is_some() {
             // An unmanaged service holds up the removal and the fencing of its node, and the deletion of its connection.
-            self.submit_soon(command);
+            self.manage_all();
         } else if !self.waits_for_change() && exemptions(cluster.cib()).next().is_some() {
             self.configure_last();
         }
@@ -112,7 +110,9 @@ impl World {
         let cluster = controller.core.cluster();
         let is_alone = self.nodes().filter(|(_, it)| !cluster.is_removed(&it.name)).count() == 1;
         let is_asked_for = self.configuration.blocks_stops || !self.configuration.is_fenced();
-        if !(is_alone || is_asked_for && has_failed_stop(cluster.cib())) {
+        let failed = status::failed_stops(cluster.cib()).filter(|_| is_asked_for);
+        let blocked = BTreeSet::from_iter(failed.map(|(_, it)| base_name(it).to_owned()));
+        if !is_alone && blocked.is_empty() {
             return;
         }
         let problems = self.quick_status(leader).map(|(_, it)| it.problems).unwrap_or_default();
@@ -121,7 +121,7 @@ impl World {
                 ["lockstep", "resource", "cleanup", "--node", node] if is_alone => {
                     Cleanup { node: Some(node.into()), ..Cleanup::default() }
                 }
-                ["lockstep", "resource", "cleanup", id, ..] if is_asked_for => {
+                ["lockstep", "resource", "cleanup", id, ..] if blocked.contains(id) => {
                     Cleanup { resource: Some(id.into()), ..Cleanup::default() }
                 }
                 _ => continue,
@@ -431,13 +431,6 @@ fn is_failed_monitor(cib: &Document, action: &GraphAction) -> bool {
     action.task == "monitor"
         && !action.key.ends_with("_monitor_0")
         && history.is_some_and(|history| cib.children(history).any(is_failure))
-}
-
-fn has_failed_stop(cib: &Document) -> bool {
-    cib.descendants(cib.root()).any(|entry| {
-        cib.attr(entry, "operation") == Some("stop")
-            && cib.attr(entry, "rc-code").is_some_and(|code| code != "0")
-    })
 }
 
 /// Whether plans that are carried out one after the other come back to where they were.
