@@ -3,6 +3,7 @@
 pub mod action;
 pub mod agreement;
 pub(super) mod carried;
+mod deletions;
 pub(super) mod dependence;
 pub(crate) mod follow_up;
 pub mod history;

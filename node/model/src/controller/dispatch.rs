@@ -168,7 +168,7 @@ impl Dispatch<'_> {
         if let Some(wait) = self.limits.hold(action, jobs, &leading.open_orders) {
             return Next::Wait(wait);
         }
-        if forgets_too_early(transition, synapse) {
+        if transition.forgets_too_early(synapse) {
             return Next::Wait(Wait::Stop);
         }
         if let Some((obstacle, resource)) = cluster.obstacle_to(action).zip(resource(action)) {
@@ -425,26 +425,6 @@ fn voter_to_be_fenced<'n>(
 /// The plan that is being carried out, if any.
 fn running(cluster: &Cluster) -> Option<&Transition> {
     cluster.transition().filter(|transition| !transition.is_over())
-}
-
-/// Whether an action deletes a resource's history on a node before the resource is stopped there.
-/// Plans do that after a change of the agent. If the next plan came before the stop, it would have
-/// to find out again what is running. If that happened on two nodes at the same time, it would
-/// never end.
-fn forgets_too_early(transition: &Transition, deletion: u32) -> bool {
-    let action = transition.action(deletion);
-    if !matches!(action.to_task(), Task::Delete | Task::LrmDelete) {
-        return false;
-    }
-    let node = |action: &GraphAction| action.node.as_ref().map(|node| node.name.clone());
-    let place = (resource(action), node(action));
-    let synapses = (0u32..).zip(&transition.graph.synapses);
-    let mut stops = synapses.filter(|(synapse, other)| {
-        other.action.to_task() == Task::Stop
-            && transition.is_open(*synapse)
-            && (resource(&other.action), node(&other.action)) == place
-    });
-    stops.any(|(stop, _)| !transition.comes_before(deletion, stop))
 }
 
 /// Whether a plan contains other actions for a node than leaving.

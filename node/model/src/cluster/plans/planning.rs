@@ -180,9 +180,12 @@ impl Cluster {
                 }
                 let input = Input { cib: &self.cib, now, policy: &*self.policy };
                 carried.extend(self.preparations(&planned, &carried, input).into_iter().map(ahead));
-                let transition =
+                let mut transition =
                     Transition::of_plan(number, index, now, planned, Some(input), carried)
                         .at_level(level);
+                if self.has_lives() {
+                    self.skip_deletions_without_stop(&mut transition);
+                }
                 news.push(What::Planned { transition: number, digest, actions, reason });
                 self.transition = Some(transition);
                 self.note_planned_fencings();

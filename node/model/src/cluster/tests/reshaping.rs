@@ -1,6 +1,7 @@
 //! Services that are put into other groups or clones while one of them cannot be stopped, with the real engine.
 
 use crate::cluster::command::{Cleanup, Command};
+use crate::cluster::status;
 use crate::controller::testing::loops::runs_on;
 use crate::controller::testing::{ROUND_MS, Sim};
 
@@ -114,5 +115,25 @@ fn no_new_shape_doubles_a_service_that_cannot_be_stopped() {
             run_and_watch(&mut sim, 10_000, &case);
             assert_eq!(["db", "web"].map(|it| runs_on(&sim, it).len()), [1, 1], "{case}");
         }
+    }
+}
+
+#[test]
+fn a_service_that_cannot_be_stopped_keeps_its_history_after_a_change_of_its_agent() {
+    let banned = r#"<rsc_location id="d" rsc="db" node="n3" score="-INFINITY"/>"#;
+    let ordered = r#"<rsc_order id="o" first="web" then="db"/>"#;
+    for hold in [Hold::FailedStop, Hold::FailedFencing] {
+        let mut sim = held(hold);
+        let text = cib(SHAPES[0], Some(hold), &format!("{banned}{ordered}"));
+        let swapped = text.replace(
+            r#"id="web" class="ocf" provider="lockstep" type="Stateful""#,
+            r#"id="web" class="ocf" provider="lockstep" type="Dummy""#,
+        );
+        sim.configure_as(&swapped);
+        sim.run(3_000);
+        let cib = sim.leading().cluster().cib();
+        let history = status::resource_history(cib, "n2", "web");
+        assert_eq!(history.and_then(|it| cib.attr(it, "type")), Some("Stateful"), "{hold:?}");
+        assert_eq!(runs_on(&sim, "web"), ["n2"], "{hold:?}");
     }
 }
