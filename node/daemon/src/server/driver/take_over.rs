@@ -3,10 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use lockstep_base::text::listed;
 use lockstep_consensus::group::Rejection;
 use lockstep_consensus::group::takeover::{NoTakeOver, Prepared};
 use lockstep_consensus::runtime::{Handle, ProposeError};
 use lockstep_consensus::types::NodeId;
+use lockstep_engine::parse::Document;
+use lockstep_model::cluster::view::left_behind;
 use lockstep_model::controller::{ByHand, Input, Outlook, TakeOverAnswer};
 
 use super::core::Core;
@@ -108,7 +111,11 @@ impl Membership {
             let names = &status.members.names;
             let missing = status.missing.keys().filter_map(|id| names.get(id));
             let missing: Vec<&str> = missing.map(String::as_str).collect();
-            return Err(NotByHand::Unsafe(missing.join(", ")));
+            let left = self.core.ask(|view| left_running(view.cluster().cib())).await;
+            return Err(NotByHand::Unsafe {
+                missing: missing.join(", "),
+                left: left.unwrap_or_default(),
+            });
         }
         let done = self.core.go_on(ByHand::GoOn).await;
         done.map(|()| self.me()).map_err(NotByHand::Refused)
@@ -123,14 +130,24 @@ pub(crate) enum NotByHand {
     Led(NodeId),
     /// The operator did not confirm with `--force`.
     #[error(
-        "whatever the others decided without this controller is lost. And if one of them still runs ({0}), \
-         services run twice, and their data may be destroyed. Make sure that they are off and stay off, and \
+        "whatever the others decided without this controller is lost. And if one of them still runs ({missing}), \
+         services run twice, and their data may be destroyed. {left}Make sure that they are off and stay off, and \
          confirm with --force"
     )]
-    Unsafe(String),
+    Unsafe { missing: String, left: String },
     /// The group refuses.
     #[error("this controller cannot take over: {0}")]
     Refused(String),
+}
+
+/// A sentence for each node on which Lockstep has ended, and has left services running.
+fn left_running(cib: &Document) -> String {
+    let all = left_behind::all(cib);
+    let sentences = all.chunk_by(|one, other| one.node == other.node).map(|here| {
+        let services = listed(&Vec::from_iter(here.iter().map(|it| it.service.to_owned())));
+        format!("{} may still run {services}, although Lockstep has ended there. ", here[0].node)
+    });
+    sentences.collect()
 }
 
 fn names(group: &Handle, prepared: Prepared) -> TakeOverAnswer {

@@ -200,7 +200,7 @@ async fn take_over(
     };
     let code = match why {
         NotByHand::Led(_) => StatusCode::CONFLICT,
-        NotByHand::Unsafe(_) => StatusCode::PRECONDITION_FAILED,
+        NotByHand::Unsafe { .. } => StatusCode::PRECONDITION_FAILED,
         NotByHand::Refused(_) => StatusCode::SERVICE_UNAVAILABLE,
     };
     problem(code, why.to_string(), None)

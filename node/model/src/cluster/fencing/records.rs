@@ -133,7 +133,8 @@ impl Cluster {
         });
         self.fencing_failures.remove(&node);
         let is_proved = if self.has_lives() {
-            self.fence(&node, Target::Process(incarnation), Some(&fencing.detail), news).is_ok()
+            let report = Some(&*fencing.detail).filter(|_| !fencing.is_confirmed_for_take_over());
+            self.fence(&node, Target::Process(incarnation), report, news).is_ok()
         } else {
             self.is_fenced(&node, &fencing.action, news);
             true

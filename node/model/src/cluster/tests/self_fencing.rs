@@ -1,11 +1,13 @@
 //! Nodes that no device fences.
 
-use crate::cluster::command::{Command, Lifetime};
+use crate::cluster::command::{Command, Lifetime, NodeNews};
+use crate::cluster::fencing::records::CONFIRMED;
 use crate::cluster::fencing::self_fencing::OFF_WITHIN;
-use crate::cluster::life::Proof;
+use crate::cluster::life::{Proof, Spared};
 use crate::cluster::testing::{CIB, Rig, Scripted, cluster_step, graph, node_up};
 use crate::cluster::{Refusal, status};
-use crate::orders::{OrderKey, fencing_report};
+use crate::orders::{AgentName, OrderKey, Remains, fencing_report};
+use crate::sbd::{Announcement, Watch};
 
 /// n2 says that its watchdog is armed, and is lost; the next plan has it fenced.
 fn lost(options: &str) -> Rig {
@@ -138,5 +140,31 @@ fn a_level_proves_no_more_than_its_weakest_device() {
     ] {
         let reports = Vec::from_iter(level.split(' ').map(|it| fencing_report("off", "n2", it)));
         assert_eq!(rig.cluster().proof_of("n2", &reports.join(", ")), proof, "{level}");
+    }
+}
+
+#[test]
+fn an_operators_word_in_a_take_over_also_covers_services_that_a_watchdog_would_not() {
+    for (detail, is_off) in
+        [(CONFIRMED.to_owned(), true), (fencing_report("off", "n2", "sbd"), false)]
+    {
+        let mut rig = Rig::ready(&Scripted::new(Vec::new()));
+        let watch = Watch { name: "n2".into(), slots: Vec::new(), off_within_ms: 5_000 };
+        rig.apply(Command::SetAttribute {
+            node: "n2".into(),
+            name: Announcement::ATTRIBUTE.into(),
+            value: serde_json::to_string(&Announcement::Watching(watch)).ok(),
+            lifetime: Lifetime::Transient,
+        })
+        .unwrap();
+        let tenant = rig.cluster().life("n2").unwrap().tenant;
+        let agent = AgentName { class: "ocf".into(), provider: None, kind: "Dummy".into() };
+        let db = Remains { task: "start".into(), agent, parameters: Vec::new() };
+        let spared = Spared { as_of: 1, services: [("db".to_owned(), db)].into() };
+        rig.apply(Command::Life { node: "n2".into(), news: NodeNews::Spare { tenant, spared } })
+            .unwrap();
+        let (node, action, by) = ("n2".into(), "off".into(), "n1".into());
+        rig.apply(Command::SwitchedOff { node, incarnation: 20, action, by, detail }).unwrap();
+        assert_eq!(rig.cluster().may_run_services("n2"), !is_off);
     }
 }
