@@ -13,6 +13,7 @@ mod down;
 mod drbd;
 mod failures;
 mod gateways;
+mod held;
 mod loops;
 mod migrations;
 mod nodes;
@@ -26,6 +27,7 @@ mod surplus;
 #[cfg(test)]
 mod tests;
 mod tickets;
+mod unfenced;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -253,12 +255,14 @@ impl Seen<'_> {
         causes::add(self, &mut overview);
         drbd::add(self, &mut overview);
         migrations::add(self, past, &mut overview);
+        held::add(self, &mut overview);
         let vacancies = primaries::vacancies(self);
         failures::add(self, past, &vacancies, &mut overview);
         primaries::add(vacancies, past, &mut overview);
         overview.problems.extend(primaries::in_doubt(self));
         overview.starting.sort();
         overview.starting.dedup();
+        unfenced::add_waiting(self, &mut overview);
         stalled::add_idle(self, past, &mut overview);
         settings::add(self, &mut overview);
         checks::add(self, &mut overview);

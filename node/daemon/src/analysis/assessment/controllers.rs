@@ -101,7 +101,7 @@ fn with_way_to_quorum(problem: Problem, outlook: Outlook) -> Problem {
             .helped_by(format!("lockstep node confirm-down {}", quoted(&node)))
             .advised(format!("start Lockstep on {node}, or repair the network or its fencing; or, if {node} is certainly off:")),
         _ => problem.helped_by("systemctl start lockstep").advised(
-            "if the missing machines are lost for good, `lockstep cluster take-over --force` continues without them. \
+            "if the missing machines are lost for good, `lockstep cluster take-over --force` on a remaining node continues without them. \
              What they decided last is lost, and if one still runs, services run twice. Otherwise repair the network, or on the missing machines:",
         ),
     }
@@ -213,14 +213,9 @@ pub(super) fn add_silent(problems: &mut Vec<Problem>, voters: &Voters, health: &
                 }
             }
             None => {
-                let text = format!("The controller of {node} does not answer");
                 let error = voters.errors.get(node).map(|error| unreachable(node, error));
-                let problem = Problem::new(Severity::Warning, text)
-                    .because(&consequence)
-                    .continued(&error.map_or_else(String::new, |error| format!("; {error}")))
-                    .at(node)
-                    .helped_by("systemctl restart lockstep")
-                    .advised(format!("on {node}:"));
+                let problem = silent_controller(node, &consequence)
+                    .continued(&error.map_or_else(String::new, |error| format!("; {error}")));
                 let problem = match voters.device.as_ref().filter(|device| device.node == *node) {
                     Some(device) => at_device(problem, device),
                     None => problem,
@@ -237,14 +232,17 @@ pub(super) fn silent_learners(known: &Knowledge) -> Vec<Problem> {
         member_since(&known.cib, node)
             .is_some_and(|since| known.now.seconds.saturating_sub(since) >= FOLLOWS_WITHIN_S)
     };
-    let problems = known.voters.silent_learners.iter().filter(has_had_time).map(|node| {
-        Problem::new(Severity::Warning, format!("The controller of {node} does not answer"))
-            .because("it has no vote until it is back, and cannot take over")
-            .at(node)
-            .helped_by("systemctl restart lockstep")
-            .advised(format!("on {node}:"))
-    });
-    problems.collect()
+    let silent = known.voters.silent_learners.iter().filter(has_had_time);
+    let consequence = "it has no vote until it is back, and cannot take over";
+    silent.map(|node| silent_controller(node, consequence)).collect()
+}
+
+fn silent_controller(node: &str, consequence: &str) -> Problem {
+    Problem::new(Severity::Warning, format!("The controller of {node} does not answer"))
+        .because(consequence)
+        .at(node)
+        .helped_by("systemctl restart lockstep")
+        .advised(format!("on {node}:"))
 }
 
 /// Corrects the advice to start a machine without a controller. The CIB does not say which nodes have one.
@@ -253,11 +251,11 @@ pub(super) fn name_units(problems: &mut [Problem], voters: &Voters, past: &Past)
         |node: &String| !voters.controllers.is_empty() && !voters.controllers.contains(node);
     for problem in problems.iter_mut().filter(|problem| problem.starts_lockstep()) {
         let [node] = &problem.nodes[..] else { continue };
-        let latest = past.fencings_of(node).next_back().filter(|it| Some(it.at) == problem.since);
-        *problem = match latest {
+        let take_over = past.left_behind_by(node).filter(|_| problem.since.is_some());
+        *problem = match take_over {
             _ if !is_worker(node) => continue,
-            Some(fencing) if fencing.is_confirmed_for_take_over() => left_behind(node, fencing.at),
-            _ => problem.clone().helped_by("systemctl start lockstep-executor"),
+            Some(fencing) => left_behind(node, fencing.at),
+            None => problem.clone().helped_by("systemctl start lockstep-executor"),
         };
     }
 }

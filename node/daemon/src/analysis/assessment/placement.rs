@@ -112,8 +112,8 @@ impl Observation {
             } else {
                 (node.online, node.online && self.online.get(&node.name) != Some(&false))
             };
-            // In maintenance, no monitor tells the engine that a remote node is lost.
-            let is_silent = node.kind == NodeKind::Remote && online && !connected;
+            // The engine learns of such a loss from a monitor: late for a guest, and never in maintenance.
+            let is_silent = node.kind != NodeKind::Cluster && online && !connected;
             let held = self.held.contains(&node.name).then_some("held");
             let states = node
                 .states

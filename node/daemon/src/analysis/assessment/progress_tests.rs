@@ -133,3 +133,15 @@ fn a_worker_is_started_by_its_own_unit() {
     assert_eq!(remedy(&["n1", "n2"]).as_deref(), Some("systemctl start lockstep"));
     assert_eq!(remedy(&["n1"]).as_deref(), Some("systemctl start lockstep-executor"));
 }
+
+#[test]
+fn services_that_wait_for_a_fencing_are_down_although_they_have_not_run_on_that_node() {
+    let mut sim = started(&CIB.replace(DB, "").replace(r#"rsc="db""#, r#"rsc="web""#));
+    sim.play();
+    sim.codes.insert("fence power", 1);
+    sim.disconnect(|_, node| node == "n2");
+    sim.run(3_000);
+    sim.configure_as(CIB);
+    sim.run(3_000);
+    assert_eq!(summary_of(&sim), "error: db is down: n2 is not fenced []");
+}

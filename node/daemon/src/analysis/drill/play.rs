@@ -16,7 +16,7 @@ use lockstep_model::cluster::view::Role;
 
 pub(super) use self::aftermath::Aftermath;
 use super::durations::is_watched;
-use super::services::{Instance, Services};
+use super::services::{Instance, Service, Services};
 use super::timeline::Timeline;
 use super::{
     AgentFailure, Baseline, DrillError, Fault, Scenario, TimedFault, duration_text, quorum,
@@ -262,7 +262,10 @@ impl<'b> Play<'b> {
             self.unfenced.clear();
             self.sandbox.begin(graph, now);
             self.execute();
-            if self.kind == Kind::Preview && self.obstacle.is_none() {
+            // That costs a plan, which a drill only needs for a service that is still down.
+            let is_worth_it =
+                self.kind == Kind::Preview || self.services.iter().any(Service::is_down);
+            if is_worth_it && self.obstacle.is_none() {
                 self.sandbox.follow_up();
             }
         }

@@ -203,7 +203,7 @@ fn explains(name: &str) -> String {
 }
 
 /// Adds the command that undoes the cause; or if there is none, the one that explains it in full.
-fn undone(seen: &Seen<'_>, name: &str, problem: Problem) -> Problem {
+pub(super) fn undone(seen: &Seen<'_>, name: &str, problem: Problem) -> Problem {
     let found = seen.explainer.find_resource(name).ok().filter(|_| seen.is_live);
     let remedies = found.map(|id| seen.explainer.resource(id, None).remedies);
     match remedies.into_iter().flatten().find(|remedy| remedy.command != EDIT) {

@@ -315,8 +315,8 @@ pub(super) fn is_unprobed(seen: &Seen<'_>, id: ResourceId) -> bool {
     })
 }
 
-/// The task of a resource that does not run, if it is needed and cannot happen.
-fn impossible(seen: &Seen<'_>, id: ResourceId, task: Task) -> Option<ActionId> {
+/// A task of a resource, if it is needed and cannot happen. One that is active needs no start.
+pub(super) fn impossible(seen: &Seen<'_>, id: ResourceId, task: Task) -> Option<ActionId> {
     let draft = &seen.decided.transition.draft;
     let is_active = !seen.cluster.state.resource_states[id].active_on.is_empty();
     if is_active && task == Task::Start {

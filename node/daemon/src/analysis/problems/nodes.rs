@@ -78,9 +78,8 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
         let states =
             [(is_standby, "; it is in standby"), (is_maintained, "; it is in maintenance")];
         let states = states.into_iter().filter(|(holds, _)| *holds);
-        return Some(
-            states.fold(absent(seen, name, past), |problem, (_, state)| problem.continued(state)),
-        );
+        let problem = absent(seen, name, past, is_maintained);
+        return Some(states.fold(problem, |problem, (_, state)| problem.continued(state)));
     }
     let word = quoted(name);
     facts().find_map(|fact| match fact {
@@ -176,7 +175,7 @@ fn left_on(seen: &Seen<'_>, name: &str) -> Option<String> {
 }
 
 /// A node that is away: it was shut down, or it was fenced and has not come back.
-fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
+fn absent(seen: &Seen<'_>, name: &str, past: &Past, is_maintained: bool) -> Problem {
     let start = |problem: Problem| {
         problem
             .helped_by("systemctl start lockstep")
@@ -190,7 +189,11 @@ fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
     let latest = past.fencings_of(name).next_back();
     let Some(fencing) = latest.filter(|_| !status::has_history(seen.cib, name)) else {
         let left = left_on(seen, name).map(|left| format!(", and may still run {left}"));
-        let problem = Problem::new(Severity::Notice, format!("{name} is shut down"))
+        // Nothing would notice the end of those services. Only in maintenance has an operator asked for that.
+        let is_asked_for = is_maintained || seen.cluster.config.options.maintenance_mode;
+        let is_blind = left.is_some() && !is_asked_for;
+        let severity = if is_blind { Severity::Warning } else { Severity::Notice };
+        let problem = Problem::new(severity, format!("{name} is shut down"))
             .continued(&left.unwrap_or_default());
         if !past.removed.contains(name) {
             return start(problem);

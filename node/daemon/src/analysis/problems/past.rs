@@ -147,12 +147,23 @@ impl Past {
     }
 
     /// The fencings of a node, oldest first.
-    pub(in crate::analysis) fn fencings_of(
+    pub(super) fn fencings_of(
         &self,
         node: &str,
     ) -> impl DoubleEndedIterator<Item = &FencingRecord> {
         let all = self.fencings.iter().map(|(record, _)| record);
         all.filter(move |record| record.target == node)
+    }
+
+    /// The confirmation with which a take-over has gone on without a node. Later confirmations and requests do not
+    /// change that, but a node that the cluster has fenced since was back.
+    pub(in crate::analysis) fn left_behind_by(&self, node: &str) -> Option<&FencingRecord> {
+        let was_back = |fencing| {
+            matches!(self.cause_of(fencing), Some(FencingCause::Lost | FencingCause::Failed { .. }))
+        };
+        let mut all = self.fencings_of(node).rev();
+        all.find(|it| it.is_confirmed_for_take_over() || was_back(it))
+            .filter(|it| it.is_confirmed_for_take_over())
     }
 
     /// The latest fencing of a node, if it has failed and belongs to the present loss.

@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 
 use lockstep_engine::config::{Role, Variant};
 use lockstep_engine::id::ResourceId;
-use lockstep_engine::value::duration_ms;
 use lockstep_engine::{Severity, places};
-use lockstep_model::cluster::status;
+use lockstep_model::cluster::fencing::self_fencing::configured_wait_ms;
 use lockstep_model::edit::place::Placed;
 use lockstep_model::edit::{self, constrain};
 
@@ -114,10 +113,7 @@ pub(super) fn add_fencing(seen: &Seen<'_>, overview: &mut Overview) {
     let mut waiting = left_down(seen, managed());
     // No failure is recovered either.
     waiting.extend(failed_everywhere(seen, managed()));
-    let wants_watchdogs = status::option(seen.cib, "fencing-watchdog-timeout")
-        .and_then(duration_ms)
-        .is_some_and(|ms| ms != 0);
-    let hint = if wants_watchdogs {
+    let hint = if configured_wait_ms(seen.cib).is_some() {
         "watchdogs only replace one with three controllers or more; "
     } else {
         ""

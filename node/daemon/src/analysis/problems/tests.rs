@@ -556,3 +556,65 @@ fn nothing_is_down_while_the_clone_that_it_needs_is_starting() {
         assert!(lines.is_empty(), "{constraints}: {lines:?}");
     }
 }
+
+#[test]
+fn a_service_on_a_node_that_is_shut_down_is_a_warning_except_in_maintenance() {
+    let unmanaged = WEB.replace(
+        "/>",
+        &format!(
+            r#"><meta_attributes id="m">{}</meta_attributes></primitive>"#,
+            pair("is-managed", "false")
+        ),
+    );
+    let left = r#"in_ccm="0" crmd="0" join="down" expected="down" lockstep-left-in-order="true""#;
+    for (maintenance, task, expected) in [
+        ("false", "start", Severity::Warning),
+        ("true", "start", Severity::Notice),
+        ("false", "stop", Severity::Notice),
+    ] {
+        let (options, history_of_n2) = (&pair("maintenance-mode", maintenance), &done(task));
+        let told = Told {
+            options,
+            resources: &unmanaged,
+            n2: ("", left),
+            history_of_n2,
+            ..Told::default()
+        };
+        let found = told.problems(&[]).into_iter().find(|it| it.headline() == "n2 is shut down");
+        assert_eq!(found.map(|it| it.severity), Some(expected), "{maintenance} {task}");
+    }
+}
+
+#[test]
+fn a_service_that_another_one_keeps_from_stopping_is_named_with_what_that_means() {
+    let monitored = WEB.replace(
+        "/>",
+        r#"><operations><op id="m" name="monitor" interval="5s"/></operations></primitive>"#,
+    );
+    let resources = &format!(
+        r#"<group id="g">{monitored}<primitive id="log" class="ocf" provider="pacemaker" type="Dummy">
+        <meta_attributes id="a">{}</meta_attributes></primitive></group>"#,
+        pair("is-managed", "false")
+    );
+    let monitor = r#"<lrm_rsc_op id="web_monitor_5000" operation_key="web_monitor_5000" operation="monitor"
+        transition-key="2:1:0:x" transition-magic="0:0;2:1:0:x" call-id="4" rc-code="0" op-status="0" interval="5000"/>"#;
+    let started =
+        done("start").replace("call-id", r#"op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8" call-id"#);
+    let swapped = started.replace("Dummy", "Other");
+    let watched = swapped.replace("</lrm_resource>", &format!("{monitor}</lrm_resource>"));
+    for (web, expected) in [
+        (started.clone(), None),
+        (watched, Some((Severity::Notice, "web cannot be stopped or restarted yet"))),
+        (swapped, Some((Severity::Warning, "web is not watched"))),
+        (failed("monitor", 1, ""), Some((Severity::Error, "web failed, and cannot be restarted"))),
+    ] {
+        let history = &(web + &started.replace("web", "log"));
+        let problems = Told { resources, history, ..Told::default() }.problems(&[]);
+        let found = problems.iter().find(|it| it.resource.as_deref() == Some("web"));
+        assert_eq!(found.map(|it| (it.severity, it.headline())), expected);
+        if let Some(found) = found {
+            assert!(found.reason().contains("is-managed=false"), "{}", found.text);
+            assert_eq!(found.command.as_deref(), Some("lockstep resource manage log"));
+        }
+    }
+}

@@ -169,11 +169,11 @@ fn unlisted_voters(listed: &FirstMembers, has_device: bool, members: &[String]) 
         |node: &str| if node == QDEVICE { has_device } else { listed.named(node).is_some() };
     let remark = |node| {
         let reason =
-            "corosync.conf no longer lists it, but it counts for the quorum until it is removed";
+            "corosync.conf does not list it, but it counts for the quorum until it is removed";
         Remark::warning(
             format!("{node} still has a vote"),
             reason,
-            "if the file is right, apply it:",
+            "add it to the file; or, to take its vote away, apply the file:",
         )
         .with_command("corosync-cfgtool -R")
     };

@@ -147,7 +147,8 @@ impl Cluster {
 }
 
 /// The value of `fencing-watchdog-timeout`, unless that turns watchdogs off.
-fn configured_wait_ms(cib: &Document) -> Option<i64> {
+#[doc(hidden)]
+pub fn configured_wait_ms(cib: &Document) -> Option<i64> {
     status::option(cib, "fencing-watchdog-timeout").and_then(duration_ms).filter(|ms| *ms != 0)
 }
 

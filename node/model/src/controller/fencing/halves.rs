@@ -35,8 +35,12 @@ pub fn warning(cib: &Document, now: Timestamp, controllers: &[&str]) -> Option<S
         return None;
     }
     let nodes = alone.join(" or ");
+    let event = match controllers.len() {
+        2 => format!("{nodes} fails"),
+        count => format!("{} controllers fail, and one of them is {nodes}", count / 2),
+    };
     let mut text = format!(
-        "if {nodes} fails, the cluster stops: no fence device switches it off for the others. \
+        "if {event}, the cluster stops: no fence device switches it off for the others. \
          Configure one for each machine, or add a witness (`lockstep cluster join TOKEN --witness`)"
     );
     let is_doubtful = |device: &&Configured| {
@@ -112,7 +116,11 @@ mod tests {
         let disks = [("fence_sbd", "n1"), ("external/sbd", "n2")];
         assert_eq!(said("", &disks, "", &["n1", "n2"]), None);
         let of_four = said("", &disks, "", &["n1", "n2", "n3", "n4"]).expect("a warning");
-        assert!(of_four.starts_with("if n1 or n2") && of_four.ends_with("of two"), "{of_four}");
+        assert!(
+            of_four.starts_with("if 2 controllers fail, and one of them is n1 or n2")
+                && of_four.ends_with("of two"),
+            "{of_four}"
+        );
     }
 
     #[test]
