@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use self::holdings::Holdings;
+use self::holdings::{Holdings, Recipient};
 pub use self::record::Record;
 pub use self::recovery::Orphan;
 use self::tenancy::{Clearing, Tenancy};
@@ -160,6 +160,8 @@ struct Running {
     /// Why it was ended early, if it was. Its result then no longer counts.
     cut: Option<Cut>,
     is_fence_agent: bool,
+    /// Who was asked for an order. A later order may change who would be asked by the end of the run.
+    recipient: Recipient,
 }
 
 /// The reason for which a run is ended early.

@@ -497,7 +497,7 @@ impl QuorumLost {
 
     /// Begins the next attempt after a pause, because a service may have arrived since the latest one.
     fn look_again(&mut self, now: Moment) {
-        if self.sent_ms.is_none_or(|sent| now.monotonic_ms.saturating_sub(sent) >= ARRIVAL_MS) {
+        if !self.inquiry.has_asked_within(ARRIVAL_MS, now) {
             self.plan_again();
             // These plans do not count against a later departure.
             self.plans = 1;

@@ -64,9 +64,11 @@ impl Executor {
     }
 
     /// The agent that gets the operation of an order.
-    pub(super) fn recipient(&self, order: &Order) -> Recipient {
-        match &order.work {
-            Work::Operate(operation) => self.holdings.assign(&mut operation.clone()),
+    pub(super) fn recipient(&self, job: &Job) -> Recipient {
+        match &job.what {
+            JobKind::Order(Order { work: Work::Operate(operation), .. }) => {
+                self.holdings.assign(&mut operation.clone())
+            }
             _ => Recipient::Final,
         }
     }

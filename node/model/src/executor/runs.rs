@@ -79,6 +79,7 @@ impl Executor {
                 self.next_run += 1;
                 self.lanes.entry(resource.to_owned()).or_default().running = Some(run);
                 let running = Running {
+                    recipient: self.recipient(&job),
                     job,
                     resource: resource.to_owned(),
                     started_at_ms: now_ms,
@@ -160,7 +161,7 @@ impl Executor {
         let Some(running) = self.running.remove(&run) else {
             return;
         };
-        let Running { job, resource, started_at_ms, cut, .. } = running;
+        let Running { job, resource, started_at_ms, cut, recipient, .. } = running;
         if let Some(lane) = self.lanes.get_mut(&resource) {
             lane.running = None;
         }
@@ -172,7 +173,7 @@ impl Executor {
             _ if cut == Some(Cut::Postponed) && outcome.status == Status::Cancelled => {
                 self.enqueue(resource.clone(), job);
             }
-            JobKind::Order(order) => match self.recipient(order) {
+            JobKind::Order(order) => match recipient {
                 Recipient::Final | Recipient::Nobody => {
                     self.repeat(now_ms, order, &outcome);
                     self.finish(order, self.holdings.judge(order, outcome), out);

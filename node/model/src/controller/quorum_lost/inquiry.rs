@@ -36,13 +36,17 @@ pub(super) enum Answer {
 impl Inquiry {
     /// The next question, if it is due.
     pub(super) fn question(&mut self, attempt: Attempt, now: Moment) -> Option<Order> {
-        if self.latest.is_some_and(|(_, at_ms)| now.monotonic_ms.saturating_sub(at_ms) < AGAIN_MS) {
+        if self.has_asked_within(AGAIN_MS, now) {
             return None;
         }
         let key = attempt.key(&format!("{REMAINS} {}", self.questions));
         self.latest = Some((key, now.monotonic_ms));
         self.questions += 1;
         Some(Order { key, work: Work::Operate(Inventory::question()) })
+    }
+
+    pub(super) fn has_asked_within(&self, span_ms: u64, now: Moment) -> bool {
+        self.latest.is_some_and(|(_, at_ms)| now.monotonic_ms.saturating_sub(at_ms) < span_ms)
     }
 
     pub(super) fn has_asked(&self, key: OrderKey) -> bool {

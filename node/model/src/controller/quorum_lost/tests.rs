@@ -444,7 +444,9 @@ fn the_policy_waits_for_a_migration_that_is_on_its_way() {
     };
     assert_eq!(lose_quorum(&mut sim).0, ["monitor vm"]);
     assert_eq!(probe_says(&mut sim, ResultCode::NOT_RUNNING), none());
-    after(&mut sim, ARRIVAL_MS);
+    for _ in 0..ARRIVAL_MS / AGAIN_MS {
+        assert_eq!(after(&mut sim, AGAIN_MS), none(), "it pauses");
+    }
     assert_eq!(after(&mut sim, AGAIN_MS).0, ["monitor vm"]);
     assert!(probe_says(&mut sim, ResultCode::OK).0.contains(&"stop vm".to_owned()));
 }

@@ -282,6 +282,23 @@ fn a_migrated_resource_is_probed_and_stopped_by_the_agent_that_sent_it() {
     }
 }
 
+#[test]
+fn an_answer_counts_for_the_agent_that_was_asked() {
+    let Operation { agent, parameters, .. } = by("nginx", "migrate_to", 0);
+    let sent = Remains { task: "migrate_to".to_owned(), agent, parameters };
+    let mut stop = by("Dummy", "stop", 0);
+    stop.parameters.push((crate::orders::SENT_AS.to_owned(), sent.to_parameter()));
+    let mut probe = stop.clone();
+    probe.task = "monitor".to_owned();
+    let absent = || Outcome::new(ResultCode::NOT_RUNNING, Status::Done, "");
+    let mut rig = Rig::led_by(LEADER, 1);
+    let (asked, ended) = ordered(&mut rig, 1, probe, ResultCode::NOT_RUNNING);
+    assert_eq!((asked.as_str(), ended.runs[0].operation.agent.kind.as_str()), ("nginx", "Dummy"));
+    rig.order(1, order(1, 2, Work::Operate(stop)));
+    let next = rig.end(ended.runs[0].run, absent());
+    assert_eq!(next.runs[0].operation.task, "stop");
+}
+
 /// The plan for an instance whose agent was changed deletes its history and stops it, in whichever order.
 #[test]
 fn what_runs_is_stopped_by_who_started_it_also_when_its_history_was_deleted() {
