@@ -17,7 +17,7 @@ use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::action::{self, is_probe};
 use crate::cluster::plans::carried::Carried;
 use crate::cluster::plans::transition::{Progress, Transition};
-use crate::cluster::{Cluster, base_name, status, upkeep};
+use crate::cluster::{Cluster, base_name, status};
 
 /// A resource on a node.
 #[derive(Clone, Copy)]
@@ -103,7 +103,7 @@ impl Cluster {
             unasked::forget(&mut cib, place.node, place.resource, self.versions.level());
         }
         let next = self.policy.plan(&cib, plan.number + 1, plan.now, self.versions.level());
-        let configured = upkeep::configured(&cib);
+        let configured = self.configured_or_implied();
         places.retain(|place| {
             // A removed resource is stopped instead: see `unasked`.
             !configured.contains(base_name(place.resource))

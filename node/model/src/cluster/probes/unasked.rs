@@ -127,7 +127,7 @@ impl Cluster {
     pub(in crate::cluster) fn suspect_unasked(&mut self) {
         let mut marked = self.marked_resources(|node, _| self.nodes.contains_key(node));
         if !marked.is_empty() {
-            let configured = upkeep::configured(&self.cib);
+            let configured = self.configured_or_implied();
             marked.retain(|(_, resource, _)| !configured.contains(upkeep::base_name(resource)));
         }
         for (node, resource, agent) in marked {
@@ -141,7 +141,7 @@ impl Cluster {
         if self.additions.arrivals.is_empty() {
             return;
         }
-        let (configured, traced) = (upkeep::configured(&self.cib), migrations::origins(&self.cib));
+        let (configured, traced) = (self.configured_or_implied(), migrations::origins(&self.cib));
         for ((node, resource), sent) in self.additions.arrivals.clone() {
             let history = status::resource_history(&self.cib, &node, &resource);
             let is_seen = configured.contains(upkeep::base_name(&resource))

@@ -1,5 +1,6 @@
 //! Tests remote nodes and guests, with the real engine.
 
+mod cleanups;
 mod migrations;
 
 use std::collections::BTreeSet;

@@ -1,6 +1,6 @@
 //! No device fences a guest. Its services end with its *machine*: the resource for its virtual machine or container.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::config::{Role, resolve};
 use lockstep_engine::time::Timestamp;
@@ -9,7 +9,8 @@ use super::Connection;
 use crate::cluster::life::Phase;
 use crate::cluster::plans::policy::{Reached, guarded};
 use crate::cluster::probes::unasked::is_unknown;
-use crate::cluster::{Cluster, status};
+use crate::cluster::{Cluster, status, upkeep};
+use crate::edit;
 use crate::orders::ResultCode;
 use crate::orders::tenure::Services;
 
@@ -27,6 +28,22 @@ impl Cluster {
             ))
         });
         guests.collect()
+    }
+
+    /// The names of the resources that plans probe. Guests and bundles imply some that the configuration does not list:
+    /// connections, containers and addresses. The released levels take those for removed.
+    pub(in crate::cluster) fn configured_or_implied(&self) -> BTreeSet<String> {
+        let cib = &self.cib;
+        let mut tops = edit::section(cib, "resources").into_iter().flat_map(|it| cib.children(it));
+        let has_implied =
+            !self.derived.machines.is_empty() || tops.any(|it| cib.name(it) == "bundle");
+        let read = || guarded(|| resolve(cib, Timestamp::utc(0)).ok()).flatten();
+        let mut names = upkeep::configured(cib);
+        if let Some((_, roster)) = (self.has_lives() && has_implied).then(read).flatten() {
+            let primitives = roster.resources.iter().filter(|it| it.agent().is_some());
+            names.extend(primitives.map(|it| it.config_id.to_string()));
+        }
+        names
     }
 
     pub(in crate::cluster) fn is_guest(&self, node: &str) -> bool {
