@@ -46,7 +46,12 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
             }
         };
         let problem = Problem::new(severity, text).because(&reason).of(&names[0]);
-        let mut problem = causes::undone(seen, &names[0], problem);
+        // What holds a service has a problem of its own, which is enough of a remedy for a notice.
+        let mut problem = if effect == Effect::Stays {
+            problem
+        } else {
+            causes::undone(seen, &names[0], problem)
+        };
         if effect == Effect::IsDown {
             overview.down.extend(names.iter().map(|name| (name.clone(), reason.clone())));
             problem.affects = names;

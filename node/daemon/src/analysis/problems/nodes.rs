@@ -43,6 +43,9 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
     if let Some(reason) = unclean {
         return Some(unfenced(seen, node, &why_unclean(seen, node, reason), past));
     }
+    if let Some(problem) = stranded_guest(seen, &node.node) {
+        return Some(problem);
+    }
     if let Some(problem) = loops::fenced_repeatedly(seen, &node.node, past) {
         return Some(problem);
     }
@@ -101,6 +104,23 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
         ),
         _ => None,
     })
+}
+
+/// A guest whose connection has failed, and whose machine the cluster may not restart. Nothing recovers its services.
+fn stranded_guest(seen: &Seen<'_>, name: &str) -> Option<Problem> {
+    let state = &seen.cluster.state;
+    let connection = state.nodes.iter().find(|node| node.name == name)?.connection?;
+    let machine = state.resources[connection].launcher?;
+    if !state.resource_states[connection].failed || state.resource_states[machine].managed {
+        return None;
+    }
+    let (machine, word) = (&state.resources[machine].config_id, quoted(name));
+    let problem = Problem::new(Severity::Error, format!("{name} is not recovered"))
+        .because(&format!("its connection has failed, and the cluster may not restart {machine}"))
+        .advised(format!("let the cluster manage {machine}; or bring {name} back, and then:"))
+        .helped_by(format!("lockstep resource cleanup {word}"));
+    let cause = Some(format!("{name} is not recovered"));
+    Some(Problem { affects: served_only_by(seen, name), cause, ..problem })
 }
 
 /// A remote node shares the maintenance of its connection, which no operator may have had in mind.

@@ -614,7 +614,9 @@ fn a_service_that_another_one_keeps_from_stopping_is_named_with_what_that_means(
         assert_eq!(found.map(|it| (it.severity, it.headline())), expected);
         if let Some(found) = found {
             assert!(found.reason().contains("is-managed=false"), "{}", found.text);
-            assert_eq!(found.command.as_deref(), Some("lockstep resource manage log"));
         }
+        assert!(
+            problems.iter().any(|it| it.command.as_deref() == Some("lockstep resource manage log"))
+        );
     }
 }
