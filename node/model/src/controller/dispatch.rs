@@ -178,7 +178,9 @@ impl Dispatch<'_> {
                 Obstacle::Migration(node) => Wait::Migration { node: node.to_owned(), resource },
             });
         }
-        if let Some(node) = cluster.unclear_leaver(action) {
+        if let Some(node) =
+            cluster.unclear_leaver(action).or_else(|| cluster.leaver_with_connection(action))
+        {
             return Next::Wait(Wait::NodeIsBusy { node: node.to_owned() });
         }
         // The engine does not order this after the start of that connection. Without one, no plan would fence the target.

@@ -240,8 +240,10 @@ impl Cluster {
                 // A connection that has ended with its host goes on, but the node may have booted since this plan.
                 let life = self.lives.get(&node);
                 let is_later_tenure = life.is_some_and(|life| key.transition <= life.joined_after);
+                self.end_earlier_connections(&node, &host.name);
                 self.begin_connection(&node) || is_later_tenure
             }
+            Task::Stop if self.stays_connected(&node) => false,
             Task::Stop if succeeded && !self.has_moved(&node, &host.name) => {
                 self.end_connection(&node);
                 false

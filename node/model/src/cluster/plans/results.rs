@@ -257,6 +257,8 @@ impl Cluster {
             (GraphActionKind::Resource, Task::Notify, Some(resource))
                 if Feature::ProbesAfterCleanup.is_in(self.versions.level())
                     && !status::is_role_known(&self.cib, node, resource) => {}
+            (GraphActionKind::Resource, Task::Stop, Some(guest))
+                if success && self.stays_connected(guest) => {}
             // Only its sign-off says that a node has left.
             (GraphActionKind::Cluster, Task::Shutdown, _) if self.has_lives() => {}
             // The node came up again before the result arrived. If it is lost now, it has to be fenced.

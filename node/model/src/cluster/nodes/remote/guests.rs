@@ -2,11 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lockstep_engine::action::Task;
 use lockstep_engine::config::{Role, resolve};
+use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::time::Timestamp;
 
 use super::Connection;
 use crate::cluster::life::Phase;
+use crate::cluster::plans::action::resource;
 use crate::cluster::plans::policy::{Reached, guarded};
 use crate::cluster::probes::unasked::is_unknown;
 use crate::cluster::{Cluster, status, upkeep};
@@ -71,6 +74,43 @@ impl Cluster {
                     || status::last_change_failed(cib, host, machine)
             }) && (self.can_answer(host) || self.is_guarded(host))
         })
+    }
+
+    /// Whether the plan only stops the connection to a guest in order to start it again, as around a live migration.
+    /// Such a stop is not recorded: any plan in between would take the guest for lost, and restart its machine.
+    pub(in crate::cluster) fn stays_connected(&self, guest: &str) -> bool {
+        self.derived.machines.get(guest).is_some_and(|machine| {
+            self.lives.get(guest).is_some_and(|life| life.phase == Phase::Up)
+                && self.connection(guest).is_some_and(|it| !self.has_failed(&it.host, guest))
+                && self.is_to_start(guest)
+                && !self.is_to_start(machine)
+        })
+    }
+
+    fn is_to_start(&self, name: &str) -> bool {
+        let mut open = self.transition.iter().flat_map(|plan| plan.open_actions());
+        open.any(|(_, it)| {
+            (it.kind, it.to_task(), resource(it))
+                == (GraphActionKind::Resource, Task::Start, Some(name))
+        })
+    }
+
+    /// The host that an action would shut down while it still has such a connection. That would count as left running.
+    pub(crate) fn leaver_with_connection<'a>(&self, action: &'a GraphAction) -> Option<&'a str> {
+        let host = &action.node.as_ref().filter(|_| action.to_task() == Task::Shutdown)?.name;
+        let is_here = |guest: &&String| self.connection(guest).is_some_and(|it| it.host == *host);
+        let mut here = self.derived.machines.keys().filter(is_here);
+        (self.has_lives() && here.any(|guest| self.is_to_start(guest))).then_some(host)
+    }
+
+    /// Makes up for the stop that was not recorded, now that `host` holds the connection.
+    pub(super) fn end_earlier_connections(&mut self, guest: &str, host: &str) {
+        if self.has_lives() && self.is_guest(guest) {
+            let hosts = self.connections(guest).map(|it| it.host);
+            for earlier in Vec::from_iter(hosts.filter(|it| it != host)) {
+                status::forget_resource(&mut self.cib, &earlier, guest);
+            }
+        }
     }
 
     /// A plan counts a guest as down. If that is only because its machine has yet to be probed, its services keep a mark.

@@ -1,8 +1,10 @@
 //! Tests migrations to and from remote nodes and guests.
 
 use super::{GUEST, POWER, REMOTE, cib};
+use crate::cluster::attributes::SHUTDOWN;
+use crate::cluster::command::{Cleanup, Command, Lifetime};
 use crate::controller::testing::Sim;
-use crate::controller::testing::loops::{runs_on, upgraded};
+use crate::controller::testing::loops::{is_online, runs_on, upgraded};
 
 /// A cluster that has begun to migrate `db` to a node, with the order for that, and a configuration that prefers another.
 fn migrating(n4: &str, [source, target, next]: [&str; 3]) -> (Sim, String, String) {
@@ -83,4 +85,85 @@ fn a_migration_that_loses_one_of_its_ends_leaves_one_copy() {
             assert_eq!(runs_on(&sim, "db").len(), 1, "{case}");
         }
     }
+}
+
+const NOT_ON_N1: &str =
+    r#"<rsc_location id="x" rsc="vm" node="n1" score="-INFINITY"/></constraints>"#;
+
+/// A configuration that prefers a host for the guest n4.
+fn guest_on(host: &str, options: &str) -> String {
+    let migrates = r#"<nvpair id="m" name="allow-migrate" value="true"/><nvpair id="vm-node""#;
+    let cib = cib(&format!("{POWER}{GUEST}"), options).replace(r#"<nvpair id="vm-node""#, migrates);
+    cib.replace(r#"rsc="n4" node="n1""#, &format!(r#"rsc="vm" node="{host}""#))
+}
+
+fn replace(cib: String) -> Command {
+    Command::ReplaceConfig { expected: None, cib: cib.into() }
+}
+
+/// A cluster in which a command has begun the migration of n4 from n2 to n3, with the order for that.
+fn migrating_guest(cause: Command) -> (Sim, String) {
+    let mut sim = upgraded(&guest_on("n2", "").replace("</constraints>", NOT_ON_N1));
+    sim.play();
+    sim.boot("n4", 1);
+    sim.play();
+    sim.forget_operations();
+    sim.propose(cause);
+    sim.play_but("migrate_to vm");
+    let (_, order, _) = sim.find_agent(|_, it| it.task == "migrate_to").expect("a migration");
+    (sim, order)
+}
+
+fn end_migration(sim: &mut Sim, order: &str, code: i32) {
+    if code == 0 {
+        sim.services.remove(&("n2".into(), "vm".into()));
+        sim.services.insert(("n3".into(), "vm".into()));
+    }
+    sim.end("n2", order, code);
+}
+
+fn assert_guest_went_on(sim: &Sim, host: &str, case: &str) {
+    let connection = sim.leading().cluster().connection("n4");
+    assert_eq!(connection.map(|it| it.host).as_deref(), Some(host), "{case}");
+    assert_eq!([runs_on(sim, "vm"), runs_on(sim, "db")], [[host], ["n4"]], "{case}");
+    assert!((0..3).flat_map(|at| sim.operations(at)).all(|it| it != "start vm"), "{case}");
+}
+
+#[test]
+fn nothing_that_happens_during_the_migration_of_a_guest_restarts_it() {
+    let option = r#"<nvpair id="o" name="cluster-delay" value="50s"/>"#;
+    let unmanaged = r#"<nvpair id="u" name="is-managed" value="false"/><nvpair id="vm-node""#;
+    let unmanaged = guest_on("n3", "").replace(r#"<nvpair id="vm-node""#, unmanaged);
+    let refresh = Command::Cleanup { what: Cleanup { everything: true, ..Cleanup::default() } };
+    for (case, event, code) in [
+        ("nothing", None, 0),
+        ("another option", Some(replace(guest_on("n3", option))), 0),
+        ("it becomes unmanaged", Some(replace(unmanaged)), 0),
+        ("a refresh", Some(refresh), 0),
+        ("it fails", None, 1),
+    ] {
+        let (mut sim, order) = migrating_guest(replace(guest_on("n3", "")));
+        event.into_iter().for_each(|event| sim.propose(event));
+        sim.play_but("migrate_to vm");
+        end_migration(&mut sim, &order, code);
+        (0..3).for_each(|_| sim.play_but(""));
+        sim.configure_as(&guest_on("n3", ""));
+        (0..3).for_each(|_| sim.play_but(""));
+        assert_guest_went_on(&sim, if code == 0 { "n3" } else { "n2" }, case);
+    }
+}
+
+#[test]
+fn a_host_leaves_after_its_guest_has_a_new_connection() {
+    let (node, name, value) = ("n2".into(), SHUTDOWN.into(), Some("1".into()));
+    let shutdown = Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient };
+    let (mut sim, order) = migrating_guest(shutdown);
+    sim.disconnect(|_, node| node == "n4");
+    end_migration(&mut sim, &order, 0);
+    sim.play();
+    assert!(is_online(&sim, "n2"));
+    (0..3).for_each(|controller| sim.connect(controller, "n4"));
+    (0..3).for_each(|_| sim.play_but(""));
+    assert_guest_went_on(&sim, "n3", "a shutdown");
+    assert!(!sim.leading().cluster().may_run_services("n2"));
 }
