@@ -3,6 +3,9 @@
 //! After a change of its agent, the engine deletes a history even if the stop comes later, or cannot happen. The next probe
 //! would find the service under its previous agent, and the plan after that would delete the history again.
 
+use std::cell::LazyCell;
+use std::collections::BTreeSet;
+
 use lockstep_engine::action::Task;
 use lockstep_engine::config::Role;
 use lockstep_engine::graph::GraphAction;
@@ -12,35 +15,29 @@ use super::transition::Transition;
 use crate::cluster::Cluster;
 
 impl Cluster {
-    /// Counts as done the deletions of services that run, and that a new plan does not stop.
-    pub(super) fn skip_deletions_without_stop(&self, plan: &mut Transition) {
-        let runs = |(name, node)| self.role_on(&self.cib, node, name) != Role::Stopped;
-        let skipped = plan.open_actions().filter(|(at, action)| {
-            action.to_task() == Task::Delete
-                && place(action).is_some_and(runs)
-                && plan.stops_for(*at).next().is_none()
-        });
-        for deletion in Vec::from_iter(skipped.map(|(at, _)| at)) {
-            plan.confirm(deletion, true);
-        }
+    /// The deletions of services that run, and that a new plan does not stop. They count as done.
+    pub(super) fn deletions_without_stop(&self, plan: &Transition) -> Vec<u32> {
+        let stops = plan.graph.synapses.iter().filter(|it| it.action.to_task() == Task::Stop);
+        let stopped =
+            LazyCell::new(|| BTreeSet::from_iter(stops.filter_map(|it| place(&it.action))));
+        let goes_on = |place @ (name, node)| {
+            !stopped.contains(&place) && self.role_on(&self.cib, node, name) != Role::Stopped
+        };
+        let deletions = plan.open_actions().filter(|(_, it)| it.to_task() == Task::Delete);
+        deletions.filter(|(_, it)| place(it).is_some_and(goes_on)).map(|(at, _)| at).collect()
     }
 }
 
 impl Transition {
     /// Whether a synapse deletes the history of a service whose stop is still to come.
     pub(crate) fn forgets_too_early(&self, synapse: u32) -> bool {
-        matches!(self.action(synapse).to_task(), Task::Delete | Task::LrmDelete)
+        let deletion = self.action(synapse);
+        let is_its_stop =
+            |it: &GraphAction| it.to_task() == Task::Stop && place(it) == place(deletion);
+        matches!(deletion.to_task(), Task::Delete | Task::LrmDelete)
             && self
-                .stops_for(synapse)
-                .any(|stop| self.is_open(stop) && !self.comes_before(synapse, stop))
-    }
-
-    /// The stops of a synapse's resource on its node.
-    fn stops_for(&self, synapse: u32) -> impl Iterator<Item = u32> {
-        let own = place(self.action(synapse));
-        let all = (0u32..).zip(&self.graph.synapses);
-        all.filter(move |(_, it)| it.action.to_task() == Task::Stop && place(&it.action) == own)
-            .map(|(at, _)| at)
+                .open_actions()
+                .any(|(at, it)| is_its_stop(it) && !self.comes_before(synapse, at))
     }
 }
 

@@ -184,7 +184,9 @@ impl Cluster {
                     Transition::of_plan(number, index, now, planned, Some(input), carried)
                         .at_level(level);
                 if self.has_lives() {
-                    self.skip_deletions_without_stop(&mut transition);
+                    for deletion in self.deletions_without_stop(&transition) {
+                        transition.confirm(deletion, true);
+                    }
                 }
                 news.push(What::Planned { transition: number, digest, actions, reason });
                 self.transition = Some(transition);
