@@ -4,7 +4,7 @@ use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::Command;
 use lockstep_model::cluster::testing::{Rig, Scripted, graph, step};
 use lockstep_model::controller::testing::Sim;
-use lockstep_model::controller::testing::loops::{CIB, is_online, started};
+use lockstep_model::controller::testing::loops::{CIB, is_online, started, upgraded};
 
 use super::*;
 
@@ -144,4 +144,24 @@ fn services_that_wait_for_a_fencing_are_down_although_they_have_not_run_on_that_
     sim.configure_as(CIB);
     sim.run(3_000);
     assert_eq!(summary_of(&sim), "error: db is down: n2 is not fenced []");
+}
+
+#[test]
+fn the_services_of_a_lost_guest_are_down_while_its_machine_is_not_managed() {
+    let with_guest = |is_managed: bool| {
+        let vm = format!(
+            r#"<primitive id="vm" class="ocf" provider="lockstep" type="Dummy"><meta_attributes id="v">
+            <nvpair id="g" name="remote-node" value="n4"/><nvpair id="u" name="is-managed" value="{is_managed}"/>
+            </meta_attributes></primitive></resources>"#
+        );
+        CIB.replace("</resources>", &vm).replace(r#"rsc="db" node="n1""#, r#"rsc="db" node="n4""#)
+    };
+    let mut sim = upgraded(&with_guest(true));
+    sim.play();
+    sim.boot("n4", 1);
+    sim.play();
+    sim.configure_as(&with_guest(false));
+    sim.disconnect(|_, node| node == "n4");
+    sim.run(35_000);
+    assert_eq!(summary_of(&sim), r#"error: db is down: n4 is not recovered ["db"]"#);
 }

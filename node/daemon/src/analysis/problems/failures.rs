@@ -151,7 +151,15 @@ fn outcome(seen: &Seen<'_>, latest: &Failure, failed_on: &[String], running: &[S
     if !running.is_empty() {
         return format!(", and runs on {}", listed(running));
     }
-    if will_run(seen, name) { ", and is being recovered".to_owned() } else { String::new() }
+    let state = &seen.cluster.state;
+    // A guest is only recovered together with its machine.
+    let is_stranded =
+        state.resources[latest.of].launcher.is_some_and(|it| !state.resource_states[it].managed);
+    if will_run(seen, name) && !is_stranded {
+        ", and is being recovered".to_owned()
+    } else {
+        String::new()
+    }
 }
 
 fn will_run(seen: &Seen<'_>, name: &str) -> bool {

@@ -115,12 +115,13 @@ fn stranded_guest(seen: &Seen<'_>, name: &str) -> Option<Problem> {
         return None;
     }
     let (machine, word) = (&state.resources[machine].config_id, quoted(name));
-    let problem = Problem::new(Severity::Error, format!("{name} is not recovered"))
+    let (affects, cause) = (served_only_by(seen, name), format!("{name} is not recovered"));
+    let severity = if affects.is_empty() { Severity::Warning } else { Severity::Error };
+    let problem = Problem::new(severity, &cause)
         .because(&format!("its connection has failed, and the cluster may not restart {machine}"))
         .advised(format!("let the cluster manage {machine}; or bring {name} back, and then:"))
         .helped_by(format!("lockstep resource cleanup {word}"));
-    let cause = Some(format!("{name} is not recovered"));
-    Some(Problem { affects: served_only_by(seen, name), cause, ..problem })
+    Some(Problem { affects, cause: Some(cause), ..problem })
 }
 
 /// A remote node shares the maintenance of its connection, which no operator may have had in mind.

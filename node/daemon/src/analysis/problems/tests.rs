@@ -620,3 +620,18 @@ fn a_service_that_another_one_keeps_from_stopping_is_named_with_what_that_means(
         );
     }
 }
+
+#[test]
+fn a_later_confirmation_does_not_undo_a_take_over() {
+    let confirmed = |at, by: Option<&str>| FencingRecord {
+        at,
+        target: "n2".into(),
+        action: "off".into(),
+        by: by.map(str::to_owned),
+        succeeded: true,
+        detail: "confirmed by an operator".into(),
+    };
+    let all = [confirmed(1, Some("n1")), confirmed(2, None)];
+    let left_at = |all| Past::with_fencings(all, NOW).left_behind_by("n2").map(|it| it.at);
+    assert_eq!([left_at(&all[..]), left_at(&all[1..])], [Some(1), None]);
+}
