@@ -66,6 +66,11 @@ impl World {
             return;
         };
         note!(self, "OPERATOR: confirms that the earlier {node} is off");
+        if !self.machines[machine].services.is_empty() {
+            // A namesake runs nothing. This is the first machine, which the older program makes look like a copy.
+            self.power_off(machine);
+            self.after_about(1_000_000, Event::PowerOn(machine));
+        }
         self.machines[machine].on_predecessor.clear();
         self.machines[machine].died_with.clear();
         self.submit(leader, Command::ConfirmFenced { node });
