@@ -278,20 +278,27 @@ fn unfenced(seen: &Seen<'_>, node: &NodeExplanation, reason: &str, past: &Past) 
     let cannot =
         node.facts.iter().find(|why| matches!(why, Why::Node(NodeFact::CannotFence { .. })));
     let failed = past.failed_fencing(name);
+    // A node that is still a member may go on serving.
+    let is_member = status::member_since(seen.cib, name).is_some();
     let problem = Problem::new(Severity::Error, format!("{name} may still run services"));
     let text = match (cannot, failed) {
         (Some(why), _) => format!("{reason}; {}", why.text()),
         (None, Some(failed)) if failed.detail.is_empty() => format!("{reason}; fencing failed"),
         (None, Some(failed)) => format!("{reason}; fencing failed: {}", failed.detail),
-        (None, None) => return problem.because(&format!("{reason}; it is being fenced")),
+        (None, None) => {
+            let affects = if is_member { Vec::new() } else { served_only_by(seen, name) };
+            return Problem {
+                affects,
+                ..problem.because(&format!("{reason}; it is being fenced"))
+            };
+        }
     };
     let problem = problem
         .because(&text)
         .helped_by(format!("lockstep node confirm-down {}", quoted(name)))
         .advised(format!("repair its fence device; or, if {name} is certainly off:"));
     let problem = Problem { latest: failed.map(|failed| failed.at), ..problem };
-    // A node that is still a member may go on serving.
-    if status::member_since(seen.cib, name).is_some() {
+    if is_member {
         if !seen.explainer.remembered_failures().any(|failure| failure.node == *name) {
             return problem;
         }
