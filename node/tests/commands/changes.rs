@@ -33,7 +33,7 @@ fn a_dry_run_tells_the_effect_and_changes_nothing() {
         ("node fence n1", "n1 → n"),
         ("node shutdown n3", "if n1 or n2 dies, the quorum is lost"),
         ("node fence n3", "if n1 or n2 dies, the quorum is lost"),
-        ("node maintenance n1", "if n1 dies, db and web will not come back"),
+        ("node maintenance n1", "It is not reduced"),
         ("resource unmanage web", "if n1 dies, web will not come back"),
         ("option set maintenance-mode=true", "the cluster does not manage it"),
         ("cluster remove n1", "n1 → n"),
