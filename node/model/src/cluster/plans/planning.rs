@@ -184,6 +184,7 @@ impl Cluster {
                     Transition::of_plan(number, index, now, planned, Some(input), carried)
                         .at_level(level);
                 if self.has_lives() {
+                    self.drop_half_migrations(&mut transition);
                     for deletion in self.deletions_without_stop(&transition) {
                         transition.confirm(deletion, true);
                     }

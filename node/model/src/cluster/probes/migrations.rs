@@ -21,7 +21,7 @@ use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::action;
 use crate::cluster::plans::action::is_on;
 use crate::cluster::plans::policy::ActionResult;
-use crate::cluster::plans::transition::Progress;
+use crate::cluster::plans::transition::{Progress, Transition};
 use crate::cluster::status::{Entry, entries};
 use crate::cluster::{Cluster, status};
 
@@ -136,6 +136,33 @@ impl Cluster {
             is_probed.then(|| format!("the migration of {resource} to {target} is unfinished"))
         });
         self.wanted = self.wanted.take().or(reason);
+    }
+
+    /// Takes the migrations out of a new plan that lack their first half. The engine plans them while it recovers the
+    /// target's connection. The target would start a second copy, or hold up that recovery for ever. The service stays
+    /// on its source until the next plan.
+    pub(in crate::cluster) fn drop_half_migrations(&self, plan: &mut Transition) {
+        let planned = plan.open_actions().filter(|(at, _)| (*at as usize) < plan.planned_count());
+        let halves = planned.map(|(at, _)| at).filter(|at| self.lacks_first_half(plan, *at));
+        for half in Vec::from_iter(halves) {
+            let stops = plan.followers(half).iter().copied();
+            for stop in Vec::from_iter(stops.filter(|at| is_of_same(plan, *at, Task::Stop, half))) {
+                plan.confirm(stop, false);
+            }
+            plan.confirm(half, true);
+        }
+    }
+
+    fn lacks_first_half(&self, plan: &Transition, synapse: u32) -> bool {
+        let (cib, action) = (&self.cib, plan.action(synapse));
+        let arriving = action.primitive.as_ref().filter(|_| action.to_task() == Task::MigrateFrom);
+        arriving.is_some_and(|it| {
+            let mut inputs = plan.graph.synapses[synapse as usize].inputs.iter();
+            let mut histories = status::states(cib)
+                .filter_map(|(node, _)| status::resource_history(cib, node, &it.id));
+            !inputs.any(|at| is_of_same(plan, *at, Task::MigrateTo, synapse))
+                && !histories.any(|history| sent_from(cib, history).is_some())
+        })
     }
 
     /// Has the target of a migration without a result probed. The lost source may have gone on with the migration
@@ -342,6 +369,12 @@ fn targets(cib: &Document, node: &str, resource: &str) -> Vec<String> {
     } else {
         vec![target]
     }
+}
+
+/// Whether a synapse has this task, and the resource of another one.
+fn is_of_same(plan: &Transition, synapse: u32, task: Task, other: u32) -> bool {
+    let (own, other) = (plan.action(synapse), plan.action(other));
+    own.to_task() == task && action::resource(own) == action::resource(other)
 }
 
 /// The `migrate_to` of a history, with its target and transition.

@@ -201,3 +201,17 @@ fn changes_without_a_plan_leave_few_removed_elements_in_memory() {
     }
     assert!(rig.cluster().cib().stale_bytes() <= 256 << 10);
 }
+
+#[test]
+fn a_migration_without_its_first_half_moves_nothing_and_holds_up_nothing() {
+    let mut half = graph(&[
+        step("vm_start_0", "n2", &[]),
+        step("vm_stop_0", "n1", &[0]),
+        step("link_stop_0", "n1", &[0]),
+    ]);
+    half.synapses[0].action.task = "migrate_from".into();
+    let mut rig = Rig::ready(&Scripted::new(vec![half]));
+    rig.plan();
+    let plan = rig.transition();
+    assert_eq!(Vec::from_iter(plan.ready().map(|at| &plan.action(at).key)), ["link_stop_0"]);
+}
