@@ -407,6 +407,10 @@ impl Controller {
             (None, true) if !lost.has_ended => {
                 format!("the executor of {node} has not said what runs")
             }
+            (None, _) if lost.has_ended && !steps.left_blocked.is_empty() => format!(
+                "services keep running on {node}, because a failure blocks {}",
+                steps.left_blocked.join(", ")
+            ),
             (None, true) => format!("nothing on {node} has to be stopped"),
             (None, false) if lost.has_ended => format!("the services on {node} have been {done}"),
             (None, false) => format!("the services on {node} are being {done}"),

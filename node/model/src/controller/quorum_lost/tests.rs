@@ -1,5 +1,7 @@
 //! Tests `no-quorum-policy`.
 
+mod obstacles;
+
 use std::sync::Arc;
 
 use super::plan::seen_from;

@@ -1,0 +1,83 @@
+//! Tests that no trouble on another node keeps a service running without a quorum.
+
+use crate::cluster::command::{Cleanup, Command};
+use crate::controller::testing::Sim;
+
+/// `db` runs on n1, and `web` on n2 after it.
+fn cib(policy: &str, web: &str) -> String {
+    format!(
+        r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config><cluster_property_set id="o">
+        <nvpair id="q" name="no-quorum-policy" value="{policy}"/></cluster_property_set></crm_config>
+        <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/><node id="3" uname="n3"/></nodes><resources>
+        <primitive id="power" class="stonith" type="fence_x"/>
+        <primitive id="db" class="ocf" provider="p" type="T"><meta_attributes id="m">
+          <nvpair id="ma" name="multiple-active" value="block"/></meta_attributes></primitive>
+        <primitive id="web" class="ocf" provider="p" type="T">{web}</primitive></resources><constraints>
+        <rsc_location id="a" rsc="db" node="n1" score="100"/><rsc_location id="b" rsc="web" node="n2" score="100"/>
+        <rsc_order id="r" first="db" then="web"/></constraints></configuration></cib>"#
+    )
+}
+
+fn meta(name: &str, value: &str) -> String {
+    format!(
+        r#"<meta_attributes id="w"><nvpair id="wm" name="{name}" value="{value}"/></meta_attributes>"#
+    )
+}
+
+fn fail_stop(sim: &mut Sim, policy: &str, on_fail: &str) {
+    sim.codes.insert("stop web", 1);
+    sim.durations_ms.insert("fence", 50_000);
+    let stop = format!(
+        r#"<operations><op id="s" name="stop" interval="0" on-fail="{on_fail}"/></operations>"#
+    );
+    sim.configure_as(&cib(policy, &(meta("target-role", "Stopped") + &stop)));
+}
+
+type Trouble = fn(&mut Sim, &str);
+
+const TROUBLES: [(&str, Trouble); 5] = [
+    ("blocked", |sim, policy| fail_stop(sim, policy, "block")),
+    ("unclean", |sim, policy| fail_stop(sim, policy, "fence")),
+    ("unmanaged", |sim, policy| sim.configure_as(&cib(policy, &meta("is-managed", "false")))),
+    ("maintenance", |sim, _| sim.set_attribute(1, "maintenance", "true")),
+    ("duplicate", |sim, _| {
+        sim.services.insert(("n2".into(), "db".into()));
+        sim.commit(Command::Cleanup { what: Cleanup { everything: true, ..Cleanup::default() } });
+    }),
+];
+
+#[test]
+fn trouble_on_another_node_does_not_hold_back_a_stop() {
+    let db = ("n1".to_owned(), "db".to_owned());
+    let mut left_running = Vec::new();
+    for policy in ["stop", "demote", "fence"] {
+        for (name, cause) in TROUBLES {
+            let mut sim = Sim::machines(3);
+            sim.configure_as(&cib(policy, ""));
+            sim.run(3_000);
+            cause(&mut sim, policy);
+            sim.run(3_000);
+            assert!(sim.services.contains(&db), "{policy}, {name}");
+            sim.cut_power(&[1, 2]);
+            sim.run(10_000);
+            left_running.extend(sim.services.contains(&db).then_some((policy, name)));
+        }
+    }
+    assert_eq!(left_running, []);
+}
+
+#[test]
+fn a_service_that_is_blocked_on_the_node_itself_is_named() {
+    let mut sim = Sim::machines(3);
+    sim.configure_as(&cib("stop", ""));
+    sim.run(3_000);
+    sim.codes.insert("monitor web", 1);
+    let monitor =
+        r#"<operations><op id="s" name="monitor" interval="1s" on-fail="block"/></operations>"#;
+    sim.configure_as(&cib("stop", monitor));
+    sim.run(3_000);
+    sim.cut_power(&[0, 2]);
+    sim.run(10_000);
+    let said = sim.controller(1).policy_without_quorum(sim.now()).unwrap();
+    assert_eq!(said, "services keep running on n2, because a failure blocks web");
+}
