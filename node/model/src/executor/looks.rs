@@ -5,7 +5,7 @@
 //! probe asks about, because it is not configured any more, a restarted executor asks
 //! about by itself.
 
-use super::holdings::{self, Recipient};
+use super::holdings;
 use super::{Effects, Executor, Job, JobKind, LOOK_AFTER_MS};
 use crate::orders::tenure::Services;
 use crate::orders::{
@@ -61,16 +61,6 @@ impl Executor {
     pub(super) fn jobs(&self) -> impl Iterator<Item = &Job> {
         let waiting = self.lanes.values().flat_map(|lane| &lane.waiting);
         self.running.values().map(|running| &running.job).chain(waiting)
-    }
-
-    /// The agent that gets the operation of an order.
-    pub(super) fn recipient(&self, job: &Job) -> Recipient {
-        match &job.what {
-            JobKind::Order(Order { work: Work::Operate(operation), .. }) => {
-                self.holdings.assign(&mut operation.clone())
-            }
-            _ => Recipient::Final,
-        }
     }
 
     /// The result of a probe that the holder of the resource answered. That the service of another agent

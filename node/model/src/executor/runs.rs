@@ -21,6 +21,7 @@ enum Turn {
         operation: Operation,
         /// All devices to try, if a node is to be fenced.
         fencing: Option<Fencing>,
+        recipient: Recipient,
     },
     /// End the order with this outcome. It needs no agent.
     Finish(Outcome),
@@ -34,8 +35,8 @@ enum Turn {
 
 impl Turn {
     /// A run that answers no order.
-    fn unordered(operation: Operation) -> Self {
-        Self::Run { order: String::new(), operation, fencing: None }
+    fn unordered(operation: Operation, recipient: Recipient) -> Self {
+        Self::Run { order: String::new(), operation, fencing: None, recipient }
     }
 }
 
@@ -74,12 +75,12 @@ impl Executor {
     /// Does what a job needs.
     fn begin(&mut self, now_ms: u64, resource: &str, job: Job, out: &mut Effects) {
         match (self.turn(&job), &job.what) {
-            (Turn::Run { order, operation, fencing }, _) => {
+            (Turn::Run { order, operation, fencing, recipient }, _) => {
                 let run = RunId(self.next_run);
                 self.next_run += 1;
                 self.lanes.entry(resource.to_owned()).or_default().running = Some(run);
                 let running = Running {
-                    recipient: self.recipient(&job),
+                    recipient,
                     job,
                     resource: resource.to_owned(),
                     started_at_ms: now_ms,
@@ -112,10 +113,11 @@ impl Executor {
                 let Some(repeat) = self.repeats.get(key) else { return Turn::Drop };
                 let mut operation = repeat.operation.clone();
                 self.holdings.assign(&mut operation);
-                return Turn::unordered(operation);
+                return Turn::unordered(operation, Recipient::Final);
             }
             JobKind::Look(resource) => {
-                return self.holdings.question(resource).map_or(Turn::Drop, Turn::unordered);
+                let ask = |question| Turn::unordered(question, Recipient::Final);
+                return self.holdings.question(resource).map_or(Turn::Drop, ask);
             }
             JobKind::Order(order) => order,
         };
@@ -123,10 +125,13 @@ impl Executor {
             Work::Operate(operation) => {
                 let mut operation = operation.clone();
                 match self.holdings.assign(&mut operation) {
-                    Recipient::Holder => Turn::unordered(operation),
-                    Recipient::Final => {
-                        Turn::Run { order: order.key.to_string(), operation, fencing: None }
-                    }
+                    Recipient::Holder => Turn::unordered(operation, Recipient::Holder),
+                    recipient @ Recipient::Final => Turn::Run {
+                        order: order.key.to_string(),
+                        operation,
+                        fencing: None,
+                        recipient,
+                    },
                     Recipient::Nobody => Turn::Finish(Outcome::error(
                         "its agent was changed since it was started: it has to be restarted",
                     )),
@@ -144,6 +149,7 @@ impl Executor {
                     order: order.key.to_string(),
                     operation: first.operation.clone(),
                     fencing: Some(fencing.clone()),
+                    recipient: Recipient::Final,
                 },
                 None => Turn::Finish(Outcome::error("there is nothing to try")),
             },

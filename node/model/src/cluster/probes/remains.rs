@@ -156,8 +156,7 @@ impl Cluster {
 
     /// Whether the history of a resource on a node ends with a failure.
     pub(crate) fn has_failed(&self, node: &str, resource: &str) -> bool {
-        let history = status::resource_history(&self.cib, node, resource);
-        history.is_some_and(|it| status::final_failure(&self.cib, it).is_some())
+        status::failed_at(&self.cib, node, resource).is_some()
     }
 
     pub(in crate::cluster) fn role_on(&self, cib: &Document, node: &str, resource: &str) -> Role {
