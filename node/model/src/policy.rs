@@ -155,6 +155,9 @@ fn planned(
     let planned = guarded(|| {
         let mut graph = make().map_err(|error| error.to_string())?;
         graph.attributes.transition_id = transition;
+        if Feature::HasLives.is_in(level) {
+            requested::add_resets_without_resources(&mut graph, cib);
+        }
         if Feature::FencesOnRequest.is_in(level) {
             requested::add_fencing(&mut graph, cib);
         }

@@ -1,4 +1,4 @@
-//! Adds the fencing that an operator asked for where the engine leaves it out.
+//! Adds fencings that the engine leaves out, above all those that an operator asked for.
 //!
 //! Like Pacemaker's scheduler, the engine fences no node while there is nothing to manage, for example in maintenance mode.
 //! Under Pacemaker, that does not stop an operator, because `stonith_admin` asks the fencer itself. Here, all fencing is
@@ -10,7 +10,7 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::value::boolean;
 
 use crate::cluster::fencing::requests::UNFORESEEN;
-use crate::cluster::fencing::self_fencing::is_switching_off;
+use crate::cluster::fencing::self_fencing::{OFF_WITHIN, configured_wait_ms, is_switching_off};
 use crate::cluster::plans::action::{fencing, is_on};
 use crate::cluster::status::{self, attributes, fencing_request};
 
@@ -31,6 +31,28 @@ pub(super) fn add_fencing(graph: &mut Graph, cib: &Document) {
             continue;
         }
         append(graph, fencing(cib, node));
+    }
+}
+
+/// Lets a cluster without resources wait for the watchdogs of its lost nodes. Otherwise their tenures would never end,
+/// and no other machine could take their names.
+pub(super) fn add_resets_without_resources(graph: &mut Graph, cib: &Document) {
+    let resources =
+        cib.child(cib.root(), "configuration").and_then(|it| cib.child(it, "resources"));
+    let option = |name| status::option(cib, name).and_then(boolean);
+    if resources.is_some_and(|all| cib.children(all).next().is_some())
+        || !graph.synapses.is_empty()
+        || configured_wait_ms(cib).is_none()
+        || option("fencing-enabled") == Some(false)
+        || option("maintenance-mode") == Some(true)
+    {
+        return;
+    }
+    for node in status::node_names(cib) {
+        let is_lost = status::member_since(cib, &node).is_none() && status::is_expected(cib, &node);
+        if is_lost && attributes::of_last_life(cib, &node, OFF_WITHIN).is_some() {
+            append(graph, fencing(cib, &node));
+        }
     }
 }
 
