@@ -59,6 +59,8 @@ pub use plan::{assign, config, constraint, graph, rearrange, settle};
 
 /// Actions: their types, and the pass that creates them.
 pub mod action {
+    #[doc(hidden)]
+    pub use crate::plan::act::HAS_RUNNING_DIGESTS;
     pub use crate::plan::act::{act, roles};
     pub use crate::plan::draft::{
         Action, ActionMeta, Deed, Draft, Drafted, DraftedNode, MetaLayer, RunnableInputs, fencing,

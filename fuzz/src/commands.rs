@@ -483,7 +483,7 @@ fn news_of(state: &Cluster, kind: u8, tenant: [u8; 4], service: Option<&Name>) -
         AgentName { class: "ocf".into(), provider: Some("lockstep".into()), kind: "Dummy".into() };
     let remains = Remains { task: "start".into(), agent, parameters: Vec::new() };
     let services = Services::from_iter(service.map(|name| (name.text(), remains)));
-    match kind % 6 {
+    match kind % 7 {
         0 => NodeNews::Hello { tenant, acknowledged: 0, services },
         1 => NodeNews::SignOff(SignOff { running: services, ..SignOff::without_services(tenant) }),
         2 => NodeNews::SignOff(SignOff {
@@ -492,6 +492,18 @@ fn news_of(state: &Cluster, kind: u8, tenant: [u8; 4], service: Option<&Name>) -
         }),
         3 => NodeNews::Spare { tenant, spared: Spared { as_of: state.index(), services } },
         4 => NodeNews::Located { process, machine: tenure.map_or(0, |it| it.machine) },
+        5 => {
+            let report = Report {
+                sequence: number,
+                key: key_of(state, kind / 7),
+                repeated: machine == 0,
+                resource: service.map(Name::text).unwrap_or_default(),
+                task: "start".into(),
+                interval_ms: 0,
+                outcome: Outcome::new(ResultCode::OK, Status::Done, ""),
+            };
+            NodeNews::Misnumbered { process, report }
+        }
         _ => NodeNews::ConfirmedDown { process },
     }
 }

@@ -17,6 +17,8 @@ mod migration;
 mod recurring;
 mod replay;
 
+pub use config_change::HAS_RUNNING_DIGESTS;
+
 use config_change::UnchangedHistories;
 
 use crate::plan::assign::Placement;

@@ -23,6 +23,9 @@ use by_name::HistoryNames;
 use unchanged::Subject;
 pub(crate) use unchanged::UnchangedHistories;
 
+/// The attribute of a demotion's entry whose digests are those of the running service. The peer compares no demotion.
+pub const HAS_RUNNING_DIGESTS: &str = "lockstep-running-digests";
+
 /// Checks the histories of all nodes that are available or in maintenance mode, and requests the
 /// actions that changes of the configuration require.
 pub(super) fn check<'a>(
@@ -260,7 +263,11 @@ impl Check<'_> {
             return true;
         }
         let compared = ["monitor", "start", "promote", "migrate_from"];
-        if entry.interval_ms == 0 && !compared.iter().any(|name| name.eq_ignore_ascii_case(task)) {
+        let is_compared = entry.interval_ms > 0
+            || compared.iter().any(|name| name.eq_ignore_ascii_case(task))
+            || task == "demote"
+                && world.document.attr(entry.element, HAS_RUNNING_DIGESTS).is_some();
+        if !is_compared {
             return false;
         }
         let mut evaluation = Evaluation::new(world.document, world.now);
@@ -376,7 +383,7 @@ impl Check<'_> {
         node: NodeId,
     ) {
         let task = match task {
-            "monitor" | "migrate_from" | "promote" if interval_ms == 0 => Task::Start,
+            "monitor" | "migrate_from" | "promote" | "demote" if interval_ms == 0 => Task::Start,
             _ => Task::from_name(task),
         };
         let key = Key::Operation { resource, task, interval_ms };

@@ -295,6 +295,12 @@ pub enum NodeNews {
         process: u64,
         machine: u64,
     },
+    /// The result of an order, under a number that the log has already. The executor's journal is a copy or a backup,
+    /// and its version cannot skip numbers.
+    Misnumbered {
+        process: u64,
+        report: Report,
+    },
 }
 
 /// What a rolling restart does on each machine.

@@ -290,6 +290,9 @@ impl Leading {
                 self.proposed_plan = None;
                 self.planned_at_ms = now_ms;
             }
+            Command::Life { news: NodeNews::Misnumbered { report, .. }, .. } => {
+                self.open_orders.remove(&report.key);
+            }
             Command::Understands { controller, version } => {
                 self.announced.insert(*controller, *version);
             }
@@ -321,6 +324,9 @@ impl Leading {
                 if let Some(following) = self.nodes.get_mut(node) {
                     following.request_reports_again(now_ms);
                 }
+            }
+            Command::Life { news: NodeNews::Misnumbered { report, .. }, .. } => {
+                self.open_orders.remove(&report.key);
             }
             Command::GiveUp { key, .. } => {
                 if let Some(order) = self.open_orders.get_mut(key) {
@@ -437,10 +443,10 @@ impl Controller {
 
     /// Proposes a report, unless it is already in the log or proposed.
     fn pass_on(&mut self, now: Moment, node: &str, report: Report, out: &mut Vec<Effect>) {
-        let Some(peer) = self.peers.get(node) else {
+        let (Some(peer), Some(leading)) = (self.peers.get(node), &mut self.leading) else {
             return;
         };
-        let Some(following) = self.leading.as_mut().and_then(|l| l.nodes.get_mut(node)) else {
+        let Some(following) = leading.nodes.get_mut(node) else {
             return;
         };
         // When a tenure begins, the history of its node is deleted. A report from before the log contains the new
@@ -457,9 +463,14 @@ impl Controller {
             following.unplanned = following.unplanned.max(report.sequence);
         }
         if report.sequence <= applied {
-            // It was repeated because an acknowledgement was lost.
+            // An acknowledgement was lost, or another copy of the journal has used the number.
             let message = ToExecutor::Acknowledge { upto: applied };
             out.push(tell(peer.connection, message));
+            let is_open = leading.open_orders.get(&report.key).is_some_and(|it| it.node == node);
+            if is_open && !report.repeated && self.cluster.has_lives() {
+                let news = NodeNews::Misnumbered { process: peer.executor.incarnation, report };
+                out.push(propose(now, Command::Life { node: node.to_owned(), news }));
+            }
         } else if report.sequence > following.proposed {
             following.proposed = report.sequence;
             let command = Command::Report { node: node.to_owned(), journal, report };

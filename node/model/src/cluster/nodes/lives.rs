@@ -128,6 +128,9 @@ impl Cluster {
                 Ok(())
             }
             NodeNews::ConfirmedDown { process } => self.confirm_down(node, Some(process), news),
+            NodeNews::Misnumbered { process, report } => {
+                self.misnumbered_report(&node, process, report, news)
+            }
         }
     }
 

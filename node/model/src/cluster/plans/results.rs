@@ -23,7 +23,7 @@ impl Cluster {
         &mut self,
         node: &str,
         journal: u64,
-        mut report: Report,
+        report: Report,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
         if self.is_held(node) {
@@ -37,6 +37,28 @@ impl Cluster {
             return Err(Refusal::Superseded);
         }
         record.applied = report.sequence;
+        self.apply_report(node, report, news);
+        Ok(())
+    }
+
+    /// Applies a result whose sequence number was used before. Its order tells that it is new.
+    pub(in crate::cluster) fn misnumbered_report(
+        &mut self,
+        node: &str,
+        process: u64,
+        report: Report,
+        news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        let has_joined =
+            self.nodes.get(node).is_some_and(|it| it.online && it.incarnation == process);
+        if !has_joined || self.awaited(report.key).is_none() {
+            return Err(Refusal::Superseded);
+        }
+        self.apply_report(node, report, news);
+        Ok(())
+    }
+
+    fn apply_report(&mut self, node: &str, mut report: Report, news: &mut Vec<What>) {
         self.note_new_service(node, &report);
         self.discount_late_pill(&mut report);
         // The time of the log, at which the cluster could react. Otherwise a failure might count as
@@ -44,8 +66,7 @@ impl Cluster {
         report.outcome.began_at = self.clock;
         status::bump(&mut self.cib, "num_updates");
         if report.repeated {
-            self.observe_in_tenure(node, &report, news);
-            return Ok(());
+            return self.observe_in_tenure(node, &report, news);
         }
         let synapse_in = |transition: &Option<Transition>| {
             let transition = transition.as_ref()?;
@@ -72,7 +93,6 @@ impl Cluster {
             self.forget_for_probe(node, &report.resource, news);
             self.interrupt(&format!("{} of {} ended late", report.task, report.resource), news);
         }
-        Ok(())
     }
 
     /// Whether a report is about an unfencing for whose result no plan waits any more. Only its success still counts,
@@ -298,7 +318,12 @@ impl Cluster {
                 }
                 self.track_arrival(node, action, outcome.code);
                 let recorded = self.as_recorded(node, resource, action, outcome);
+                let digests = (task == Task::Demote && self.has_lives())
+                    .then(|| status::Digests::of(&self.cib, node, resource));
                 self.policy.record(&mut self.cib, &recorded, &result);
+                if let Some(digests) = digests {
+                    digests.keep(&mut self.cib, node, resource);
+                }
                 self.record_lock(node, resource, action, outcome);
                 if task == Task::MigrateTo {
                     migrations::forget_earlier_arrivals(&mut self.cib, node, resource);

@@ -271,3 +271,34 @@ fn a_primary_stays_while_a_failing_promotion_of_the_favourite_pauses() {
     let served_s = served_s.count();
     assert!(served_s >= 45, "there was a primary for {served_s} of 60 s");
 }
+
+#[test]
+fn a_demoted_instance_gets_a_changed_parameter() {
+    for (agent, expected) in [("Stateful", "reload-agent db"), ("Other", "start db")] {
+        let with = |(primary, port): (&str, u16)| {
+            let end = format!(
+                r#"{agent}"><instance_attributes id="i"><nvpair id="ip" name="port" value="{port}"/></instance_attributes></primitive>"#
+            );
+            cib(&INSTANCE.replace(r#"Stateful"/>"#, &end), false, 3, primary, "")
+        };
+        // The change comes after the demotion, during it, with it, or never.
+        for (first, pause_ms, last) in [(1, 8_000, 2), (1, 400, 2), (2, 400, 2), (1, 400, 1)] {
+            let mut sim = Sim::machines(3);
+            sim.configure_as(&with(("n3", 1)));
+            sim.run(5_000);
+            sim.forget_operations();
+            sim.durations_ms.insert("demote", 1_000);
+            sim.configure_as(&with(("n1", first)));
+            sim.run(pause_ms);
+            sim.configure_as(&with(("n1", last)));
+            sim.run(10_000);
+            let done = sim.operations(2);
+            let count = done.iter().filter(|it| *it == expected).count();
+            assert_eq!(
+                count,
+                usize::from(last == 2),
+                "{agent} {first} {pause_ms} {last}: {done:?}"
+            );
+        }
+    }
+}

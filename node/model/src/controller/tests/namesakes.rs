@@ -77,3 +77,17 @@ fn without_fencing_a_node_that_has_lost_its_journal_is_probed_before_any_recover
     assert_eq!(runs_on(&sim, "web"), ["n3"]);
     assert!(sim.leading().cluster().nodes()["n3"].online);
 }
+
+#[test]
+fn results_of_an_older_executor_count_although_their_numbers_were_used() {
+    use crate::controller::testing::loops::{CIB, runs_on, started};
+    let mut sim = started(&CIB.replace("start-failure-is-fatal", "fencing-enabled"));
+    sim.upgrade();
+    sim.play_but("");
+    sim.restore_journal(2, 1);
+    sim.boot("n3", 2);
+    sim.play_but("");
+    assert!(sim.leading().cluster().transition().unwrap().is_over());
+    assert_eq!(sim.leading().under_way().count(), 0);
+    assert_eq!(runs_on(&sim, "web"), ["n3"]);
+}

@@ -1,0 +1,37 @@
+//! Keeps the digests of a service's parameters across its demotion.
+//!
+//! The entry of a demotion replaces that of the start or promotion, and has the configured parameters. The engine would
+//! then never notice that the replica runs with other ones.
+
+use lockstep_engine::action::HAS_RUNNING_DIGESTS;
+use lockstep_engine::parse::Document;
+
+use super::history::{Entry, entry_by_id, resource_history};
+use crate::orders::ResultCode;
+
+const ATTRIBUTES: [&str; 3] = ["op-digest", "op-force-restart", "op-restart-digest"];
+
+/// The digests of the parameters with which a service runs, by attribute. Empty if its history does not tell.
+pub(in crate::cluster) struct Digests(Vec<(&'static str, String)>);
+
+impl Digests {
+    pub(in crate::cluster) fn of(cib: &Document, node: &str, resource: &str) -> Self {
+        let entry = latest(cib, node, resource)
+            .filter(|it| it.task() != "stop" && it.code() != Some(ResultCode::NOT_RUNNING.0));
+        let pair = |name| Some((name, cib.attr(entry?.element, name)?.to_owned()));
+        Self(ATTRIBUTES.into_iter().filter_map(pair).collect())
+    }
+
+    /// Writes the digests to the entry of the demotion, and lets the engine compare them.
+    pub(in crate::cluster) fn keep(self, cib: &mut Document, node: &str, resource: &str) {
+        let Some(entry) = latest(cib, node, resource).map(|it| it.element) else { return };
+        for (name, value) in self.0 {
+            cib.set_attr(entry, name, &value);
+        }
+        cib.set_attr(entry, HAS_RUNNING_DIGESTS, "true");
+    }
+}
+
+fn latest<'c>(cib: &'c Document, node: &str, resource: &str) -> Option<Entry<'c>> {
+    entry_by_id(cib, resource_history(cib, node, resource)?, &format!("{resource}_last_0"))
+}
