@@ -67,7 +67,11 @@ impl World {
         };
         note!(self, "OPERATOR: confirms that the earlier {node} is off");
         if !self.machines[machine].services.is_empty() {
-            // A namesake runs nothing. This is the first machine, which the older program makes look like a copy.
+            // A namesake runs nothing. This is the first machine, which only the older program may make look like a copy.
+            if self.upgrade.is_none() {
+                return self
+                    .violate("6 (it converges)", format!("{node} is taken for its own namesake"));
+            }
             self.power_off(machine);
             self.after_about(1_000_000, Event::PowerOn(machine));
         }

@@ -31,6 +31,8 @@ pub(super) struct SharedDisks {
     storage: Storage,
     watchers: BTreeMap<MachineId, Watcher>,
     sendings: BTreeMap<RunNumber, Sending>,
+    /// When a disk has last taken a pill whose sender no longer waited for that.
+    late_pill_at: Option<u64>,
 }
 
 #[derive(Debug)]
@@ -67,6 +69,7 @@ impl SharedDisks {
             storage: Storage::new(1 + random.below(3) as usize),
             watchers: BTreeMap::new(),
             sendings: BTreeMap::new(),
+            late_pill_at: None,
             random,
         }
     }

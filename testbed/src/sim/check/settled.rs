@@ -192,7 +192,7 @@ impl World {
         if self.is_monitor_doomed() && matches!(self.phase, Phase::Healed { .. }) {
             return Some("a fault of a monitor has not ended".into());
         }
-        if self.is_device_late() && self.is_over() {
+        if (self.is_device_late() || self.is_pill_late()) && self.is_over() {
             return Some("a fence device has yet to act".into());
         }
         if self.has_disk_fault() {

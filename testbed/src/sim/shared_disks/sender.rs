@@ -14,6 +14,8 @@ use super::{DiskEvent, SharedDisks};
 const ANSWER_US: u64 = 4_000_000;
 /// Maximum of the random delay that keeps two nodes from fencing each other.
 const DELAY_US: u64 = 3_000_000;
+/// Time within which a machine reads a pill on a sound disk.
+const READ_WITHIN_US: u64 = 1_500_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::sim) enum Step {
@@ -73,7 +75,7 @@ impl World {
 
     pub(super) fn access_disk(&mut self, run: RunNumber, step: Step, disk: usize) {
         let (now, bug) = (self.now, self.bug);
-        let SharedDisks { sendings, storage, .. } = self.disks();
+        let SharedDisks { sendings, storage, late_pill_at, .. } = self.disks();
         let Some(sending) = sendings.get_mut(&run) else {
             return;
         };
@@ -89,6 +91,9 @@ impl World {
             }
             answer => answer.ok(),
         };
+        if step == Step::Deliver && slot.is_some() && sending.step != Some(step) {
+            *late_pill_at = Some(now);
+        }
         let Some(slot) = slot.filter(|_| sending.step == Some(step)) else {
             return;
         };
@@ -100,6 +105,12 @@ impl World {
                 Step::Confirm => self.end_pill(run, success()),
             }
         }
+    }
+
+    /// Whether a write that hung has just brought a pill to its disk.
+    pub(in crate::sim) fn is_pill_late(&self) -> bool {
+        let at = self.shared_disks.as_ref().and_then(|disks| disks.late_pill_at);
+        at.is_some_and(|at| self.now < at + READ_WITHIN_US)
     }
 
     fn wait_for_target(&mut self, run: RunNumber, machine: MachineId, pill: &Pill) {
