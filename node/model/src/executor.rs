@@ -248,6 +248,14 @@ impl Executor {
         self.connections.insert(connection);
     }
 
+    /// Whether the end of this process would interrupt an order that does more than look at a service.
+    #[doc(hidden)]
+    pub fn is_at_work(&self) -> bool {
+        let waiting = self.lanes.values().flat_map(|lane| &lane.waiting);
+        let mut jobs = waiting.chain(self.running.values().map(|running| &running.job));
+        jobs.any(|job| matches!(&job.what, JobKind::Order(order) if order.work.task() != "monitor"))
+    }
+
     /// When the next recurring operation or delayed order is due.
     pub fn next_wake_ms(&self) -> Option<u64> {
         let repeats = self.repeats.values().filter(|r| !r.busy).map(|r| r.next_at_ms);

@@ -6,7 +6,7 @@ use lockstep_base::exit::Exit;
 use lockstep_base::lock::LockError;
 use lockstep_daemon::host::agent::{Services, Site, is_unit_restarting};
 use lockstep_daemon::host::executor::journal::JournalError;
-use lockstep_daemon::host::executor::shell::{self, ExecutorSettings, StartError};
+use lockstep_daemon::host::executor::shell::{self, ExecutorSettings, StartError, Stop};
 use lockstep_daemon::host::executor::{log_file, react};
 use lockstep_daemon::host::security::files::Files;
 use lockstep_daemon::server::enrolment::data_owner;
@@ -61,20 +61,26 @@ fn run_executor(arguments: &Args) -> Outcome {
     run_to_end(runtime, async {
         let mut count = signals()?;
         tokio::spawn(log_file::keep_short(config.data_dir.clone()));
-        let (stop, stopped) = watch::channel(false);
+        let (stop, at_once) = watch::channel(false);
+        let (finish, when_idle) = watch::channel(false);
         let (leave, asked_to_leave) = oneshot::channel();
         tokio::spawn(async move {
             // The sender of the signals is never dropped.
             let _ = count.wait_for(|count| *count > 0).await;
             if is_worker && !is_unit_restarting(&Services::default()).await {
                 let _ = leave.send(idle_limit);
-                let _ = count.wait_for(|count| *count > 1).await;
+            } else {
+                tracing::info!(
+                    "ending after the actions under way (a second signal stops at once)"
+                );
+                finish.send_replace(true);
             }
+            let _ = count.wait_for(|count| *count > 1).await;
             stop.send_replace(true);
             // Dropping it would look like a request.
             std::future::pending::<()>().await;
         });
-        let ended = shell::run_worker(settings, stopped, asked_to_leave).await;
+        let ended = shell::run_until(settings, Stop { when_idle, at_once }, asked_to_leave).await;
         // A trial shares its machine with others.
         if let (Err(StartError::Fenced(reaction)), false) = (&ended, arguments.exit_with_stdin) {
             react(*reaction);

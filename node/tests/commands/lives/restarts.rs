@@ -1,4 +1,4 @@
-//! An executor that is killed and started again, while its machine and its services keep running.
+//! An executor that is ended and started again, while its machine and its services keep running.
 
 use lockstep_node::config::Timers;
 
@@ -77,4 +77,20 @@ fn a_restart_of_the_executor_does_not_cancel_the_fencing_after_a_failed_stop() {
     machines.wire("w1");
     machines.until_db_runs_on(&["n1"]);
     assert!(machines.is_fenced("w1"));
+}
+
+#[test]
+fn an_executor_that_is_told_to_end_finishes_its_action_first() {
+    let machines =
+        Machines::running(&Setup { timers: setup().timers, ..Setup::new(&["n1"], "n1") });
+    machines.ok("touch n1/stop-hangs; lockstep resource disable db");
+    machines.until("grep 'stop db on n1' calls");
+    let (calls, executor) = (machines.calls(), machines.executor("n1").id);
+    machines.ok(&format!("kill {executor}"));
+    machines.until("grep 'ending after the actions' n1/executor.log");
+    machines.ok("rm n1/stop-hangs");
+    machines.until(&format!("! kill -0 {executor}"));
+    machines.settle();
+    assert_eq!(machines.calls(), calls);
+    assert!(machines.db_hosts().is_empty());
 }

@@ -157,7 +157,40 @@ pub async fn run(
 /// The value is the time without any action under way after which it ends with services running.
 pub async fn run_worker(
     settings: ExecutorSettings,
-    mut stop: watch::Receiver<bool>,
+    stop: watch::Receiver<bool>,
+    leave: oneshot::Receiver<Duration>,
+) -> Result<(), StartError> {
+    run_until(settings, Stop { when_idle: stop.clone(), at_once: stop }, leave).await
+}
+
+/// The requests to end an executor's process while its services keep running.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Stop {
+    /// Lets the actions under way end first. The service of an interrupted one would have to be restarted.
+    pub when_idle: watch::Receiver<bool>,
+    pub at_once: watch::Receiver<bool>,
+}
+
+impl Stop {
+    /// Returns when the process has to end.
+    async fn due(&mut self, is_at_work: impl FnOnce() -> bool) {
+        let is_idle = async {
+            let _ = self.when_idle.wait_for(|stop| *stop).await;
+            !is_at_work()
+        };
+        tokio::select! {
+            _ = self.at_once.wait_for(|stop| *stop) => {}
+            true = is_idle => {}
+        }
+    }
+}
+
+/// Like [`run_worker`], with both ways to stop.
+#[doc(hidden)]
+pub async fn run_until(
+    settings: ExecutorSettings,
+    mut stop: Stop,
     leave: oneshot::Receiver<Duration>,
 ) -> Result<(), StartError> {
     let mut lock = FolderLock::take(&settings.folder)?;
@@ -183,7 +216,7 @@ pub async fn run_worker(
 async fn run_tenure(
     settings: ExecutorSettings,
     lock: &mut FolderLock,
-    stop: &mut watch::Receiver<bool>,
+    stop: &mut Stop,
     leave: watch::Receiver<Option<Duration>>,
 ) -> Result<Option<End>, StartError> {
     let clock = Clock::start();
@@ -243,7 +276,7 @@ async fn run_tenure(
                 let services: Vec<_> = shell.core.services().into_keys().collect();
                 break if services.is_empty() { Ok(None) } else { Err(StartError::NotStopped { services }) };
             }
-            _ = stop.wait_for(|stop| *stop) => {
+            () = stop.due(|| shell.core.is_at_work()) => {
                 tracing::info!("executor stops; services run on");
                 break Ok(None);
             }

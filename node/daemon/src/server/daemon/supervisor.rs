@@ -8,7 +8,7 @@ use std::fs::{File, OpenOptions};
 use std::io::{Read, Seek, SeekFrom};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
 use lockstep_base::lock::{FolderLock, LockError};
@@ -28,7 +28,7 @@ use crate::server::driver::handle::Message;
 /// Pause between two looks at a running executor that is not our child.
 const LOOK: Duration = Duration::from_millis(500);
 /// Pause before an executor that ended is started again. It doubles each time that the executor
-/// ends at once.
+/// fails at once.
 const AGAIN: Duration = Duration::from_millis(200);
 /// The longest such pause.
 const AGAIN_LAST: Duration = Duration::from_secs(5);
@@ -102,7 +102,7 @@ pub(super) async fn run(
     }
 }
 
-/// Waits for the end of an executor. Returns how it has ended, if that was at once.
+/// Waits for the end of an executor. Returns how it has failed, if that was at once.
 async fn attend(mut child: Child, core: &CoreHandle) -> Option<String> {
     tracing::info!(pid = child.id(), "executor started");
     let early = tokio::time::timeout(AGAIN_LAST, child.wait()).await.ok();
@@ -119,7 +119,8 @@ async fn attend(mut child: Child, core: &CoreHandle) -> Option<String> {
         Ok(status) => tracing::warn!("executor ended ({status})"),
         Err(error) => tracing::warn!("cannot wait for the executor: {error}"),
     }
-    is_early.then(|| ended.map_or_else(|error| error.to_string(), |status| status.to_string()))
+    let has_failed = is_early && !ended.as_ref().is_ok_and(ExitStatus::success);
+    has_failed.then(|| ended.map_or_else(|error| error.to_string(), |status| status.to_string()))
 }
 
 /// The error with which an executor's log ends, if it does.
