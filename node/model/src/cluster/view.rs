@@ -17,6 +17,8 @@ use crate::edit::{self, meta};
 pub mod left_behind;
 #[cfg(test)]
 mod tests;
+#[doc(hidden)]
+pub mod unstoppable;
 
 /// The role of a resource on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -232,7 +232,7 @@ impl Controller {
         let plan = cluster.transition().map(|plan| (plan.number, plan.is_over()));
         let plan = plan.filter(|_| cluster.may_reset_itself(node));
         if std::mem::replace(&mut sparing.found_for, plan) != plan {
-            sparing.wanted = plan.map(|_| cluster.unmanaged_services(node)).unwrap_or_default();
+            sparing.wanted = plan.map(|_| cluster.services_to_spare(node)).unwrap_or_default();
         }
         let is_known = match &sparing.proposed {
             Some(proposed) => *proposed == life.spared && proposed.services == sparing.wanted,

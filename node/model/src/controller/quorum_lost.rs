@@ -407,9 +407,9 @@ impl Controller {
             (None, true) if !lost.has_ended => {
                 format!("the executor of {node} has not said what runs")
             }
-            (None, _) if lost.has_ended && !steps.left_blocked.is_empty() => format!(
-                "services keep running on {node}, because a failure blocks {}",
-                steps.left_blocked.join(", ")
+            (None, _) if lost.has_ended && !steps.unstoppable.is_empty() => format!(
+                "{node} still runs {}: a blocked or unmanaged service prevents the stop",
+                steps.unstoppable.join(", ")
             ),
             (None, true) => format!("nothing on {node} has to be stopped"),
             (None, false) if lost.has_ended => format!("the services on {node} have been {done}"),

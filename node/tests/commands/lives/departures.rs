@@ -2,7 +2,7 @@
 
 use lockstep_node::config::Timers;
 
-use crate::harness::machines::{Machines, Setup};
+use crate::harness::machines::{DB, Machines, Setup};
 use crate::harness::text;
 
 /// Timers with which no node is lost during a test.
@@ -137,4 +137,24 @@ fn a_node_that_has_left_a_service_behind_is_fenced_before_that_is_recovered() {
         machines.wire("n2");
         machines.wait_until("db starts again", || !machines.db_hosts().is_empty());
     }
+}
+
+#[test]
+fn a_shutdown_that_would_end_badly_is_announced() {
+    let mut setup = Setup::new(&["n1", "w1"], "w1");
+    let group = format!(r#"<group id="g">{DB}{}</group>"#, DB.replace("db", "web"));
+    setup.resources = setup.resources.replace(DB, &group);
+    let machines = Machines::running(&setup);
+    let preview = "lockstep node shutdown w1 --dry-run";
+    machines.ok(&format!("! {preview} 2>&1 | grep -e 'cannot stop' -e fenced"));
+
+    machines.ok("crm_attribute --node w1 --name maintenance --update true --lifetime reboot");
+    machines.ends(preview, 0, "get it fenced");
+    machines.ok("crm_attribute --node w1 --name maintenance --delete --lifetime reboot");
+
+    machines.ok("lockstep resource unmanage web");
+    machines.ends("lockstep node shutdown w1", 0, "w1 cannot stop db");
+    machines.until("lockstep status | grep 'A shutdown waits for db'");
+    machines.ok("lockstep resource manage web");
+    machines.until_db_runs_on(&["n1"]);
 }

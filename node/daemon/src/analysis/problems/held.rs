@@ -18,6 +18,7 @@ use super::{Overview, Problem, Seen, causes, down, failures};
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Effect {
     IsDown,
+    HoldsShutdown,
     IsUnwatched,
     Stays,
 }
@@ -40,6 +41,10 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
             Effect::IsDown => {
                 (Severity::Error, format!("{subject} failed, and cannot be restarted"))
             }
+            Effect::HoldsShutdown => (
+                Severity::Warning,
+                format!("A shutdown waits for {subject}, which cannot be stopped"),
+            ),
             Effect::IsUnwatched => (Severity::Warning, format!("{subject} {is} not watched")),
             Effect::Stays => {
                 (Severity::Notice, format!("{subject} cannot be stopped or restarted yet"))
@@ -77,6 +82,9 @@ fn effect_on(seen: &Seen<'_>, id: ResourceId) -> Option<(Effect, ActionId)> {
         let is_down =
             failures::running(seen, &resource.config_id).is_empty() && !down::is_disabled(seen, id);
         return Some((if is_down { Effect::IsDown } else { Effect::Stays }, stop?));
+    }
+    if node.shutdown {
+        return Some((Effect::HoldsShutdown, stop?));
     }
     let monitor = down::impossible(seen, id, Task::Monitor)
         .filter(|it| seen.decided.transition.draft.actions[*it].key.interval_ms() > 0)

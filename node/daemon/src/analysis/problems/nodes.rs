@@ -210,6 +210,13 @@ fn absent(seen: &Seen<'_>, name: &str, past: &Past, is_maintained: bool) -> Prob
     let latest = past.fencings_of(name).next_back();
     let Some(fencing) = latest.filter(|_| !status::has_history(seen.cib, name)) else {
         let left = left_on(seen, name).map(|left| format!(", and may still run {left}"));
+        // The wait for a watchdog does not tell whether the node has stopped, or was reset.
+        if let Some(left) = left.as_ref().filter(|_| past.failed_fencing(name).is_some()) {
+            return Problem::new(Severity::Warning, format!("{name} is offline"))
+                .continued(left)
+                .helped_by(format!("lockstep node confirm-down {}", quoted(name)))
+                .advised(format!("start Lockstep there; or, if {name} is certainly off:"));
+        }
         // Nothing would notice the end of those services. Only in maintenance has an operator asked for that.
         let is_asked_for = is_maintained || seen.cluster.config.options.maintenance_mode;
         let is_blind = left.is_some() && !is_asked_for;
@@ -293,10 +300,16 @@ fn unfenced(seen: &Seen<'_>, node: &NodeExplanation, reason: &str, past: &Past) 
             };
         }
     };
+    let mut agents = seen.cluster.state.resources.iter().filter_map(|it| it.agent());
+    let repair = if agents.any(|it| it.class == "stonith") {
+        "repair its fence device"
+    } else {
+        "add a fence device"
+    };
     let problem = problem
         .because(&text)
         .helped_by(format!("lockstep node confirm-down {}", quoted(name)))
-        .advised(format!("repair its fence device; or, if {name} is certainly off:"));
+        .advised(format!("{repair}; or, if {name} is certainly off:"));
     let problem = Problem { latest: failed.map(|failed| failed.at), ..problem };
     if is_member {
         if !seen.explainer.remembered_failures().any(|failure| failure.node == *name) {
@@ -304,7 +317,7 @@ fn unfenced(seen: &Seen<'_>, node: &NodeExplanation, reason: &str, past: &Past) 
         }
         return problem
             .helped_by(format!("lockstep resource cleanup --node {}", quoted(name)))
-            .advised(format!("repair its fence device; or fix the failure on {name}, and then:"));
+            .advised(format!("{repair}; or fix the failure on {name}, and then:"));
     }
     let cause = Some(format!("{name} is not fenced"));
     Problem { affects: served_only_by(seen, name), cause, ..problem }

@@ -11,8 +11,8 @@ use lockstep_engine::time::Timestamp;
 use crate::cluster::life::Phase;
 use crate::cluster::plans::policy::{Reached, guarded};
 use crate::cluster::probes::unasked::is_doubtful;
-use crate::cluster::view::is_in_maintenance;
 use crate::cluster::view::left_behind::{self, Fate, LeftBehind};
+use crate::cluster::view::{is_in_maintenance, unstoppable};
 use crate::cluster::{Cluster, Refusal, base_name, status};
 use crate::orders::tenure::Services;
 use crate::orders::{AgentName, Remains};
@@ -77,6 +77,15 @@ impl Cluster {
             unmanaged.map(|(_, resource)| base_name(&resource.config_id)).collect();
         services.retain(|name, _| unmanaged.contains(base_name(name)));
         services
+    }
+
+    /// The services that a node may leave running when it disarms its watchdog. A node that cannot shut down leaves none.
+    pub(crate) fn services_to_spare(&self, node: &str) -> Services {
+        let unmanaged = self.unmanaged_services(node);
+        let is_held = !unmanaged.is_empty()
+            && unmanaged.len() < self.known_services(node).len()
+            && !unstoppable::at_shutdown(&self.cib, node, Timestamp::utc(self.clock)).is_empty();
+        if is_held { Services::new() } else { unmanaged }
     }
 
     /// Undoes a new configuration that lacks the connection to a remote node or guest with services which no plan can

@@ -335,3 +335,25 @@ fn a_watchdog_proves_nothing_about_what_the_last_node_was_allowed_to_leave() {
     assert!(matches!(phase(&sim), Phase::Parked(_)));
     assert_eq!(hosts(&sim), ["n1"]);
 }
+
+#[test]
+fn a_watchdog_covers_an_unmanaged_service_that_keeps_its_node_from_leaving() {
+    let db = r#"<primitive id="db" class="ocf" provider="p" type="T"/>"#;
+    for (is_web_last, spared) in [(true, 0), (false, 1)] {
+        let mut sim = Sim::machines(3);
+        sim.set_attribute(0, crate::cluster::fencing::self_fencing::OFF_WITHIN, "10000");
+        for is_managed in [true, false] {
+            let web = format!(
+                r#"<primitive id="web" class="ocf" provider="p" type="T"><meta_attributes id="m">
+                <nvpair id="mm" name="is-managed" value="{is_managed}"/></meta_attributes></primitive>"#
+            );
+            let members = if is_web_last { [db, &web] } else { [&web, db] }.concat();
+            configure(
+                &mut sim,
+                &cib("", DEVICE).replace(db, &format!(r#"<group id="g">{members}</group>"#)),
+            );
+        }
+        assert_eq!(hosts(&sim), ["n1"]);
+        assert_eq!(sim.leading().cluster().life("n1").unwrap().spared.services.len(), spared);
+    }
+}

@@ -15,6 +15,7 @@ use super::steps::{Attempt, Steps};
 use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::plans::action::{is_on, resource};
 use crate::cluster::plans::policy::{Policy, guarded};
+use crate::cluster::view::unstoppable;
 use crate::cluster::{Cluster, status};
 use crate::edit::{nvpairs, option};
 use crate::orders::{AgentName, Inventory, KnownRole, Remains, Roles};
@@ -67,11 +68,10 @@ impl Situation<'_> {
         for (resource, remains) in running.chain(&may_have_arrived) {
             cluster.assume_role(&mut cib, node, resource, remains, self.role_of(resource));
         }
-        let mut blocked = Vec::new();
         if goal == Goal::Policy {
             cib.set_attr(cib.root(), "have-quorum", "0");
             forget_lost_nodes(&mut cib, cluster);
-            blocked = forget_blocks_elsewhere(&mut cib, node, time);
+            forget_blocks_elsewhere(&mut cib, node, time);
         }
         // The engine manages nothing without a fence device. The plans that have started services here had one.
         if (self.has_missed_plans() || !cluster.is_configured()) && lacks_fencing(&cib, time) {
@@ -101,13 +101,13 @@ impl Situation<'_> {
                 || may_have_arrived.contains(resource)
         });
         steps.may_have_arrived = may_have_arrived;
-        blocked.retain(|name| !is_idle && !steps.has_stop_of(name));
-        steps.left_blocked = blocked;
+        let leaves_service = inventory
+            .is_some_and(|all| all.running.keys().any(|resource| !steps.has_stop_of(resource)));
+        if goal == Goal::Policy && leaves_service {
+            steps.unstoppable = Vec::from_iter(unstoppable::on(&cib, node, time));
+        }
         // A service that is unmanaged here may be managed for the others. They would count on this node's watchdog.
-        let leaves_unknown_service = inventory.is_some_and(|inventory| {
-            inventory.newest_transition > cluster.planned()
-                && inventory.running.keys().any(|resource| !steps.has_stop_of(resource))
-        });
+        let leaves_unknown_service = leaves_service && self.has_missed_plans();
         steps.is_blocked =
             goal == Goal::Leave && (!has(Task::Shutdown) && !is_idle || leaves_unknown_service);
         Ok(steps)
@@ -185,32 +185,18 @@ fn forget_lost_nodes(cib: &mut Document, cluster: &Cluster) {
     }
 }
 
-/// The nodes and names of the services that the engine does not stop until an operator cleans up.
-fn blocked_services(cib: &Document, now: Timestamp) -> Vec<(String, String)> {
-    let Some(Ok(read)) = guarded(|| lockstep_engine::Cluster::read(cib, now)) else {
-        return Vec::new();
-    };
-    let state = &read.state;
-    let blocked = state.resource_states.enumerate().filter(|(_, it)| it.blocked);
-    let places = blocked.flat_map(|(id, it)| {
-        let name = it.history_id.as_ref().unwrap_or(&state.resources[id].id);
-        let nodes = it.active_on.iter().chain(&it.dangling_on);
-        nodes.map(|on| (state.nodes[*on].name.clone(), name.clone()))
-    });
-    places.collect()
-}
-
 /// Forgets the services that are blocked on other nodes. They would hold back stops on this node, although the majority
-/// may have cleaned them up, and may be about to start what runs here. Returns those that are still blocked here.
-fn forget_blocks_elsewhere(cib: &mut Document, node: &str, now: Timestamp) -> Vec<String> {
-    let mut blocked = blocked_services(cib, now);
-    if blocked.iter().any(|(on, _)| on != node) {
-        for (other, resource) in blocked.iter().filter(|(on, _)| on != node) {
-            status::forget_resource(cib, other, resource);
+/// may have cleaned them up, and may be about to start what runs here.
+fn forget_blocks_elsewhere(cib: &mut Document, node: &str, now: Timestamp) {
+    let Some(Ok(read)) = guarded(|| lockstep_engine::Cluster::read(cib, now)) else { return };
+    let state = &read.state;
+    for (id, blocked) in state.resource_states.enumerate().filter(|(_, it)| it.blocked) {
+        let name = blocked.history_id.as_ref().unwrap_or(&state.resources[id].id);
+        let nodes = blocked.active_on.iter().chain(&blocked.dangling_on);
+        for other in nodes.map(|on| &state.nodes[*on].name).filter(|other| *other != node) {
+            status::forget_resource(cib, other, name);
         }
-        blocked = blocked_services(cib, now);
     }
-    blocked.into_iter().filter_map(|(on, name)| (on == node).then_some(name)).collect()
 }
 
 /// Makes `node` the last node of its cluster, and asks it to shut down. Its stops then depend neither on other nodes

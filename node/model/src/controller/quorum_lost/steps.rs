@@ -93,8 +93,8 @@ pub(super) struct Steps {
     monitors: Vec<GraphAction>,
     /// Whether the plan lacks the stop of a resource that has to stop.
     pub(super) is_blocked: bool,
-    /// The services that `no-quorum-policy` leaves running, because a failure on this node blocks them.
-    pub(super) left_blocked: Vec<String>,
+    /// The services that `no-quorum-policy` should stop, and cannot.
+    pub(super) unstoppable: Vec<String>,
     /// Resources that a migration may have brought here. They are stopped unless their probe proves them absent.
     pub(super) may_have_arrived: BTreeSet<String>,
 }
@@ -106,7 +106,7 @@ impl Steps {
             all: Vec::new(),
             monitors: Vec::new(),
             is_blocked: false,
-            left_blocked: Vec::new(),
+            unstoppable: Vec::new(),
             may_have_arrived: BTreeSet::new(),
         }
     }

@@ -10,9 +10,10 @@ use lockstep_daemon::api::types::{
     AttributeRequest, LifetimeText, MemberText, MembersAnswer, Status,
 };
 use lockstep_engine::parse::Document;
-use lockstep_model::cluster::attributes::SHUTDOWN;
+use lockstep_model::cluster::attributes::{self, SHUTDOWN};
 use lockstep_model::cluster::status::{Offline, has_left_in_order};
-use lockstep_model::cluster::view::left_behind;
+use lockstep_model::cluster::view::{left_behind, unstoppable};
+use lockstep_model::edit::is_true;
 
 use super::StateChangeArgs;
 use crate::cli::shared::confirm::Unattended;
@@ -58,6 +59,9 @@ pub(super) fn run(node: &str, force: bool, then: &StateChangeArgs) -> Outcome {
         refuse_if_lost(&live.cib()?, &node)?;
         return output::print(&format!("node {node} is already offline\n"));
     }
+    if let Some(danger) = live.cib().ok().and_then(|cib| danger_of_reset(&cib, &node)) {
+        live.confirm(&danger, force, Unattended::Proceeds)?;
+    }
     let consent = Consent { outages: force || too_few.is_some(), ..Consent::to_all(force) };
     review::departure(&live, &node, false, consent)?;
     let request = AttributeRequest {
@@ -99,6 +103,26 @@ pub(super) fn run(node: &str, force: bool, then: &StateChangeArgs) -> Outcome {
         live.pause(AGAIN);
     }
     output::print(&format!("node {node} is shut down\n"))
+}
+
+/// Describes why the shutdown of a node may end with its reset or its fencing.
+fn danger_of_reset(cib: &Document, node: &str) -> Option<String> {
+    let [for_now, for_good] = [attributes::transient, attributes::permanent]
+        .map(|value| value(cib, node, "maintenance").is_some_and(is_true));
+    if for_now && !for_good {
+        return Some(format!(
+            "the maintenance of {node} ends with its shutdown, so services that stay there get it fenced: \
+             run `lockstep node maintenance {node}` first"
+        ));
+    }
+    let stuck = Vec::from_iter(unstoppable::at_shutdown(cib, node, Live::now()));
+    (!stuck.is_empty()).then(|| {
+        format!(
+            "{node} cannot stop {}, for example because a service is blocked or unmanaged. Unless that changes, the \
+             shutdown fails, and an armed watchdog resets the machine",
+            some_of(&stuck)
+        )
+    })
 }
 
 fn refuse_if_lost(cib: &Document, node: &str) -> Outcome {

@@ -15,7 +15,7 @@ pub(super) fn danger(cib: &Document, changed: &Document) -> Option<String> {
         let follows = match fate {
             Fate::LeftAlone => return None,
             Fate::Unknown => "nothing stops it until that node is back",
-            Fate::Fenced => "that node will be fenced",
+            Fate::Fenced => "that node will be fenced, and no service starts until that succeeds",
             Fate::Duplicated => "without fencing, it will run twice",
         };
         let state = if has_left_in_order(cib, node) { "is shut down" } else { "has no connection" };

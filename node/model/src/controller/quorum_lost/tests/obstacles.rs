@@ -67,17 +67,26 @@ fn trouble_on_another_node_does_not_hold_back_a_stop() {
 }
 
 #[test]
-fn a_service_that_is_blocked_on_the_node_itself_is_named() {
-    let mut sim = Sim::machines(3);
-    sim.configure_as(&cib("stop", ""));
-    sim.run(3_000);
-    sim.codes.insert("monitor web", 1);
+fn a_service_that_the_node_itself_cannot_stop_is_named() {
     let monitor =
         r#"<operations><op id="s" name="monitor" interval="1s" on-fail="block"/></operations>"#;
-    sim.configure_as(&cib("stop", monitor));
-    sim.run(3_000);
-    sim.cut_power(&[0, 2]);
-    sim.run(10_000);
-    let said = sim.controller(1).policy_without_quorum(sim.now()).unwrap();
-    assert_eq!(said, "services keep running on n2, because a failure blocks web");
+    let grouped = |web: &str| {
+        cib("stop", web)
+            .replace(r#"<primitive id="db""#, r#"<group id="g"><primitive id="db""#)
+            .replace("</resources>", "</group></resources>")
+            .replace(r#"<rsc_order id="r" first="db" then="web"/>"#, "")
+            .replace(r#"node="n2""#, r#"node="n1""#)
+    };
+    for (web, left) in [(monitor, "db, web"), (&meta("is-managed", "false"), "db")] {
+        let mut sim = Sim::machines(3);
+        sim.codes.insert("monitor web", 1);
+        for web in ["", web] {
+            sim.configure_as(&grouped(web));
+            sim.run(3_000);
+        }
+        sim.cut_power(&[1, 2]);
+        sim.run(10_000);
+        let said = sim.controller(0).policy_without_quorum(sim.now()).unwrap();
+        assert!(said.starts_with(&format!("n1 still runs {left}:")), "{left}: {said}: {:?}", sim.operations(0));
+    }
 }
