@@ -60,7 +60,7 @@ pub use plan::{assign, config, constraint, graph, rearrange, settle};
 /// Actions: their types, and the pass that creates them.
 pub mod action {
     #[doc(hidden)]
-    pub use crate::plan::act::HAS_RUNNING_DIGESTS;
+    pub use crate::plan::act::DIGESTS_OF;
     pub use crate::plan::act::{act, roles};
     pub use crate::plan::draft::{
         Action, ActionMeta, Deed, Draft, Drafted, DraftedNode, MetaLayer, RunnableInputs, fencing,

@@ -17,7 +17,7 @@ mod migration;
 mod recurring;
 mod replay;
 
-pub use config_change::HAS_RUNNING_DIGESTS;
+pub use config_change::DIGESTS_OF;
 
 use config_change::UnchangedHistories;
 

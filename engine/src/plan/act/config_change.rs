@@ -23,8 +23,8 @@ use by_name::HistoryNames;
 use unchanged::Subject;
 pub(crate) use unchanged::UnchangedHistories;
 
-/// The attribute of a demotion's entry whose digests are those of the running service. The peer compares no demotion.
-pub const HAS_RUNNING_DIGESTS: &str = "lockstep-running-digests";
+/// The attribute of a demotion's entry that names the operation whose digests it has kept. The peer compares no demotion.
+pub const DIGESTS_OF: &str = "lockstep-digests-of";
 
 /// Checks the histories of all nodes that are available or in maintenance mode, and requests the
 /// actions that changes of the configuration require.
@@ -265,8 +265,7 @@ impl Check<'_> {
         let compared = ["monitor", "start", "promote", "migrate_from"];
         let is_compared = entry.interval_ms > 0
             || compared.iter().any(|name| name.eq_ignore_ascii_case(task))
-            || task == "demote"
-                && world.document.attr(entry.element, HAS_RUNNING_DIGESTS).is_some();
+            || task == "demote" && world.document.attr(entry.element, DIGESTS_OF).is_some();
         if !is_compared {
             return false;
         }
@@ -351,6 +350,10 @@ impl Check<'_> {
         let Draft { resource: drafted, recheck_by, .. } = draft;
         let host = |container: ResourceId| drafted[container].node;
         let digests = &mut self.digests;
+        // Each operation may have parameters of its own.
+        let kept = (entry.operation == Some("demote"))
+            .then(|| self.world.document.attr(entry.element, DIGESTS_OF));
+        let entry = &HistoryEntry { operation: kept.flatten().or(entry.operation), ..*entry };
         parameters::compare(self.world, digests, resource, node, entry, &host, recheck_by)
     }
 

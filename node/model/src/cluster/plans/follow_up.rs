@@ -42,6 +42,12 @@ fn leaves_primary_unwatched(done: &Graph, next: &Graph) -> bool {
     promoted.difference(&watched).any(|place| due.contains(place))
 }
 
+/// Whether a demotion has cancelled a reload that is still due.
+fn leaves_reload(done: &Graph, next: &Graph) -> bool {
+    let demoted = places(done, |it| it.to_task() == Task::Demote);
+    !demoted.is_disjoint(&places(next, |it| it.to_task() == Task::ReloadAgent))
+}
+
 /// The resources of the chosen actions, each with its node.
 fn places(graph: &Graph, is_chosen: impl Fn(&GraphAction) -> bool) -> BTreeSet<(&str, &str)> {
     let chosen = graph.synapses.iter().map(|synapse| &synapse.action).filter(|it| is_chosen(it));
@@ -86,7 +92,8 @@ impl Cluster {
             return;
         };
         let has_work = changes_placement(&next.graph)
-            || self.has_lives() && leaves_primary_unwatched(&done.graph, &next.graph);
+            || self.has_lives() && leaves_primary_unwatched(&done.graph, &next.graph)
+            || leaves_reload(&done.graph, &next.graph);
         if has_work && self.policy.comes_to_rest(&self.cib, done.now) {
             self.wanted = Some(REASON.to_owned());
         }

@@ -3,7 +3,7 @@
 //! The entry of a demotion replaces that of the start or promotion, and has the configured parameters. The engine would
 //! then never notice that the replica runs with other ones.
 
-use lockstep_engine::action::HAS_RUNNING_DIGESTS;
+use lockstep_engine::action::DIGESTS_OF;
 use lockstep_engine::parse::Document;
 
 use super::history::{Entry, entry_by_id, resource_history};
@@ -11,7 +11,7 @@ use crate::orders::ResultCode;
 
 const ATTRIBUTES: [&str; 3] = ["op-digest", "op-force-restart", "op-restart-digest"];
 
-/// The digests of the parameters with which a service runs, by attribute. Empty if its history does not tell.
+/// The digests of the parameters with which a service runs, and their operation, by attribute.
 pub(in crate::cluster) struct Digests(Vec<(&'static str, String)>);
 
 impl Digests {
@@ -19,7 +19,12 @@ impl Digests {
         let entry = latest(cib, node, resource)
             .filter(|it| it.task() != "stop" && it.code() != Some(ResultCode::NOT_RUNNING.0));
         let pair = |name| Some((name, cib.attr(entry?.element, name)?.to_owned()));
-        Self(ATTRIBUTES.into_iter().filter_map(pair).collect())
+        let operation = entry.and_then(|it| match it.task() {
+            "demote" => cib.attr(it.element, DIGESTS_OF),
+            task => Some(task),
+        });
+        let origin = (DIGESTS_OF, operation.unwrap_or("demote").to_owned());
+        Self(ATTRIBUTES.into_iter().filter_map(pair).chain([origin]).collect())
     }
 
     /// Writes the digests to the entry of the demotion, and lets the engine compare them.
@@ -28,7 +33,6 @@ impl Digests {
         for (name, value) in self.0 {
             cib.set_attr(entry, name, &value);
         }
-        cib.set_attr(entry, HAS_RUNNING_DIGESTS, "true");
     }
 }
 

@@ -290,7 +290,9 @@ fn a_demoted_instance_gets_a_changed_parameter() {
             sim.durations_ms.insert("demote", 1_000);
             sim.configure_as(&with(("n1", first)));
             sim.run(pause_ms);
-            sim.configure_as(&with(("n1", last)));
+            if last != first {
+                sim.configure_as(&with(("n1", last)));
+            }
             sim.run(10_000);
             let done = sim.operations(2);
             let count = done.iter().filter(|it| *it == expected).count();
@@ -300,5 +302,22 @@ fn a_demoted_instance_gets_a_changed_parameter() {
                 "{agent} {first} {pause_ms} {last}: {done:?}"
             );
         }
+    }
+}
+
+#[test]
+fn parameters_of_single_operations_do_not_restart_a_demoted_instance() {
+    for task in ["start", "promote", "demote"] {
+        let operations = format!(
+            r#"><operations><op id="o" name="{task}" interval="0"><instance_attributes id="i">
+            <nvpair id="t" name="trace_ra" value="1"/></instance_attributes></op></operations></primitive>"#
+        );
+        let mut sim = Sim::machines(3);
+        for primary in ["n3", "n1"] {
+            sim.forget_operations();
+            sim.configure_as(&cib(&INSTANCE.replace("/>", &operations), false, 3, primary, ""));
+            sim.run(5_000);
+        }
+        assert_eq!(sim.operations(2), ["demote db"], "{task}");
     }
 }
