@@ -62,7 +62,10 @@ impl World {
             return;
         }
         let state = &self.machines[machine];
-        if !state.on || state.executor.is_some() || state.unit != Unit::Running {
+        let is_needed = state.unit == Unit::Running
+            || state.unit == Unit::Stopping
+                && state.controller.as_ref().is_some_and(|own| own.core.needs_executor());
+        if !state.on || state.executor.is_some() || !is_needed {
             return;
         }
         if self.has_tenure_ended(machine) || self.machines[machine].left {

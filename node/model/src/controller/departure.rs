@@ -150,6 +150,16 @@ impl Controller {
         self.leaving.as_ref().map(|leaving| &leaving.next)
     }
 
+    /// Whether the shell has to replace an executor that has ended within its tenure. A leaving node needs one for its stops.
+    #[doc(hidden)]
+    pub fn needs_executor(&self) -> bool {
+        self.halt().is_none()
+            && self.departure().is_none_or(|next| {
+                matches!(next, Departure::Waits(Awaited::Cluster | Awaited::OwnStops))
+                    && self.own.executor.is_some_and(|own| own.tenure.is_some())
+            })
+    }
+
     /// Whether the shell has to end the executor of a node that has left. A held node gets no orders, not even to leave.
     #[doc(hidden)]
     pub fn has_to_end_executor(&self) -> bool {

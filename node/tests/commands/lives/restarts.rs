@@ -94,3 +94,16 @@ fn an_executor_that_is_told_to_end_finishes_its_action_first() {
     assert_eq!(machines.calls(), calls);
     assert!(machines.db_hosts().is_empty());
 }
+
+#[test]
+fn an_executor_that_ends_while_its_node_leaves_is_replaced() {
+    let mut machines =
+        Machines::running(&Setup { timers: setup().timers, ..Setup::new(&["n1"], "n1") });
+    machines.ok("touch n1/stop-hangs");
+    machines.signal("n1", "TERM");
+    machines.until("grep 'stop db on n1' calls");
+    machines.executor("n1").kill();
+    machines.ok("rm n1/stop-hangs");
+    assert_eq!(machines.exit_code("n1"), Some(0), "{}", machines.log("n1"));
+    assert!(machines.db_hosts().is_empty());
+}

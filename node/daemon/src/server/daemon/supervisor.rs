@@ -47,7 +47,7 @@ pub struct ExecutorProgram {
     pub inherit_stdin: bool,
 }
 
-/// Keeps an executor running while this node `stays`.
+/// Keeps an executor running while this node `stays`, or has services to stop.
 pub(super) async fn run(
     config: Config,
     executor: ExecutorProgram,
@@ -82,7 +82,8 @@ pub(super) async fn run(
             }
             at_start = tenancy();
         }
-        if !*stays.borrow() {
+        let is_ending = !*stays.borrow();
+        if is_ending && core.ask(|view| view.needs_executor()).await != Some(true) {
             return;
         }
         let early_end = match may_block(|| start(&config, &executor)) {

@@ -94,6 +94,10 @@ impl<'c> View<'c> {
         self.core.controller.before_fencing(voters)
     }
 
+    pub(crate) fn needs_executor(&self) -> bool {
+        self.core.controller.needs_executor()
+    }
+
     pub(crate) fn has_to_end_executor(&self) -> bool {
         self.core.controller.has_to_end_executor()
     }
