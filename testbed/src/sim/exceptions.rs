@@ -176,12 +176,6 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "may_stay",
     ),
     (
-        "A service whose stop has failed with `on-fail=block` stays without a quorum.",
-        AskedFor,
-        "check/lives.rs",
-        "is_blocked",
-    ),
-    (
         "A configuration whose plans go round in a circle, also in `crm_simulate`, need not come to rest.",
         AskedFor,
         "check/settled.rs",

@@ -154,14 +154,8 @@ impl World {
             let is_known = |it: &view::Resource| {
                 it.active.iter().any(|on| on.node == state.name && !on.failed)
             };
-            let is_blocked = |it: &view::Resource| {
-                self.configuration.blocks_stops
-                    && status::failed_stops(cib).any(|place| place == (&state.name, &it.id))
-            };
             resource.is_some_and(|it| {
-                !it.unmanaged
-                    && !is_blocked(it)
-                    && (is_known(it) || is_alone && !state.unannounced.contains(*service))
+                !it.unmanaged && (is_known(it) || is_alone && !state.unannounced.contains(*service))
             })
         };
         // The policy `demote` lets the unpromoted instances of a promotable clone run.

@@ -89,6 +89,8 @@ impl World {
             for machine in &lost {
                 self.machines[*machine].unplugged_until = FOREVER_US;
                 self.machines[*machine].died_with.clear();
+                // The operator switches off each machine of that name.
+                self.machines[*machine].on_predecessor.clear();
             }
         }
         let own = self.machines[survivor].controller.as_ref().filter(|_| self.is_leader(survivor));

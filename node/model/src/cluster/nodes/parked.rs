@@ -82,10 +82,17 @@ impl Cluster {
     /// The services that a node may leave running when it disarms its watchdog. A node that cannot shut down leaves none.
     pub(crate) fn services_to_spare(&self, node: &str) -> Services {
         let unmanaged = self.unmanaged_services(node);
-        let is_held = !unmanaged.is_empty()
-            && unmanaged.len() < self.known_services(node).len()
-            && !unstoppable::at_shutdown(&self.cib, node, Timestamp::utc(self.clock)).is_empty();
-        if is_held { Services::new() } else { unmanaged }
+        if unmanaged.is_empty() || unmanaged.len() == self.known_services(node).len() {
+            return unmanaged;
+        }
+        let (mut cib, now) = (self.cib.clone(), Timestamp::utc(self.clock));
+        // Without a quorum, a node leaves as if it were the last one.
+        unstoppable::forget_blocks(&mut cib, now, |on, _| on != node);
+        if unstoppable::at_shutdown(cib, node, now).is_empty() {
+            unmanaged
+        } else {
+            Services::new()
+        }
     }
 
     /// Undoes a new configuration that lacks the connection to a remote node or guest with services which no plan can

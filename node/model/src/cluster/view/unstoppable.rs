@@ -10,6 +10,7 @@ use lockstep_engine::time::Timestamp;
 
 use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::plans::policy::guarded;
+use crate::cluster::status;
 
 /// Their names in the configuration, for a node that is to be emptied. This costs a plan.
 pub(crate) fn on(cib: &Document, node: &str, now: Timestamp) -> BTreeSet<String> {
@@ -34,8 +35,24 @@ pub(crate) fn on(cib: &Document, node: &str, now: Timestamp) -> BTreeSet<String>
 }
 
 /// Those that would keep a node from shutting down.
-pub fn at_shutdown(cib: &Document, node: &str, now: Timestamp) -> BTreeSet<String> {
-    let mut cib = cib.clone();
+pub fn at_shutdown(mut cib: Document, node: &str, now: Timestamp) -> BTreeSet<String> {
     attributes::set_transient(&mut cib, node, SHUTDOWN, Some(&now.seconds.max(1).to_string()));
     on(&cib, node, now)
+}
+
+/// Deletes the histories of the blocked services that are chosen by node and name, so that they hold back no stop.
+pub(crate) fn forget_blocks(
+    cib: &mut Document,
+    now: Timestamp,
+    is_chosen: impl Fn(&str, &str) -> bool,
+) {
+    let Some(Ok(read)) = guarded(|| lockstep_engine::Cluster::read(cib, now)) else { return };
+    let state = &read.state;
+    for (id, blocked) in state.resource_states.enumerate().filter(|(_, it)| it.blocked) {
+        let name = blocked.history_id.as_ref().unwrap_or(&state.resources[id].id);
+        let nodes = blocked.active_on.iter().chain(&blocked.dangling_on);
+        for node in nodes.map(|on| &state.nodes[*on].name).filter(|node| is_chosen(node, name)) {
+            status::forget_resource(cib, node, name);
+        }
+    }
 }

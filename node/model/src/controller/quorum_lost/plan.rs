@@ -63,6 +63,8 @@ impl Situation<'_> {
         if goal == Goal::Leave {
             // First, because the state may not know this node yet.
             shut_down_as_last_node(&mut cib, cluster, node, now);
+        } else if inventory.is_some() {
+            forget_blocked_stops(&mut cib, node, time);
         }
         let running = inventory.iter().flat_map(|inventory| &inventory.running);
         for (resource, remains) in running.chain(&may_have_arrived) {
@@ -71,7 +73,8 @@ impl Situation<'_> {
         if goal == Goal::Policy {
             cib.set_attr(cib.root(), "have-quorum", "0");
             forget_lost_nodes(&mut cib, cluster);
-            forget_blocks_elsewhere(&mut cib, node, time);
+            // The majority may have cleaned these up, and may be about to start what they would keep running here.
+            unstoppable::forget_blocks(&mut cib, time, |on, _| on != node);
         }
         // The engine manages nothing without a fence device. The plans that have started services here had one.
         if (self.has_missed_plans() || !cluster.is_configured()) && lacks_fencing(&cib, time) {
@@ -185,17 +188,12 @@ fn forget_lost_nodes(cib: &mut Document, cluster: &Cluster) {
     }
 }
 
-/// Forgets the services that are blocked on other nodes. They would hold back stops on this node, although the majority
-/// may have cleaned them up, and may be about to start what runs here.
-fn forget_blocks_elsewhere(cib: &mut Document, node: &str, now: Timestamp) {
-    let Some(Ok(read)) = guarded(|| lockstep_engine::Cluster::read(cib, now)) else { return };
-    let state = &read.state;
-    for (id, blocked) in state.resource_states.enumerate().filter(|(_, it)| it.blocked) {
-        let name = blocked.history_id.as_ref().unwrap_or(&state.resources[id].id);
-        let nodes = blocked.active_on.iter().chain(&blocked.dangling_on);
-        for other in nodes.map(|on| &state.nodes[*on].name).filter(|other| *other != node) {
-            status::forget_resource(cib, other, name);
-        }
+/// Lets the engine try a blocked stop again, once the executor's inventory has shown the service as running.
+fn forget_blocked_stops(cib: &mut Document, node: &str, now: Timestamp) {
+    let here = status::failed_stops(cib).filter(|(on, _)| *on == node);
+    let failed = BTreeSet::from_iter(here.map(|(_, name)| name.to_owned()));
+    if !failed.is_empty() {
+        unstoppable::forget_blocks(cib, now, |on, name| on == node && failed.contains(name));
     }
 }
 

@@ -59,7 +59,7 @@ pub(super) fn run(node: &str, force: bool, then: &StateChangeArgs) -> Outcome {
         refuse_if_lost(&live.cib()?, &node)?;
         return output::print(&format!("node {node} is already offline\n"));
     }
-    if let Some(danger) = live.cib().ok().and_then(|cib| danger_of_reset(&cib, &node)) {
+    if let Some(danger) = live.cib().ok().and_then(|cib| danger_of_reset(cib, &node)) {
         live.confirm(&danger, force, Unattended::Proceeds)?;
     }
     let consent = Consent { outages: force || too_few.is_some(), ..Consent::to_all(force) };
@@ -106,9 +106,9 @@ pub(super) fn run(node: &str, force: bool, then: &StateChangeArgs) -> Outcome {
 }
 
 /// Describes why the shutdown of a node may end with its reset or its fencing.
-fn danger_of_reset(cib: &Document, node: &str) -> Option<String> {
+fn danger_of_reset(cib: Document, node: &str) -> Option<String> {
     let [for_now, for_good] = [attributes::transient, attributes::permanent]
-        .map(|value| value(cib, node, "maintenance").is_some_and(is_true));
+        .map(|value| value(&cib, node, "maintenance").is_some_and(is_true));
     if for_now && !for_good {
         return Some(format!(
             "the maintenance of {node} ends with its shutdown, so services that stay there get it fenced: \

@@ -87,6 +87,30 @@ fn a_service_that_the_node_itself_cannot_stop_is_named() {
         sim.cut_power(&[1, 2]);
         sim.run(10_000);
         let said = sim.controller(0).policy_without_quorum(sim.now()).unwrap();
-        assert!(said.starts_with(&format!("n1 still runs {left}:")), "{left}: {said}: {:?}", sim.operations(0));
+        assert!(
+            said.starts_with(&format!("n1 still runs {left}:")),
+            "{left}: {said}: {:?}",
+            sim.operations(0)
+        );
+    }
+}
+
+#[test]
+fn a_blocked_stop_is_tried_again() {
+    let operations = r#"<operations><op id="s" name="stop" interval="0" on-fail="block"/>
+        <op id="w1" name="monitor" interval="1s"/></operations>"#;
+    for code in [0, 1] {
+        let mut sim = Sim::machines(3);
+        sim.codes.insert("stop web", 1);
+        for role in ["Started", "Stopped"] {
+            sim.configure_as(&cib("stop", &(meta("target-role", role) + operations)));
+            sim.run(3_000);
+        }
+        sim.codes.insert("stop web", code);
+        sim.forget_operations();
+        sim.cut_power(&[0, 2]);
+        sim.run(10_000);
+        assert!(sim.operations(1).contains(&"stop web".to_owned()));
+        assert_eq!(sim.fence_reasons.is_empty(), code == 0);
     }
 }
