@@ -63,7 +63,8 @@ impl Situation<'_> {
         if goal == Goal::Leave {
             // First, because the state may not know this node yet.
             shut_down_as_last_node(&mut cib, cluster, node, now);
-        } else if inventory.is_some() {
+        }
+        if inventory.is_some() {
             forget_blocked_stops(&mut cib, node, time);
         }
         let running = inventory.iter().flat_map(|inventory| &inventory.running);

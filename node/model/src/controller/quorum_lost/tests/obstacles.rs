@@ -99,7 +99,7 @@ fn a_service_that_the_node_itself_cannot_stop_is_named() {
 fn a_blocked_stop_is_tried_again() {
     let operations = r#"<operations><op id="s" name="stop" interval="0" on-fail="block"/>
         <op id="w1" name="monitor" interval="1s"/></operations>"#;
-    for code in [0, 1] {
+    for (code, leaves) in [(0, false), (1, false), (0, true)] {
         let mut sim = Sim::machines(3);
         sim.codes.insert("stop web", 1);
         for role in ["Started", "Stopped"] {
@@ -109,6 +109,9 @@ fn a_blocked_stop_is_tried_again() {
         sim.codes.insert("stop web", code);
         sim.forget_operations();
         sim.cut_power(&[0, 2]);
+        if leaves {
+            sim.stop_machine(1);
+        }
         sim.run(10_000);
         assert!(sim.operations(1).contains(&"stop web".to_owned()));
         assert_eq!(sim.fence_reasons.is_empty(), code == 0);
