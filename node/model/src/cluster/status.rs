@@ -23,7 +23,7 @@ pub use lockstep_engine::places::child_or_new;
 pub use configured::{ensure_node, interval_ms, node_id, node_names, option, recheck_interval_ms};
 pub(super) use configured::{ensure_remote_node, listed};
 pub use configured::{spelled, spelled_among};
-pub(super) use digests::Digests;
+pub(super) use digests::{Digests, restart_parameters};
 #[doc(hidden)]
 pub use history::failed_stops;
 pub(super) use history::{

@@ -261,21 +261,9 @@ impl Cluster {
             // The next plan repeats the action.
             (GraphActionKind::Resource, _, Some(resource))
                 if outcome.is_unkillable() && self.would_free_place(node, resource, action) => {}
-            // It was cleaned up meanwhile, and a reload does not say in which role it runs: it is probed.
-            (GraphActionKind::Resource, Task::Reload | Task::ReloadAgent, Some(resource))
-                if success
-                    && Feature::ReloadsKeepRoles.is_in(self.versions.level())
-                    && !status::is_role_known(&self.cib, node, resource) => {}
-            // The same holds for a recurring monitor. Its entry would also be lost with its cancellation.
-            (GraphActionKind::Resource, Task::Monitor, Some(resource))
-                if success
-                    && interval_ms(action) > 0
-                    && wanted != ResultCode::NOT_RUNNING.0
-                    && Feature::ProbesAfterCleanup.is_in(self.versions.level())
-                    && !status::is_role_known(&self.cib, node, resource) => {}
-            // And for a notification. Its entry would hide the mark that the resource may be running.
-            (GraphActionKind::Resource, Task::Notify, Some(resource))
-                if Feature::ProbesAfterCleanup.is_in(self.versions.level())
+            // It was cleaned up meanwhile, and is probed.
+            (GraphActionKind::Resource, _, Some(resource))
+                if self.needs_history(action, success)
                     && !status::is_role_known(&self.cib, node, resource) => {}
             (GraphActionKind::Resource, Task::Stop, Some(guest))
                 if success && self.stays_connected(guest) => {}
@@ -308,7 +296,7 @@ impl Cluster {
                     last_rc_change: outcome.began_at,
                     exec_ms: outcome.exec_ms,
                     queue_ms: outcome.queue_ms,
-                    restart_for: outcome.restart_for.clone(),
+                    restart_for: self.restart_for(node, resource, action, outcome),
                     node: node.to_owned(),
                 };
                 let is_doubted = success && task == Task::Stop && self.doubt_stop(node, resource);
@@ -353,6 +341,37 @@ impl Cluster {
             _ => {}
         }
         success
+    }
+
+    /// Whether a result says too little without the earlier ones. As the only entry, it would take the place of a probe.
+    fn needs_history(&self, action: &GraphAction, success: bool) -> bool {
+        let watches =
+            || interval_ms(action) > 0 && expected_code(action) != ResultCode::NOT_RUNNING.0;
+        let feature = match action.to_task() {
+            // These do not say in which role the service runs.
+            Task::Reload | Task::ReloadAgent if success => Feature::ReloadsKeepRoles,
+            Task::Notify => Feature::ProbesAfterCleanup,
+            // Its entry would be lost with its cancellation.
+            Task::Monitor if success && watches() => Feature::ProbesAfterCleanup,
+            // It does not say with which parameters the service runs.
+            Task::Demote if success => Feature::HasLives,
+            _ => return false,
+        };
+        feature.is_in(self.versions.level())
+    }
+
+    /// The parameters that a service cannot reload. A start that names none keeps those of the entry that it replaces.
+    /// Otherwise their old digest would stay there, and every plan would restart the service.
+    fn restart_for(
+        &self,
+        node: &str,
+        resource: &str,
+        action: &GraphAction,
+        outcome: &Outcome,
+    ) -> Option<Vec<String>> {
+        let inherits = self.has_lives() && Kind::of(action) == Kind::Start;
+        let earlier = || inherits.then(|| status::restart_parameters(&self.cib, node, resource))?;
+        outcome.restart_for.clone().or_else(earlier)
     }
 
     /// Deletes a recurring operation with its failure. If nothing has followed that failure, the service would count as

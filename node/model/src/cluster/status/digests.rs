@@ -36,6 +36,16 @@ impl Digests {
     }
 }
 
+/// The parameters whose change restarts a service, if its agent can reload the others.
+pub(in crate::cluster) fn restart_parameters(
+    cib: &Document,
+    node: &str,
+    resource: &str,
+) -> Option<Vec<String>> {
+    let names = cib.attr(latest(cib, node, resource)?.element, "op-force-restart")?;
+    Some(names.split_whitespace().map(str::to_owned).collect())
+}
+
 fn latest<'c>(cib: &'c Document, node: &str, resource: &str) -> Option<Entry<'c>> {
     entry_by_id(cib, resource_history(cib, node, resource)?, &format!("{resource}_last_0"))
 }

@@ -321,3 +321,27 @@ fn parameters_of_single_operations_do_not_restart_a_demoted_instance() {
         assert_eq!(sim.operations(2), ["demote db"], "{task}");
     }
 }
+
+#[test]
+fn a_refresh_during_any_step_of_a_restart_does_not_lose_a_changed_parameter() {
+    let with = |port: u16| {
+        let end = format!(
+            r#"Other"><instance_attributes id="i"><nvpair id="ip" name="port" value="{port}"/></instance_attributes></primitive>"#
+        );
+        cib(&INSTANCE.replace(r#"Stateful"/>"#, &end), false, 3, "n3", "")
+    };
+    for task in ["demote", "stop", "start", "promote"] {
+        let mut sim = Sim::machines(3);
+        sim.configure_as(&with(1));
+        sim.run(5_000);
+        sim.forget_operations();
+        sim.durations_ms.insert(task, 3_000);
+        sim.configure_as(&with(2));
+        sim.run(1_500);
+        sim.commit(Command::Cleanup { what: Cleanup { everything: true, ..Cleanup::default() } });
+        sim.run(15_000);
+        let done = sim.operations(2);
+        assert_eq!(done.iter().filter(|it| *it == "start db").count(), 1, "{task}: {done:?}");
+        assert_eq!(sim.promoted.len(), 1, "{task}");
+    }
+}

@@ -189,3 +189,22 @@ fn a_lost_primary_is_down_and_the_drill_of_its_machine_is_hidden() {
     assert_eq!(Vec::from_iter(down.map(|one| one.id.as_str())), ["db"]);
     assert_eq!(reserve, None);
 }
+
+#[test]
+fn a_parameter_that_the_agent_cannot_reload_restarts_its_service_once() {
+    let parse = |text: &str| Document::parse(text.as_bytes(), &Limits::default()).unwrap();
+    // The digest is that of no parameters.
+    let digests = r#"op-force-restart=" port " op-restart-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8" op-digest="#;
+    let before = parse(&settled("").to_xml().replace("op-digest=", digests));
+    let mut after = before.clone();
+    let db = edit::resource(&after, "db").unwrap();
+    let set = after.append(db, "instance_attributes");
+    after.set_attr(set, "id", "db-parameters");
+    let pair = after.append(set, "nvpair");
+    for (name, value) in [("id", "db-port"), ("name", "port"), ("value", "1")] {
+        after.set_attr(pair, name, value);
+    }
+    let preview = preview([&before, &after], None, NOW, &DrillConditions::default()).unwrap();
+    assert_eq!(lines(&preview), ["db: restarts on n1, n2 and n3 (away)"]);
+    assert!(!preview.assumptions.iter().any(|it| it.contains("not at rest")), "{preview:?}");
+}
