@@ -40,7 +40,7 @@ pub(super) use node::{
     show_as_remote, states, with_deleted_connection,
 };
 pub use node::{
-    find_state, has_history, is_expected, member_since, members, node_is_expected_down,
+    find_state, has_history, is_expected, is_missing, member_since, members, node_is_expected_down,
     node_is_gone, node_joined, node_left, renumber_states,
 };
 pub(super) use times::limit_times;

@@ -13,6 +13,7 @@ use crate::cluster::fencing::requests::UNFORESEEN;
 use crate::cluster::fencing::self_fencing::{OFF_WITHIN, configured_wait_ms, is_switching_off};
 use crate::cluster::plans::action::{fencing, is_on};
 use crate::cluster::status::{self, attributes, fencing_request};
+use crate::edit;
 
 /// The attribute of a fencing that says what the device does.
 const ACTION: &str = "CRM_meta_stonith_action";
@@ -37,10 +38,8 @@ pub(super) fn add_fencing(graph: &mut Graph, cib: &Document) {
 /// Lets a cluster without resources wait for the watchdogs of its lost nodes. Otherwise their tenures would never end,
 /// and no other machine could take their names.
 pub(super) fn add_resets_without_resources(graph: &mut Graph, cib: &Document) {
-    let resources =
-        cib.child(cib.root(), "configuration").and_then(|it| cib.child(it, "resources"));
     let option = |name| status::option(cib, name).and_then(boolean);
-    if resources.is_some_and(|all| cib.children(all).next().is_some())
+    if edit::section(cib, "resources").is_some_and(|all| cib.children(all).next().is_some())
         || !graph.synapses.is_empty()
         || configured_wait_ms(cib).is_none()
         || option("fencing-enabled") == Some(false)
@@ -49,8 +48,9 @@ pub(super) fn add_resets_without_resources(graph: &mut Graph, cib: &Document) {
         return;
     }
     for node in status::node_names(cib) {
-        let is_lost = status::member_since(cib, &node).is_none() && status::is_expected(cib, &node);
-        if is_lost && attributes::of_last_life(cib, &node, OFF_WITHIN).is_some() {
+        if status::is_missing(cib, &node)
+            && attributes::of_last_life(cib, &node, OFF_WITHIN).is_some()
+        {
             append(graph, fencing(cib, &node));
         }
     }

@@ -42,6 +42,14 @@ impl Cluster {
         services.filter(|(_, service)| !service.is_device()).collect()
     }
 
+    /// The resources whose latest operation on a node is a failed stop.
+    pub(crate) fn unstopped_services(&self, node: &str) -> Services {
+        let cib = &self.cib;
+        let service = |name| service_of(cib, status::resource_history(cib, node, name)?);
+        let here = status::failed_stops(cib).filter(|(on, _)| *on == node);
+        here.filter_map(|(_, name)| Some((name.to_owned(), service(name)?))).collect()
+    }
+
     fn active_resources(&self, node: &str) -> Services {
         let (cib, level) = (&self.cib, self.versions.level());
         let histories = status::find_state(cib, node)

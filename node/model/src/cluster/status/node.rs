@@ -238,6 +238,11 @@ pub fn is_expected(cib: &Document, name: &str) -> bool {
     expected == Some("member")
 }
 
+/// Whether a node is expected, and is not a member.
+pub fn is_missing(cib: &Document, name: &str) -> bool {
+    member_since(cib, name).is_none() && is_expected(cib, name)
+}
+
 /// Whether anything is known about what ran on a node. A node that left in order keeps its history;
 /// fencing deletes it.
 pub fn has_history(cib: &Document, name: &str) -> bool {

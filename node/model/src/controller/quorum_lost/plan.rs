@@ -18,6 +18,7 @@ use crate::cluster::plans::policy::{Policy, guarded};
 use crate::cluster::view::unstoppable;
 use crate::cluster::{Cluster, status};
 use crate::edit::{nvpairs, option};
+use crate::orders::tenure::Services;
 use crate::orders::{AgentName, Inventory, KnownRole, Remains, Roles};
 
 /// What a controller without a quorum knows about its node.
@@ -64,11 +65,11 @@ impl Situation<'_> {
             // First, because the state may not know this node yet.
             shut_down_as_last_node(&mut cib, cluster, node, now);
         }
-        if inventory.is_some() {
-            forget_blocked_stops(&mut cib, node, time);
-        }
+        let unblocked = inventory.map(|_| self.forget_blocked_stops(&mut cib, time));
         let running = inventory.iter().flat_map(|inventory| &inventory.running);
-        for (resource, remains) in running.chain(&may_have_arrived) {
+        for (resource, remains) in
+            running.chain(&may_have_arrived).chain(unblocked.iter().flatten())
+        {
             cluster.assume_role(&mut cib, node, resource, remains, self.role_of(resource));
         }
         if goal == Goal::Policy {
@@ -115,6 +116,18 @@ impl Situation<'_> {
         steps.is_blocked =
             goal == Goal::Leave && (!has(Task::Shutdown) && !is_idle || leaves_unknown_service);
         Ok(steps)
+    }
+
+    /// Lets the engine try blocked stops again. Returns their services, which may run even if the inventory lacks them.
+    fn forget_blocked_stops(&self, cib: &mut Document, now: Timestamp) -> Services {
+        let mut services = self.cluster.unstopped_services(self.node);
+        if !services.is_empty() {
+            unstoppable::forget_blocks(cib, now, |on, name| {
+                on == self.node && services.contains_key(name)
+            });
+        }
+        services.retain(|name, _| status::failed_stops(cib).all(|it| it != (self.node, name)));
+        services
     }
 
     fn has_missed_plans(&self) -> bool {
@@ -182,19 +195,9 @@ fn migratable(
 /// those that are ordered after them here.
 fn forget_lost_nodes(cib: &mut Document, cluster: &Cluster) {
     for (name, record) in cluster.nodes() {
-        let is_lost = status::member_since(cib, name).is_none() && status::is_expected(cib, name);
-        if is_lost && !cluster.is_remote(name) {
+        if status::is_missing(cib, name) && !cluster.is_remote(name) {
             status::node_left(cib, &record.id, name, true);
         }
-    }
-}
-
-/// Lets the engine try a blocked stop again, once the executor's inventory has shown the service as running.
-fn forget_blocked_stops(cib: &mut Document, node: &str, now: Timestamp) {
-    let here = status::failed_stops(cib).filter(|(on, _)| *on == node);
-    let failed = BTreeSet::from_iter(here.map(|(_, name)| name.to_owned()));
-    if !failed.is_empty() {
-        unstoppable::forget_blocks(cib, now, |on, name| on == node && failed.contains(name));
     }
 }
 

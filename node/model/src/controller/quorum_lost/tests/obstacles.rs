@@ -117,3 +117,20 @@ fn a_blocked_stop_is_tried_again() {
         assert_eq!(sim.fence_reasons.is_empty(), code == 0);
     }
 }
+
+#[test]
+fn a_blocked_stop_is_tried_again_if_the_executor_never_started_the_service() {
+    let stop = r#"<operations><op id="s" name="stop" interval="0" on-fail="block"/></operations>"#;
+    for code in [1, 5] {
+        let mut sim = Sim::machines(3);
+        sim.codes.extend([("probe web on n2", 1), ("stop web", code)]);
+        sim.configure_as(&cib("stop", stop));
+        sim.run(3_000);
+        sim.codes.clear();
+        let web = ("n2".to_owned(), "web".to_owned());
+        sim.services.insert(web.clone());
+        sim.cut_power(&[0, 2]);
+        sim.run(10_000);
+        assert!(!sim.services.contains(&web), "exit code {code}");
+    }
+}
