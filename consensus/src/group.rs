@@ -289,6 +289,7 @@ impl Group {
         if self.ticks.is_multiple_of(u64::from(pause)) {
             self.give_way();
         }
+        self.tick_probation();
         self.tick_requests();
         self.tick_step();
         self.tick_take_over();

@@ -21,8 +21,9 @@ pub use handle::{
     CommitIndex, Event, FatalError, GroupStatus, Handle, PeerStatus, ProposeError, SnapshotError,
 };
 
+use self::driver::Doubts;
 use crate::group::{bootstrap, bootstrapped};
-use crate::log::{Damage, DiskFolder, Identity, LogSizes, LogStore, Recovered, Store};
+use crate::log::{DiskFolder, Identity, LogSizes, LogStore, Recovered, Store};
 use crate::transport::{Folders, Peering};
 use crate::types::{HardState, Members};
 
@@ -52,6 +53,23 @@ pub async fn start_through(
     config: RuntimeConfig,
     peering: Peering,
 ) -> Result<(Handle, mpsc::Receiver<Event>), StartError> {
+    open_and_start(config, peering, false).await
+}
+
+/// [`start_through`], with a data folder that may be a copy. The member begins
+/// [on probation](crate::group::Group::begin_probation).
+pub async fn start_on_probation(
+    config: RuntimeConfig,
+    peering: Peering,
+) -> Result<(Handle, mpsc::Receiver<Event>), StartError> {
+    open_and_start(config, peering, true).await
+}
+
+async fn open_and_start(
+    config: RuntimeConfig,
+    peering: Peering,
+    may_be_copy: bool,
+) -> Result<(Handle, mpsc::Receiver<Event>), StartError> {
     config.validate()?;
     let identity = Identity { cluster_id: config.cluster_id.clone(), node_id: config.node_id };
     let path = config.data_dir.clone();
@@ -68,7 +86,7 @@ pub async fn start_through(
         Err(panicked) => std::panic::resume_unwind(panicked.into_panic()),
     };
     damage.iter().for_each(disk::log_damage);
-    start_after(damage, config, peering, folders, store, recovered)
+    start_after(Doubts { damage, may_be_copy }, config, peering, folders, store, recovered)
 }
 
 /// [`start`], with everything that it needs there already. A new group is bootstrapped through the
@@ -81,11 +99,11 @@ pub fn start_with(
     recovered: Recovered,
 ) -> Result<(Handle, mpsc::Receiver<Event>), StartError> {
     config.validate()?;
-    start_after(None, config, peering, folders, store, recovered)
+    start_after(Doubts::default(), config, peering, folders, store, recovered)
 }
 
 fn start_after(
-    damage: Option<Damage>,
+    doubts: Doubts,
     config: RuntimeConfig,
     peering: Peering,
     folders: Folders,
@@ -103,7 +121,7 @@ fn start_after(
     } else {
         recovered
     };
-    driver::spawn(config, peering, folders, store, recovered, damage)
+    driver::spawn(config, peering, folders, store, recovered, doubts)
 }
 
 /// Nanoseconds since 1970.

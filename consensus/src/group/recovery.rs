@@ -11,6 +11,8 @@
 //! A majority without the member has stored the entry after the loss. So the leader has everything that was committed,
 //! and each election in which the member may have voted is over: every majority includes a voter with a longer log than
 //! that candidate's. Until step 3 ends, the member stores [`HardState::LOST`]'s vote, so a restart begins at step 1.
+//!
+//! A member whose files may be a copy takes the same steps, [on probation](Group::begin_probation).
 
 use std::collections::BTreeMap;
 
@@ -28,6 +30,8 @@ const REQUESTS: u32 = 4;
 #[derive(Debug, Default)]
 pub(super) struct Recoveries {
     own: Option<Stage>,
+    /// Whether the files are sound. The application then remembers that the recovery is due.
+    is_probation: bool,
     /// The latest request of each other member.
     served: BTreeMap<NodeId, Request>,
 }
@@ -49,9 +53,41 @@ struct Request {
 }
 
 impl Group {
-    /// Whether this member has lost its log, and does not vote until it has got it back.
+    /// Whether this member has lost its log or is on probation, and does not vote until it has got the leader's log.
     pub fn is_recovering(&self) -> bool {
         self.recoveries.own.is_some()
+    }
+
+    /// Keeps this member from voting until a majority without it has answered. Call it before the first step, if the
+    /// files may be a copy: together with its original, the member could give two sides of a split a majority.
+    ///
+    /// Nothing of this is stored. The only member of a group has no other one to ask, and goes on. A sole voter with
+    /// learners waits for ever, because its original may have given them votes since.
+    pub fn begin_probation(&mut self) {
+        if !self.is_recovering() {
+            self.recoveries.is_probation = true;
+            self.begin_recovery();
+        }
+    }
+
+    /// Ends the probation of a group's only member. The members are not known before the log is applied.
+    pub(super) fn tick_probation(&mut self) {
+        if self.is_on_probation() && matches!(self.recoveries.own, Some(Stage::Asks { .. })) {
+            self.count_by_log(self.node.raft.raft_log.applied);
+            let mut known = self.electorate().into_iter().chain(self.members.now().ids());
+            if known.all(|id| id == self.config.id) {
+                self.recoveries = Recoveries::default();
+            }
+        }
+    }
+
+    /// Whether this member still waits after [`Self::begin_probation`].
+    pub fn is_on_probation(&self) -> bool {
+        self.recoveries.is_probation
+    }
+
+    pub(crate) fn has_lost_log(&self) -> bool {
+        self.is_recovering() && !self.is_on_probation()
     }
 
     pub(super) fn begin_recovery(&mut self) {
@@ -65,7 +101,7 @@ impl Group {
     /// The hard state to store.
     pub(super) fn hard_state(&self) -> HardState {
         let state = convert::hard_state_from_raft(&self.node.raft.hard_state());
-        if self.is_recovering() { HardState { vote: HardState::LOST.vote, ..state } } else { state }
+        if self.has_lost_log() { HardState { vote: HardState::LOST.vote, ..state } } else { state }
     }
 
     /// Handles a message as far as a recovery is concerned. Returns it if raft may have it.
@@ -157,7 +193,7 @@ impl Group {
         if let Some(Stage::CatchesUp { index }) = self.recoveries.own
             && log.committed.min(log.persisted) >= index
         {
-            self.recoveries.own = None;
+            (self.recoveries.own, self.recoveries.is_probation) = (None, false);
             self.writes.hard_state(self.hard_state());
         }
     }

@@ -41,15 +41,19 @@ pub(super) fn spawn(
     folders: Folders,
     store: impl Store,
     recovered: Recovered,
-    damage: Option<Damage>,
+    Doubts { damage, may_be_copy }: Doubts,
 ) -> Result<(Handle, mpsc::Receiver<Event>), StartError> {
-    let group = Group::new(group_config(&config), recovered)?;
+    let mut group = Group::new(group_config(&config), recovered)?;
+    if may_be_copy {
+        group.begin_probation();
+    }
     let (disk, writes) = Disk::spawn(store).map_err(StartError::Thread)?;
     let (requests_in, requests) = mpsc::channel(MAX_WAITING);
     let (network_in, network) = mpsc::channel(MAX_WAITING);
     let (events, events_out) = mpsc::channel(MAX_EVENTS);
     let (status, status_out) = watch::channel(GroupStatus::default());
     let (damage, damage_out) = watch::channel(damage);
+    let (probation, probation_out) = watch::channel(group.is_on_probation());
     let transport = Transport::start(transport_config(&config), folders, peering, network_in);
     let mut driver = Driver {
         config,
@@ -59,6 +63,7 @@ pub(super) fn spawn(
         events,
         status,
         damage,
+        probation,
         backlog: VecDeque::new(),
         inputs: Vec::new(),
         unreachable: BTreeSet::new(),
@@ -78,7 +83,22 @@ pub(super) fn spawn(
     // The first step tells what was recovered, so that the status is right from the start.
     driver.step();
     tokio::spawn(driver.run(requests, network, writes));
-    Ok((Handle { requests: requests_in, status: status_out, damage: damage_out }, events_out))
+    Ok((
+        Handle {
+            requests: requests_in,
+            status: status_out,
+            damage: damage_out,
+            probation: probation_out,
+        },
+        events_out,
+    ))
+}
+
+/// The reasons not to trust a member's files at its start.
+#[derive(Default)]
+pub(super) struct Doubts {
+    pub(super) damage: Option<Damage>,
+    pub(super) may_be_copy: bool,
 }
 
 fn group_config(config: &RuntimeConfig) -> GroupConfig {
@@ -134,6 +154,7 @@ pub(super) struct Driver {
     pub(super) status: watch::Sender<GroupStatus>,
     /// The latest damage to the files.
     pub(super) damage: watch::Sender<Option<Damage>>,
+    pub(super) probation: watch::Sender<bool>,
     /// Events that the application has not taken yet.
     backlog: VecDeque<Event>,
     /// The inputs that came since the last step.

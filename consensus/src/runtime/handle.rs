@@ -234,6 +234,7 @@ pub struct Handle {
     pub(super) requests: mpsc::Sender<Request>,
     pub(super) status: watch::Receiver<GroupStatus>,
     pub(super) damage: watch::Receiver<Option<Damage>>,
+    pub(super) probation: watch::Receiver<bool>,
 }
 
 impl Handle {
@@ -241,7 +242,12 @@ impl Handle {
     /// and answers as one that has stopped.
     pub fn played(status: watch::Receiver<GroupStatus>) -> Self {
         let (requests, _) = mpsc::channel(1);
-        Self { requests, status, damage: watch::channel(None).1 }
+        Self {
+            requests,
+            status,
+            damage: watch::channel(None).1,
+            probation: watch::channel(false).1,
+        }
     }
 
     /// Has a command replicated. Resolves when it is committed and durable on this member,
@@ -331,8 +337,14 @@ impl Handle {
         self.damage.borrow().clone()
     }
 
-    /// Waits while this member's log is [lost](Damage::Lost), or until the member stops.
+    /// Whether this member still waits after [`start_on_probation`](super::start_on_probation).
+    pub fn is_on_probation(&self) -> bool {
+        *self.probation.borrow()
+    }
+
+    /// Waits while this member is on probation or its log is [lost](Damage::Lost), or until the member stops.
     pub async fn wait_for_log(&self) {
+        let _ = self.probation.clone().wait_for(|is_on_probation| !is_on_probation).await;
         let mut damage = self.damage.clone();
         let _ = damage.wait_for(|damage| !matches!(damage, Some(Damage::Lost(_)))).await;
     }

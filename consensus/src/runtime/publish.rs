@@ -28,9 +28,11 @@ impl Driver {
 
     /// Follows the beginning and the end of the group's recovery.
     fn publish_recovery(&self) {
-        let is_recovering = self.group.is_recovering();
+        let is_on_probation = self.group.is_on_probation();
+        self.probation
+            .send_if_modified(|was| std::mem::replace(was, is_on_probation) != is_on_probation);
         self.damage.send_if_modified(|damage| {
-            let next = match (&*damage, is_recovering) {
+            let next = match (&*damage, self.group.has_lost_log()) {
                 (Some(Damage::Lost(finding)), false) => {
                     tracing::info!("this member has got its log back from the leader");
                     Damage::Repaired(finding.clone())

@@ -57,3 +57,45 @@ fn a_member_with_an_old_copy_of_its_log_learns_of_the_loss_from_the_leader() {
     assert_eq!((net.leader(), net.commands(follower)), (Some(leader), vec!["a"]));
     assert!(!net.group(follower).is_recovering());
 }
+
+fn restart_on_probation(net: &mut Net, id: NodeId) {
+    net.add(id, net.disks[&id].clone());
+    net.groups.get_mut(&id).expect("the member").begin_probation();
+}
+
+#[test]
+fn a_member_on_probation_gives_no_majority_until_the_others_have_one() {
+    let (mut net, [leader, copy, other]) = with_one_behind();
+    restart_on_probation(&mut net, copy);
+    net.cut_off = vec![leader];
+    net.ticks(1_000);
+    assert_eq!(net.group(other).role().leader, None);
+    assert!(net.group(copy).is_on_probation() && !net.disks[&copy].hard_state.is_lost());
+
+    net.cut_off.clear();
+    net.ticks(1_000);
+    assert!(!net.group(copy).is_on_probation());
+    net.cut_off = vec![leader];
+    net.ticks(1_000);
+    assert!(net.group(other).role().leader.is_some_and(|id| id != leader));
+}
+
+#[test]
+fn the_only_member_has_no_probation() {
+    let (mut net, leader) = Net::with_leader(1);
+    restart_on_probation(&mut net, leader);
+    assert_eq!(net.elect(400), leader);
+}
+
+#[test]
+fn a_sole_voter_with_a_learner_stays_on_probation() {
+    let mut members = Members::of_voters([1, 2].map(|id| (id, format!("node-{id}"))));
+    members.learners = members.voters.split_off(&2);
+    let mut net = Net::new(2);
+    for id in [1, 2] {
+        net.add(id, bootstrapped(&bootstrap(members.clone())));
+    }
+    restart_on_probation(&mut net, 1);
+    net.ticks(1_000);
+    assert_eq!(net.leader(), None);
+}
