@@ -116,6 +116,8 @@ pub(super) struct Configuration {
     pub(super) has_reactions: bool,
     /// Whether a failed stop blocks its resource, instead of having its node fenced.
     pub(super) blocks_stops: bool,
+    /// The only member that operators unmanage in a group, modulo its size. `None` stands for the whole group.
+    pub(super) unmanaged_member: Option<usize>,
     /// The node that takes part through a connection resource.
     pub(super) remote: Option<String>,
     /// The machine that only votes.
@@ -161,6 +163,7 @@ impl Configuration {
             has_second_level: false,
             has_reactions: false,
             blocks_stops: false,
+            unmanaged_member: None,
             remote: None,
             witness: None,
             double_supplies: false,
@@ -520,9 +523,14 @@ impl Resource {
             Shape::Primitive => self.primitive(xml, id, &meta, all),
             Shape::Group(members) => {
                 let _ = write!(xml, r#"<group id="{id}">"#);
-                meta_attributes(xml, id, &meta);
+                let single = all.unmanaged_member.map(|member| member % members);
+                let (own, shared): (Vec<_>, Vec<_>) = meta
+                    .into_iter()
+                    .partition(|(name, _)| single.is_some() && *name == "is-managed");
+                meta_attributes(xml, id, &shared);
                 for member in 0..members {
-                    self.primitive(xml, &format!("{id}m{member}"), &[], all);
+                    let meta = if single == Some(member) { own.as_slice() } else { &[] };
+                    self.primitive(xml, &format!("{id}m{member}"), meta, all);
                 }
                 xml.push_str("</group>");
             }

@@ -133,13 +133,14 @@ impl World {
             stagger_ticks: 3,
             ..GroupConfig::new(id, self.random.draw(), process.life)
         };
-        let group = match Group::new(config, recovered) {
+        let mut group = match Group::new(config, recovered) {
             Ok(group) => group,
             Err(error) => {
                 let what = format!("controller {id} cannot start from its log: {error}");
                 return self.violate("3 (nothing acknowledged is lost)", what);
             }
         };
+        self.doubt_copy(machine, &mut group);
         // Microseconds by its clock, as the daemon has it: clocks may have jumped back meanwhile.
         let incarnation = self.date(machine) as u64 * 1_000_000 + self.now % 1_000_000;
         let settings = Settings {

@@ -176,6 +176,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "may_stay",
     ),
     (
+        "A group member need not stop without a quorum while a later one is unmanaged.",
+        AskedFor,
+        "check/lives.rs",
+        "precedes_unmanaged",
+    ),
+    (
         "A configuration whose plans go round in a circle, also in `crm_simulate`, need not come to rest.",
         AskedFor,
         "check/settled.rs",
@@ -323,7 +329,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "UNPLANNED",
     ),
     (
-        "Where no fencing can end a namesake's wait, an operator confirms that the first machine is off.",
+        "Where no fencing or quorum can end a namesake's wait, an operator confirms that the first machine is off.",
         Unknowable,
         "namesakes.rs",
         "confirm_predecessors",
@@ -340,12 +346,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "runbooks/losses.rs",
         "is_witness",
     ),
-    (
-        "Only copies of workers run beside their originals, and only where devices cut the power.",
-        Gap,
-        "variants.rs",
-        "Twins",
-    ),
+    ("Only copies of workers run beside their originals.", Gap, "variants.rs", "Twins"),
     (
         "Nothing has to name a half-broken machine without a controller, nor the cause on a fenced one or a learner.",
         Gap,

@@ -3,11 +3,16 @@
 //! The newcomer is a new installation of a worker, or a copy of any node's disk. It gets the node's address. The fence
 //! device of that name still switches the first machine, and so does that machine's own watchdog.
 
+use lockstep_consensus::group::Group;
 use lockstep_node::cluster::command::Command;
 use lockstep_node::controller::Exclusion;
 
+use super::controller::ControllerProcess;
 use super::disk::Disk;
-use super::world::{Event, MachineId, World, note};
+use super::world::{Event, MachineId, Phase, World, note};
+
+/// Time after the faults for which an operator waits for a quorum without the copies, in microseconds.
+const PATIENCE_US: u64 = 20_000_000;
 
 impl World {
     pub(super) fn replace_machine(&mut self, machine: MachineId) {
@@ -39,6 +44,44 @@ impl World {
         self.after_about(1_000_000, Event::PowerOn(machine));
     }
 
+    pub(super) fn doubt_copy(&self, machine: MachineId, group: &mut Group) {
+        let state = &self.machines[machine];
+        if state.last_hardware != state.hardware {
+            group.begin_probation();
+        }
+    }
+
+    pub(super) fn note_hardware(&mut self, machine: MachineId) {
+        let state = &mut self.machines[machine];
+        let is_accepted = |own: &ControllerProcess| {
+            !own.group.is_recovering()
+                && own.core.cluster().is_configured()
+                && !own.core.cluster().has_other_machine(&state.name, state.hardware)
+        };
+        if state.last_hardware != state.hardware
+            && state.controller.as_ref().is_some_and(is_accepted)
+        {
+            state.last_hardware = state.hardware;
+        }
+    }
+
+    /// Where the other controllers have no quorum, an operator switches the original of a copy off, and lets the copy vote.
+    pub(super) fn vouch_for_copies(&mut self) {
+        let Phase::Healed { until } = self.phase else { return };
+        if self.leader().is_some() || self.now < until - self.scenario.settle_us + PATIENCE_US {
+            return;
+        }
+        for machine in 0..self.machines.len() {
+            let state = &mut self.machines[machine];
+            if state.controller.as_ref().is_some_and(|own| own.group.is_on_probation()) {
+                state.on_predecessor.clear();
+                state.last_hardware = state.hardware;
+                note!(self, "OPERATOR: vouches for the copy of n{}", machine + 1);
+                self.kill_controller(machine, false);
+            }
+        }
+    }
+
     pub(super) fn reset_predecessor(&mut self, machine: MachineId) {
         note!(self, "the watchdog resets the earlier n{}", machine + 1);
         self.machines[machine].on_predecessor.clear();
@@ -46,7 +89,7 @@ impl World {
 
     /// Where no fencing can end a namesake's wait, an operator switches the first machine off, and confirms that.
     pub(super) fn confirm_predecessors(&mut self) {
-        let Some(leader) = self.leader() else { return };
+        let Some(leader) = self.leader().filter(|_| !self.may_report_twin()) else { return };
         let Some(own) = &self.machines[leader].controller else { return };
         let cluster = own.core.cluster();
         let cannot_be_fenced = |node: &str| {
@@ -56,6 +99,7 @@ impl World {
                 || own.group.members().voters.len() < 3;
             cluster.nodes().values().all(|record| !record.online)
                 || !self.has_fence_devices() && has_no_watchdog
+                || self.configuration.fences_storage && !cluster.may_run_services(node)
         };
         let mut excluded = own.core.exclusions().into_iter();
         let found =

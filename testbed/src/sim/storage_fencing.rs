@@ -20,22 +20,29 @@ pub(super) fn is_used(seed: u64, setup: Setup) -> bool {
 }
 
 impl World {
+    /// Fences a machine. Its copy has the same key for the storage.
     pub(super) fn take_storage(&mut self, machine: MachineId) {
+        self.with_twin(machine).into_iter().for_each(|machine| self.cut_off_storage(machine));
+    }
+
+    fn cut_off_storage(&mut self, machine: MachineId) {
         note!(self, "n{} loses its storage", machine + 1);
         let state = &mut self.machines[machine];
         state.has_storage = false;
         state.cut_off_process = state.executor.as_ref().map(|it| it.core.identity().incarnation);
         state.died_with.clear();
-        state.on_predecessor.clear();
         state.executors_since_boot.clear();
     }
 
-    /// Unfences a machine.
+    /// Unfences a machine, and an earlier one of its name.
     pub(super) fn give_storage(&mut self, by: MachineId, machine: MachineId) {
         note!(self, "n{} gets its storage", machine + 1);
         self.machines[machine].has_storage = true;
         self.machines[machine].cut_off_process.take_if(|_| by != machine);
-        for service in self.machines[machine].services.keys().cloned().collect::<Vec<_>>() {
+        let state = &self.machines[machine];
+        for service in
+            Vec::from_iter(state.services.keys().chain(state.on_predecessor.keys()).cloned())
+        {
             self.check_active_once(&service);
         }
     }

@@ -8,6 +8,9 @@ use super::world::{Event, FOREVER_US, MachineId, World, note};
 /// Mean time between two copies, in microseconds.
 const EVERY_US: u64 = 8_000_000;
 
+/// Time within which controllers notice that the copy is off, in microseconds.
+const NOTICED_US: u64 = 10_000_000;
+
 /// The least identity of a copy's hardware.
 const HARDWARE: u64 = 1 << 32;
 
@@ -19,12 +22,14 @@ pub(super) struct Twins {
     pub(super) copy: MachineId,
     /// The one that has last joined.
     tenant: MachineId,
+    /// The time at which the copy was switched off for good.
+    scrapped_us: Option<u64>,
 }
 
 impl Twins {
     pub(super) fn of(scenario: &Scenario) -> Self {
         let original = scenario.controllers;
-        Self { original, copy: scenario.machines(), tenant: original }
+        Self { original, copy: scenario.machines(), tenant: original, scrapped_us: None }
     }
 
     /// The machine that stands for the name of this one.
@@ -42,7 +47,7 @@ impl World {
 
     /// Starts a new copy of the original, unless the earlier one has become the node.
     pub(super) fn copy_machine(&mut self) {
-        let Some(Twins { original, copy, tenant }) = self.twins.filter(|_| self.is_trouble())
+        let Some(Twins { original, copy, tenant, .. }) = self.twins.filter(|_| self.is_trouble())
         else {
             return;
         };
@@ -78,10 +83,17 @@ impl World {
 
     /// An operator switches the copy off for good.
     pub(super) fn scrap_twin(&mut self) {
-        if let Some(Twins { copy, .. }) = self.twins {
+        if let Some(twins) = &mut self.twins {
+            twins.scrapped_us = Some(self.now);
+            let copy = twins.copy;
             self.machines[copy].unplugged_until = FOREVER_US;
             self.power_off(copy);
         }
+    }
+
+    /// Whether controllers may still report that the copy waits for its name.
+    pub(super) fn may_report_twin(&self) -> bool {
+        self.twins.is_some_and(|it| it.scrapped_us.is_none_or(|at| self.now < at + NOTICED_US))
     }
 
     /// The machines that have the name of this one.

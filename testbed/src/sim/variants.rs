@@ -58,8 +58,7 @@ impl Variant {
             Self::Witness => simulation.mode.is_mixed() && setup.size == Size::Odd,
             Self::Twins => {
                 simulation.mode.is_mixed()
-                    && has_devices
-                    && scenario.workers > 0
+                    && (scenario.workers > 0 || !has_devices)
                     && scenario.profile == Profile::Mixed
                     && setup.faults != Faults::Harmless
             }
@@ -67,7 +66,8 @@ impl Variant {
         match fits.then_some(variant)? {
             Self::Unfenced => spare_running_machines(scenario),
             Self::UnguardedWorkers => scenario.workers = 1 + random.below(2) as usize,
-            Self::Remote | Self::Levels | Self::Witness | Self::Twins => {}
+            Self::Twins => scenario.workers = scenario.workers.max(1),
+            Self::Remote | Self::Levels | Self::Witness => {}
         }
         Some(variant)
     }

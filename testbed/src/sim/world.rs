@@ -68,6 +68,8 @@ const PROBES_SET_SCORES: u64 = 700;
 const REACTIONS: u64 = 150;
 /// Runs of the mixed mode in which failed stops have `on-fail=block`, per thousand.
 const BLOCKS: u64 = 100;
+/// Runs of the mixed mode in which operators unmanage one member of a group, per thousand.
+const SINGLE_MEMBERS: u64 = 400;
 /// Runs with a fencing level that have a second one, per thousand.
 const SECOND_LEVEL: u64 = 500;
 
@@ -234,13 +236,14 @@ impl World {
         configuration.has_second_level = has_levels && draws(0x2e7e_1000, SECOND_LEVEL);
         configuration.has_reactions = simulation.mode.is_mixed() && draws(0x04fa_1100, REACTIONS);
         configuration.blocks_stops = simulation.mode.is_mixed() && draws(0x0b10_c500, BLOCKS);
+        configuration.unmanaged_member = (simulation.mode.is_mixed()
+            && draws(0x3e3b_e400, SINGLE_MEMBERS))
+        .then_some(simulation.seed as usize);
         configuration.double_supplies = has_levels || supplies::are_double(simulation.seed);
         // The older level would unfence a node that still runs its services, and relies on probes after any restart.
         if upgrade.is_none() {
-            configuration.fences_storage = !has_levels
-                && !is_unfenced
-                && twins.is_none()
-                && storage_fencing::is_used(simulation.seed, setup);
+            configuration.fences_storage =
+                !has_levels && !is_unfenced && storage_fencing::is_used(simulation.seed, setup);
             configuration.skips_probes = draws(0xd15c, SKIPS_PROBES);
         }
         configuration.watchdogs = setup.fencing == Fencing::Watchdogs;

@@ -32,7 +32,7 @@ pub use controllers::of_controller;
 pub use facts::QuorumDevice;
 pub use facts::{LinkNumbers, Remark, Weight};
 pub use facts::{OwnFacts, Voters};
-pub(crate) use health::lost_log;
+pub(crate) use health::{copied_log, lost_log};
 pub(crate) use placement::Whereabouts;
 pub use placement::{Observation, Placement};
 

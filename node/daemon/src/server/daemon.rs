@@ -5,6 +5,7 @@
 mod admissions;
 pub mod copies;
 pub mod identity;
+mod last_machine;
 mod leave;
 mod listener;
 mod lost_log;
@@ -25,7 +26,6 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use lockstep_base::exit::Exit;
 use lockstep_base::lock::{FolderLock, LockError};
-use lockstep_consensus::log::Damage;
 use lockstep_consensus::runtime::{self, RuntimeConfig};
 use lockstep_consensus::tls::port::{Connections, Entrance, Port};
 use lockstep_consensus::tls::{Credentials, PEERS};
@@ -37,6 +37,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 
 use self::admissions::Admissions;
+use self::last_machine::LastMachine;
 use self::leave::{End, Why};
 use self::settings::Follower;
 use self::start_up::StartUp;
@@ -214,16 +215,16 @@ pub async fn run(
         .with_expected(expected.collect());
     let announced = peering.announced();
     let group_config = group_config(&config, &me, joined, credentials.clone());
-    let (group, group_events) = runtime::start_through(group_config, peering).await?;
+    let machine = LastMachine::read(&config.data_dir);
+    let (group, group_events) = if machine.is_another() {
+        runtime::start_on_probation(group_config, peering).await?
+    } else {
+        runtime::start_through(group_config, peering).await?
+    };
     if config.witness {
         group.set_witness(true).await;
     }
-    tokio::select! {
-        waited = lost_log::wait(&config.node, &group, &mut sockets) => waited?,
-        Ok(_) = stop.wait_for(|signals| *signals > 0), if matches!(group.damage(), Some(Damage::Lost(_))) => {
-            return Err(DaemonError::NotStopped("stopped without a log: services on this node were left as they are".into()));
-        }
-    }
+    lost_log::wait(&config.node, &group, &machine, &mut sockets, &mut stop).await?;
 
     let clock = lockstep_base::clock::Clock::start();
     let incarnation = clock.unix_us();
@@ -269,6 +270,7 @@ pub async fn run(
     let mut tasks = running.spawn_tasks(sockets, executor, stays);
     tasks.spawn(settings.follow(running.core.clone(), running.membership.clone()));
     let Running { config, group, forwarder, .. } = &running;
+    tasks.spawn(machine.update(config.node.clone(), running.core.clone()));
     tasks.spawn(addresses::keep_current(me.address, announced, group.clone(), forwarder.clone()));
     tracing::info!(cluster = config.cluster, node = config.node, controller = me.id,
         address = %me.address, api = %config.api, "controller started");

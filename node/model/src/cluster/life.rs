@@ -34,6 +34,8 @@ pub struct Life {
     /// The last plan before this process. Recurring operations up to that plan have ended.
     pub resumed_after: u64,
     pub spared: Spared,
+    /// Whether the fenced machine has only lost its access. An unfencing of its name could give that back.
+    pub is_cut_off: bool,
     /// The last tenants of the machines that were this node before, the latest first.
     pub former: Vec<Tenant>,
 }
@@ -102,8 +104,10 @@ pub enum Target {
 /// The reason to believe that a node is fenced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Proof {
-    /// A device has cut the node's power or its access.
+    /// A device has fenced the node, and no unfencing revives its services.
     Device,
+    /// A device has cut the node's access, until the cluster unfences that name.
+    Access,
     /// The node's own watchdog has had the time to reset it.
     Watchdog,
     Operator,
@@ -154,8 +158,14 @@ impl Life {
             joined_after: plan,
             resumed_after: plan,
             spared,
+            is_cut_off: false,
             former: Vec::new(),
         }
+    }
+
+    /// Whether a service could run twice if another machine became the node.
+    pub(crate) fn keeps_name(&self) -> bool {
+        self.phase.may_run_services() || self.is_cut_off
     }
 
     /// Whether this is an open tenure, and the tenant's.
@@ -214,18 +224,24 @@ pub fn next(life: Option<&Life>, event: &Event) -> Result<Life, Refusal> {
             let tenure = Some(Tenure { machine, boot: 0, number: 0 });
             return Ok(Life { tenant: Tenant { tenure, ..life.tenant }, ..life.clone() });
         }
-        (Event::Fenced { target, proof }, phase) if life.is(*target) => match (proof, phase) {
-            (Proof::Operator, Phase::Up) => return Err(Refusal::IsUp),
-            (Proof::Device | Proof::Operator, _) => Phase::Fenced,
-            (Proof::Watchdog, Phase::Up | Phase::Lost) => {
-                Phase::leaving(&life.spared.services, Phase::Fenced)
-            }
-            // The node has disarmed its watchdog, or will.
-            (Proof::Watchdog, ended) => ended.clone(),
-        },
+        (Event::Fenced { target, proof }, _) if life.is(*target) => return fence(life, *proof),
         _ => return Err(Refusal::Late),
     };
     Ok(Life { phase, ..life.clone() })
+}
+
+fn fence(life: &Life, proof: Proof) -> Result<Life, Refusal> {
+    let (phase, is_cut_off) = match (proof, &life.phase) {
+        (Proof::Operator, Phase::Up) => return Err(Refusal::IsUp),
+        (Proof::Device | Proof::Operator, _) => (Phase::Fenced, false),
+        (Proof::Access, _) => (Phase::Fenced, life.keeps_name()),
+        (Proof::Watchdog, Phase::Up | Phase::Lost) => {
+            (Phase::leaving(&life.spared.services, Phase::Fenced), false)
+        }
+        // The node has disarmed its watchdog, or will.
+        (Proof::Watchdog, _) => return Ok(life.clone()),
+    };
+    Ok(Life { phase, is_cut_off, ..life.clone() })
 }
 
 fn admit(life: &Life, hello: &Hello) -> Result<Life, Refusal> {
@@ -239,7 +255,7 @@ fn admit(life: &Life, hello: &Hello) -> Result<Life, Refusal> {
         .collect();
     let fresh =
         Life { count: life.count.wrapping_add(1), former, ..Life::new(tenant, Phase::Up, plan) };
-    let is_busy = if life.phase.is_open() { !is_idle } else { life.phase.may_run_services() };
+    let is_busy = if life.phase.is_open() { !is_idle } else { life.keeps_name() };
     let has_ended =
         |former| matches!(tenant.relation_to(former), Relation::SameTenure | Relation::Earlier);
     match (tenant.relation_to(&life.tenant), &life.phase) {
@@ -262,7 +278,7 @@ fn admit(life: &Life, hello: &Hello) -> Result<Life, Refusal> {
         (Relation::Later | Relation::Unknown, _) => Ok(fresh),
         (Relation::AnotherMachine, Phase::Up) => Err(Refusal::NameIsTaken),
         (Relation::AnotherMachine, _) if !is_guarded => Ok(fresh),
-        (Relation::AnotherMachine, Phase::Lost | Phase::Parked(_)) => Err(Refusal::NameIsTaken),
+        (Relation::AnotherMachine, _) if life.keeps_name() => Err(Refusal::NameIsTaken),
         (Relation::AnotherMachine, _) if life.former.iter().any(has_ended) => {
             Err(Refusal::Outdated)
         }

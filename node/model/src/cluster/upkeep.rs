@@ -216,6 +216,10 @@ impl Cluster {
         process: Option<u64>,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
+        if self.was_removed_cut_off(&node) {
+            self.confirm_removed(node, news);
+            return Ok(());
+        }
         let online = self.nodes.get(&node).map(|record| record.online);
         match online {
             Some(true) => return Err(Refusal::IsOnline(node)),

@@ -166,6 +166,7 @@ impl Controller {
         }
         match self.cluster.refusal_of(node, peer.tenant(), false) {
             None | Some(Refusal::Late) => Claim::MayJoin,
+            Some(Refusal::NameIsTaken) => Claim::IsAnotherMachine,
             Some(_) => Claim::IsRefused,
         }
     }
@@ -174,6 +175,8 @@ impl Controller {
 /// How good an executor's claim to a node is, the worst first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Claim {
+    IsAnotherMachine,
+    /// The leader has to tell it why.
     IsRefused,
     MayJoin,
     /// The node has last joined with this process, and its tenure goes on.

@@ -5,7 +5,7 @@ use lockstep_node::config::Timers;
 use crate::harness::machines::{DB, Machines, Setup, device, pair};
 
 /// A cluster whose device only takes a node's storage.
-fn with_storage_fencing(db_on: &str) -> Machines {
+pub(super) fn with_storage_fencing(db_on: &str) -> Machines {
     let nodes = ["n1", "n2", "n3", "w1"];
     let storage = device(&nodes, &pair("switch", "provides", "unfencing"));
     let setup = Setup { resources: storage + DB, ..Setup::new(&nodes, db_on) };

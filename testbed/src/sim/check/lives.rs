@@ -74,11 +74,10 @@ impl World {
             let id = |name: &str| name.split(':').next().map(str::to_owned);
             matches!(phase, Phase::Parked(services) if services.keys().any(|name| id(name) == id(service)))
         };
-        let own = state
-            .services
-            .keys()
-            .filter(|it| state.has_storage && !state.unannounced.contains(*it));
-        let unknown = own.chain(state.on_predecessor.keys()).find(|service| !is_listed(service));
+        let own = state.services.keys().filter(|it| !state.unannounced.contains(*it));
+        let unknown = own
+            .chain(state.on_predecessor.keys())
+            .find(|service| state.has_storage && !is_listed(service));
         let was_cut_off = !state.has_storage || state.cut_off_process == Some(process);
         let executor = state.executor.as_ref().filter(|_| !was_cut_off && *phase == Phase::Fenced);
         let what = match (unknown, executor) {
@@ -155,7 +154,9 @@ impl World {
                 it.active.iter().any(|on| on.node == state.name && !on.failed)
             };
             resource.is_some_and(|it| {
-                !it.unmanaged && (is_known(it) || is_alone && !state.unannounced.contains(*service))
+                !it.unmanaged
+                    && !precedes_unmanaged(it, &resources, &state.name)
+                    && (is_known(it) || is_alone && !state.unannounced.contains(*service))
             })
         };
         // The policy `demote` lets the unpromoted instances of a promotable clone run.
@@ -175,6 +176,16 @@ impl World {
             self.violate("4 (without quorum: the policy)", what);
         }
     }
+}
+
+/// Whether a later member of the resource's group is unmanaged, and runs on the node. It would have to stop first.
+fn precedes_unmanaged(resource: &view::Resource, all: &[view::Resource], node: &str) -> bool {
+    let Some((group, place)) = resource.id.split_once('m') else { return false };
+    let mut staying =
+        all.iter().filter(|it| it.unmanaged && it.active.iter().any(|on| on.node == node));
+    staying.any(|it| {
+        it.id.split_once('m').is_some_and(|(other, later)| other == group && later > place)
+    })
 }
 
 /// What `node shutdown` would say about an offline node now, if its life does not bear that out.

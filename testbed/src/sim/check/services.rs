@@ -25,8 +25,11 @@ impl World {
         let mut active = Vec::new();
         let mut promoted = 0;
         for (number, machine) in (1..).zip(&self.machines) {
-            let own = machine.services.iter().filter(|_| machine.has_storage);
-            let here = own.chain(&machine.on_predecessor);
+            let here = machine
+                .services
+                .iter()
+                .chain(&machine.on_predecessor)
+                .filter(|_| machine.has_storage);
             for (_, role) in here.filter(|(name, _)| primitive_of(name) == id) {
                 active.push(format!("n{number}"));
                 promoted += usize::from(*role == ServiceRole::Promoted);

@@ -58,6 +58,7 @@ impl World {
                 self.end_late_maintenance();
                 self.clean_up_failed_stops();
                 self.confirm_predecessors();
+                self.vouch_for_copies();
                 self.upgrade_forgotten_remote();
                 if self.unsettled().is_some() {
                     if self.is_overdue() {
@@ -315,8 +316,8 @@ impl World {
             let names = machine
                 .services
                 .keys()
-                .filter(|_| machine.has_storage)
-                .chain(machine.on_predecessor.keys());
+                .chain(machine.on_predecessor.keys())
+                .filter(|_| machine.has_storage);
             names.map(|name| (machine.name.as_str(), name.as_str()))
         });
         let (node, name) = services.find(|(node, name)| !is_known(cib, node, name))?;

@@ -49,6 +49,7 @@ impl World {
                 format!("controller {process:?} finds a message of {from} malformed: {wrong}");
             self.violate("robustness", what);
         }
+        self.note_hardware(machine);
         self.begin_write(machine);
         for message in send {
             self.send_packet(process, message);

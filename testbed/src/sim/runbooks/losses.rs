@@ -34,7 +34,9 @@ impl World {
         let node = self.machines[machine].name.clone();
         let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
         let cluster = leader.map(|leader| leader.core.cluster());
-        let is_free = cluster.filter(|it| it.is_removed(&node) && !it.may_run_services(&node));
+        let is_free = cluster.filter(|it| {
+            it.is_removed(&node) && !it.may_run_services(&node) && !it.is_name_in_use(&node)
+        });
         let Some(admission) = is_free.and_then(|it| it.admission(&node, [0; 32], false)) else {
             return;
         };

@@ -27,6 +27,8 @@ pub(in crate::sim) enum Step {
 pub(super) struct Sending {
     machine: MachineId,
     pill: Pill,
+    /// The time after which a write of the pill has hung.
+    due_us: u64,
     /// The step whose answers count.
     step: Option<Step>,
     /// The disks on which that step has succeeded.
@@ -42,9 +44,11 @@ impl World {
         let machine = self.runs[&run].machine;
         match Pill::for_order(&self.runs[&run].operation, &self.machines[machine].name) {
             Ok(pill) => {
-                let sending = Sending { machine, pill, step: None, reached: BTreeMap::new() };
-                self.disks().sendings.insert(run, sending);
                 let delay = self.draw(DELAY_US);
+                let due_us = self.now + delay + ANSWER_US;
+                let sending =
+                    Sending { machine, pill, due_us, step: None, reached: BTreeMap::new() };
+                self.disks().sendings.insert(run, sending);
                 self.after_disks(delay, DiskEvent::Begin(run, Step::Deliver));
             }
             Err(_) if self.bug == Some(Bug::TrustUnwatched) => self.end_pill(run, success()),
@@ -91,7 +95,7 @@ impl World {
             }
             answer => answer.ok(),
         };
-        if step == Step::Deliver && slot.is_some() && sending.step != Some(step) {
+        if step == Step::Deliver && slot.is_some() && now > sending.due_us {
             *late_pill_at = Some(now);
         }
         let Some(slot) = slot.filter(|_| sending.step == Some(step)) else {

@@ -64,10 +64,12 @@ pub(crate) struct Machine {
     pub(crate) executors_since_loss: Vec<u64>,
     /// Services that have ended with the power while the executor kept no record of boots.
     pub(crate) ended_unrecorded: BTreeSet<String>,
-    /// Services on an earlier machine of this name, which is cut off and has not been fenced.
+    /// Services on an earlier machine of this name, which is cut off and has not been switched off.
     pub(crate) on_predecessor: BTreeMap<String, ServiceRole>,
     /// Number of earlier machines of this name.
     pub(crate) hardware: u64,
+    /// The machine on which the controller has last taken part, according to its data folder.
+    pub(crate) last_hardware: u64,
     /// Whether its services reach their data. A fence device may have taken that away.
     pub(crate) has_storage: bool,
     /// The executor process that ran when the storage was taken, unless another machine has given it back.
@@ -133,6 +135,7 @@ impl Machine {
             ended_unrecorded: BTreeSet::new(),
             on_predecessor: BTreeMap::new(),
             hardware: 0,
+            last_hardware: 0,
             has_storage: true,
             cut_off_process: None,
             pushed_in: BTreeSet::new(),

@@ -192,8 +192,8 @@ impl Remark {
                 format!("Another machine wants to be {node}"),
                 "it differs in its identity or its data folder, and services may still run on the first one",
                 format!(
-                    "if it is a copy, {RENAME}. Otherwise it joins when {node} is fenced; or, if the first one is \
-                     certainly off or has rebooted:"
+                    "if it is a copy, {RENAME}. Otherwise it joins when a fencing has switched {node} off; or, if the \
+                     first one is certainly off or has rebooted:"
                 ),
             )
             .with_command(format!("lockstep node confirm-down {}", quoted(node))),

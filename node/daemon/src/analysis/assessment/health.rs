@@ -84,6 +84,18 @@ pub(crate) fn lost_log(node: &str, finding: &str) -> Problem {
         ))
 }
 
+/// `note` is the file that names the machine on which the controller has last run.
+pub(crate) fn copied_log(node: &str, note: &std::path::Path) -> Problem {
+    Problem::new(Severity::Error, format!("This machine may be a copy of {node}"))
+        .because("its data folder was last used under another product UUID, and a copy must not give a quorum")
+        .at(node)
+        .advised(format!(
+            "{node} goes on by itself once the other controllers have a quorum without it. If they cannot, and the \
+             earlier machine is off for good, delete {} and restart Lockstep here",
+            note.display()
+        ))
+}
+
 fn without_executor(node: &str, last_words: &str) -> Problem {
     Problem::new(Severity::Error, format!("The executor of {node} does not start"))
         .because(last_words)

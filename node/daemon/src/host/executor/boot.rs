@@ -26,9 +26,8 @@ pub(crate) fn host(folder: &Path, is_worker: bool) -> Host {
     Host { machine: machine(is_worker), boot: digest(&boot) }
 }
 
-/// What tells this machine from a copy. Only a worker is also known by its names: a copy of a controller cannot listen
-/// on the address of its original.
-fn machine(is_worker: bool) -> u64 {
+/// What tells this machine from a copy. Only a worker is also known by its names: a controller has its address.
+pub(crate) fn machine(is_worker: bool) -> u64 {
     let marks = NAMES.into_iter().filter(|_| is_worker).chain([PRODUCT]);
     digest(&Vec::from_iter(marks.map(|path| read(path.as_ref()))))
 }

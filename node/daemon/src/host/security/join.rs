@@ -302,6 +302,11 @@ pub trait Members: Send + Sync {
     fn may_run_services(&self, _node: &str) -> impl Future<Output = bool> + Send {
         std::future::ready(false)
     }
+    /// The name of a node that differs from this one only in case.
+    #[doc(hidden)]
+    fn other_spelling(&self, _node: &str) -> impl Future<Output = Option<String>> + Send {
+        async { None }
+    }
 
     /// Node and address of each controller, by number.
     fn all(&self) -> BTreeMap<NodeId, (String, String)>;
@@ -435,6 +440,12 @@ impl Doorkeeper {
             return Err(format!(
                 "a machine that is called '{node}' is in the cluster and online: give this one another \
                  name with `--node`, or stop the other one first"
+            ));
+        }
+        if let Some(other) = members.other_spelling(&node).await {
+            return Err(format!(
+                "'{node}' differs from the node '{other}' only in case: join as '{other}', or give this machine \
+                 another name with `--node`"
             ));
         }
         if members.may_run_services(&node).await {

@@ -1,4 +1,4 @@
-//! Waits until a controller that has lost its log has got it back.
+//! Waits until a controller has got the leader's log, if its own is lost or may be a copy.
 //!
 //! Nothing else of the controller runs meanwhile. With an empty state, it would answer requests and overwrite its copies
 //! of the configuration as if the cluster were empty. So to its node, it is a controller that is down.
@@ -10,35 +10,47 @@ use lockstep_consensus::log::Damage;
 use lockstep_consensus::runtime::Handle;
 use lockstep_consensus::tls::port::{Accepted, Connections};
 use tokio::net::TcpListener;
+use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
+use super::last_machine::LastMachine;
 use super::{DaemonError, Sockets};
-use crate::analysis::assessment::lost_log;
+use crate::analysis::assessment::{copied_log, lost_log};
 use crate::host::fabric::{self, Greeter, Welcome};
 use crate::server::http;
 
-/// Time for which clients wait, before they are told about the damage. A majority sends the log sooner.
+/// Time for which clients wait, before they are told the reason. A majority sends the log sooner.
 const PATIENCE: Duration = Duration::from_secs(2);
 /// Time limit for one node's greeting.
 const GREETING_TIME: Duration = Duration::from_secs(1);
 
-/// Returns at once unless the log is lost.
+/// Returns at once if the controller can trust its log.
 pub(super) async fn wait(
     node: &str,
     group: &Handle,
+    machine: &LastMachine,
     sockets: &mut Sockets,
+    stop: &mut watch::Receiver<u32>,
 ) -> Result<(), DaemonError> {
-    let Some(Damage::Lost(finding)) = group.damage() else { return Ok(()) };
-    let problem = lost_log(node, &finding);
+    let find = || match group.damage() {
+        Some(Damage::Lost(finding)) => Some((lost_log(node, &finding), "its log is damaged")),
+        _ if group.is_on_probation() => Some((copied_log(node, &machine.path), "it may be a copy")),
+        _ => None,
+    };
+    let Some((problem, why)) = find() else { return Ok(()) };
     let refuse = async {
         sleep(PATIENCE).await;
         tracing::error!(advice = problem.advice, "{}", problem.text);
         let clients = refuse_clients(&sockets.api, problem.text.clone(), problem.advice.clone());
-        join(clients, refuse_nodes(&mut sockets.nodes)).await;
+        join(clients, refuse_nodes(&mut sockets.nodes, why)).await;
         pending().await
     };
     tokio::select! {
-        () = group.wait_for_log() => Ok(()),
+        // The wait also ends if the group fails.
+        () = group.wait_for_log() => find().map_or(Ok(()), |(problem, _)| Err(DaemonError::Fatal(problem.text))),
+        Ok(_) = stop.wait_for(|signals| *signals > 0) => {
+            Err(DaemonError::NotStopped("stopped without a log: services on this node were left as they are".into()))
+        }
         Some(_) = group.wait_for(|status| status.removed) => Err(DaemonError::Removed { while_running: false }),
         never = refuse => never,
     }
@@ -46,12 +58,12 @@ pub(super) async fn wait(
 
 async fn refuse_clients(api: &TcpListener, text: String, hint: Option<String>) {
     if let Err(error) = http::refuse_all(api, text, hint).await {
-        tracing::warn!(%error, "cannot tell clients about the damaged log");
+        tracing::warn!(%error, "cannot tell clients why this controller waits");
     }
 }
 
 /// Tells the other controllers why this one is missing. Executors try again by themselves.
-async fn refuse_nodes([newer, older]: &mut [Connections; 2]) {
+async fn refuse_nodes([newer, older]: &mut [Connections; 2], why: &str) {
     loop {
         let accepted = tokio::select! {
             accepted = newer.recv() => accepted,
@@ -60,7 +72,7 @@ async fn refuse_nodes([newer, older]: &mut [Connections; 2]) {
         let Some(Accepted { mut stream, .. }) = accepted else { return };
         let answer = async {
             if let Greeter::Controller { .. } = fabric::hear(&mut stream).await.ok()?.greeter {
-                let why = "its log is damaged, and `lockstep status` there says more".to_owned();
+                let why = format!("{why}, and `lockstep status` there says more");
                 fabric::welcome(&mut stream, &Welcome::No(why)).await.ok()?;
             }
             Some(())

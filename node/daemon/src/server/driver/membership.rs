@@ -357,8 +357,12 @@ impl join::Members for Membership {
     }
 
     async fn may_run_services(&self, node: &str) -> bool {
-        self.stays(node, |cluster, node| cluster.may_run_services(node) && cluster.is_guarded(node))
-            .await
+        self.stays(node, Cluster::is_name_in_use).await
+    }
+
+    async fn other_spelling(&self, node: &str) -> Option<String> {
+        let node = node.to_owned();
+        self.core.ask(move |view| view.cluster().other_spelling(&node)).await?
     }
 
     fn all(&self) -> BTreeMap<NodeId, (String, String)> {

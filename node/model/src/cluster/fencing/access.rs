@@ -6,11 +6,13 @@
 
 use std::collections::BTreeSet;
 
+use lockstep_engine::parse::Document;
+
 use super::devices::Configured;
 use super::records::UNFENCED;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::{Cluster, attributes};
-use crate::orders::{Device, OrderKey};
+use crate::orders::{Device, OrderKey, fence_agents};
 
 #[cfg(test)]
 mod tests;
@@ -29,6 +31,12 @@ impl Cluster {
         (Feature::UnfencesAfterChanges.is_in(self.versions.level())
             && self.nodes.keys().any(is_unfenced))
         .then(|| self.fence_devices())
+    }
+
+    /// Whether an unfencing could undo the fencing with this report.
+    pub(super) fn has_only_cut_off(&self, target: &str, report: &str) -> bool {
+        // Reading the devices takes long in a large cluster.
+        may_unfence(&self.cib) && self.may_outlive(target, report)
     }
 
     /// Marks the nodes that get something from the present devices which they did not get from the earlier ones.
@@ -53,6 +61,15 @@ impl Cluster {
             }
         }
     }
+}
+
+/// Whether the configuration mentions unfencing, or an agent that does it.
+fn may_unfence(cib: &Document) -> bool {
+    let configuration = cib.child(cib.root(), "configuration").into_iter();
+    configuration.flat_map(|it| cib.descendants(it)).any(|element| {
+        cib.attr(element, "value").is_some_and(|it| it.eq_ignore_ascii_case("unfencing"))
+            || cib.attr(element, "type").is_some_and(fence_agents::controls_access)
+    })
 }
 
 fn access<'d>(devices: &'d [Configured], node: &'d str) -> BTreeSet<Access<'d>> {

@@ -68,7 +68,13 @@ impl Cluster {
             fencing_devices(report, target).map(needs_watchdog).max().unwrap_or_else(|| {
                 report == reset_report(target) || self.disk_announcement(target).is_some()
             });
-        if is_weak { Proof::Watchdog } else { Proof::Device }
+        if is_weak {
+            Proof::Watchdog
+        } else if self.has_only_cut_off(target, report) {
+            Proof::Access
+        } else {
+            Proof::Device
+        }
     }
 
     /// Whether a node takes part and no plan fences it. A plan that fences it counts until the next

@@ -67,7 +67,7 @@ impl Cluster {
     }
 
     /// Whether a node may still run after the fencing with this report.
-    fn may_outlive(&self, target: &str, report: &str) -> bool {
+    pub(super) fn may_outlive(&self, target: &str, report: &str) -> bool {
         let devices = self.fence_devices();
         let one_takes_access =
             devices.iter().any(|it| it.unfences && !it.cuts_power && it.can_fence(target));

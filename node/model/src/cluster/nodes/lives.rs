@@ -41,6 +41,29 @@ impl Cluster {
         self.life(node).is_some_and(|life| life.phase.may_run_services())
     }
 
+    /// Whether a service could run twice if a new machine joined under this name.
+    #[doc(hidden)]
+    pub fn is_name_in_use(&self, node: &str) -> bool {
+        let is_kept = self.life(node).is_some_and(|life| life.keeps_name());
+        is_kept && self.guards_name(node)
+            || self.was_removed_cut_off(node) && self.is_fencing_enabled()
+    }
+
+    /// A name in use that differs from this one only in case. The engine and fence devices take both for one node.
+    #[doc(hidden)]
+    pub fn other_spelling(&self, node: &str) -> Option<String> {
+        let removed = self.additions.removals.keys().filter(|name| self.was_removed_cut_off(name));
+        let mut names = self.nodes.keys().chain(removed);
+        names.find(|name| *name != node && name.eq_ignore_ascii_case(node)).cloned()
+    }
+
+    /// Whether a node has last joined from another machine than this one.
+    #[doc(hidden)]
+    pub fn has_other_machine(&self, node: &str, machine: u64) -> bool {
+        let tenure = self.lives.get(node).and_then(|life| life.tenant.tenure);
+        tenure.is_some_and(|tenure| tenure.machine != machine)
+    }
+
     /// Whether a node that may run services keeps its name and its place in the configuration until it is fenced.
     #[doc(hidden)]
     pub fn is_guarded(&self, node: &str) -> bool {
@@ -52,6 +75,15 @@ impl Cluster {
             Some(Reached::Guest | Reached::Container) => false,
         };
         self.configured && self.is_fencing_enabled() && is_ours
+    }
+
+    /// A fenced remote node has neither a connection nor a history, but may still run.
+    fn guards_name(&self, node: &str) -> bool {
+        self.is_guarded(node) || self.is_cut_off(node) && self.is_fencing_enabled()
+    }
+
+    pub(super) fn is_cut_off(&self, node: &str) -> bool {
+        self.lives.get(node).is_some_and(|life| life.is_cut_off)
     }
 
     pub(crate) fn is_fencing_enabled(&self) -> bool {
@@ -93,7 +125,7 @@ impl Cluster {
     }
 
     fn hello(&self, node: &str, tenant: Tenant, has_services: bool) -> Event {
-        let is_guarded = self.is_guarded(node);
+        let is_guarded = self.guards_name(node);
         let is_idle = self.is_idle(node);
         Event::Hello(Hello { tenant, has_services, is_idle, plan: self.planned, is_guarded })
     }
@@ -347,7 +379,7 @@ impl Cluster {
             Err(life::Refusal::IsUp) => return Err(NotFenced::IsUp),
             Err(_) => return Err(NotFenced::Late),
         };
-        if self.note_sender(node, report.filter(|_| proof == Proof::Device), news) {
+        if self.note_sender(node, report.filter(|_| proof != Proof::Watchdog), news) {
             self.interrupt(&format!("{node} is off, and sends no more services"), news);
         }
         self.is_fenced(node, "off", news);

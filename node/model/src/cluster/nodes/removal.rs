@@ -27,6 +27,8 @@ pub(in crate::cluster) enum Removal {
     Complete,
     /// A machine with this public key has joined under the name.
     Readmitted([u8; 32]),
+    /// Like `Complete`, but the machine has only lost its access. Its name is free once it is confirmed to be down.
+    CutOff,
 }
 
 /// The executors that may connect under a name whose node was removed or replaced.
@@ -73,7 +75,20 @@ pub enum Recognition {
 impl Cluster {
     /// Whether a node was removed, and no machine has joined under its name since.
     pub fn is_removed(&self, node: &str) -> bool {
-        matches!(self.additions.removals.get(node), Some(Removal::Begun | Removal::Complete))
+        matches!(
+            self.additions.removals.get(node),
+            Some(Removal::Begun | Removal::Complete | Removal::CutOff)
+        )
+    }
+
+    pub(in crate::cluster) fn was_removed_cut_off(&self, node: &str) -> bool {
+        self.additions.removals.get(node) == Some(&Removal::CutOff)
+    }
+
+    /// Frees the name of a removed node whose machine was only cut off.
+    pub(in crate::cluster) fn confirm_removed(&mut self, node: String, news: &mut Vec<What>) {
+        self.additions.removals.insert(node.clone(), Removal::Complete);
+        news.push(What::ConfirmedFenced { node });
     }
 
     /// The restriction on a name. Without one, every certificate for the name is accepted.
@@ -155,7 +170,11 @@ impl Cluster {
         if !self.is_removed(&node) {
             news.push(What::NodeRemoved { node: node.clone() });
         }
-        self.additions.removals.insert(node, Removal::Begun);
+        if self.was_removed_cut_off(&node) {
+            self.forget_removed(&node, news);
+        } else {
+            self.additions.removals.insert(node, Removal::Begun);
+        }
         Ok(())
     }
 
@@ -173,15 +192,18 @@ impl Cluster {
             .map(|(node, _)| node.clone())
             .collect();
         for node in due {
+            let removal = if self.is_cut_off(&node) { Removal::CutOff } else { Removal::Complete };
             self.forget_removed(&node, news);
-            self.additions.removals.insert(node, Removal::Complete);
+            self.additions.removals.insert(node, removal);
         }
     }
 
     /// Keeps the engine from fencing a removed machine that a later configuration lists again. It may have another use.
     pub(in crate::cluster) fn show_removed_as_down(&mut self) {
         let removals = self.additions.removals.iter();
-        for (node, _) in removals.filter(|(_, removal)| **removal == Removal::Complete) {
+        for (node, _) in
+            removals.filter(|(_, it)| matches!(it, Removal::Complete | Removal::CutOff))
+        {
             let is_unseen = status::find_state(&self.cib, node).is_none() && !self.is_remote(node);
             if let Some(id) = status::node_id(&self.cib, node).filter(|_| is_unseen) {
                 status::node_left(&mut self.cib, &id, node, true);

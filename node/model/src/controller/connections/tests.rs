@@ -372,10 +372,10 @@ fn a_remote_node_that_cannot_be_unfenced_holds_up_no_other_one() {
     let mut sim = upgraded(&cib(&REMOTE.replace(r#"type="fence_story"/>"#, disk), ""));
     sim.boot("n4", 1);
     sim.play();
+    sim.name_tenure("n4");
     sim.power_off("n4");
     sim.pass_time(6_000);
     sim.play();
-    sim.wipe("n4");
     sim.boot("n4", 2);
     for _ in 0..10 {
         sim.play_failing(|_, it| it.parameter("action") == Some("on"));

@@ -33,6 +33,7 @@ fn cib(device: &str, preferred: &str) -> String {
 /// n2 is sending the guest to n3.
 fn migrating(device: &str) -> Sim {
     let mut sim = upgraded(&cib(device, "n2"));
+    sim.name_tenure("n2");
     sim.play_but("");
     sim.configure_as(&cib(device, "n3"));
     sim.play_but("migrate_to vm");

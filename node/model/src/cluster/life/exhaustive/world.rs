@@ -27,10 +27,11 @@ pub(super) enum Flaw {
     RestartIsBoot,
     LateFencingCounts,
     UnknownIsLater,
+    AccessIsPower,
 }
 
 impl Flaw {
-    pub(super) const ALL: [Self; 7] = [
+    pub(super) const ALL: [Self; 8] = [
         Self::DisarmsWithServices,
         Self::TrustsHistoryOfStoppedNode,
         Self::FencedNodeReturns,
@@ -38,6 +39,7 @@ impl Flaw {
         Self::RestartIsBoot,
         Self::LateFencingCounts,
         Self::UnknownIsLater,
+        Self::AccessIsPower,
     ];
 }
 
@@ -97,6 +99,7 @@ pub(super) enum Message {
     SignOff { from: Sender, runs: bool },
     Spare { from: Sender, as_of: u64, runs: bool },
     Fenced { plan: u64 },
+    CutOff { plan: u64 },
     WaitIsOver { plan: u64 },
     Confirmed { process: u64 },
     Located { process: u64, machine: u64 },
@@ -467,7 +470,7 @@ impl Node {
                 self.messages.insert(Message::Located { process: tenant.process, machine });
             }
             Incident::Replace => {
-                self.life.take().filter(|life| !life.phase.may_run_services())?;
+                self.life.take().filter(|life| !life.keeps_name())?;
                 self.machines.iter_mut().for_each(|machine| machine.is_barred = true);
                 self.messages.retain(|message| !matches!(message, Message::Hello { .. }));
                 self.add_machine(false);
@@ -494,11 +497,10 @@ impl Node {
             Means::Watchdog if machine.is_armed => machine.boot(),
             Means::Watchdog => {}
         }
-        let is_wait = means == Means::Watchdog;
-        self.messages.insert(if is_wait {
-            Message::WaitIsOver { plan }
-        } else {
-            Message::Fenced { plan }
+        self.messages.insert(match means {
+            Means::Watchdog => Message::WaitIsOver { plan },
+            Means::Storage => Message::CutOff { plan },
+            Means::Nothing | Means::Power => Message::Fenced { plan },
         });
         Some(())
     }
@@ -519,6 +521,9 @@ impl Node {
             Message::Fenced { plan } => {
                 Event::Fenced { target: Target::OfPlan(plan), proof: Proof::Device }
             }
+            Message::CutOff { plan } => {
+                Event::Fenced { target: Target::OfPlan(plan), proof: Proof::Access }
+            }
             Message::WaitIsOver { plan } => {
                 Event::Fenced { target: Target::OfPlan(plan), proof: Proof::Watchdog }
             }
@@ -532,9 +537,10 @@ impl Node {
     fn deliver(&mut self, message: Message, flaw: Option<Flaw>) -> Option<()> {
         let life = next_with(flaw, self.life.as_ref(), &self.event(message)).ok()?;
         let is_fresh = self.life.as_ref().is_none_or(|before| before.count != life.count);
-        if let (Message::Hello { from: (at, _), runs }, true) = (message, is_fresh) {
+        if let (Message::Hello { runs, .. }, true) = (message, is_fresh) {
             (self.has_history, self.has_promise) = (runs, false);
-            self.machines[at].has_storage = true;
+            // A device may know a node only by its name.
+            self.machines.iter_mut().for_each(|machine| machine.has_storage = true);
             if flaw == Some(Flaw::RestartIsBoot) {
                 self.has_history = false;
             }
@@ -563,6 +569,9 @@ fn next_with(flaw: Option<Flaw>, life: Option<&Life>, event: &Event) -> Result<L
         }
         Event::Fenced { proof, .. } if flaw == Flaw::LateFencingCounts => {
             next(life, &Event::Fenced { target: Target::OfPlan(u64::MAX), proof: *proof })
+        }
+        &Event::Fenced { target, proof: Proof::Access } if flaw == Flaw::AccessIsPower => {
+            next(life, &Event::Fenced { target, proof: Proof::Device })
         }
         _ => next(life, event),
     }
