@@ -14,6 +14,8 @@ use crate::orders::tenure::SignOff;
 #[derive(Debug)]
 pub(super) struct PendingSignOff {
     sign_off: SignOff,
+    /// The one that the log still lacked when the latest one came. The later tenure may never have joined.
+    earlier: Option<SignOff>,
     proposed_ms: Option<u64>,
 }
 
@@ -46,7 +48,8 @@ impl Controller {
         self.note_own_sign_off(now, &node, &sign_off);
         // The leader goes first.
         let proposed_ms = self.leading.is_none().then_some(now.monotonic_ms);
-        self.sign_offs.insert(node, PendingSignOff { sign_off, proposed_ms });
+        let earlier = self.missing_sign_off(&node).cloned();
+        self.sign_offs.insert(node, PendingSignOff { sign_off, earlier, proposed_ms });
     }
 
     fn note_own_sign_off(&mut self, now: Moment, node: &str, sign_off: &SignOff) {
@@ -56,10 +59,17 @@ impl Controller {
         }
     }
 
+    /// The sign-off of the tenure that is open in the log.
+    fn missing_sign_off(&self, node: &str) -> Option<&SignOff> {
+        let (pending, life) = (self.sign_offs.get(node)?, self.cluster.life(node)?);
+        std::iter::once(&pending.sign_off)
+            .chain(&pending.earlier)
+            .find(|it| life.is_open_for(&it.tenant))
+    }
+
     /// The command for a node's sign-off, if the log lacks it.
     pub(super) fn sign_off_command(&self, node: &str) -> Option<Command> {
-        let sign_off = &self.sign_offs.get(node)?.sign_off;
-        let life = self.cluster.life(node).filter(|life| life.is_open_for(&sign_off.tenant))?;
+        let (sign_off, life) = (self.missing_sign_off(node)?, self.cluster.life(node)?);
         let node = node.to_owned();
         if self.cluster.has_lives() {
             return Some(Command::Life { node, news: NodeNews::SignOff(sign_off.clone()) });
