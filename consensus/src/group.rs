@@ -144,6 +144,8 @@ pub struct Group {
     contacts: Contacts,
     take_overs: TakeOvers,
     recoveries: Recoveries,
+    /// Whether only its files say that this member is the sole voter among several members.
+    doubts_sole_vote: bool,
     role: RoleChange,
     eligible: bool,
     is_witness: bool,
@@ -202,6 +204,7 @@ impl Group {
             contacts: Contacts::new(&config),
             take_overs: TakeOvers::default(),
             recoveries: Recoveries::default(),
+            doubts_sole_vote: true,
             role: RoleChange::default(),
             eligible: true,
             is_witness: false,
@@ -276,12 +279,18 @@ impl Group {
         self.ticks += 1;
         self.node.tick();
         self.watch_timer();
-        // A sole voter waits for no other member.
+        self.review_sole_vote();
         let is_alone = self.node.raft.prs().is_singleton();
         let silence = self.node.raft.election_elapsed;
         // A witness lets all others ask first.
         let head_start = if self.is_witness { self.config.election_ticks } else { 0 };
-        if is_alone || self.timer.is_over(silence.saturating_sub(head_start as usize)) {
+        let is_due = if is_alone {
+            // Its files may be from a backup, and another member may lead by now. Two logs would then share a term.
+            !self.doubts_sole_vote || silence >= self.config.election_ticks as usize
+        } else {
+            self.timer.is_over(silence.saturating_sub(head_start as usize))
+        };
+        if is_due {
             self.campaign();
         }
         let pause =
@@ -293,6 +302,15 @@ impl Group {
         self.tick_requests();
         self.tick_step();
         self.tick_take_over();
+    }
+
+    fn review_sole_vote(&mut self) {
+        let (raft, members) = (&self.node.raft, self.members.now());
+        if self.doubts_sole_vote && raft.raft_log.applied >= raft.raft_log.committed {
+            self.doubts_sole_vote = raft.state != StateRole::Leader
+                && members.voters.iter().eq([&self.config.id])
+                && members.ids().len() > 1;
+        }
     }
 
     /// Asks for an election, if this member may and can lead.

@@ -79,7 +79,7 @@ fn planted_bugs_are_found() {
         (Plant::NotInStep, 12),
         (Plant::Unconfirmed, 85),
         (Plant::CutOff, 9),
-        (Plant::OldMembers, 42),
+        (Plant::OldMembers, 211),
     ];
     for (plant, seed) in found_by {
         let found = run_halves(seed..seed + 1, Some(plant)).remove(0);

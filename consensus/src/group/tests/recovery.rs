@@ -87,15 +87,54 @@ fn the_only_member_has_no_probation() {
     assert_eq!(net.elect(400), leader);
 }
 
-#[test]
-fn a_sole_voter_with_a_learner_stays_on_probation() {
+/// Member 1 votes, and member 2 is a learner.
+fn with_sole_voter() -> Net {
     let mut members = Members::of_voters([1, 2].map(|id| (id, format!("node-{id}"))));
     members.learners = members.voters.split_off(&2);
     let mut net = Net::new(2);
     for id in [1, 2] {
         net.add(id, bootstrapped(&bootstrap(members.clone())));
     }
+    net
+}
+
+#[test]
+fn a_sole_voter_with_a_learner_stays_on_probation() {
+    let mut net = with_sole_voter();
     restart_on_probation(&mut net, 1);
     net.ticks(1_000);
     assert_eq!(net.leader(), None);
+}
+
+#[test]
+fn a_former_sole_voter_that_starts_from_a_backup_follows_the_present_one() {
+    let mut net = with_sole_voter();
+    assert_eq!(net.elect(400), 1);
+    let backup = net.disks[&1].clone();
+    let change =
+        |id, step| Input::ChangeMembers { id, change: MembersChange { steps: vec![step] } };
+    for (at, input) in [
+        (1, change(1, MemberStep::AddVoter { id: 2, address: String::new(), name: String::new() })),
+        (1, Input::TransferLeader { id: 2, to: 2 }),
+        (
+            2,
+            change(
+                3,
+                MemberStep::AddLearner { id: 1, address: String::new(), name: String::new() },
+            ),
+        ),
+    ] {
+        net.input(at, input);
+        net.ticks(30);
+    }
+    net.propose(2, 4, "a");
+    net.ticks(30);
+    assert_eq!(net.group(2).members().voters, [2].into());
+
+    net.add(1, backup);
+    for _ in 0..500 {
+        net.tick();
+        assert!(!net.seen[&1].leads);
+    }
+    assert_eq!(net.commands(1), ["a"]);
 }

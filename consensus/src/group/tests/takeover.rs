@@ -143,8 +143,8 @@ fn who_took_over_goes_on_by_itself_after_a_restart() {
     assert_eq!(net.voters(leader), [leader]);
     net.switch_off(leader);
     net.switch_on(leader);
-    net.ticks(3);
-    assert_eq!(net.leader(), Some(leader), "it waits for no other member");
+    net.ticks(net.group(leader).config.election_ticks + 3);
+    assert_eq!(net.leader(), Some(leader), "it only listens for another leader");
     assert_eq!(net.voters(leader), [leader]);
 }
 
