@@ -302,6 +302,7 @@ pub trait Members: Send + Sync {
     fn may_run_services(&self, _node: &str) -> impl Future<Output = bool> + Send {
         std::future::ready(false)
     }
+
     /// The name of a node that differs from this one only in case.
     #[doc(hidden)]
     fn other_spelling(&self, _node: &str) -> impl Future<Output = Option<String>> + Send {

@@ -32,12 +32,11 @@ pub(super) async fn wait(
     sockets: &mut Sockets,
     stop: &mut watch::Receiver<u32>,
 ) -> Result<(), DaemonError> {
-    let find = || match group.damage() {
-        Some(Damage::Lost(finding)) => Some((lost_log(node, &finding), "its log is damaged")),
-        _ if group.is_on_probation() => Some((copied_log(node, &machine.path), "it may be a copy")),
-        _ => None,
+    let (problem, why) = match group.damage() {
+        Some(Damage::Lost(finding)) => (lost_log(node, &finding), "its log is damaged"),
+        _ if group.is_on_probation() => (copied_log(node, &machine.path), "it may be a copy"),
+        _ => return Ok(()),
     };
-    let Some((problem, why)) = find() else { return Ok(()) };
     let refuse = async {
         sleep(PATIENCE).await;
         tracing::error!(advice = problem.advice, "{}", problem.text);
@@ -46,8 +45,7 @@ pub(super) async fn wait(
         pending().await
     };
     tokio::select! {
-        // The wait also ends if the group fails.
-        () = group.wait_for_log() => find().map_or(Ok(()), |(problem, _)| Err(DaemonError::Fatal(problem.text))),
+        () = group.wait_for_log() => Ok(()),
         Ok(_) = stop.wait_for(|signals| *signals > 0) => {
             Err(DaemonError::NotStopped("stopped without a log: services on this node were left as they are".into()))
         }
