@@ -285,7 +285,7 @@ impl Group {
         // A witness lets all others ask first.
         let head_start = if self.is_witness { self.config.election_ticks } else { 0 };
         let is_due = if is_alone {
-            // Its files may be from a backup, and another member may lead by now. Two logs would then share a term.
+            // Its files may be from a backup, and another member may lead now. Two logs would then share a term.
             !self.doubts_sole_vote || silence >= self.config.election_ticks as usize
         } else {
             self.timer.is_over(silence.saturating_sub(head_start as usize))
