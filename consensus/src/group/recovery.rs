@@ -86,7 +86,8 @@ impl Group {
         self.recoveries.is_probation
     }
 
-    pub(crate) fn has_lost_log(&self) -> bool {
+    /// Whether this member recovers because its own files lack something.
+    pub fn has_lost_log(&self) -> bool {
         self.is_recovering() && !self.is_on_probation()
     }
 

@@ -1,5 +1,6 @@
 //! The life cycle of nodes, with real processes: no service starts while it may still run on another machine.
 
+mod confirmations;
 mod departures;
 mod fenced;
 mod namesakes;

@@ -379,6 +379,8 @@ fn a_former_remote_node_can_be_removed() {
         let output = one.ask(arguments);
         assert!(output.status.success(), "{arguments:?}: {output:?}");
     };
+    let misspelt = one.ask(&["resource", "create", "W1", "ocf:pacemaker:remote"]);
+    assert!(String::from_utf8_lossy(&misspelt.stderr).contains("Call it w1"), "{misspelt:?}");
     succeeds(&["resource", "create", "w1", "ocf:pacemaker:remote", "--wait"]);
     assert!(!one.ask(&["cluster", "remove", "w1", "--force"]).status.success(), "it is in use");
     succeeds(&["resource", "delete", "w1", "--force", "--wait"]);

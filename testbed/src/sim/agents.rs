@@ -142,7 +142,9 @@ impl World {
         let sends_pill = self.shared_disks.is_some() && operation.task == FENCE;
         let (effects, ends, ended) = match fencing {
             _ if sends_pill => (Vec::new(), 0, Ending::Honest),
-            Some(fencing) if self.configuration.has_levels() => self.play_levels(machine, &fencing),
+            Some(fencing) if self.configuration.has_levels() && !is_unfencing(&operation) => {
+                self.play_levels(machine, &fencing)
+            }
             Some(fencing) => self.play_in_turn(machine, &fencing),
             None => {
                 let (effect, ends, ended) = self.play(machine, &operation);
@@ -271,6 +273,11 @@ impl World {
                     let has_both = self.switched(operation).is_some_and(|it| it.entirely);
                     let effect = effect.filter(|_| off.len() == 2 || has_both);
                     effects.extend(effect.map(|at| (over + at, Step::Effect(level))));
+                }
+                if action != Some("off") && self.configuration.fences_storage {
+                    let what =
+                        format!("{} gives the storage back in a fencing", operation.resource);
+                    self.violate("2 (fenced before it is recovered)", what);
                 }
                 if action != Some("off") {
                     off.remove(&operation.resource);
@@ -459,7 +466,9 @@ impl World {
             _ => return None,
         };
         let name = format!("master-{}", operation.resource);
-        Some(self.agent_says(machine, name, score))
+        let change = self.agent_says(machine, name.clone(), score);
+        self.keep_attribute(machine, name, change);
+        Some(change)
     }
 
     /// Moves a service that runs here to the target of the migration.

@@ -176,7 +176,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "may_stay",
     ),
     (
-        "A group member need not stop without a quorum while a later one is unmanaged.",
+        "A group member need not stop without a quorum while a later one is unmanaged, if `status` names it.",
         AskedFor,
         "check/lives.rs",
         "precedes_unmanaged",

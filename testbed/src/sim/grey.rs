@@ -251,7 +251,7 @@ impl World {
         let Some(controller) = self.machines[machine].controller.as_ref() else {
             return Vec::new();
         };
-        let has_lost_log = controller.group.is_recovering();
+        let has_lost_log = controller.group.has_lost_log();
         if !(greys.is_used || controller.disk_full || has_lost_log)
             && controller.measured.is_empty()
         {

@@ -4,6 +4,7 @@
 //! device of that name still switches the first machine, and so does that machine's own watchdog.
 
 use lockstep_consensus::group::Group;
+use lockstep_consensus::types::NodeId;
 use lockstep_node::cluster::command::Command;
 use lockstep_node::controller::Exclusion;
 
@@ -71,6 +72,9 @@ impl World {
         if self.leader().is_some() || self.now < until - self.scenario.settle_us + PATIENCE_US {
             return;
         }
+        if self.has_quorum_without_copies() {
+            return;
+        }
         for machine in 0..self.machines.len() {
             let state = &mut self.machines[machine];
             if state.controller.as_ref().is_some_and(|own| own.group.is_on_probation()) {
@@ -80,6 +84,18 @@ impl World {
                 self.kill_controller(machine, false);
             }
         }
+    }
+
+    /// Whether a majority of the voters may vote, by the members that each running controller knows.
+    fn has_quorum_without_copies(&self) -> bool {
+        let may_vote = |id: &&NodeId| {
+            let own = self.machines[**id as MachineId - 1].controller.as_ref();
+            own.is_some_and(|own| !own.group.is_recovering())
+        };
+        self.machines.iter().flat_map(|state| &state.controller).all(|own| {
+            let voters = &own.group.members().voters;
+            2 * voters.iter().filter(may_vote).count() > voters.len()
+        })
     }
 
     pub(super) fn reset_predecessor(&mut self, machine: MachineId) {

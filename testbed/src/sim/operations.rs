@@ -19,6 +19,8 @@ const AGAIN_US: u64 = 100_000;
 /// Upper bound on the refusals of one change that lead to another attempt. If the operator insists, each of them adds a
 /// series of attempts, and these would flood a cluster that stays without a leader.
 const MAX_REFUSALS: u32 = 500;
+/// Time after which an executor sends an unanswered attribute again, in microseconds.
+const RESEND_US: u64 = 10_000_000;
 
 /// One kind of operation.
 pub(super) struct Operation {
@@ -150,6 +152,8 @@ pub(super) struct Client {
     changes: BTreeMap<u64, Change>,
     acknowledged: BTreeSet<RequestId>,
     refused: BTreeSet<RequestId>,
+    /// The latest change of each attribute that agents set, by machine and name.
+    kept: BTreeMap<(MachineId, String), u64>,
 }
 
 impl World {
@@ -355,6 +359,23 @@ impl World {
         let change = self.want(command, false);
         self.ask(change);
         change
+    }
+
+    /// Has the executor send an agent's attribute until it is answered, or has a newer value.
+    pub(super) fn keep_attribute(&mut self, machine: MachineId, name: String, change: u64) {
+        self.client.kept.insert((machine, name), change);
+        let executor = self.process(machine, Part::Executor);
+        self.after(RESEND_US, Event::AttributeAgain(executor, change));
+    }
+
+    pub(super) fn resend_attribute(&mut self, executor: Process, number: u64) {
+        let is_kept = self.lives(executor) && self.client.kept.values().any(|it| *it == number);
+        let Some(change) = self.client.changes.get_mut(&number).filter(|_| is_kept) else { return };
+        // Otherwise the next attempt is already due.
+        if change.asked.take().is_some() || change.refusals > MAX_REFUSALS {
+            self.ask(number);
+        }
+        self.after(RESEND_US, Event::AttributeAgain(executor, number));
     }
 
     /// Pulls the plug of a machine, and tells the cluster so. The plug stays out until the confirmation is old news:

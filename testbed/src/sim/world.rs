@@ -243,7 +243,7 @@ impl World {
         // The older level would unfence a node that still runs its services, and relies on probes after any restart.
         if upgrade.is_none() {
             configuration.fences_storage =
-                !has_levels && !is_unfenced && storage_fencing::is_used(simulation.seed, setup);
+                !is_unfenced && storage_fencing::is_used(simulation.seed, setup);
             configuration.skips_probes = draws(0xd15c, SKIPS_PROBES);
         }
         configuration.watchdogs = setup.fencing == Fencing::Watchdogs;

@@ -110,6 +110,8 @@ pub enum Proof {
     Access,
     /// The node's own watchdog has had the time to reset it.
     Watchdog,
+    /// The device was deleted before it reported. It may have cut the access, or relied on the watchdog.
+    Unknown,
     Operator,
 }
 
@@ -235,11 +237,11 @@ fn fence(life: &Life, proof: Proof) -> Result<Life, Refusal> {
         (Proof::Operator, Phase::Up) => return Err(Refusal::IsUp),
         (Proof::Device | Proof::Operator, _) => (Phase::Fenced, false),
         (Proof::Access, _) => (Phase::Fenced, life.keeps_name()),
-        (Proof::Watchdog, Phase::Up | Phase::Lost) => {
-            (Phase::leaving(&life.spared.services, Phase::Fenced), false)
+        (Proof::Watchdog | Proof::Unknown, Phase::Up | Phase::Lost) => {
+            (Phase::leaving(&life.spared.services, Phase::Fenced), proof == Proof::Unknown)
         }
         // The node has disarmed its watchdog, or will.
-        (Proof::Watchdog, _) => return Ok(life.clone()),
+        (Proof::Watchdog | Proof::Unknown, _) => return Ok(life.clone()),
     };
     Ok(Life { phase, is_cut_off, ..life.clone() })
 }
@@ -256,6 +258,7 @@ fn admit(life: &Life, hello: &Hello) -> Result<Life, Refusal> {
     let fresh =
         Life { count: life.count.wrapping_add(1), former, ..Life::new(tenant, Phase::Up, plan) };
     let is_busy = if life.phase.is_open() { !is_idle } else { life.keeps_name() };
+    let was_recovered = life.phase == Phase::Fenced || life.is_cut_off;
     let has_ended =
         |former| matches!(tenant.relation_to(former), Relation::SameTenure | Relation::Earlier);
     match (tenant.relation_to(&life.tenant), &life.phase) {
@@ -268,7 +271,7 @@ fn admit(life: &Life, hello: &Hello) -> Result<Life, Refusal> {
         }
         (Relation::SameTenure, _) => Err(Refusal::Ended),
         (Relation::Earlier, _) => Err(Refusal::Outdated),
-        (Relation::Later | Relation::Unknown, Phase::Fenced) if has_services => {
+        (Relation::Later | Relation::Unknown, _) if was_recovered && has_services => {
             Err(Refusal::HasServices)
         }
         // A copy has booted, so only the machine itself holds services. Nothing tells a copy from a rebooted original.

@@ -133,6 +133,12 @@ fn assign_with(
     let target = target.name.as_str();
     let wanted = parameter(action, "stonith_action").unwrap_or("reboot");
     let mut levels = levels(cluster.cib(), devices, target, wanted);
+    if levels.is_empty() && topology(cluster.cib(), target).is_some() {
+        return Assignment::Impossible(format!(
+            "each fencing level of {target} names a device that is missing, disabled or not meant for it, and \
+             devices outside its levels are not used"
+        ));
+    }
     levels.retain(|level| is_enough(level));
     if levels.is_empty() {
         return Assignment::Impossible(format!(
@@ -263,9 +269,9 @@ fn levels(cib: &Document, devices: &[Configured], target: &str, action: &str) ->
         }
         // With several supplies of power all must be off before one is on again.
         let mut steps = all("off")?;
-        let mut on = all("on")?;
-        on.iter_mut().for_each(|step| step.required = false);
-        steps.append(&mut on);
+        let supplies = together.iter().filter(|device| !device.only_takes_access());
+        let on = supplies.filter_map(|device| attempt(device, "on"));
+        steps.extend(on.map(|step| Attempt { required: false, ..step }));
         Some(steps)
     };
     let levels = topology.into_values().filter_map(level);
@@ -312,6 +318,9 @@ fn attempt(cib: &Document, device: &Configured, target: &str, action: &str) -> O
     }
     let mut parameters = device.parameters.clone();
     let settings = Device::new(&parameters);
+    // An executor may reboot several plugs by switching them off and on.
+    let stays_off = device.only_takes_access() && settings.plugs(target).len() > 1;
+    let action = if action == "reboot" && stays_off { "off" } else { action };
     let timeout_ms = settings.timeout_ms(action);
     let plug = settings.argument("plug", target).into_owned();
     let is_usual = settings.plug_parameter().is_none();

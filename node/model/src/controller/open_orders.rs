@@ -194,7 +194,15 @@ impl Controller {
         // An order that was given without a quorum has the number of a plan, too.
         let in_force = |key: OrderKey| cluster.transition().filter(|it| it.find(key).is_some());
         let arrivals = &leading.arrivals;
+        let is_needless = |key: &OrderKey| {
+            let target = self.aimed_at.get(key).map(|aim| &aim.node);
+            target.is_some_and(|node| {
+                !cluster.may_run_services(node) && !self.answering.contains(node)
+            })
+        };
         leading.open_orders.retain(|key, order| match in_force(*key) {
+            // A confirmation has ended the take-over, and its fence agent still hangs.
+            None if is_needless(key) => false,
             // No result of an executor that is kept out would ever end it.
             _ if order.given_up && arrivals.is_waiting(&order.node) => false,
             Some(transition) if is_waiting(transition, *key) => true,

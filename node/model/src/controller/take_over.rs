@@ -43,6 +43,9 @@ const PAUSE_MS: u64 = 1_000;
 /// The longest such pause.
 const PAUSE_MAX_MS: u64 = 60_000;
 
+const LEFT_TO_ANOTHER: &str =
+    "another remaining node has to take over, and `lockstep status` there shows its progress";
+
 /// The group's answers to [`Effect::PrepareTakeOver`] and [`Effect::TakeOver`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TakeOverAnswer {
@@ -61,8 +64,18 @@ pub enum TakeOverAnswer {
     NoHalves,
 }
 
-/// The nodes that take-overs have tried to fence: each with its executor's process, and the end of that attempt.
-pub(super) type AimedAt = BTreeMap<String, (Option<u64>, u64)>;
+/// The fencings that take-overs have ordered.
+pub(super) type AimedAt = BTreeMap<OrderKey, Aim>;
+
+/// The target of such a fencing.
+#[derive(Debug)]
+pub(super) struct Aim {
+    pub(super) node: String,
+    /// The process of its executor.
+    process: Option<u64>,
+    /// The end of the attempt.
+    until_ms: u64,
+}
 
 /// The progress of a controller's take-over.
 #[derive(Debug, Default)]
@@ -162,7 +175,7 @@ impl TakeOver {
             Stage::Confirmed => {
                 Some("the missing nodes are off, and this node is about to continue".to_owned())
             }
-            Stage::LeftToAnother => Some("another controller is fencing them".to_owned()),
+            Stage::LeftToAnother => Some(LEFT_TO_ANOTHER.to_owned()),
             Stage::Waits | Stage::Asks => self.problem.clone(),
         }
     }
@@ -205,13 +218,13 @@ impl Controller {
     /// The nodes that take part again, although the fencing of a take-over may still hit them.
     #[doc(hidden)]
     pub fn threatened_nodes(&self, now: Moment) -> impl Iterator<Item = &str> {
-        let threatened = self.aimed_at.iter().filter(move |(node, (process, until_ms))| {
-            let record = self.cluster.nodes().get(*node);
+        let threatened = self.aimed_at.values().filter(move |Aim { node, process, until_ms }| {
+            let record = self.cluster.nodes().get(node);
             self.has_quorum()
                 && now.monotonic_ms < *until_ms
                 && record.is_some_and(|it| it.online && Some(it.incarnation) == *process)
         });
-        threatened.map(|(node, _)| node.as_str())
+        BTreeSet::from_iter(threatened.map(|aim| aim.node.as_str())).into_iter()
     }
 
     /// Continues the take-over. Returns whether `no-quorum-policy` has to wait for it.
@@ -222,6 +235,9 @@ impl Controller {
         };
         let take_over = &mut lost.take_over;
         take_over.said.expire(now, |node| self.answering.contains(node));
+        let is_running = |node: &str| self.peers.contains_key(node);
+        self.switched_off.extend(take_over.apply_confirmations(own, is_running));
+        take_over.end_fencing(out);
         match &mut take_over.stage {
             Stage::Waits | Stage::LeftToAnother => {
                 let by_force = take_over.said.is_forced(now);
@@ -279,7 +295,7 @@ impl Controller {
             })
     }
 
-    /// Whether operators have stopped half of the voters, and have confirmed none of them to be down. A take-over would
+    /// Whether operators have stopped half of the voters, and have not confirmed all of them to be down. A take-over would
     /// restart these machines in the middle of their maintenance. One of two gives its vote back instead.
     fn has_half_left_in_order(&self) -> bool {
         let said = self.quorum_lost.as_ref().map(|lost| &lost.take_over.said);
@@ -287,10 +303,12 @@ impl Controller {
             status::has_left_in_order(self.cluster.cib(), node)
                 && self.own_node.as_ref() != Some(*node)
                 && !self.is_connected(node)
-                && !said.is_some_and(|said| said.is_down(node))
         };
         let voters = &self.voting_nodes;
-        voters.len() > 2 && voters.iter().filter(has_left).count() * 2 >= voters.len()
+        let mut left = voters.iter().filter(has_left);
+        voters.len() > 2
+            && left.clone().count() * 2 >= voters.len()
+            && !left.all(|node| said.is_some_and(|said| said.is_down(node)))
     }
 
     /// Handles the group's answer.
@@ -313,6 +331,8 @@ impl Controller {
                 let waited_ms = now.monotonic_ms.saturating_sub(lost.since_ms);
                 if waited_ms >= self.patience.stop_ms {
                     take_over.stage = Stage::Waits;
+                    take_over.failures = take_over.failures.max(1);
+                    take_over.problem = Some(LEFT_TO_ANOTHER.to_owned());
                 }
             }
             TakeOverAnswer::Refused { reason } => {
@@ -363,7 +383,11 @@ impl Controller {
         let patience_ms = orders.map(patience).max().unwrap_or_default();
         let until_ms = now.monotonic_ms.saturating_add(patience_ms);
         let open = targets.iter().filter(|target| !target.is_off);
-        self.aimed_at.extend(open.clone().map(|it| (it.node.clone(), (it.incarnation, until_ms))));
+        self.aimed_at.retain(|_, aim| now.monotonic_ms < aim.until_ms);
+        self.aimed_at.extend(open.clone().filter_map(|target| {
+            let aim = Aim { node: target.node.clone(), process: target.incarnation, until_ms };
+            Some((target.order.as_ref()?.key, aim))
+        }));
         let nodes: Vec<String> = open.map(|target| target.node.clone()).collect();
         if !nodes.is_empty() {
             out.push(Effect::FencesToTakeOver { nodes });

@@ -1,6 +1,4 @@
-//! Machines that keep running although they are fenced, or are said to be down.
-
-use lockstep_node::config::Timers;
+//! Machines that keep running although they are fenced.
 
 use crate::harness::machines::{DB, Machines, Setup, device, pair};
 
@@ -62,39 +60,4 @@ fn a_fenced_machine_stops_its_old_service_before_it_is_unfenced() {
         machines.settle();
         assert_eq!(machines.calls(), format!("start db on n1\nstop db on {node} while fenced\n"));
     }
-}
-
-#[test]
-fn a_machine_whose_controller_answers_cannot_be_confirmed_down() {
-    let timers = Timers { silence_ms: 1_000, node_lost_ms: 5_000, ..Timers::default() };
-    let mut machines =
-        Machines::running(&Setup { timers, ..Setup::new(&["n1", "n2", "n3"], "n2") });
-    let executor = machines.executor("n2");
-    machines.ok(&format!("kill -STOP {}", executor.id));
-    machines.until_fencing_fails("n2");
-    machines.ends("lockstep node confirm-down n2 --force", 107, "its controller answers");
-    assert_eq!(machines.db_hosts(), ["n2"]);
-
-    machines.kill("n2");
-    executor.kill();
-    machines.until("rm -f n2/db.runs; lockstep node confirm-down n2 --force");
-    machines.wait_until("db starts again", || !machines.db_hosts().is_empty());
-}
-
-#[test]
-fn a_confirmation_that_has_brought_no_quorum_expires() {
-    let mut machines = Machines::running(&Setup::new(&["n1", "n2", "n3", "n4"], "n3"));
-    for node in ["n3", "n4"] {
-        machines.signal(node, "STOP");
-        machines.executor(node).kill();
-    }
-    for node in ["n3", "n4"] {
-        machines.kill(node);
-    }
-    machines.until("lockstep status | grep 'lockstep node confirm-down n3'");
-    machines.until("lockstep node confirm-down n3 --force 2>&1 | grep 'holds for 60 s'");
-
-    // The machine may have booted since.
-    machines.wire("n3");
-    machines.wait_until("n3 is fenced after all", || machines.is_fenced("n3"));
 }

@@ -148,14 +148,19 @@ impl World {
             own.is_some() && executor.core.leader().is_none_or(|leader| Some(leader) == own)
         });
         let resources = view::resources_at(cib, self.time_at(machine));
+        let own = state.controller.as_ref();
+        let said = own.and_then(|own| own.core.policy_without_quorum(self.moment(machine)));
+        let is_named =
+            |id: &str| said.iter().flat_map(|it| it.split([' ', ',', ':'])).any(|it| it == id);
         let has_to_stop = |service: &&String| {
             let resource = resources.iter().find(|it| service.split(':').next() == Some(&it.id));
             let is_known = |it: &view::Resource| {
                 it.active.iter().any(|on| on.node == state.name && !on.failed)
             };
             resource.is_some_and(|it| {
+                let is_held = precedes_unmanaged(it, &resources, &state.name) && is_named(&it.id);
                 !it.unmanaged
-                    && !precedes_unmanaged(it, &resources, &state.name)
+                    && !is_held
                     && (is_known(it) || is_alone && !state.unannounced.contains(*service))
             })
         };

@@ -12,6 +12,8 @@ use super::{EVERY_US, RunbookEvent};
 const OUTAGE_US: u64 = 20_000_000;
 /// Pause between two attempts to go on by force, in microseconds. An attempt is valid for 5 s.
 const AGAIN_US: u64 = 6_000_000;
+/// Pause between a confirmation and the next attempt to join, in microseconds.
+const CONFIRMED_US: u64 = 1_000_000;
 
 impl World {
     /// No command can be typed on such a machine.
@@ -32,14 +34,23 @@ impl World {
     /// Installs a removed machine again. Like `cluster join`, it is refused while services may run under its name.
     pub(super) fn join_by_token(&mut self, machine: MachineId) {
         let node = self.machines[machine].name.clone();
-        let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
-        let cluster = leader.map(|leader| leader.core.cluster());
-        let is_free = cluster.filter(|it| {
-            it.is_removed(&node) && !it.may_run_services(&node) && !it.is_name_in_use(&node)
-        });
-        let Some(admission) = is_free.and_then(|it| it.admission(&node, [0; 32], false)) else {
+        let Some(leader) = self.leader() else { return };
+        let cluster = self.machines[leader].controller.as_ref().map(|own| own.core.cluster());
+        let Some(cluster) =
+            cluster.filter(|it| it.is_removed(&node) && !it.may_run_services(&node))
+        else {
             return;
         };
+        if cluster.is_name_in_use(&node) {
+            note!(self, "OPERATOR: confirms that the removed {node} is off");
+            for machine in self.with_twin(machine) {
+                self.power_off(machine);
+                self.machines[machine].on_predecessor.clear();
+            }
+            self.submit(leader, Command::ConfirmFenced { node });
+            return self.after_step(CONFIRMED_US, RunbookEvent::Join(machine));
+        }
+        let Some(admission) = cluster.admission(&node, [0; 32], false) else { return };
         note!(self, "a new machine joins as {node}");
         self.power_off(machine);
         let state = &mut self.machines[machine];

@@ -52,6 +52,8 @@ pub(crate) enum Event {
     Agent(RunNumber),
     /// Something that did not get into the log is asked for again.
     ClientAgain(u64),
+    /// An executor looks whether an agent's attribute was answered.
+    AttributeAgain(Process, u64),
     /// A controller is started again on purpose.
     Restart(MachineId),
     /// A node that left comes back.
@@ -139,6 +141,7 @@ impl World {
             }
             Event::Agent(run) => self.agent_goes_on(run),
             Event::ClientAgain(change) => self.ask(change),
+            Event::AttributeAgain(executor, change) => self.resend_attribute(executor, change),
             Event::Restart(machine) => self.restart_controller(machine),
             Event::ComeBack(machine) => self.come_back(machine),
             Event::Install(machine, program) => self.install(machine, program),

@@ -75,7 +75,10 @@ fn no_quorum(Knowledge { voters, outlook, facts, health, .. }: &Knowledge, why: 
             "repair the storage of {nodes}, and start Lockstep where it has ended"
         ));
     }
-    with_way_to_quorum(problem, *outlook)
+    // Confirmations only help half of the voters.
+    let is_too_few =
+        voters.silent.len() * 2 > voters.count && *outlook == Outlook::NeedsConfirmation;
+    with_way_to_quorum(problem, if is_too_few { Outlook::NeedsOthers } else { *outlook })
 }
 
 fn behind(why: &str) -> Problem {
@@ -93,13 +96,18 @@ fn lost_majority_at(voters: &Voters) -> Option<i64> {
 
 /// Adds the remedy to the problem of a lost quorum.
 fn with_way_to_quorum(problem: Problem, outlook: Outlook) -> Problem {
-    match (outlook, problem.nodes.first().cloned()) {
+    match (outlook, problem.nodes.clone().as_slice()) {
         (Outlook::TakesOver, _) => {
             problem.advised("wait: the cluster continues by itself once the missing machines are fenced")
         }
-        (Outlook::NeedsConfirmation, Some(node)) => problem
-            .helped_by(format!("lockstep node confirm-down {}", quoted(&node)))
+        (Outlook::NeedsConfirmation, [node]) => problem
+            .helped_by(format!("lockstep node confirm-down {}", quoted(node)))
             .advised(format!("start Lockstep on {node}, or repair the network or its fencing; or, if {node} is certainly off:")),
+        (Outlook::NeedsConfirmation, nodes @ [_, ..]) => problem.helped_by("systemctl start lockstep").advised(format!(
+            "if {} are certainly off, run `lockstep node confirm-down` for each of them, on each remaining node. \
+             Otherwise repair the network or their fencing, or on the missing machines:",
+            listed(nodes)
+        )),
         _ => problem.helped_by("systemctl start lockstep").advised(
             "if the missing machines are lost for good, `lockstep cluster take-over --force` on a remaining node continues without them. \
              What they decided last is lost, and if one still runs, services run twice. Otherwise repair the network, or on the missing machines:",

@@ -57,6 +57,14 @@ fn without_a_quorum_the_command_that_helps_is_named() {
 }
 
 #[test]
+fn each_machine_of_a_missing_half_has_to_be_confirmed() {
+    let silent = ["n2", "n3"].map(|node| (node.to_owned(), 0)).into();
+    let voters = Voters { count: 4, silent, ..Voters::default() };
+    let help = without_quorum(voters, Outlook::NeedsConfirmation).remove(0).help.unwrap();
+    assert!(help.contains("if n2 and n3 are certainly off"), "{help}");
+}
+
+#[test]
 fn a_lost_quorum_is_told_once_and_since_the_majority_ended() {
     for (silent, since) in [(&[("n2", 6)][..], None), (&[("n2", 19), ("n3", 6)], Some(19))] {
         let silent = silent.iter().map(|(node, at)| ((*node).to_owned(), *at)).collect();

@@ -18,8 +18,8 @@ use super::{Overview, Problem, Seen, causes, down, failures};
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Effect {
     IsDown,
-    HoldsShutdown,
     IsUnwatched,
+    HoldsShutdown,
     Stays,
 }
 
@@ -45,7 +45,8 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
                 Severity::Warning,
                 format!("A shutdown waits for {subject}, which cannot be stopped"),
             ),
-            Effect::IsUnwatched => (Severity::Warning, format!("{subject} {is} not watched")),
+            // It may be down: a changed definition erases a failure together with its monitor.
+            Effect::IsUnwatched => (Severity::Error, format!("{subject} {is} not watched")),
             Effect::Stays => {
                 (Severity::Notice, format!("{subject} cannot be stopped or restarted yet"))
             }

@@ -309,7 +309,7 @@ fn unfenced(seen: &Seen<'_>, node: &NodeExplanation, reason: &str, past: &Past) 
     let problem = problem
         .because(&text)
         .helped_by(format!("lockstep node confirm-down {}", quoted(name)))
-        .advised(format!("{repair}; or, if {name} is certainly off:"));
+        .advised(format!("{repair}; or start Lockstep there, or repair the network; or, if {name} is certainly off:"));
     let problem = Problem { latest: failed.map(|failed| failed.at), ..problem };
     if is_member {
         if !seen.explainer.remembered_failures().any(|failure| failure.node == *name) {

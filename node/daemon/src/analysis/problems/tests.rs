@@ -605,7 +605,7 @@ fn a_service_that_another_one_keeps_from_stopping_is_named_with_what_that_means(
     for (web, expected) in [
         (started.clone(), None),
         (watched, Some((Severity::Notice, "web cannot be stopped or restarted yet"))),
-        (swapped, Some((Severity::Warning, "web is not watched"))),
+        (swapped, Some((Severity::Error, "web is not watched"))),
         (failed("monitor", 1, ""), Some((Severity::Error, "web failed, and cannot be restarted"))),
     ] {
         let history = &(web + &started.replace("web", "log"));

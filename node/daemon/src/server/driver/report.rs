@@ -159,6 +159,10 @@ impl<'c> View<'c> {
         self.core.controller.exclusions().get(node) == Some(&Exclusion::NameIsTaken)
     }
 
+    pub(super) fn is_connected(&self, node: &str) -> bool {
+        self.core.controller.is_connected(node)
+    }
+
     pub(crate) fn is_leaving(&self) -> bool {
         self.core.controller.departure().is_some()
     }

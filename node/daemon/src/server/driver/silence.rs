@@ -84,22 +84,30 @@ impl CoreHandle {
         self.silence.clone()
     }
 
-    /// Whether a node's controller answers, also after the time that it takes to notice its end. The controller of a
+    /// The part of a node that answers, also after the time that it takes to notice its end. A
     /// machine that waits to take the node's name says nothing about the earlier one.
-    pub(crate) async fn keeps_answering(&self, node: &str) -> bool {
+    pub(crate) async fn keeps_answering(&self, node: &str) -> Option<&'static str> {
         let name = node.to_owned();
         let limit = move |view: &View<'_>| {
             (!view.is_name_taken(&name)).then(|| view.config().timers.silence_ms)
         };
-        let Some(silence_ms) = self.ask(limit).await.flatten() else { return false };
+        let limit = Duration::from_millis(self.ask(limit).await??) + MARGIN;
         let falls_silent = async {
-            while self.silence.answering(&self.group().members).contains(node) {
+            while self.answering_part(node).await.is_some() {
                 tokio::time::sleep(LOOK).await;
             }
         };
-        tokio::time::timeout(Duration::from_millis(silence_ms) + MARGIN, falls_silent)
-            .await
-            .is_err()
+        tokio::time::timeout(limit, falls_silent).await.err()?;
+        self.answering_part(node).await
+    }
+
+    /// The executor only counts without a leader. Otherwise the log tells whether its node takes part.
+    async fn answering_part(&self, node: &str) -> Option<&'static str> {
+        if self.silence.answering(&self.group().members).contains(node) {
+            return Some("controller");
+        }
+        let (has_leader, node) = (self.leadership().borrow().is_known, node.to_owned());
+        (!has_leader && self.ask(move |view| view.is_connected(&node)).await?).then_some("executor")
     }
 
     /// The ids of the controllers that do not answer this one.

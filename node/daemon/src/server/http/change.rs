@@ -187,8 +187,8 @@ pub(super) async fn ticket(
 pub(super) async fn confirm_fenced(guarded: Guarded, body: Bytes) -> Handled {
     let ConfirmFencedRequest { node } = read(&body)?;
     let core = &guarded.core;
-    if core.keeps_answering(&node).await {
-        let text = format!("{node} is not down: its controller answers");
+    if let Some(part) = core.keeps_answering(&node).await {
+        let text = format!("{node} is not down: its {part} answers");
         let hint = format!("Switch the machine off first, or use `lockstep node fence {node}`.");
         return Err(problem(StatusCode::PRECONDITION_FAILED, text, Some(&hint)).into());
     }
@@ -206,7 +206,8 @@ pub(super) async fn confirm_fenced(guarded: Guarded, body: Bytes) -> Handled {
                 "the confirmation for {node} holds for {} s, but there is still no quorum: {why}",
                 CONFIRMATION_MS / 1_000
             );
-            let hint = "`lockstep cluster take-over` continues without all missing controllers.";
+            let hint = "If half of the controllers are left, confirm each missing machine on each remaining node. \
+                        `lockstep cluster take-over` continues without all missing controllers.";
             Err(problem(StatusCode::SERVICE_UNAVAILABLE, text, Some(hint)).into())
         }
     }

@@ -8,8 +8,10 @@ use axum::extract::Extension;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use lockstep_base::clock;
+use lockstep_engine::config::resolve;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
+use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::command::{Command, Epoch};
 use lockstep_model::cluster::levels::feature::Feature;
 use lockstep_model::cluster::levels::versions::{HOLD, is_held};
@@ -97,6 +99,7 @@ async fn replaced(
     // The cluster keeps its own status, so that of the given CIB need not be replicated.
     let root = cib.root();
     places::remove_children(&mut cib, root, "status");
+    let cib = refuse_other_spelling(core, cib).await?;
     // The answer would tell a user whether a guess at a hidden value is right.
     if !hides && let Some((epoch, index)) = in_force(core, expected, &cib).await {
         return Ok((ConfigAnswer { epoch: epoch.to_string(), index, notes }, None));
@@ -170,6 +173,29 @@ async fn refuse_new_harm(core: &CoreHandle, harmful: &[Missing]) -> Result<(), A
     };
     let hint = "Nothing was changed. `--force` (`force=true`) applies it anyway.";
     Err(ApiError::from(problem(StatusCode::UNPROCESSABLE_ENTITY, harm.to_string(), Some(hint))))
+}
+
+/// Refuses a new connection `N4` beside the machine `n4`. No executor would answer it, so that machine would be fenced.
+async fn refuse_other_spelling(core: &CoreHandle, cib: Document) -> Result<Document, ApiError> {
+    let read = spawn_blocking(move || (connections(&cib), cib));
+    let (names, cib) = read.await.map_err(|_| stopping())?;
+    let found = core.ask(move |view| {
+        let cluster = view.cluster();
+        let mut misspelt =
+            names.into_iter().filter_map(|it| Some((cluster.other_spelling(&it)?, it)));
+        misspelt.find(|(_, name)| !connections(cluster.cib()).contains(name))
+    });
+    let Some((known, node)) = found.await.ok_or_else(stopping)? else { return Ok(cib) };
+    let text = format!("the remote node {node} differs from the machine {known} only in case");
+    let hint = format!("Nothing was changed. Call it {known}, or choose another name.");
+    Err(ApiError::from(problem(StatusCode::UNPROCESSABLE_ENTITY, text, Some(&hint))))
+}
+
+/// The names of all connections to remote and guest nodes.
+fn connections(cib: &Document) -> Vec<String> {
+    let Ok((_, roster)) = resolve(cib, Timestamp::utc(0)) else { return Vec::new() };
+    let connections = roster.resources.iter().filter(|it| it.connection_to.is_some());
+    connections.map(|it| it.id.clone()).collect()
 }
 
 /// A controller of an earlier version would ignore all capacities.

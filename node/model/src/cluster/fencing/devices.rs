@@ -42,6 +42,11 @@ impl Configured {
         self.cuts_power && (!self.uses_disks() || voters == 2)
     }
 
+    /// Whether its target runs on, so that the action `on` would revive the services there.
+    pub(crate) fn only_takes_access(&self) -> bool {
+        self.unfences && !self.cuts_power
+    }
+
     /// Whether it may be able to fence a node.
     pub(crate) fn can_fence(&self, target: &str) -> bool {
         Device::new(&self.parameters).reach(target) != Reach::No

@@ -58,16 +58,17 @@ impl Cluster {
     }
 
     /// What a successful fencing with this report proves. A pill on a shared disk also relies on the target's watchdog.
-    /// A level needs each of its devices, so it proves no more than the weakest one. A deleted device may have been any.
+    /// A level needs each of its devices, so it proves no more than the weakest one.
     pub(in crate::cluster) fn proof_of(&self, target: &str, report: &str) -> Proof {
-        let needs_watchdog = |device| {
-            let agent = edit::update::agent_of(&self.cib, base_name(device));
-            agent.is_none_or(|agent| sbd::is_agent(&agent.kind) || agent.kind == WATCHDOG_AGENT)
+        let agents: Option<Vec<_>> = fencing_devices(report, target)
+            .map(|device| edit::update::agent_of(&self.cib, base_name(device)))
+            .collect();
+        let Some(agents) = agents else { return Proof::Unknown };
+        let is_weak = if agents.is_empty() {
+            report == reset_report(target) || self.disk_announcement(target).is_some()
+        } else {
+            agents.iter().any(|agent| sbd::is_agent(&agent.kind) || agent.kind == WATCHDOG_AGENT)
         };
-        let is_weak =
-            fencing_devices(report, target).map(needs_watchdog).max().unwrap_or_else(|| {
-                report == reset_report(target) || self.disk_announcement(target).is_some()
-            });
         if is_weak {
             Proof::Watchdog
         } else if self.has_only_cut_off(target, report) {

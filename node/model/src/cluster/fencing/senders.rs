@@ -70,7 +70,7 @@ impl Cluster {
     pub(super) fn may_outlive(&self, target: &str, report: &str) -> bool {
         let devices = self.fence_devices();
         let one_takes_access =
-            devices.iter().any(|it| it.unfences && !it.cuts_power && it.can_fence(target));
+            devices.iter().any(|it| it.only_takes_access() && it.can_fence(target));
         let spares = |named| {
             let device = devices.iter().find(|device| device.id == base_name(named));
             device.is_none_or(|device| one_takes_access && !device.cuts_power)

@@ -9,13 +9,14 @@
 
 use std::borrow::Cow;
 
-use lockstep_engine::graph::GraphAction;
+use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
 
 use super::self_fencing::is_unfencing;
 use crate::cluster::attributes::{self, SHUTDOWN, TERMINATE};
 use crate::cluster::life::Phase;
 use crate::cluster::plans::action::is_on;
+use crate::cluster::plans::transition::Transition;
 use crate::cluster::{Cluster, status};
 
 impl Cluster {
@@ -30,8 +31,7 @@ impl Cluster {
     /// The unfencing of a node in the latest plan.
     #[doc(hidden)]
     pub fn planned_unfencing(&self, node: &str) -> Option<&GraphAction> {
-        let synapses = self.transition.iter().flat_map(|plan| &plan.graph.synapses);
-        synapses.map(|synapse| &synapse.action).find(|it| is_unfencing(it) && is_on(it, node))
+        unfencing_in(&self.transition.as_ref()?.graph, node)
     }
 
     /// The nodes that the next plan does without: the targets of these unfencings, and the remote nodes that are off.
@@ -55,8 +55,26 @@ impl Cluster {
             && (self.is_idle(node) || self.was_not_let_in(node))
             && self.is_guarded(node)
             && ![SHUTDOWN, TERMINATE].into_iter().any(is_asked)
-            && self.fence_devices().iter().any(|it| it.unfences && it.can_fence(node))
+            && self.needs_unfencing(node)
     }
+
+    /// The engine also asks for an unfencing if the device is disabled, or does not list the node.
+    fn needs_unfencing(&self, node: &str) -> bool {
+        let is_planned = |latest: &Transition| {
+            let next = self.policy.plan(&self.cib, self.planned, latest.now, self.versions.level());
+            next.is_ok_and(|next| unfencing_in(&next.graph, node).is_some())
+        };
+        self.fence_devices().iter().any(|it| it.unfences && it.can_fence(node))
+            || self.transition.as_ref().is_some_and(is_planned)
+    }
+}
+
+fn unfencing_in<'g>(graph: &'g Graph, node: &str) -> Option<&'g GraphAction> {
+    graph
+        .synapses
+        .iter()
+        .map(|synapse| &synapse.action)
+        .find(|it| is_unfencing(it) && is_on(it, node))
 }
 
 /// A CIB in which these nodes have left. A remote node keeps its connection, and a busy node its history: they are only not

@@ -136,7 +136,8 @@ fn a_level_proves_no_more_than_its_weakest_device() {
         ("sbd", Proof::Watchdog),
         ("heuristics_ping sbd", Proof::Watchdog),
         ("sbd heuristics_ping", Proof::Watchdog),
-        ("deleted", Proof::Watchdog),
+        ("deleted", Proof::Unknown),
+        ("sbd deleted", Proof::Unknown),
     ] {
         let reports = Vec::from_iter(level.split(' ').map(|it| fencing_report("off", "n2", it)));
         assert_eq!(rig.cluster().proof_of("n2", &reports.join(", ")), proof, "{level}");

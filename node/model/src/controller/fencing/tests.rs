@@ -67,6 +67,39 @@ fn levels_come_by_number_and_their_devices_together() {
 }
 
 #[test]
+fn a_fencing_gives_back_the_power_and_never_the_storage() {
+    let unfences = r#"<nvpair id="p" name="provides" value="unfencing"/>"#;
+    let cuts_power =
+        format!(r#"{unfences}<nvpair id="c" name="lockstep-cuts-power" value="true"/>"#);
+    let kinds = [
+        ("fence_apc", "", true),
+        ("fence_x", "", true),
+        ("fence_x", &cuts_power, true),
+        ("fence_x", unfences, false),
+        ("fence_brocade", "", false),
+    ];
+    let uses = [("other,pdu1", "1"), ("pdu1,other", "1"), ("pdu1,other", "1,2"), ("other", "1,2")];
+    for (agent, meta, is_supply) in kinds {
+        for (level, plugs) in uses {
+            let level =
+                format!(r#"<fencing-level id="l" target="n1" index="1" devices="{level}"/>"#);
+            let text = cib(&level)
+                .to_xml()
+                .replace(
+                    r#"fence_x">"#,
+                    &format!(r#"{agent}"><meta_attributes id="m">{meta}</meta_attributes>"#),
+                )
+                .replace(r#"list" value="elsewhere"#, &format!(r#"map" value="n1:{plugs}"#));
+            let cib = Document::parse(text.as_bytes(), &Limits::default()).unwrap();
+            let steps = of_cib(&cib, "n1", "reboot").concat();
+            let last = steps.iter().rfind(|step| step.operation.resource == "other").unwrap();
+            let is_on = last.operation.parameter("action") != Some("off");
+            assert_eq!(is_on, is_supply, "{agent} {meta} {level} {plugs}");
+        }
+    }
+}
+
+#[test]
 fn a_name_comes_before_a_pattern_and_that_before_an_attribute() {
     let all = r#"<fencing-level id="a" target-attribute="rack" target-value="7" index="1" devices="pdu2"/>
         <fencing-level id="p" target-pattern="^(n1|db.*)$" index="1" devices="pdu1"/>

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 
 use lockstep_base::moment::Moment;
 
-use super::{Feature, Stage};
+use super::{Feature, Stage, TakeOver};
+use crate::cluster::command::Command;
 use crate::cluster::fencing::records::CONFIRMED;
 use crate::controller::{Controller, Effect};
 
@@ -51,6 +52,21 @@ impl Said {
     }
 }
 
+impl TakeOver {
+    /// Stops waiting for the fencing of each confirmed machine, unless that is known to run. Returns the commands about
+    /// them for the log.
+    pub(super) fn apply_confirmations(
+        &mut self,
+        own: &str,
+        is_running: impl Fn(&str) -> bool,
+    ) -> Vec<Command> {
+        let Stage::Fences(fences) = &mut self.stage else { return Vec::new() };
+        let targets = fences.targets.iter_mut();
+        let confirmed = targets.filter(|it| self.said.is_down(&it.node) && !is_running(&it.node));
+        confirmed.filter_map(|target| target.ended(own, CONFIRMED)).collect()
+    }
+}
+
 impl Controller {
     /// Handles a confirmation. With a quorum, it becomes a command in the log instead.
     pub(in crate::controller) fn hear_operator(
@@ -76,13 +92,6 @@ impl Controller {
         }
         match said {
             ByHand::IsDown { node } => {
-                if let Stage::Fences(fences) = &mut take_over.stage {
-                    let own = self.own_node.as_deref().unwrap_or_default();
-                    let open = fences.targets.iter_mut().filter(|target| !target.is_off);
-                    for target in open.filter(|target| target.node == node) {
-                        self.switched_off.extend(target.ended(own, CONFIRMED));
-                    }
-                }
                 take_over.said.down.insert(node, now.monotonic_ms.saturating_add(CONFIRMATION_MS));
             }
             ByHand::GoOn => {
@@ -94,6 +103,5 @@ impl Controller {
             }
         }
         take_over.again_at_ms = now.monotonic_ms;
-        take_over.end_fencing(out);
     }
 }

@@ -8,7 +8,7 @@ use crate::controller::Controller;
 pub enum Outlook {
     /// A take-over is under way, or is about to begin.
     TakesOver,
-    /// Fencing has failed. An operator's confirmation that the missing machines are off is enough.
+    /// Fencing has failed, or is not wanted. An operator's confirmation that the missing machines are off is enough.
     NeedsConfirmation,
     /// The missing controllers have to return, or an operator has to give them up.
     #[default]
@@ -26,9 +26,9 @@ impl Controller {
             return Outlook::TakesOver;
         };
         let is_waiting = matches!(take_over.stage, Stage::Waits | Stage::Asks);
-        if take_over.failures > 0 {
+        if take_over.failures > 0 || is_waiting && self.has_half_left_in_order() {
             Outlook::NeedsConfirmation
-        } else if is_waiting && (take_over.problem.is_some() || self.has_half_left_in_order()) {
+        } else if is_waiting && take_over.problem.is_some() {
             Outlook::NeedsOthers
         } else {
             Outlook::TakesOver

@@ -304,6 +304,18 @@ fn a_machine_that_is_said_to_be_down_and_is_not_is_fenced_all_the_same() {
 }
 
 #[test]
+fn a_confirmation_does_not_end_the_fencing_of_a_machine_that_runs() {
+    let mut sim = follower(&cib("", "fence_ipmilan"));
+    sim.deliver(0, Input::Quorum { has: false });
+    sim.pass_time(5_000);
+    fencing_order(&prepared(&mut sim, 1));
+    let mut effects = sim.deliver(0, Input::ByHand(ByHand::IsDown { node: "n2".into() }));
+    effects.extend(sim.pass_time(1_000));
+    fencing_order(&effects);
+    assert!(!effects.iter().any(|it| matches!(it, Effect::TakeOver { .. })), "{effects:?}");
+}
+
+#[test]
 fn by_force_nobody_is_asked_and_a_machine_that_runs_is_not_taken_for_fenced() {
     for runs in [true, false] {
         let mut sim = follower(&cib("", "fence_scsi"));
@@ -382,4 +394,17 @@ fn in_maintenance_each_missing_machine_needs_a_confirmation() {
     };
     assert_eq!(confirm("n2"), [Effect::NotTakenOver { reason: SPARED.into() }]);
     assert_eq!(confirm("n3"), [Effect::TakeOver { attempt: 1, ended: [2, 3].into() }]);
+}
+
+#[test]
+fn the_take_over_by_another_controller_is_not_promised_for_ever() {
+    let mut sim = follower(&cib("", "fence_ipmilan"));
+    lose_other(&mut sim);
+    let limit_ms = sim.controller(0).patience.stop_ms;
+    for (wait_ms, outlook) in [(100, Outlook::TakesOver), (limit_ms, Outlook::NeedsConfirmation)] {
+        sim.pass_time(wait_ms);
+        sim.deliver(0, Input::TakeOver(TakeOverAnswer::LeftToAnother));
+        assert_eq!(sim.controller(0).outlook(), outlook);
+    }
+    assert_eq!(sim.controller(0).on_lost_quorum().as_deref(), Some(LEFT_TO_ANOTHER));
 }

@@ -210,6 +210,36 @@ fn a_node_that_cannot_be_unfenced_holds_up_no_other_one() {
 }
 
 #[test]
+fn a_node_without_a_device_for_its_unfencing_holds_up_no_other_one() {
+    let provides = r#"<nvpair id="p" name="provides""#;
+    let disabled = format!(r#"<nvpair id="t" name="target-role" value="Stopped"/>{provides}"#);
+    for (old, new) in [(provides, disabled.as_str()), ("n1 n2 n3", "n1 n2")] {
+        let mut sim = with_services();
+        sim.name_tenure("n3");
+        sim.power_off("n3");
+        sim.pass_time(1_100);
+        sim.play();
+        let cib = sim.leading().cluster().cib().to_xml();
+        assert!(cib.contains(old), "{cib}");
+        sim.configure_as(&cib.replace(old, new));
+        sim.play();
+        sim.boot("n3", 2);
+        let pass = |sim: &mut Sim, seconds| {
+            for _ in 0..seconds {
+                sim.pass_time(1_000);
+                sim.play();
+            }
+        };
+        pass(&mut sim, 5);
+        assert_eq!(runs_on(&sim, "web").len(), 1, "{new}");
+        assert_ne!(runs_on(&sim, "web"), ["n3"], "{new}");
+        sim.configure_as(&cib);
+        pass(&mut sim, 60);
+        assert_eq!(runs_on(&sim, "web"), ["n3"], "{new}");
+    }
+}
+
+#[test]
 fn a_node_with_a_service_is_not_fenced_while_it_may_still_be_unfenced() {
     let mut sim = with_services();
     let cib = sim.leading().cluster().cib().to_xml();

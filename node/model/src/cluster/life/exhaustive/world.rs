@@ -28,10 +28,11 @@ pub(super) enum Flaw {
     LateFencingCounts,
     UnknownIsLater,
     AccessIsPower,
+    DeletedDeviceResets,
 }
 
 impl Flaw {
-    pub(super) const ALL: [Self; 8] = [
+    pub(super) const ALL: [Self; 9] = [
         Self::DisarmsWithServices,
         Self::TrustsHistoryOfStoppedNode,
         Self::FencedNodeReturns,
@@ -40,6 +41,7 @@ impl Flaw {
         Self::LateFencingCounts,
         Self::UnknownIsLater,
         Self::AccessIsPower,
+        Self::DeletedDeviceResets,
     ];
 }
 
@@ -101,6 +103,7 @@ pub(super) enum Message {
     Fenced { plan: u64 },
     CutOff { plan: u64 },
     WaitIsOver { plan: u64 },
+    ByDeletedDevice { plan: u64 },
     Confirmed { process: u64 },
     Located { process: u64, machine: u64 },
 }
@@ -502,6 +505,7 @@ impl Node {
             Means::Storage => Message::CutOff { plan },
             Means::Nothing | Means::Power => Message::Fenced { plan },
         });
+        self.messages.insert(Message::ByDeletedDevice { plan });
         Some(())
     }
 
@@ -526,6 +530,9 @@ impl Node {
             }
             Message::WaitIsOver { plan } => {
                 Event::Fenced { target: Target::OfPlan(plan), proof: Proof::Watchdog }
+            }
+            Message::ByDeletedDevice { plan } => {
+                Event::Fenced { target: Target::OfPlan(plan), proof: Proof::Unknown }
             }
             Message::Confirmed { process } => {
                 Event::Fenced { target: Target::Process(process), proof: Proof::Operator }
@@ -572,6 +579,9 @@ fn next_with(flaw: Option<Flaw>, life: Option<&Life>, event: &Event) -> Result<L
         }
         &Event::Fenced { target, proof: Proof::Access } if flaw == Flaw::AccessIsPower => {
             next(life, &Event::Fenced { target, proof: Proof::Device })
+        }
+        &Event::Fenced { target, proof: Proof::Unknown } if flaw == Flaw::DeletedDeviceResets => {
+            next(life, &Event::Fenced { target, proof: Proof::Watchdog })
         }
         _ => next(life, event),
     }
