@@ -135,8 +135,7 @@ fn assign_with(
     let mut levels = levels(cluster.cib(), devices, target, wanted);
     if levels.is_empty() && topology(cluster.cib(), target).is_some() {
         return Assignment::Impossible(format!(
-            "each fencing level of {target} names a device that is missing, disabled or not meant for it, and \
-             devices outside its levels are not used"
+            "no fencing level of {target} has usable devices, and other devices do not count"
         ));
     }
     levels.retain(|level| is_enough(level));
@@ -253,14 +252,17 @@ fn levels(cib: &Document, devices: &[Configured], target: &str, action: &str) ->
         return vec![all];
     }
     let Some(topology) = topology(cib, target) else {
-        let each = devices.iter().filter_map(|device| attempt(device, action));
+        let each = devices
+            .iter()
+            .filter(|it| !it.is_heuristic())
+            .filter_map(|device| attempt(device, action));
         return each.map(|attempt| vec![attempt]).collect();
     };
     let level = |ids: Vec<&str>| -> Option<Vec<Attempt>> {
         let find = |id: &str| devices.iter().find(|device| device.id == id);
         // A level with a device that is not there cannot be had.
         let together: Option<Vec<_>> = ids.into_iter().map(find).collect();
-        let together = together?;
+        let together = together.filter(|all| !all.iter().all(|it| it.is_heuristic()))?;
         let all = |action: &str| -> Option<Vec<Attempt>> {
             together.iter().map(|device| attempt(device, action)).collect()
         };
@@ -274,8 +276,7 @@ fn levels(cib: &Document, devices: &[Configured], target: &str, action: &str) ->
         steps.extend(on.map(|step| Attempt { required: false, ..step }));
         Some(steps)
     };
-    let levels = topology.into_values().filter_map(level);
-    levels.filter(|level| !level.is_empty()).collect()
+    topology.into_values().filter_map(level).collect()
 }
 
 /// The devices of each level for a node, by number: those for its name, or else for the first

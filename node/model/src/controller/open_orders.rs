@@ -194,11 +194,12 @@ impl Controller {
         // An order that was given without a quorum has the number of a plan, too.
         let in_force = |key: OrderKey| cluster.transition().filter(|it| it.find(key).is_some());
         let arrivals = &leading.arrivals;
+        let is_off =
+            |node: &String| !cluster.may_run_services(node) && !self.answering.contains(node);
+        // A late fencing would undo the unfencing of a node that has returned.
         let is_needless = |key: &OrderKey| {
-            let target = self.aimed_at.get(key).map(|aim| &aim.node);
-            target.is_some_and(|node| {
-                !cluster.may_run_services(node) && !self.answering.contains(node)
-            })
+            self.aimed_at.get(key).is_some_and(|aim| is_off(&aim.node))
+                && !cluster.fence_devices().iter().any(|device| device.unfences)
         };
         leading.open_orders.retain(|key, order| match in_force(*key) {
             // A confirmation has ended the take-over, and its fence agent still hangs.

@@ -54,9 +54,13 @@ impl Configured {
 
     /// Whether its action `status` is about the power of a machine.
     pub(crate) fn is_power_switch(&self) -> bool {
-        let only_listens =
-            matches!(self.agent.kind.as_str(), "fence_kdump" | "fence_heuristics_ping");
+        let only_listens = self.agent.kind == "fence_kdump" || self.is_heuristic();
         !only_listens && !self.unfences && !self.uses_disks()
+    }
+
+    /// Whether it only decides if the other devices of its level are tried.
+    pub(crate) fn is_heuristic(&self) -> bool {
+        self.agent.kind == "fence_heuristics_ping"
     }
 
     /// Whether it fences through shared disks.

@@ -83,8 +83,8 @@ impl Cluster {
             self.interrupt(&format!("{} ended late", action.key), news);
         } else if report.task == FENCE && Feature::TakesOver.is_in(self.versions.level()) {
             // For example the fencing for a take-over, which is reported separately. It did not
-            // change the device. But a planned one may have been given to two executors.
-            if let Some(target) = report.target().filter(|_| report.key.is_planned()) {
+            // change the device. But it may have taken the storage of a node that takes part again.
+            if let Some(target) = report.target() {
                 self.doubt_unfencing(target, news);
             }
         } else {

@@ -100,6 +100,18 @@ fn a_fencing_gives_back_the_power_and_never_the_storage() {
 }
 
 #[test]
+fn a_heuristic_alone_fences_no_node() {
+    let levels = r#"<fencing-level id="l1" target="n1" index="1" devices="ipmi"/>
+        <fencing-level id="l2" target="n1" index="2" devices="ipmi,pdu1"/>"#;
+    let text = cib(levels).to_xml().replace("fence_ipmilan", "fence_heuristics_ping");
+    let cib = Document::parse(text.as_bytes(), &Limits::default()).unwrap();
+    for (node, expected) in [("n1", ["ipmi", "pdu1"]), ("n2", ["pdu1", "pdu2"])] {
+        let steps = of_cib(&cib, node, "off").concat();
+        assert_eq!(Vec::from_iter(steps.iter().map(|it| &*it.operation.resource)), expected);
+    }
+}
+
+#[test]
 fn a_name_comes_before_a_pattern_and_that_before_an_attribute() {
     let all = r#"<fencing-level id="a" target-attribute="rack" target-value="7" index="1" devices="pdu2"/>
         <fencing-level id="p" target-pattern="^(n1|db.*)$" index="1" devices="pdu1"/>

@@ -29,7 +29,11 @@ pub fn standard_input(operation: &Operation, action: &str, metadata: Option<&Met
         }
     }
     let Some(target) = target else { return input };
-    let plug = device.argument(argument, target);
+    let mut plug = device.argument(argument, target);
+    // An agent that has both takes `port` for the older name of `plug`.
+    if argument == "plug" && plug == target && metadata.is_some_and(|it| it.has_parameter("port")) {
+        plug = device.argument("port", target);
+    }
     let key = reservation_key(operation, target);
     let named = [(TARGET, target), (argument, &*plug)].into_iter();
     for (name, value) in named.chain(key.as_deref().map(|key| ("key", key))) {

@@ -174,7 +174,7 @@ impl Fence {
                 let at_rest = done.is_empty().then_some(at_rest);
                 let outcome = self.fence(operation, delay_ms, &run, at_rest).await;
                 let succeeded = outcome.code == ResultCode::OK;
-                done.push(outcome.reason.clone());
+                done.extend(succeeded.then(|| outcome.reason.clone()));
                 if !succeeded {
                     let device = &operation.resource;
                     tracing::warn!(device, order = run.order, reason = outcome.reason, "failed");
@@ -192,7 +192,9 @@ impl Fence {
                 }
             }
             if !failed {
-                return Outcome::new(ResultCode::OK, Status::Done, done.join(", "));
+                // The cluster reads the devices from this report, so it is not shortened like other reasons.
+                let reason = done.join(", ");
+                return Outcome { reason, ..Outcome::new(ResultCode::OK, Status::Done, "") };
             }
         }
         let reason = failures.join("; ");

@@ -339,6 +339,27 @@ async fn levels_are_tried_until_one_succeeds_with_all_of_its_devices() {
 }
 
 #[tokio::test]
+async fn the_report_of_a_long_level_names_each_device() {
+    let step = Attempt { operation: fence("fence_a", "off", &[LISTED]), required: true };
+    let fencing = Fencing { lane: "fencing n2".into(), levels: vec![vec![step; 8]] };
+    let shed = Shed::new("off", "plug");
+    let report = shed.agents.fence(fencing, quiet()).await.reason;
+    assert_eq!(report.matches("device-a").count(), 8, "{report}");
+}
+
+#[tokio::test]
+async fn a_fixed_port_names_the_plug_if_the_agent_knows_both() {
+    let shed = Shed::new("off", r#"plug"/><parameter name="port"#);
+    for (more, plug) in
+        [(("plug", "n2"), "vm"), (("plug", "7"), "7"), (("pcmk_host_map", "n2:8"), "8")]
+    {
+        shed.fence("fence_a", "off", &[LISTED, ("port", "vm"), more]).await;
+        let call = shed.calls().pop().unwrap();
+        assert!(call.ends_with(&format!(" plug={plug}")), "{call}");
+    }
+}
+
+#[tokio::test]
 async fn a_device_counts_as_started_once_it_answers() {
     let shed = Shed::new("on off reboot monitor", "plug");
     let device = |task: &str| {
