@@ -46,7 +46,7 @@ fn a_confirmation_ends_the_wait_for_a_device_once_the_machine_is_silent() {
     let slow = pair("switch", "pcmk_delay_base", "3000s") + end;
     setup.resources = setup.resources.replace(end, &slow);
     let mut machines = Machines::running(&setup);
-    machines.until("lockstep cluster members | grep 'n2 .* follower'");
+    machines.until("lockstep cluster members | grep 'n2 .* voter'");
     let executor = machines.executor("n2");
     machines.kill("n2");
     machines.until("lockstep status | grep 'is being fenced'");
