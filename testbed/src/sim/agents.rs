@@ -142,9 +142,8 @@ impl World {
         let sends_pill = self.shared_disks.is_some() && operation.task == FENCE;
         let (effects, ends, ended) = match fencing {
             _ if sends_pill => (Vec::new(), 0, Ending::Honest),
-            Some(fencing) if self.configuration.has_levels() && !is_unfencing(&operation) => {
-                self.play_levels(machine, &fencing)
-            }
+            Some(fencing) if is_unfencing(&operation) => self.play_together(machine, &fencing),
+            Some(fencing) if self.configuration.has_levels() => self.play_levels(machine, &fencing),
             Some(fencing) => self.play_in_turn(machine, &fencing),
             None => {
                 let (effect, ends, ended) = self.play(machine, &operation);
@@ -239,6 +238,20 @@ impl World {
         note!(self, "{task} of {resource} on n{number} {}", wrong.name());
         let kind = self.random.below(3);
         self.play_wrong(operation, wrong, kind, takes, timeout_us)
+    }
+
+    /// An unfencing, which needs all of its devices. Each of them opens a path to the storage.
+    fn play_together(&mut self, machine: MachineId, fencing: &Fencing) -> Course {
+        let (mut effects, mut over) = (Vec::new(), 0);
+        for attempt in fencing.attempts() {
+            let (effect, ends, ended) = self.play(machine, &attempt.operation);
+            effects.extend(effect.map(|at| (over + at, Step::Effect(0))));
+            over += ends;
+            if ended != Ending::Honest {
+                return (effects, over, ended);
+            }
+        }
+        (effects, over, Ending::Honest)
     }
 
     /// One fence device after the other, until one says that it did it.

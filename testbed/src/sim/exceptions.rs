@@ -206,7 +206,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "end_late_maintenance",
     ),
     (
-        "An operator cleans up a failed stop on a cluster's only node, without fencing, or with `on-fail=block`.",
+        "An operator cleans up a failed stop on the only node, without a means of fencing, or with `on-fail=block`.",
         Limit,
         "check/settled.rs",
         "clean_up_failed_stops",

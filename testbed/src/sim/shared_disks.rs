@@ -33,6 +33,8 @@ pub(super) struct SharedDisks {
     sendings: BTreeMap<RunNumber, Sending>,
     /// When a disk has last taken a pill whose sender no longer waited for that.
     late_pill_at: Option<u64>,
+    /// When the last read returns that a fault has delayed. Until then, its node reads nothing more from that disk.
+    late_read_at: Option<u64>,
 }
 
 #[derive(Debug)]
@@ -70,6 +72,7 @@ impl SharedDisks {
             watchers: BTreeMap::new(),
             sendings: BTreeMap::new(),
             late_pill_at: None,
+            late_read_at: None,
             random,
         }
     }

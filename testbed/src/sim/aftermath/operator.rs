@@ -117,7 +117,23 @@ impl World {
             let operator = self.operator().filter(|_| may_restart);
             match operator.and_then(|operator| operator.begin_restart(&problem)) {
                 Some(id) => self.begin(asked, &Operation::Stop(id)),
+                None if self.may_confirm_all(&problem) => self.confirm_everywhere(&problem.nodes),
                 None => self.type_command(asked, &problem),
+            }
+        }
+    }
+
+    /// Whether the advice is to confirm several machines, and Lockstep runs on none of them.
+    fn may_confirm_all(&self, problem: &Problem) -> bool {
+        let mut named = self.machines.iter().filter(|it| problem.nodes.contains(&it.name));
+        problem.advice.as_ref().is_some_and(|it| it.contains("confirm-down` for each of them"))
+            && named.all(|it| it.controller.is_none() && it.executor.is_none())
+    }
+
+    fn confirm_everywhere(&mut self, nodes: &[String]) {
+        for at in 0..self.machines.len() {
+            if self.machines[at].controller.is_some() {
+                nodes.iter().for_each(|node| self.confirm_if_off(at, node));
             }
         }
     }

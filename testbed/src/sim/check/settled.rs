@@ -103,23 +103,26 @@ impl World {
         }
     }
 
-    /// No fencing follows a failed stop on the only node, without fencing, or with `on-fail=block`. An operator cleans it
+    /// No fencing follows a failed stop where nothing can fence, or with `on-fail=block`. An operator cleans it
     /// up, if the status says so.
     fn clean_up_failed_stops(&mut self) {
         let Some(leader) = self.leader() else { return };
         let Some(controller) = &self.machines[leader].controller else { return };
         let cluster = controller.core.cluster();
         let is_alone = self.nodes().filter(|(_, it)| !cluster.is_removed(&it.name)).count() == 1;
+        // Watchdogs replace no fence device for fewer than three controllers.
+        let cannot_fence =
+            is_alone || self.configuration.watchdogs && cluster.counts_on_watchdogs().is_none();
         let is_asked_for = self.configuration.blocks_stops || !self.configuration.is_fenced();
         let failed = status::failed_stops(cluster.cib()).filter(|_| is_asked_for);
         let blocked = BTreeSet::from_iter(failed.map(|(_, it)| base_name(it).to_owned()));
-        if !is_alone && blocked.is_empty() {
+        if !cannot_fence && blocked.is_empty() {
             return;
         }
         let problems = self.quick_status(leader).map(|(_, it)| it.problems).unwrap_or_default();
         for command in problems.into_iter().filter_map(|problem| problem.command) {
             let what = match command.split(' ').collect::<Vec<_>>()[..] {
-                ["lockstep", "resource", "cleanup", "--node", node] if is_alone => {
+                ["lockstep", "resource", "cleanup", "--node", node] if cannot_fence => {
                     Cleanup { node: Some(node.into()), ..Cleanup::default() }
                 }
                 ["lockstep", "resource", "cleanup", id, ..] if blocked.contains(id) => {
@@ -146,6 +149,7 @@ impl World {
                 unknown.map(move |name| (at, name.clone()))
             });
             upgrade.lost_services = Some(lost.collect());
+            note!(self, "the group has reached level {VERSION}");
         }
     }
 

@@ -111,9 +111,10 @@ impl World {
         }
     }
 
-    /// Whether a write that hung has just brought a pill to its disk.
+    /// Whether a write or a read that hung may still keep a pill from its target.
     pub(in crate::sim) fn is_pill_late(&self) -> bool {
-        let at = self.shared_disks.as_ref().and_then(|disks| disks.late_pill_at);
+        let at =
+            self.shared_disks.as_ref().and_then(|disks| disks.late_pill_at.max(disks.late_read_at));
         at.is_some_and(|at| self.now < at + READ_WITHIN_US)
     }
 

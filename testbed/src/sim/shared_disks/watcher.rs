@@ -110,9 +110,10 @@ impl World {
         let storage = &mut self.disks().storage;
         let fault = storage.fault((process.machine, disk), now);
         let answer = poll.run(storage.access(disk, fault)).map_err(|error| error.to_string());
-        let delay =
-            if let Some(PathFault::AnswersLate(delay)) = fault { delay } else { LATENCY_US };
-        self.after_disks(delay, DiskEvent::Polled(process, poll, answer));
+        let late = if let Some(PathFault::AnswersLate(delay)) = fault { Some(delay) } else { None };
+        let disks = self.disks();
+        disks.late_read_at = disks.late_read_at.max(late.map(|delay| now + delay));
+        self.after_disks(late.unwrap_or(LATENCY_US), DiskEvent::Polled(process, poll, answer));
     }
 
     pub(super) fn disk_answers(
