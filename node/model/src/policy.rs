@@ -7,6 +7,7 @@
 mod admission;
 mod capacity;
 mod durations;
+mod fence_devices;
 mod outlook;
 mod requested;
 #[doc(hidden)]

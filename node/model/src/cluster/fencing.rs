@@ -12,3 +12,4 @@ pub mod self_fencing;
 pub(super) mod senders;
 pub(super) mod shared_disks;
 pub(super) mod shut_out;
+pub(crate) mod topology;

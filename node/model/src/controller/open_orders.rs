@@ -196,10 +196,8 @@ impl Controller {
         let arrivals = &leading.arrivals;
         let is_off =
             |node: &String| !cluster.may_run_services(node) && !self.answering.contains(node);
-        // A late fencing would undo the unfencing of a node that has returned.
         let is_needless = |key: &OrderKey| {
-            self.aimed_at.get(key).is_some_and(|aim| is_off(&aim.node))
-                && !cluster.fence_devices().iter().any(|device| device.unfences)
+            self.aimed_at.get(key).is_some_and(|aim| is_off(&aim.node) && !aim.may_take_access)
         };
         leading.open_orders.retain(|key, order| match in_force(*key) {
             // A confirmation has ended the take-over, and its fence agent still hangs.

@@ -75,6 +75,8 @@ pub(super) struct Aim {
     process: Option<u64>,
     /// The end of the attempt.
     until_ms: u64,
+    /// Whether a late effect could undo the unfencing of the node, after its return.
+    pub(super) may_take_access: bool,
 }
 
 /// The progress of a controller's take-over.
@@ -218,12 +220,13 @@ impl Controller {
     /// The nodes that take part again, although the fencing of a take-over may still hit them.
     #[doc(hidden)]
     pub fn threatened_nodes(&self, now: Moment) -> impl Iterator<Item = &str> {
-        let threatened = self.aimed_at.values().filter(move |Aim { node, process, until_ms }| {
-            let record = self.cluster.nodes().get(node);
-            self.has_quorum()
-                && now.monotonic_ms < *until_ms
-                && record.is_some_and(|it| it.online && Some(it.incarnation) == *process)
-        });
+        let threatened =
+            self.aimed_at.values().filter(move |Aim { node, process, until_ms, .. }| {
+                let record = self.cluster.nodes().get(node);
+                self.has_quorum()
+                    && now.monotonic_ms < *until_ms
+                    && record.is_some_and(|it| it.online && Some(it.incarnation) == *process)
+            });
         BTreeSet::from_iter(threatened.map(|aim| aim.node.as_str())).into_iter()
     }
 
@@ -385,8 +388,9 @@ impl Controller {
         let open = targets.iter().filter(|target| !target.is_off);
         self.aimed_at.retain(|_, aim| now.monotonic_ms < aim.until_ms);
         self.aimed_at.extend(open.clone().filter_map(|target| {
-            let aim = Aim { node: target.node.clone(), process: target.incarnation, until_ms };
-            Some((target.order.as_ref()?.key, aim))
+            let (key, node) = (target.order.as_ref()?.key, target.node.clone());
+            let may_take_access = self.cluster.fence_devices().iter().any(|device| device.unfences);
+            Some((key, Aim { node, process: target.incarnation, until_ms, may_take_access }))
         }));
         let nodes: Vec<String> = open.map(|target| target.node.clone()).collect();
         if !nodes.is_empty() {

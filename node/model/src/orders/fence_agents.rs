@@ -142,14 +142,20 @@ pub(crate) fn has_exact_status(kind: &str) -> bool {
     EXACT_AGENTS.contains(&kind)
 }
 
-/// Whether an agent with these parameters ends everything that runs on its target.
-pub(crate) fn cuts_power(kind: &str, parameters: &[(String, String)]) -> bool {
+/// Whether an agent with these parameters ends everything that runs on its target; `None` if that is unknown.
+pub(crate) fn cuts_power<'p>(
+    kind: &str,
+    mut parameters: impl Iterator<Item = &'p (String, String)>,
+) -> Option<bool> {
     // `fence_azure_arm` succeeds as soon as the network is cut, and cuts the power later.
-    let cuts_network = parameters.iter().any(|(name, value)| {
+    let cuts_network = parameters.any(|(name, value)| {
         ["network_fencing", "network-fencing"].contains(&name.as_str())
             && boolean(value) != Some(false)
     });
-    POWER_AGENTS.contains(&kind) && !cuts_network
+    if cuts_network || kind == "fence_aws_vpc_net" {
+        return Some(false);
+    }
+    POWER_AGENTS.contains(&kind).then_some(true)
 }
 
 /// Whether an agent has to let its targets in before they may run anything.

@@ -10,7 +10,7 @@ use lockstep_engine::schema::{self, Version, Violation};
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Diagnostic, Severity, Subject, places, verify};
 
-use super::{FAILED, misread_durations};
+use super::{FAILED, fence_devices, misread_durations};
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::status;
@@ -212,7 +212,13 @@ fn findings(configured: &Document, now: Timestamp) -> Result<Vec<Note>, ResolveE
     let plan = cluster.plan(configured, now);
     // Without a status, every node looks lost. What the other passes find follows from that.
     let found = cluster.config.diagnostics.iter().chain(&plan.decided.constraints.diagnostics);
-    let without_effect = verify::without_effect(configured, &cluster);
+    let mut without_effect = verify::without_effect(configured, &cluster);
+    without_effect.extend(fence_devices::warnings(
+        configured,
+        &cluster,
+        &plan.decided.constraints,
+        now,
+    ));
     let notes = found.chain(&without_effect).map(|found| note(configured, &cluster, found));
     Ok(notes.collect())
 }

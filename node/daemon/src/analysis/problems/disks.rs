@@ -1,6 +1,6 @@
 //! Problems with the shared disks through which nodes are fenced.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::Severity;
 use lockstep_engine::config::{Evaluation, Role};
@@ -15,16 +15,18 @@ use super::{Problem, Seen, listed};
 /// The problems of all members that such a device should be able to fence.
 pub(super) fn all(seen: &Seen<'_>, now: Timestamp) -> Vec<Problem> {
     let mut evaluation = Evaluation::new(seen.cib, now);
-    let mut devices: Vec<Vec<(String, String)>> = Vec::new();
+    let mut devices: BTreeSet<Vec<(String, String)>> = BTreeSet::new();
     for (_, resource) in seen.cluster.state.resources.enumerate() {
         let is_enabled = resource.fence_device
             && !resource.removed
             && resource.meta.target_role != Some(Role::Stopped);
         if is_enabled && resource.agent().is_some_and(|agent| sbd::is_agent(&agent.agent)) {
-            let all = resource.parameters_on(&mut evaluation, None);
-            devices.push(
-                all.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect(),
-            );
+            for node in seen.cluster.state.node_states.iter() {
+                let all = resource.parameters_on(&mut evaluation, Some(&node.attributes));
+                devices.insert(
+                    all.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect(),
+                );
+            }
         }
     }
     let is_covered =

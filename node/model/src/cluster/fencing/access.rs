@@ -12,7 +12,7 @@ use super::devices::Configured;
 use super::records::UNFENCED;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::{Cluster, attributes};
-use crate::orders::{Device, OrderKey, fence_agents};
+use crate::orders::{Device, OrderKey, fence_agents, fencing_devices};
 
 #[cfg(test)]
 mod tests;
@@ -37,6 +37,23 @@ impl Cluster {
     pub(super) fn has_only_cut_off(&self, target: &str, report: &str) -> bool {
         // Reading the devices takes long in a large cluster.
         may_unfence(&self.cib) && self.may_outlive(target, report)
+    }
+
+    /// The devices that have fenced a node since its last unfencing.
+    fn fenced_by(&self, node: &str) -> impl Iterator<Item = &str> {
+        let latest = self.fencings.iter().rev().filter(move |it| it.succeeded && it.target == node);
+        latest.take_while(|it| it.is_off()).flat_map(|it| fencing_devices(&it.detail, &it.target))
+    }
+
+    /// A disabled device that has taken a node's access. No other device can give that back.
+    pub(crate) fn withholding_device(&self, node: &str, enabled: &[Configured]) -> Option<String> {
+        let mut missing = BTreeSet::from_iter(self.fenced_by(node));
+        missing.retain(|id| enabled.iter().all(|device| device.id != *id));
+        if missing.is_empty() {
+            return None;
+        }
+        let mut disabled = self.disabled_fence_devices();
+        disabled.find(|it| it.unfences && missing.contains(it.id.as_str())).map(|it| it.id)
     }
 
     /// Marks the nodes that get something from the present devices which they did not get from the earlier ones.
@@ -75,7 +92,7 @@ fn may_unfence(cib: &Document) -> bool {
 fn access<'d>(devices: &'d [Configured], node: &'d str) -> BTreeSet<Access<'d>> {
     let unfencing = devices.iter().filter(|device| device.unfences && device.can_fence(node));
     let each = unfencing.map(|device| {
-        let settings = Device::new(&device.parameters);
+        let settings = Device::new(device.parameters_on(node));
         let mut own = settings.own();
         own.retain(|(name, _)| !is_incidental(name));
         (device.agent.kind.as_str(), settings.plugs(node), own)

@@ -1,9 +1,11 @@
 //! The fence devices of a configuration, and the nodes that may use them.
 //!
 //! A disabled device is not used. A device that a location constraint bans from a node is not used from that node:
-//! the operator knows that it does not work there, or must not.
+//! the operator knows that it does not work there, or must not. Rules may give it other parameters on each node.
 
-use lockstep_engine::config::{Evaluation, Resource, Role, resolve};
+use std::collections::BTreeMap;
+
+use lockstep_engine::config::{Attributes, Evaluation, Resource, Role, resolve};
 use lockstep_engine::constraint::{Constraints, unpack as constraints_of};
 use lockstep_engine::id::{NodeId, ResourceId};
 use lockstep_engine::parse::Document;
@@ -18,15 +20,21 @@ use crate::orders::{
 };
 use crate::sbd;
 
+type Parameters = Vec<(String, String)>;
+
 /// A fence device as it is configured.
 pub(crate) struct Configured {
     pub(crate) id: String,
     pub(crate) agent: AgentName,
-    pub(crate) parameters: Vec<(String, String)>,
+    /// Its parameters without the rules about nodes.
+    common: Parameters,
+    /// Its parameters on each node, if there are such rules.
+    by_node: BTreeMap<String, Parameters>,
+    is_enabled: bool,
     /// Whether a node may run nothing before this device has let it in.
     pub(crate) unfences: bool,
-    /// Whether nothing runs any more on a machine that this device has fenced.
-    pub(super) cuts_power: bool,
+    /// Whether nothing runs any more on a machine that this device has fenced; `None` if that is unknown.
+    cuts_power: Option<bool>,
     /// Whether its status "off" proves that nothing runs on a machine.
     pub(crate) has_exact_status: bool,
     /// The nodes from which it may be used.
@@ -34,22 +42,37 @@ pub(crate) struct Configured {
 }
 
 impl Configured {
+    /// The parameters with which a node uses it.
+    pub(crate) fn parameters_on(&self, node: &str) -> &[(String, String)] {
+        self.by_node.get(node).unwrap_or(&self.common)
+    }
+
+    /// Its settings on those nodes where it may be able to fence a target.
+    fn settings_for(&self, target: &str) -> impl Iterator<Item = Device<'_>> {
+        let all = self.by_node.values().chain(self.by_node.is_empty().then_some(&self.common));
+        all.map(|it| Device::new(it)).filter(move |it| it.reach(target) != Reach::No)
+    }
+
+    pub(super) fn cuts_power(&self) -> bool {
+        self.cuts_power == Some(true)
+    }
+
     /// Whether nothing runs any more on a machine that half of these voters have fenced with it.
     ///
     /// Shared disks count only for two. Of more controllers, a majority may have changed the announcements, or may
     /// trust the target, without the knowledge of the one that fences.
     pub(crate) fn ends_processes(&self, voters: usize) -> bool {
-        self.cuts_power && (!self.uses_disks() || voters == 2)
+        self.cuts_power() && (!self.uses_disks() || voters == 2)
     }
 
     /// Whether its target runs on, so that the action `on` would revive the services there.
     pub(crate) fn only_takes_access(&self) -> bool {
-        self.unfences && !self.cuts_power
+        self.cuts_power == Some(false)
     }
 
-    /// Whether it may be able to fence a node.
+    /// Whether it may be able to fence a node, from any node.
     pub(crate) fn can_fence(&self, target: &str) -> bool {
-        Device::new(&self.parameters).reach(target) != Reach::No
+        self.settings_for(target).next().is_some()
     }
 
     /// Whether its action `status` is about the power of a machine.
@@ -78,83 +101,108 @@ impl Configured {
         self.nodes.iter().any(|name| name == node)
     }
 
-    /// Whether another one is the same machine: an agent that is told the same, but for whom to
-    /// fence.
-    fn is_same_machine(&self, other: &Self) -> bool {
-        let address = |device: &Self| {
-            let mut own = Device::new(&device.parameters).own();
-            own.retain(|(name, _)| !name.starts_with("pcmk_") && name != "port");
-            own
-        };
-        self.agent == other.agent && address(self) == address(other)
+    /// The plugs that it switches for a node.
+    fn plugs<'d>(&'d self, target: &'d str) -> impl Iterator<Item = Plug<'d>> {
+        self.settings_for(target).flat_map(move |settings| {
+            let mut address = settings.own();
+            address.retain(|(name, _)| !name.starts_with("pcmk_") && name != "port");
+            let names = match settings.get("plug").or(settings.get("port")) {
+                Some(fixed) if settings.get("pcmk_host_map").is_none() => vec![fixed],
+                _ => settings.plugs(target),
+            };
+            let agent = &self.agent;
+            names.into_iter().map(move |name| Plug { name, agent, address: address.clone() })
+        })
     }
+}
+
+/// A plug of a switch. Several devices may stand for the same switch.
+#[derive(PartialEq)]
+struct Plug<'d> {
+    name: &'d str,
+    agent: &'d AgentName,
+    /// The agent's parameters, except for those that name the target.
+    address: Parameters,
 }
 
 /// Whether two nodes have a plug in common. What is switched on again for the one may then be what
 /// was just switched off for the other, which has not lost all of its power yet.
 pub(crate) fn share_a_plug(devices: &[Configured], one: &str, other: &str) -> bool {
-    let plugs = |device: &Configured, node: &str| -> Vec<String> {
-        let settings = Device::new(&device.parameters);
-        let fixed = ["plug", "port"].map(|name| settings.get(name));
-        let is_fixed = fixed.iter().any(Option::is_some) && settings.get("pcmk_host_map").is_none();
-        let plugs = match fixed.into_iter().flatten().next() {
-            Some(fixed) if is_fixed => vec![fixed],
-            _ => settings.plugs(node),
-        };
-        plugs.into_iter().map(str::to_owned).collect()
-    };
-    let reach = |node: &str| -> Vec<&Configured> {
-        let all = devices.iter();
-        all.filter(|device| device.can_fence(node)).collect()
-    };
-    let others = reach(other);
-    reach(one).into_iter().any(|first| {
-        let own = plugs(first, one);
-        let mut same = others.iter().filter(|second| first.is_same_machine(second));
-        same.any(|second| plugs(second, other).iter().any(|plug| own.contains(plug)))
-    })
+    let own = Vec::from_iter(devices.iter().flat_map(|device| device.plugs(one)));
+    devices.iter().flat_map(|device| device.plugs(other)).any(|plug| own.contains(&plug))
 }
 
 impl Cluster {
     /// The enabled fence devices, at the time of the latest plan.
     pub(crate) fn fence_devices(&self) -> Vec<Configured> {
-        devices(&self.cib, self.transition().map_or(Timestamp::utc(0), |plan| plan.now))
+        devices(&self.cib, self.time_of_plan())
+    }
+
+    pub(super) fn disabled_fence_devices(&self) -> impl Iterator<Item = Configured> {
+        read(&self.cib, self.time_of_plan()).into_iter().filter(|device| !device.is_enabled)
+    }
+
+    fn time_of_plan(&self) -> Timestamp {
+        self.transition().map_or(Timestamp::utc(0), |plan| plan.now)
     }
 }
 
 /// All fence devices that are enabled, in the order of the configuration; templates, references and
 /// rules are the engine's matter.
 pub(crate) fn devices(cib: &Document, now: Timestamp) -> Vec<Configured> {
+    enabled(read(cib, now))
+}
+
+pub(crate) fn enabled(mut devices: Vec<Configured>) -> Vec<Configured> {
+    devices.retain(|device| device.is_enabled);
+    devices
+}
+
+fn read(cib: &Document, now: Timestamp) -> Vec<Configured> {
     // A configuration that the engine cannot read has no plans either.
-    let read = policy::guarded(|| read_devices(cib, now));
+    let read = policy::guarded(|| {
+        let (config, roster) = resolve(cib, now).ok()?;
+        let state = state_of(cib, &config, roster, now);
+        Some(of_state(cib, &state, &constraints_of(cib, &config, &state, now), now))
+    });
     read.flatten().unwrap_or_default()
 }
 
-fn read_devices(cib: &Document, now: Timestamp) -> Option<Vec<Configured>> {
-    let (config, roster) = resolve(cib, now).ok()?;
-    // Behind them come those that only history knows.
-    let configured = roster.resources.len();
-    let state = state_of(cib, &config, roster, now);
-    let constraints = constraints_of(cib, &config, &state, now);
+/// All fence devices of a CIB that the engine has read, the disabled ones too.
+pub(crate) fn of_state(
+    cib: &Document,
+    state: &State,
+    constraints: &Constraints,
+    now: Timestamp,
+) -> Vec<Configured> {
     let mut evaluation = Evaluation::new(cib, now);
     let mut devices: Vec<Configured> = Vec::new();
-    for (id, resource) in state.resources.enumerate().take(configured) {
-        let is_enabled = resource.meta.target_role != Some(Role::Stopped);
-        let Some(agent) = resource.agent().filter(|_| resource.fence_device && is_enabled) else {
+    for (id, resource) in state.resources.enumerate() {
+        let Some(agent) = resource.agent().filter(|_| resource.fence_device && !resource.removed)
+        else {
             continue;
         };
         // Instances of a clone are one device.
         if devices.iter().any(|known| known.id == resource.config_id) {
             continue;
         }
-        let parameters = resource.parameters_on(&mut evaluation, None);
-        let parameters: Vec<(String, String)> =
-            parameters.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
+        let mut parameters = |node: Option<&Attributes>| -> Parameters {
+            let all = resource.parameters_on(&mut evaluation, node);
+            all.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
+        };
+        let mut by_node = BTreeMap::new();
+        if resource.parameters.depends_on_node() {
+            for (node, seen) in state.nodes.iter().zip(state.node_states.iter()) {
+                by_node.insert(node.name.clone(), parameters(Some(&seen.attributes)));
+            }
+        }
+        let common = parameters(None);
         let provides = resource.meta_text.get("provides");
-        let is_unfencing = provides.is_some_and(|what| what.eq_ignore_ascii_case("unfencing"));
+        let unfences = provides.is_some_and(|what| what.eq_ignore_ascii_case("unfencing"))
+            || fence_agents::controls_access(&agent.agent);
         let said = |name| resource.meta_text.get(name).and_then(|text| boolean(text));
-        let cuts_power = said(CUTS_POWER).unwrap_or_else(|| {
-            !is_unfencing && fence_agents::cuts_power(&agent.agent, &parameters)
+        let cuts_power = said(CUTS_POWER).or(unfences.then_some(false)).or_else(|| {
+            fence_agents::cuts_power(&agent.agent, by_node.values().flatten().chain(&common))
         });
         devices.push(Configured {
             id: resource.config_id.clone(),
@@ -163,17 +211,19 @@ fn read_devices(cib: &Document, now: Timestamp) -> Option<Vec<Configured>> {
                 provider: agent.provider.clone(),
                 kind: agent.agent.clone(),
             },
+            common,
+            by_node,
+            is_enabled: resource.meta.target_role != Some(Role::Stopped),
+            unfences,
             cuts_power,
             has_exact_status: match resource.meta_text.get(EXACT_STATUS) {
                 Some(_) => said(EXACT_STATUS) == Some(true),
-                None => cuts_power && fence_agents::has_exact_status(&agent.agent),
+                None => cuts_power == Some(true) && fence_agents::has_exact_status(&agent.agent),
             },
-            parameters,
-            unfences: is_unfencing || fence_agents::controls_access(&agent.agent),
-            nodes: nodes_for(&state, &constraints, id, resource),
+            nodes: nodes_for(state, constraints, id, resource),
         });
     }
-    Some(devices)
+    devices
 }
 
 /// The nodes on which a device may run, by its locations; it need not run on all of them.

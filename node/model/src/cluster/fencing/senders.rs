@@ -73,7 +73,7 @@ impl Cluster {
             devices.iter().any(|it| it.only_takes_access() && it.can_fence(target));
         let spares = |named| {
             let device = devices.iter().find(|device| device.id == base_name(named));
-            device.is_none_or(|device| one_takes_access && !device.cuts_power)
+            device.is_none_or(|device| one_takes_access && !device.cuts_power())
         };
         fencing_devices(report, target).map(spares).min().unwrap_or(one_takes_access)
     }

@@ -39,7 +39,8 @@ struct Primitives {
 
 struct Definition {
     agent: String,
-    parameters: BTreeSet<(String, String)>,
+    /// Its sets of parameters. Rules can give each node another one.
+    variants: BTreeSet<Vec<(String, String)>>,
 }
 
 /// Something that a service has given up, and by which another resource may take it over.
@@ -151,7 +152,7 @@ impl Cluster {
         for (node, services) in nodes {
             for (name, service) in services.iter().filter(|(name, _)| is_chosen(name)) {
                 let agent = service.agent.kind.as_str();
-                let earlier = before.get(name, agent).into_iter().flat_map(|it| &it.parameters);
+                let earlier = before.get(name, agent).into_iter().flat_map(Definition::parameters);
                 let parameters = service.parameters.iter().chain(earlier).map(Claim::Parameter);
                 let digests = self.digests(node, name).map(|it| Claim::Digest(it.into()));
                 let kept = after.get(name, agent).map(|it| it.gained(None)).unwrap_or_default();
@@ -172,13 +173,18 @@ impl Cluster {
 }
 
 impl Definition {
+    fn parameters(&self) -> impl Iterator<Item = &(String, String)> {
+        self.variants.iter().flatten()
+    }
+
     /// What a resource claims with this definition, and did not with its earlier one.
     fn gained(&self, earlier: Option<&Self>) -> Vec<Claim<'_>> {
-        let is_new = |pair: &_| earlier.is_none_or(|it| !it.parameters.contains(pair));
-        let gained = self.parameters.iter().filter(|pair| is_new(pair));
+        let known = BTreeSet::from_iter(earlier.into_iter().flat_map(Self::parameters));
+        let gained = self.parameters().filter(|pair| !known.contains(pair));
         let mut claims = Vec::from_iter(gained.map(Claim::Parameter));
-        if !claims.is_empty() {
-            let digest = Digest::of(self.parameters.iter().map(|(name, value)| (name, value)));
+        for variant in self.variants.iter().filter(|it| it.iter().any(|pair| !known.contains(pair)))
+        {
+            let digest = Digest::of(variant.iter().map(|(name, value)| (name, value)));
             claims.push(Claim::Digest(digest.as_str().to_owned().into()));
         }
         claims.extend(earlier.is_none().then_some(Claim::Name));
@@ -193,9 +199,16 @@ impl Primitives {
         let mut evaluation = Evaluation::new(cib, now);
         let configured = state.resources.iter().filter(|it| !it.removed).filter_map(|resource| {
             let agent = resource.agent()?.agent.clone();
-            let pairs = resource.parameters_on(&mut evaluation, None).into_iter();
-            let parameters = pairs.map(|(name, value)| (name.to_string(), value.to_string()));
-            let definition = Definition { agent, parameters: parameters.collect() };
+            let nodes = if resource.parameters.depends_on_node() {
+                state.node_states.iter().map(|node| Some(&*node.attributes)).collect()
+            } else {
+                vec![None]
+            };
+            let variants = nodes.into_iter().map(|node| {
+                let pairs = resource.parameters_on(&mut evaluation, node).into_iter();
+                pairs.map(|(name, value)| (name.to_string(), value.to_string())).collect()
+            });
+            let definition = Definition { agent, variants: variants.collect() };
             Some((resource.printable_id().to_owned(), definition))
         });
         let unmanaged =

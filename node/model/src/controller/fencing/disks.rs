@@ -22,7 +22,7 @@ pub(in crate::controller) fn configured_for(cluster: &Cluster, node: &str) -> Op
     }
     let devices = cluster.fence_devices();
     let device = devices.iter().find(|device| device.uses_disks() && device.can_fence(node))?;
-    let device = Device::new(&device.parameters);
+    let device = Device::new(device.parameters_on(node));
     Some(DiskSet { paths: sbd::configured_paths(device), name: device.plug(node).into_owned() })
 }
 

@@ -8,7 +8,7 @@ use std::fmt::Write;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
-use super::{can_be_had, ends_processes, is_disabled, levels};
+use super::{is_disabled, levels};
 use crate::cluster::fencing::devices::{Configured, devices};
 use crate::orders::CUTS_POWER;
 
@@ -21,12 +21,10 @@ pub fn warning(cib: &Document, now: Timestamp, controllers: &[&str]) -> Option<S
     let devices = if is_disabled(cib) { Vec::new() } else { devices(cib, now) };
     let is_switched_off = |target: &str| {
         let levels = levels(cib, &devices, target, "reboot");
-        let mut enough = levels.iter().filter(|level| {
-            level.iter().any(|attempt| ends_processes(&devices, attempt, controllers.len()))
-        });
+        let mut enough = levels.iter().filter(|level| level.ends_processes(controllers.len()));
         enough.any(|level| {
             let mut others = controllers.iter().filter(|name| **name != target);
-            others.any(|name| can_be_had(&devices, level, name))
+            others.any(|name| level.is_usable_from(name))
         })
     };
     let mut alone = controllers.to_vec();

@@ -2,11 +2,11 @@
 
 use lockstep_engine::parse::Document;
 
-use super::{can_be_had, is_disabled, levels};
+use super::{Level, is_disabled, levels};
 use crate::checks;
 use crate::cluster::Cluster;
 use crate::cluster::fencing::devices::Configured;
-use crate::orders::{Attempt, Operation};
+use crate::orders::Operation;
 
 /// The fence devices of a cluster, read once for several questions.
 pub(crate) struct Switches<'c> {
@@ -32,23 +32,25 @@ impl<'c> Switches<'c> {
     /// The power switches of a target's fencing. There are none if the node `asker` may not use one of them, which might
     /// say "on".
     pub(crate) fn of_target(&self, target: &str, asker: &str) -> TargetSwitches {
-        let device =
-            |call: &Operation| self.devices.iter().find(|device| device.id == call.resource);
-        let is_switch = |call: &Operation| device(call).is_some_and(Configured::is_power_switch);
-        let is_exact = |call: &Operation| {
-            device(call).is_some_and(|device| device.has_exact_status)
-                && !checks::says_off(self.cib, &call.resource, target)
-        };
-        let switches = |level: Vec<Attempt>| -> Vec<Operation> {
-            level.into_iter().map(|attempt| attempt.operation).filter(is_switch).collect()
-        };
         let mut levels = levels(self.cib, &self.devices, target, "off");
-        levels.retain(|level| level.iter().any(|attempt| is_switch(&attempt.operation)));
-        if !levels.iter().all(|level| can_be_had(&self.devices, level, asker)) {
+        levels.retain(|level| level.devices.iter().any(|device| device.is_power_switch()));
+        if !levels.iter().all(|level| level.is_usable_from(asker)) {
             levels.clear();
         }
+        for level in &mut levels {
+            level.devices.retain(|device| device.is_power_switch());
+        }
+        let is_exact = |device: &&Configured| {
+            device.has_exact_status && !checks::says_off(self.cib, &device.id, target)
+        };
         let (exact, others): (Vec<_>, Vec<_>) =
-            levels.into_iter().map(switches).partition(|level| level.iter().all(is_exact));
-        TargetSwitches { exact, others: others.concat() }
+            levels.into_iter().partition(|level| level.devices.iter().all(is_exact));
+        let calls = |level: &Level<'_>| -> Vec<Operation> {
+            level.attempts_from(asker).into_iter().map(|attempt| attempt.operation).collect()
+        };
+        TargetSwitches {
+            exact: exact.iter().map(calls).collect(),
+            others: others.iter().flat_map(calls).collect(),
+        }
     }
 }

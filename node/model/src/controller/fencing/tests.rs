@@ -5,6 +5,7 @@ use lockstep_engine::time::Timestamp;
 
 use super::*;
 use crate::cluster::fencing::devices::devices;
+use crate::orders::Attempt;
 
 fn cib(topology: &str) -> Document {
     let text = format!(
@@ -31,7 +32,8 @@ fn cib(topology: &str) -> Document {
 }
 
 fn of_cib(cib: &Document, target: &str, action: &str) -> Vec<Vec<Attempt>> {
-    levels(cib, &devices(cib, Timestamp::utc(0)), target, action)
+    let devices = devices(cib, Timestamp::utc(0));
+    levels(cib, &devices, target, action).iter().map(|level| level.attempts_from("n2")).collect()
 }
 
 /// Levels as `ipmi:reboot | pdu1:off pdu2:off pdu1:on? pdu2:on?`.
@@ -76,6 +78,8 @@ fn a_fencing_gives_back_the_power_and_never_the_storage() {
         ("fence_x", "", true),
         ("fence_x", &cuts_power, true),
         ("fence_x", unfences, false),
+        ("fence_x", r#"<nvpair id="c" name="lockstep-cuts-power" value="false"/>"#, false),
+        ("fence_aws_vpc_net", "", false),
         ("fence_brocade", "", false),
     ];
     let uses = [("other,pdu1", "1"), ("pdu1,other", "1"), ("pdu1,other", "1,2"), ("other", "1,2")];
@@ -218,4 +222,51 @@ fn nodes_with_a_plug_in_common_are_fenced_one_after_the_other() {
     assert!(shared(first, second), "two resources, one machine");
     let (first, second) = two("10.0.0.2");
     assert!(!shared(first, second));
+}
+
+/// The agent of `pdu1` and one more parameter of it, perhaps only on the nodes in a rack.
+fn with_parameter(agent: &str, (name, value): (&str, &str), rack: Option<u8>) -> Document {
+    let rule = rack.map_or_else(String::new, |rack| {
+        format!(r#"<rule id="r"><expression id="e" attribute="rack" operation="eq" value="{rack}"/></rule>"#)
+    });
+    let device = format!(
+        r#""{agent}"><instance_attributes id="p">{rule}<nvpair id="v" name="{name}" value="{value}"/>
+        </instance_attributes></primitive>"#
+    );
+    let text = cib("").to_xml().replacen(r#""fence_apc"/>"#, &device, 1);
+    Document::parse(text.as_bytes(), &Limits::default()).unwrap()
+}
+
+#[test]
+fn a_parameter_from_a_rule_counts_like_any_other_on_the_nodes_of_that_rule() {
+    let calls = |cib: &Document, node| {
+        let devices = devices(cib, Timestamp::utc(0));
+        let mut levels = levels(cib, &devices, "db3", "reboot");
+        levels.retain(|level| level.is_usable_from(node));
+        Vec::from_iter(levels.iter().map(|level| level.attempts_from(node)))
+    };
+    for parameter in [
+        ("ip", "10.0.0.7"),
+        ("plug", "7"),
+        ("pcmk_host_list", "n2"),
+        ("pcmk_host_map", "db3:1,2"),
+        ("pcmk_host_check", "static-list"),
+        ("pcmk_host_argument", "none"),
+        ("pcmk_reboot_timeout", "7s"),
+        ("pcmk_reboot_action", "off"),
+    ] {
+        let [ruled, plain] =
+            [Some(7), None].map(|rack| with_parameter("fence_apc", parameter, rack));
+        assert_eq!(calls(&ruled, "n1"), calls(&plain, "n1"), "{parameter:?}");
+        assert_eq!(calls(&ruled, "n2"), calls(&cib(""), "n2"), "{parameter:?}");
+        assert_ne!(calls(&ruled, "n1"), calls(&ruled, "n2"), "{parameter:?}");
+    }
+}
+
+#[test]
+fn a_device_does_not_cut_the_power_if_it_only_cuts_the_network_from_one_node() {
+    for (rack, cuts_power) in [(7, false), (8, true)] {
+        let cib = with_parameter("fence_azure_arm", ("network_fencing", "1"), Some(rack));
+        assert_eq!(devices(&cib, Timestamp::utc(0))[1].ends_processes(2), cuts_power);
+    }
 }

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use lockstep_model::orders::{Ask, Device, Operation, Reach, ResultCode, lists};
+use lockstep_model::orders::{Ask, Device, Operation, Reach, ResultCode, TARGET, lists};
 
 use super::{Fence, IS_OFF, locked};
 use crate::host::agent::{Run, process};
@@ -51,6 +51,21 @@ impl Fence {
             (None, Ask::Either) => !has("list"),
             (None, Ask::List) => false,
         }
+    }
+
+    /// Whether a device's list decides which nodes it serves, and lacks the target. One that never answers may serve it.
+    pub(super) async fn lists_others(&self, operation: &Operation, run: &Run) -> bool {
+        let target = operation.parameter(TARGET).unwrap_or_default();
+        self.goes_by_list(operation).await
+            && self.is_listed(operation, target, run).await == Some(false)
+    }
+
+    async fn goes_by_list(&self, operation: &Operation) -> bool {
+        let metadata = self.metadata(&operation.agent).await;
+        let nobody = "";
+        let reach = Device::new(&operation.parameters).reach(nobody);
+        metadata.is_some_and(|metadata| metadata.has_action("list"))
+            && matches!(reach, Reach::Ask(Ask::List | Ask::Either))
     }
 
     /// Whether the device lists a node, with all of its plugs; `None` if it never listed any.
@@ -117,11 +132,7 @@ impl Fence {
 
     /// Asks the device in advance, because at a fencing there is no time to lose.
     pub(super) async fn look_ahead(self: Arc<Self>, operation: Operation) {
-        let metadata = self.metadata(&operation.agent).await;
-        let has_list = metadata.is_some_and(|metadata| metadata.has_action("list"));
-        let nobody = "";
-        let reach = Device::new(&operation.parameters).reach(nobody);
-        if has_list && matches!(reach, Reach::Ask(Ask::List | Ask::Either)) {
+        if self.goes_by_list(&operation).await {
             let quiet = Run { order: String::new(), started: Box::new(|_| ()) };
             self.list(&operation, &quiet).await;
         }

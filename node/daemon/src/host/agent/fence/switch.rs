@@ -129,7 +129,7 @@ impl Fence {
                 return switched;
             }
         }
-        let stays_off = action != "reboot" || device.action("reboot") == "off";
+        let stays_off = action != "reboot" || !self.gives_back(operation).await;
         for plug in plugs.iter().filter(|_| !stays_off) {
             let Some(left_ms) = left_ms() else { break };
             let one = with_plug(operation, target, plug, left_ms);
@@ -142,16 +142,31 @@ impl Fence {
         Outcome::new(ResultCode::OK, Status::Done, "")
     }
 
-    /// Whether a device is to give power back after all of its level took it away.
+    /// Whether a device is to give power back after all plugs and devices of a reboot took it away.
     async fn gives_back(&self, operation: &Operation) -> bool {
         if Device::new(&operation.parameters).action("reboot") == "off" {
             return false;
         }
         let metadata = self.metadata(&operation.agent).await;
-        // A node that has to be let in again is when it joins, not before.
+        // A node that has to be let in again is when it joins, not before. An agent without `reboot` may be of that kind.
         metadata.is_none_or(|metadata| {
-            metadata.has_action("on") && !metadata.unfences() && !metadata.is_for_target_only("on")
+            metadata.has_action("on")
+                && metadata.has_action("reboot")
+                && !metadata.unfences()
+                && !metadata.is_for_target_only("on")
         })
+    }
+
+    /// The attempts of a level. An unfencing does without the devices that only list other nodes, unless all do.
+    async fn concerned<'l>(&self, level: &'l [Attempt], run: &Run) -> Vec<&'l Attempt> {
+        let is_unfencing = level.iter().all(|it| it.operation.parameter("action") == Some("on"));
+        let mut concerned = Vec::new();
+        for attempt in level {
+            if !(is_unfencing && self.lists_others(&attempt.operation, run).await) {
+                concerned.push(attempt);
+            }
+        }
+        if concerned.is_empty() { level.iter().collect() } else { concerned }
     }
 
     /// Fences with one device after the other.
@@ -166,7 +181,7 @@ impl Fence {
         for level in &fencing.levels {
             let mut done = Vec::new();
             let mut failed = false;
-            for Attempt { operation, required } in level {
+            for Attempt { operation, required } in self.concerned(level, &run).await {
                 if !required && !self.gives_back(operation).await {
                     continue;
                 }

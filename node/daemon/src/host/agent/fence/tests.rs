@@ -461,3 +461,38 @@ async fn a_machine_is_off_only_if_its_agent_also_prints_that() {
         assert_eq!(answer, power, "{actions}: {code}, {printed:?}");
     }
 }
+
+fn level(steps: &[(&str, &str, (&str, &str), bool)]) -> Fencing {
+    let steps = steps.iter().map(|&(kind, action, parameter, required)| Attempt {
+        operation: fence(kind, action, &[parameter]),
+        required,
+    });
+    Fencing { lane: "fencing n2".into(), levels: vec![steps.collect()] }
+}
+
+#[tokio::test]
+async fn an_agent_without_reboot_stays_off_in_a_level() {
+    let shed = Shed::new("on off", "plug");
+    let reboot = level(&[("fence_a", "off", LISTED, true), ("fence_a", "on", LISTED, false)]);
+    assert_eq!(shed.agents.fence(reboot, quiet()).await.reason, "off of n2 by device-a");
+    assert_eq!(shed.calls().len(), 1);
+}
+
+#[tokio::test]
+async fn only_an_unfencing_does_without_a_device_that_lists_other_nodes() {
+    let asked = ("ip", "switch");
+    for (action, hosts, second, report) in [
+        ("on", Some("n1"), LISTED, Some("on of n2 by device-b")),
+        ("on", Some("n2"), LISTED, Some("on of n2 by device-a, on of n2 by device-b")),
+        ("on", Some("n1"), asked, None),
+        ("on", None, LISTED, None),
+        ("off", Some("n1"), LISTED, None),
+    ] {
+        let shed = Shed::new("on off list", "plug");
+        hosts.inspect(|hosts| shed.put("hosts", hosts));
+        let both = level(&[("fence_a", action, asked, true), ("fence_b", action, second, true)]);
+        let outcome = shed.agents.fence(both, quiet()).await;
+        let succeeded = (outcome.code == ResultCode::OK).then_some(&*outcome.reason);
+        assert_eq!(succeeded, report, "{action} {hosts:?} {second:?}");
+    }
+}

@@ -2,6 +2,7 @@
 
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::{runs_on, upgraded};
+use crate::orders::{Outcome, ResultCode, Status, fencing_report};
 
 /// The device runs on n1. `db` and `web` prefer n2, and only `db` needs storage.
 fn cib(name: &str, value: &str) -> String {
@@ -62,4 +63,29 @@ fn a_busy_node_that_cannot_be_unfenced_holds_up_no_service() {
         sim.play_but("");
     }
     assert_eq!(runs_on(&sim, "db"), ["n2"]);
+}
+
+#[test]
+fn no_other_device_gives_back_what_a_disabled_one_has_taken() {
+    let spare = r#"<primitive id="spare" class="stonith" type="fence_apc"/></resources>"#;
+    let enabled = cib("devices", "/a").replace("</resources>", spare);
+    let role = r#"<nvpair id="t" name="target-role" value="Stopped"/><nvpair id="p""#;
+    let disabled = enabled.replace(r#"<nvpair id="p""#, role);
+    for (by, is_let_in) in [("device", false), ("spare", true)] {
+        let mut sim = running(&enabled);
+        sim.power_off("n2");
+        sim.pass_time(5_000);
+        let (node, order) = sim.fencing_of("n2").expect("a fencing");
+        let report = fencing_report("off", "n2", by);
+        sim.end_with(&node, &order, Outcome::new(ResultCode::OK, Status::Done, report));
+        sim.configure_as(&disabled);
+        sim.play_but("");
+        sim.boot("n2", 9);
+        sim.play_but("");
+        assert_eq!(runs_on(&sim, "db").len(), 1, "{by}");
+        assert_eq!(runs_on(&sim, "db") == ["n2"], is_let_in, "{by}");
+        sim.configure_as(&enabled);
+        sim.play_but("");
+        assert_eq!(runs_on(&sim, "db"), ["n2"], "{by}");
+    }
 }

@@ -125,6 +125,15 @@ fn no_resource_takes_over_a_service_that_no_probe_reaches() {
 }
 
 #[test]
+fn a_rule_about_nodes_hides_no_take_over() {
+    let rule = r##"id="a-i"><rule id="r"><expression id="e" attribute="#uname" operation="eq" value="n1"/></rule>"##;
+    for (address, is_accepted) in [(2, false), (3, true)] {
+        let changed = cib(Host::Worker, [Some(address), None, None]).replace(r#"id="a-i">"#, rule);
+        assert_eq!(configure_as(&mut departed(Host::Worker, 3), &changed), is_accepted);
+    }
+}
+
+#[test]
 fn other_changes_are_accepted_meanwhile() {
     for (host, at) in DEPARTURES {
         for steps in HARMLESS {
