@@ -6,7 +6,7 @@
 //! Every controller plays the drills that `status` and the page show, so each can answer by itself. Pairs of machines
 //! and failures of services are many more: only followers play those.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -17,11 +17,9 @@ use lockstep_model::checks::REPORT;
 use lockstep_model::cluster::command::Epoch;
 use lockstep_model::cluster::nodes::hidden_attributes;
 use lockstep_model::cluster::status;
-use lockstep_model::controller::health::Path;
 use tokio::sync::oneshot;
 
 use super::{CoreHandle, View};
-use crate::analysis::assessment::Voters;
 use crate::analysis::drill::reserve::{DrillPolicy, Drilled, Onset};
 use crate::analysis::drill::{Baseline, DrillError, Scenario};
 use crate::api::types::{Drill, DrillConditions, DrillKind, Drills};
@@ -40,39 +38,32 @@ const BUSY_LOOKS: u32 = 120;
 const MAX_KEPT_SERVICES: usize = 100_000;
 
 /// Identifies a state of the cluster, as far as drills depend on it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 struct Version {
     epoch: Epoch,
     updates: u64,
     plan: u64,
     /// A hash of what the checks of machines have found.
     findings: u64,
-    /// The number of voters, the nodes of those that cast no vote, and the paths that carry none.
-    voters: (usize, BTreeSet<String>, BTreeSet<Path>),
-    unheard: BTreeMap<String, BTreeSet<String>>,
+    /// The conditions that concern the controllers. The drills are played with these.
+    votes: DrillConditions,
     leads: bool,
     is_busy: bool,
 }
 
 impl Version {
-    fn of(view: &View<'_>, voters: Voters) -> Self {
+    fn of(view: &View<'_>, mut votes: DrillConditions) -> Self {
         let cluster = view.cluster();
         let mut findings = DefaultHasher::new();
         hidden_attributes::of_all_nodes(cluster.cib(), REPORT)
             .for_each(|report| report.hash(&mut findings));
-        let health = view.health();
-        let silent = voters.silent.into_keys().filter(|node| !health.heard.contains(node));
+        votes.learn_from_health(&view.health());
         Self {
             findings: findings.finish(),
             epoch: cluster.epoch(),
             updates: status::number(cluster.cib(), "num_updates"),
             plan: cluster.planned(),
-            voters: (
-                voters.count,
-                silent.chain(health.without_vote().cloned()).collect(),
-                health.cuts(),
-            ),
-            unheard: health.unheard.clone(),
+            votes,
             leads: view.leads(),
             is_busy: cluster.wanted().is_some()
                 || cluster.transition().is_none_or(|plan| !plan.is_over()),
@@ -171,7 +162,7 @@ impl CoreHandle {
             (DrillPolicy::of(cib) != DrillPolicy::Off).then(|| (cib.clone(), view.time(), onset))
         });
         let (cib, now, onset) = asked.await??;
-        let conditions = self.drill_conditions().await?;
+        let conditions = self.conditions_of(version.clone()).await?;
         let prepare = move || {
             let baseline = Baseline::new(cib, now, conditions)?;
             Ok((baseline.scenarios(), baseline.unfenceable(), Arc::new(baseline)))
@@ -214,27 +205,28 @@ impl CoreHandle {
     }
 
     async fn version(&self) -> Option<Version> {
-        let voters = self.voters();
-        self.ask(|view| Version::of(view, voters)).await
-    }
-
-    /// What drills need to know besides the CIB.
-    pub(crate) async fn drill_conditions(&self) -> Option<DrillConditions> {
         let members = self.group().members;
         let voters =
             members.voters.iter().filter_map(|id| members.names.get(id).cloned()).collect();
         let silent = self.voters().silent.into_keys().collect();
+        let asked = self.ask(|view| {
+            let timed = DrillConditions::with_timers(&view.config().timers);
+            Version::of(view, DrillConditions { voters, silent, ..timed })
+        });
+        asked.await
+    }
+
+    /// What drills need to know besides the CIB.
+    pub(crate) async fn drill_conditions(&self) -> Option<DrillConditions> {
+        self.conditions_of(self.version().await?).await
+    }
+
+    async fn conditions_of(&self, version: Version) -> Option<DrillConditions> {
         let cores = std::thread::available_parallelism()
             .map_or(1, |cores| cores.get().try_into().unwrap_or(1));
         let asked = self.ask(move |view| {
-            let mut conditions = DrillConditions {
-                voters,
-                silent,
-                cores,
-                ..DrillConditions::with_timers(&view.config().timers)
-            };
+            let mut conditions = DrillConditions { cores, ..version.votes };
             conditions.learn_from_history(view.cluster());
-            conditions.learn_from_health(&view.health());
             conditions
         });
         let mut conditions = asked.await?;
