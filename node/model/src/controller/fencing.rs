@@ -30,7 +30,7 @@ use crate::cluster::fencing::topology::topology;
 use crate::cluster::nodes::unsteady::may_delay_orders;
 use crate::cluster::plans::action::parameter;
 use crate::cluster::{Cluster, status};
-use crate::orders::{Device, Fencing, Operation, TARGET, Work};
+use crate::orders::{Attempt, Device, Fencing, Operation, TARGET, Work};
 use crate::sbd;
 use levels::{Level, cluster_timeout_ms, levels};
 pub(crate) use switches::{Switches, TargetSwitches};
@@ -146,6 +146,13 @@ fn assign_with(
     };
     levels.retain(|level| level.is_usable_from(&node));
     let mut levels = Vec::from_iter(levels.iter().map(|level| level.attempts_from(&node)));
+    for Attempt { operation, .. } in levels.iter_mut().flatten().filter(|_| wanted == "on") {
+        // A device that has cut the node off serves it, whatever its list says now.
+        if cluster.fenced_by(target).any(|device| device == operation.resource) {
+            operation.parameters.retain(|(name, _)| name != "pcmk_host_check");
+            operation.parameters.push(("pcmk_host_check".into(), "none".into()));
+        }
+    }
     // The engine has one of two nodes wait, so that the one with more to lose survives.
     let priority_delay = parameter(action, "priority_fencing_delay").and_then(duration_ms);
     if let Some(first) = levels.first_mut().and_then(|level| level.first_mut()) {

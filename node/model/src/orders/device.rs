@@ -14,6 +14,11 @@ mod tests;
 const BETWEEN_NODES: [char; 4] = [' ', '\t', '\n', ';'];
 /// Separates the plugs of one node, unless the agent's parameter `plug_separator` is set.
 const BETWEEN_PLUGS: &str = ",";
+/// Makes the next character in a map a part of a plug's name.
+const ESCAPE: char = '\\';
+/// Actions that take no power away, whatever they are called for.
+const HARMLESS: [&str; 7] =
+    ["on", "status", "monitor", "list", "list-status", "metadata", "validate-all"];
 /// Default number of attempts for an action.
 const TRIES: u32 = 2;
 /// Upper limit for the number of attempts.
@@ -123,12 +128,12 @@ impl<'p> Device<'p> {
     pub fn plug(self, target: &'p str) -> Cow<'p, str> {
         match self.mapped(target).as_slice() {
             [] => target.into(),
-            [only] => (*only).into(),
-            several => several.join(self.between_plugs()).into(),
+            [only] if !only.contains(ESCAPE) => (*only).into(),
+            several => several.join(self.between_plugs()).replace(ESCAPE, "").into(),
         }
     }
 
-    /// The node's plugs, one by one. The node is without power only if all of them are off.
+    /// The node's plugs, one by one, as the map spells them. The node is without power only if all of them are off.
     pub fn plugs(self, target: &'p str) -> Vec<&'p str> {
         let mapped = self.mapped(target);
         let each = mapped.iter().flat_map(|value| value.split(self.between_plugs()));
@@ -154,6 +159,17 @@ impl<'p> Device<'p> {
     /// The agent's name for an action.
     pub fn action(self, action: &'p str) -> &'p str {
         self.get(&format!("pcmk_{action}_action")).unwrap_or(action)
+    }
+
+    /// Whether `off` or `reboot` is replaced by an action that does not fence.
+    #[doc(hidden)]
+    pub fn is_defused(self, action: &'p str) -> bool {
+        matches!(action, "off" | "reboot") && HARMLESS.contains(&self.action(action))
+    }
+
+    /// The first entry of the map that lacks its node or its plug, and is left out.
+    pub(crate) fn stray_entry(self) -> Option<&'p str> {
+        entries(self.get("pcmk_host_map")?).find(|entry| pair(entry).is_none())
     }
 
     /// Time limit for an action with all attempts, in milliseconds.
@@ -196,11 +212,22 @@ impl<'p> Device<'p> {
 
 /// Looks up a node's values in `node:value;node=value`.
 fn pairs<'t>(text: &'t str, node: &str) -> impl Iterator<Item = &'t str> {
-    let all = text.split(BETWEEN_NODES);
-    all.filter_map(move |pair| {
-        let (found, value) = pair.split_once([':', '='])?;
-        (found.eq_ignore_ascii_case(node) && !value.is_empty()).then_some(value)
-    })
+    let all = entries(text).filter_map(pair);
+    all.filter_map(move |(found, value)| found.eq_ignore_ascii_case(node).then_some(value))
+}
+
+fn entries(map: &str) -> impl Iterator<Item = &str> {
+    let mut is_escaped = false;
+    let separates = move |c: char| {
+        let is_plain = !is_escaped;
+        is_escaped = is_plain && c == ESCAPE;
+        is_plain && BETWEEN_NODES.contains(&c)
+    };
+    map.split(separates).filter(|entry| !entry.is_empty())
+}
+
+fn pair(entry: &str) -> Option<(&str, &str)> {
+    entry.split_once([':', '=']).filter(|(node, value)| !node.is_empty() && !value.is_empty())
 }
 
 /// Whether a list contains a name, ignoring case. This is the format of `pcmk_host_list` and of a

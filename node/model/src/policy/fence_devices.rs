@@ -1,13 +1,26 @@
-//! Finds fence devices that would not do what an operator expects.
+//! Finds fence devices and fencing levels that would not do what an operator expects.
 
+use lockstep_engine::config::NodeKind;
 use lockstep_engine::constraint::Constraints;
-use lockstep_engine::parse::Document;
+use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Diagnostic};
 
 use crate::cluster::fencing::devices::{self, Configured};
-use crate::cluster::fencing::topology::topology;
+use crate::cluster::fencing::topology::{all_levels, devices_of, selects, topology};
 use crate::edit;
+use crate::orders::Device;
+
+#[cfg(test)]
+mod tests;
+
+struct Setup<'c> {
+    cib: &'c Document,
+    devices: Vec<Configured>,
+    /// The nodes that devices fence, each with the devices in its levels, if it has levels.
+    nodes: Vec<(&'c str, Option<Vec<&'c str>>)>,
+    has_unfencing: bool,
+}
 
 pub(super) fn warnings(
     cib: &Document,
@@ -15,60 +28,87 @@ pub(super) fn warnings(
     constraints: &Constraints,
     now: Timestamp,
 ) -> Vec<Diagnostic> {
-    let nodes =
-        Vec::from_iter(cluster.state.nodes.iter().map(|it| (&it.name, topology(cib, &it.name))));
-    let is_hidden = |device: &Configured| {
-        let mut targets = nodes.iter().filter(|(node, _)| device.can_fence(node)).peekable();
-        targets.peek().is_some()
-            && targets.all(|(_, levels)| {
-                levels.as_ref().is_some_and(|all| all.values().flatten().all(|id| *id != device.id))
-            })
+    let machines = cluster.state.nodes.iter().filter(|node| node.kind != NodeKind::Guest);
+    let in_levels = |node| Some(topology(cib, node)?.into_values().flatten().collect());
+    let setup = Setup {
+        cib,
+        devices: devices::enabled(devices::of_state(cib, &cluster.state, constraints, now)),
+        nodes: machines.map(|node| (&*node.name, in_levels(&node.name))).collect(),
+        has_unfencing: cluster.config.options.unfencing,
     };
-    let mut found = Vec::new();
-    for device in devices::enabled(devices::of_state(cib, &cluster.state, constraints, now)) {
-        let mut warn = |text: &str| {
-            let message = format!("fence device '{}' {text}", device.id);
-            found.push(Diagnostic::warning(edit::resource(cib, &device.id), message));
-        };
-        if device.unfences && !cluster.config.options.unfencing {
-            warn("never gives a node its access back: set its option provides=unfencing");
-        }
-        if is_hidden(&device) {
-            warn("fences no node, because no fencing level of its nodes names it: add it to one");
-        }
+    let mut found = Vec::from_iter(all_levels(cib).filter_map(|level| setup.without_nodes(level)));
+    for device in &setup.devices {
+        let faults = [
+            setup.never_on(device),
+            setup.hidden(device),
+            setup.leaves_a_supply(device),
+            device.settings().find_map(stray_entry),
+            device.settings().find_map(defused),
+        ];
+        found.extend(faults.into_iter().flatten().map(|fault| {
+            let message = format!("fence device '{}' {fault}", device.id);
+            Diagnostic::warning(edit::resource(cib, &device.id), message)
+        }));
     }
     found
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::policy::admit;
-
-    fn warned(agent: &str, options: &str, nodes_with_levels: &str) -> String {
-        let cib = format!(
-            r#"<cib validate-with="pacemaker-4.0" admin_epoch="0" epoch="1" num_updates="0"><configuration>
-            <crm_config/><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes><resources>
-            <primitive id="old" class="stonith" type="fence_apc"/>
-            <primitive id="new" class="stonith" type="{agent}"><meta_attributes id="m">{options}</meta_attributes>
-            </primitive></resources><constraints/><fencing-topology>
-            <fencing-level id="l" index="1" target-pattern="{nodes_with_levels}" devices="old"/>
-            </fencing-topology></configuration></cib>"#
-        );
-        let notes = admit(cib.as_bytes(), Timestamp::utc(0)).expect("it is valid").notes;
-        notes.into_iter().map(|it| it.text).filter(|it| it.starts_with("fence device")).collect()
+impl Setup<'_> {
+    /// The engine reports the levels that name an unknown node.
+    fn without_nodes(&self, level: ElementId) -> Option<Diagnostic> {
+        let cib = self.cib;
+        let is_idle = cib.attr(level, "target").is_none()
+            && !self.nodes.is_empty()
+            && !self.nodes.iter().any(|(node, _)| selects(cib, level, node));
+        let id = cib.id(level).filter(|_| is_idle)?;
+        let message = format!("fencing level '{id}' has no effect, because it matches no node");
+        Some(Diagnostic::warning(level, message))
     }
 
-    #[test]
-    fn a_device_that_levels_hide_is_reported() {
-        assert!(warned("fence_apc", "", "n.").starts_with("fence device 'new' fences no node"));
-        assert_eq!(warned("fence_apc", "", "n1"), "");
+    fn never_on(&self, device: &Configured) -> Option<String> {
+        (device.only_takes_access() && !(device.unfences && self.has_unfencing))
+            .then(|| "never gives a node its access back: set its option provides=unfencing".into())
     }
 
-    #[test]
-    fn a_storage_device_without_unfencing_is_reported() {
-        assert!(warned("fence_scsi", "", "n1").ends_with("provides=unfencing"));
-        let provides = r#"<nvpair id="p" name="provides" value="unfencing"/>"#;
-        assert_eq!(warned("fence_scsi", provides, "n1"), "");
+    fn hidden(&self, device: &Configured) -> Option<String> {
+        let mut targets = self.nodes.iter().filter(|(node, _)| device.can_fence(node)).peekable();
+        targets.peek()?;
+        targets
+            .all(|(_, used)| used.as_ref().is_some_and(|used| !used.contains(&&*device.id)))
+            .then(|| {
+                "fences no node, because no fencing level of its nodes names it: add it to one"
+                    .into()
+            })
     }
+
+    /// A device that a level combines with another one of its kind only switches one of a machine's supplies or paths.
+    fn leaves_a_supply(&self, device: &Configured) -> Option<String> {
+        let is_partner = |id: &&str| {
+            *id != device.id
+                && self.devices.iter().any(|it| it.id == *id && it.agent == device.agent)
+        };
+        let shared =
+            all_levels(self.cib).filter(|it| devices_of(self.cib, *it).any(|id| id == device.id));
+        let partner = shared.flat_map(|level| devices_of(self.cib, level)).find(is_partner)?;
+        if device.settings().any(|it| it.action("off") == "reboot") {
+            return Some(format!(
+                "is never off together with '{partner}': remove pcmk_off_action=reboot"
+            ));
+        }
+        let (node, _) =
+            self.nodes.iter().find(|(node, used)| used.is_none() && device.can_fence(node))?;
+        Some(format!(
+            "fences {node} without '{partner}', so it may run on: give {node} a fencing level"
+        ))
+    }
+}
+
+fn stray_entry(settings: Device<'_>) -> Option<String> {
+    let entry = settings.stray_entry()?;
+    Some(format!("ignores '{entry}' in pcmk_host_map: write NODE:PLUG,PLUG without blanks"))
+}
+
+fn defused(settings: Device<'_>) -> Option<String> {
+    let action = ["reboot", "off"].into_iter().find(|action| settings.is_defused(action))?;
+    Some(format!("cannot fence with pcmk_{action}_action={}: remove that", settings.action(action)))
 }

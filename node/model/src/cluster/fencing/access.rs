@@ -24,7 +24,7 @@ const OUTDATED: [&str; 2] = ["#digests-all", "#digests-secure"];
 type Access<'d> = (&'d str, Vec<&'d str>, Vec<(String, String)>);
 
 impl Cluster {
-    /// The devices before a change of the configuration, if they have unfenced a node.
+    /// The devices before a change of the configuration or of a permanent attribute, if they have unfenced a node.
     pub(in crate::cluster) fn devices_in_use(&self) -> Option<Vec<Configured>> {
         let is_unfenced =
             |node: &String| attributes::transient(&self.cib, node, UNFENCED).is_some();
@@ -40,7 +40,7 @@ impl Cluster {
     }
 
     /// The devices that have fenced a node since its last unfencing.
-    fn fenced_by(&self, node: &str) -> impl Iterator<Item = &str> {
+    pub(crate) fn fenced_by(&self, node: &str) -> impl Iterator<Item = &str> {
         let latest = self.fencings.iter().rev().filter(move |it| it.succeeded && it.target == node);
         latest.take_while(|it| it.is_off()).flat_map(|it| fencing_devices(&it.detail, &it.target))
     }

@@ -47,10 +47,14 @@ impl Configured {
         self.by_node.get(node).unwrap_or(&self.common)
     }
 
-    /// Its settings on those nodes where it may be able to fence a target.
-    fn settings_for(&self, target: &str) -> impl Iterator<Item = Device<'_>> {
+    /// Its settings on all nodes.
+    pub(crate) fn settings(&self) -> impl Iterator<Item = Device<'_>> {
         let all = self.by_node.values().chain(self.by_node.is_empty().then_some(&self.common));
-        all.map(|it| Device::new(it)).filter(move |it| it.reach(target) != Reach::No)
+        all.map(|it| Device::new(it))
+    }
+
+    fn settings_for(&self, target: &str) -> impl Iterator<Item = Device<'_>> {
+        self.settings().filter(move |it| it.reach(target) != Reach::No)
     }
 
     pub(super) fn cuts_power(&self) -> bool {

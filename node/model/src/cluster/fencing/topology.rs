@@ -3,40 +3,71 @@
 use std::collections::BTreeMap;
 
 use lockstep_engine::parse::{Document, ElementId};
-use regex::Regex;
+use regex::bytes::RegexBuilder;
 
 use crate::cluster::attributes;
 use crate::edit;
 
+/// The nodes that a level is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Scope<'c> {
+    Name,
+    Pattern(&'c str),
+    Attribute(&'c str),
+}
+
+impl<'c> Scope<'c> {
+    /// How a level selects a node, if it does.
+    fn of(cib: &'c Document, level: ElementId, node: &str) -> Option<Self> {
+        if let Some(name) = cib.attr(level, "target") {
+            return name.eq_ignore_ascii_case(node).then_some(Self::Name);
+        }
+        if let Some(text) = cib.attr(level, "target-pattern") {
+            // With Unicode, classes such as `\w` would need tables that this program lacks.
+            let pattern = RegexBuilder::new(text).unicode(false).build().ok()?;
+            return pattern.is_match(node.as_bytes()).then_some(Self::Pattern(text));
+        }
+        let name = cib.attr(level, "target-attribute")?;
+        let has_value =
+            attributes::permanent(cib, node, name)? == cib.attr(level, "target-value")?;
+        has_value.then_some(Self::Attribute(name))
+    }
+
+    fn precedence(self) -> u8 {
+        match self {
+            Self::Name => 0,
+            Self::Pattern(_) => 1,
+            Self::Attribute(_) => 2,
+        }
+    }
+}
+
+/// The elements `fencing-level`.
+pub(crate) fn all_levels(cib: &Document) -> impl Iterator<Item = ElementId> {
+    let section = edit::section(cib, "fencing-topology").into_iter();
+    section.flat_map(|all| cib.children_named(all, "fencing-level"))
+}
+
+pub(crate) fn selects(cib: &Document, level: ElementId, node: &str) -> bool {
+    Scope::of(cib, level, node).is_some()
+}
+
+pub(crate) fn devices_of(cib: &Document, level: ElementId) -> impl Iterator<Item = &str> {
+    let ids = cib.attr(level, "devices").unwrap_or_default().split(',');
+    ids.map(str::trim).filter(|id| !id.is_empty())
+}
+
 /// The devices of each level for a node, by number: those for its name, or else for the first
 /// pattern that its name matches, or else for the first attribute that it has.
 pub(crate) fn topology<'c>(cib: &'c Document, target: &str) -> Option<BTreeMap<u32, Vec<&'c str>>> {
-    let all = edit::section(cib, "fencing-topology")?;
-    let entries: Vec<ElementId> = cib.children_named(all, "fencing-level").collect();
-    let by_name = |e: &ElementId| cib.attr(*e, "target") == Some(target);
-    let by_pattern = |e: &ElementId| {
-        let pattern = cib.attr(*e, "target-pattern").map(Regex::new);
-        pattern.is_some_and(|pattern| pattern.is_ok_and(|pattern| pattern.is_match(target)))
-    };
-    let by_attribute = |e: &ElementId| {
-        let name = cib.attr(*e, "target-attribute");
-        let has = name.and_then(|name| attributes::permanent(cib, target, name));
-        has.is_some() && has == cib.attr(*e, "target-value")
-    };
-    let mut first = entries.iter().find(|e| by_name(e));
-    first = first.or_else(|| entries.iter().find(|e| by_pattern(e)));
-    first = first.or_else(|| entries.iter().find(|e| by_attribute(e)));
-    let chosen = *first?;
-    let about = ["target", "target-pattern", "target-attribute", "target-value"];
-    let same =
-        |e: &ElementId| about.iter().all(|name| cib.attr(*e, name) == cib.attr(chosen, name));
+    let found =
+        Vec::from_iter(all_levels(cib).filter_map(|it| Some((it, Scope::of(cib, it, target)?))));
+    let chosen = found.iter().map(|(_, scope)| *scope).min_by_key(|scope| scope.precedence())?;
     let mut levels: BTreeMap<u32, Vec<&str>> = BTreeMap::new();
-    for entry in entries.iter().copied().filter(same) {
-        let index = cib.attr(entry, "index").and_then(|text| text.parse().ok());
-        let Some(index @ 1..=9) = index else { continue };
-        let devices = cib.attr(entry, "devices").unwrap_or("").split(',');
-        let devices = devices.map(str::trim).filter(|id| !id.is_empty());
-        levels.entry(index).or_default().extend(devices);
+    for (level, _) in found.into_iter().filter(|(_, scope)| *scope == chosen) {
+        if let Some(index @ 1..=9) = cib.attr(level, "index").and_then(|text| text.parse().ok()) {
+            levels.entry(index).or_default().extend(devices_of(cib, level));
+        }
     }
     Some(levels)
 }

@@ -98,6 +98,8 @@ impl Cluster {
         } else {
             Ids::Unchecked
         };
+        // Rules may choose the parameters of a fence device by this attribute.
+        let devices = if lifetime == Lifetime::Permanent { self.devices_in_use() } else { None };
         let (cib, text) = (&mut self.cib, value.as_deref());
         let has_changed = match lifetime {
             Lifetime::Transient => attributes::set_transient(cib, &node, &name, text),
@@ -108,6 +110,7 @@ impl Cluster {
                 Lifetime::Transient => status::bump(&mut self.cib, "num_updates"),
                 Lifetime::Permanent => self.configuration_changed(news),
             }
+            self.outdate_unfencings(devices);
             self.interrupt(&format!("attribute {name} of {node} changed"), news);
             news.push(What::Attribute { node, name, value });
         }

@@ -5,7 +5,6 @@ use lockstep_engine::time::Timestamp;
 
 use super::*;
 use crate::cluster::fencing::devices::devices;
-use crate::orders::Attempt;
 
 fn cib(topology: &str) -> Document {
     let text = format!(
@@ -268,5 +267,16 @@ fn a_device_does_not_cut_the_power_if_it_only_cuts_the_network_from_one_node() {
     for (rack, cuts_power) in [(7, false), (8, true)] {
         let cib = with_parameter("fence_azure_arm", ("network_fencing", "1"), Some(rack));
         assert_eq!(devices(&cib, Timestamp::utc(0))[1].ends_processes(2), cuts_power);
+    }
+}
+
+#[test]
+fn a_level_finds_its_node_in_any_case_and_with_the_patterns_of_glibc() {
+    let patterns = [r"n\w+", r"\bn1\b", r"\&lt;n\S\&gt;", "n[[:digit:]]", "^n[^2]$", "^.{2}$"];
+    let patterns = patterns.map(|it| format!(r#"target-pattern="{it}""#));
+    for target in patterns.iter().map(String::as_str).chain([r#"target="N1""#]) {
+        let level = format!(r#"<fencing-level id="l" {target} index="1" devices="pdu1,pdu2"/>"#);
+        assert_eq!(tried(&level, "n1", "off"), "pdu1:off pdu2:off", "{target}");
+        assert_eq!(tried(&level, "db3", "off"), tried("", "db3", "off"), "{target}");
     }
 }

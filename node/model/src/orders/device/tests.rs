@@ -25,6 +25,8 @@ fn a_node_may_have_several_plugs() {
     assert_eq!(read("n1:1,2;n2:3", "n1"), said("1,2", "1 2"));
     assert_eq!(read("n1:1,2;n2:3", "N2"), said("3", "3"));
     assert_eq!(read("n1=1:4,2:5 n2:3", "n1"), said("1:4,2:5", "1:4 2:5"));
+    assert_eq!(read(r"n1:my\ vm\;1 n2:3", "n1").0, "my vm;1");
+    assert_eq!(read(r"n1:my\ vm\;1 n2:3", "n2"), said("3", "3"));
     // Pacemaker would take the last one, and leave the node its other supply of power.
     assert_eq!(read("n1:1;n1:2;n1:1", "n1"), said("1,2", "1 2"));
     // A value for all nodes gives way to one for this.

@@ -26,14 +26,19 @@ pub(super) struct Listed {
 }
 
 impl Fence {
-    /// Whether the device can fence a node; asks it if its parameters do not say.
-    pub(super) async fn can_reach(&self, operation: &Operation, target: &str, run: &Run) -> bool {
+    /// Why the device cannot fence a node; asks it if its parameters do not say.
+    pub(super) async fn obstacle(
+        &self,
+        operation: &Operation,
+        target: &str,
+        run: &Run,
+    ) -> Option<&'static str> {
         let device = Device::new(&operation.parameters);
         let ask = match device.reach(target) {
-            Reach::Yes => return true,
-            Reach::No => return false,
+            Reach::Yes => return None,
+            Reach::No => return Some("its parameters exclude it"),
             // The target's announcement decides.
-            Reach::Ask(_) if self.uses_disks(&operation.agent.kind) => return true,
+            Reach::Ask(_) if self.uses_disks(&operation.agent.kind) => return None,
             Reach::Ask(ask) => ask,
         };
         let metadata = self.metadata(&operation.agent).await;
@@ -43,14 +48,14 @@ impl Fence {
             Ask::Either if !has("list") => None,
             Ask::List | Ask::Either => self.is_listed(operation, target, run).await,
         };
-        match (is_listed, ask) {
-            (Some(is_listed), _) => is_listed,
-            // Some agents say that they can list, and cannot.
-            (None, Ask::Either) if has("status") => self.has_status(operation, run).await,
-            (None, Ask::Status) => self.has_status(operation, run).await,
-            (None, Ask::Either) => !has("list"),
-            (None, Ask::List) => false,
-        }
+        // Some agents say that they can list, and cannot.
+        let goes_by_status = ask == Ask::Status || ask == Ask::Either && has("status");
+        let (is_reached, otherwise) = match is_listed {
+            Some(is_listed) => (is_listed, "its list lacks it, and no pcmk_host_list decides"),
+            None if goes_by_status => (self.has_status(operation, run).await, "status fails"),
+            None => (ask == Ask::Either && !has("list"), "list fails"),
+        };
+        (!is_reached).then_some(otherwise)
     }
 
     /// Whether a device's list decides which nodes it serves, and lacks the target. One that never answers may serve it.

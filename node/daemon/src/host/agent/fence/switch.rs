@@ -15,10 +15,6 @@ use crate::host::agent::Run;
 use crate::host::agent::metadata::Metadata;
 use crate::host::agent::ocf::complete_reason;
 
-/// Actions that take no power away, whatever they are called for.
-const HARMLESS: [&str; 7] =
-    ["on", "status", "monitor", "list", "list-status", "metadata", "validate-all"];
-
 /// Is called before a level switches anything. The caller may then drop the fencing.
 type AtRest<'a> = &'a (dyn Fn() + Sync);
 
@@ -49,8 +45,10 @@ impl Fence {
         let device = Device::new(&operation.parameters);
         let mut action = device.last("action").unwrap_or("reboot");
         let target = device.last(TARGET).unwrap_or_default();
-        if !target.is_empty() && !self.can_reach(operation, target, run).await {
-            let reason = format!("the device cannot fence {target}");
+        if !target.is_empty()
+            && let Some(why) = self.obstacle(operation, target, run).await
+        {
+            let reason = format!("the device cannot fence {target}: {why}");
             return Outcome::new(ResultCode::UNKNOWN_ERROR, Status::NoFenceDevice, reason);
         }
         let metadata = self.metadata(&operation.agent).await;
@@ -64,9 +62,8 @@ impl Fence {
             let reason = format!("only {target} itself can do '{action}'");
             return Outcome::not_supported(reason);
         }
-        let takes_power = matches!(action, "off" | "reboot");
-        let of_agent = device.action(action);
-        if takes_power && HARMLESS.contains(&of_agent) {
+        if device.is_defused(action) {
+            let of_agent = device.action(action);
             let reason = format!("pcmk_{action}_action={of_agent} does not fence a node");
             return Outcome::error(reason);
         }
@@ -74,7 +71,7 @@ impl Fence {
             at_rest();
             tokio::task::yield_now().await;
         }
-        if takes_power {
+        if matches!(action, "off" | "reboot") {
             let (base_ms, max_ms) = device.delay_ms(target);
             let delay_ms = base_ms + delay_ms + random_below(max_ms - base_ms);
             tokio::time::sleep(Duration::from_millis(delay_ms)).await;

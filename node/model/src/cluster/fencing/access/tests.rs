@@ -1,5 +1,6 @@
 //! Changes a device that gives nodes their storage, with the real engine.
 
+use crate::cluster::command::{Command, Lifetime};
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::{runs_on, upgraded};
 use crate::orders::{Outcome, ResultCode, Status, fencing_report};
@@ -65,6 +66,16 @@ fn a_busy_node_that_cannot_be_unfenced_holds_up_no_service() {
     assert_eq!(runs_on(&sim, "db"), ["n2"]);
 }
 
+/// The device `by` fences it.
+fn lose_n2(sim: &mut Sim, by: &str) {
+    sim.power_off("n2");
+    sim.services.retain(|(node, _)| node != "n2");
+    sim.pass_time(5_000);
+    let (node, order) = sim.fencing_of("n2").expect("a fencing");
+    let report = fencing_report("off", "n2", by);
+    sim.end_with(&node, &order, Outcome::new(ResultCode::OK, Status::Done, report));
+}
+
 #[test]
 fn no_other_device_gives_back_what_a_disabled_one_has_taken() {
     let spare = r#"<primitive id="spare" class="stonith" type="fence_apc"/></resources>"#;
@@ -73,11 +84,7 @@ fn no_other_device_gives_back_what_a_disabled_one_has_taken() {
     let disabled = enabled.replace(r#"<nvpair id="p""#, role);
     for (by, is_let_in) in [("device", false), ("spare", true)] {
         let mut sim = running(&enabled);
-        sim.power_off("n2");
-        sim.pass_time(5_000);
-        let (node, order) = sim.fencing_of("n2").expect("a fencing");
-        let report = fencing_report("off", "n2", by);
-        sim.end_with(&node, &order, Outcome::new(ResultCode::OK, Status::Done, report));
+        lose_n2(&mut sim, by);
         sim.configure_as(&disabled);
         sim.play_but("");
         sim.boot("n2", 9);
@@ -87,5 +94,34 @@ fn no_other_device_gives_back_what_a_disabled_one_has_taken() {
         sim.configure_as(&enabled);
         sim.play_but("");
         assert_eq!(runs_on(&sim, "db"), ["n2"], "{by}");
+    }
+}
+
+#[test]
+fn the_device_that_has_cut_a_node_off_is_not_asked_whether_it_serves_it() {
+    let mut sim = running(&cib("devices", "/a"));
+    lose_n2(&mut sim, "device");
+    sim.play_but("");
+    sim.boot("n2", 9);
+    for _ in 0..20 {
+        sim.play_failing(|_, it| {
+            it.task == "fence" && it.parameter("pcmk_host_check") != Some("none")
+        });
+        sim.pass_time(100);
+    }
+    assert_eq!(runs_on(&sim, "db"), ["n2"]);
+}
+
+#[test]
+fn an_attribute_that_selects_other_storage_unfences_its_node() {
+    let rule = r#"<rule id="u"><expression id="e" attribute="site" operation="eq" value="b"/></rule><nvpair id="v""#;
+    for (site, unfenced) in [("a", &[][..]), ("b", &["n3"])] {
+        let mut sim = running(&cib("devices", "/b").replace(r#"<nvpair id="v""#, rule));
+        let earlier = sim.leading().cluster().fencings().iter().count();
+        let (node, name, value) = ("n3".into(), "site".into(), Some(site.into()));
+        sim.commit(Command::SetAttribute { node, name, value, lifetime: Lifetime::Permanent });
+        sim.play_but("");
+        let latest = sim.leading().cluster().fencings().iter().skip(earlier);
+        assert_eq!(Vec::from_iter(latest.map(|it| it.target.as_str())), unfenced);
     }
 }

@@ -1,0 +1,40 @@
+//! Makes one mistake at a time in a configuration with two supplies of power and a shared disk.
+
+use lockstep_engine::time::Timestamp;
+
+use crate::policy::admit;
+
+const SOUND: &str = r#"<cib validate-with="pacemaker-4.0" admin_epoch="0" epoch="1" num_updates="0"><configuration>
+  <crm_config/><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes><resources>
+    <primitive id="a" class="stonith" type="fence_apc"><instance_attributes id="i">
+      <nvpair id="i1" name="pcmk_host_map" value="n1:1,2;n2:3"/><nvpair id="i2" name="pcmk_off_action" value="off"/>
+    </instance_attributes></primitive>
+    <primitive id="b" class="stonith" type="fence_apc"/>
+    <primitive id="disk" class="stonith" type="fence_scsi"><meta_attributes id="m">
+      <nvpair id="m1" name="provides" value="unfencing"/></meta_attributes></primitive>
+  </resources><constraints/><fencing-topology>
+    <fencing-level id="l" index="1" target-pattern="n." devices="a,b,disk"/>
+  </fencing-topology></configuration></cib>"#;
+
+fn warnings(cib: &str) -> String {
+    let notes = admit(cib.as_bytes(), Timestamp::utc(0)).expect("it is valid").notes;
+    notes.into_iter().map(|it| it.text).filter(|it| it.starts_with("fenc")).collect()
+}
+
+#[test]
+fn each_mistake_is_reported() {
+    assert_eq!(warnings(SOUND), "");
+    for (sound, wrong, expected) in [
+        ("a,b,disk", "a,b", "'disk' fences no node"),
+        (r#""unfencing""#, r#""nothing""#, "'disk' never gives a node its access back"),
+        (r#""n.""#, r#""n1""#, "'a' fences n2 without 'b'"),
+        (r#""n.""#, r#""*""#, "'l' has no effect"),
+        (r#"pattern="n.""#, r#"attribute="rack" target-value="7""#, "'l' has no effect"),
+        ("1,2", "1, 2", "'a' ignores '2'"),
+        (r#""off""#, r#""reboot""#, "'a' is never off together with 'b'"),
+        (r#""off""#, r#""status""#, "'a' cannot fence with pcmk_off_action=status"),
+    ] {
+        let found = warnings(&SOUND.replace(sound, wrong));
+        assert!(found.contains(expected), "{wrong}: {found}");
+    }
+}
