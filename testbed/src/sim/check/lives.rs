@@ -152,13 +152,17 @@ impl World {
         let said = own.and_then(|own| own.core.policy_without_quorum(self.moment(machine)));
         let is_named =
             |id: &str| said.iter().flat_map(|it| it.split([' ', ',', ':'])).any(|it| it == id);
+        let is_here = |it: &view::Resource| {
+            it.active.iter().any(|on| on.node == state.name)
+                || state.services.keys().any(|service| service.split(':').next() == Some(&it.id))
+        };
         let has_to_stop = |service: &&String| {
             let resource = resources.iter().find(|it| service.split(':').next() == Some(&it.id));
             let is_known = |it: &view::Resource| {
                 it.active.iter().any(|on| on.node == state.name && !on.failed)
             };
             resource.is_some_and(|it| {
-                let is_held = precedes_unmanaged(it, &resources, &state.name) && is_named(&it.id);
+                let is_held = precedes_unmanaged(it, &resources, is_here) && is_named(&it.id);
                 !it.unmanaged
                     && !is_held
                     && (is_known(it) || is_alone && !state.unannounced.contains(*service))
@@ -184,10 +188,13 @@ impl World {
 }
 
 /// Whether a later member of the resource's group is unmanaged, and runs on the node. It would have to stop first.
-fn precedes_unmanaged(resource: &view::Resource, all: &[view::Resource], node: &str) -> bool {
+fn precedes_unmanaged(
+    resource: &view::Resource,
+    all: &[view::Resource],
+    is_here: impl Fn(&view::Resource) -> bool,
+) -> bool {
     let Some((group, place)) = resource.id.split_once('m') else { return false };
-    let mut staying =
-        all.iter().filter(|it| it.unmanaged && it.active.iter().any(|on| on.node == node));
+    let mut staying = all.iter().filter(|it| it.unmanaged && is_here(it));
     staying.any(|it| {
         it.id.split_once('m').is_some_and(|(other, later)| other == group && later > place)
     })
