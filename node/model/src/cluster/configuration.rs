@@ -7,6 +7,7 @@ use lockstep_engine::{patch, places};
 
 use super::command::{Command, Epoch};
 use super::event::What;
+use super::fencing::topology::Selector;
 use super::levels::feature::Feature;
 use super::nodes::renaming::LeftRunning;
 use super::plans::policy::Reached;
@@ -35,7 +36,7 @@ impl Cluster {
             return Err(Refusal::NotACib(message));
         };
         let (has_watchdogs, before) = (self.has_noted_watchdogs(), self.state_for_undo());
-        let devices = self.devices_in_use();
+        let (devices, selectors) = (self.devices_in_use(), self.selectors());
         let root = self.cib.root();
         if let Some(old) = self.cib.child(root, "configuration") {
             self.cib.remove(old);
@@ -50,7 +51,7 @@ impl Cluster {
         let admin = status::number(&given, "admin_epoch").max(self.epoch().admin);
         self.cib.set_attr(root, "admin_epoch", &admin.to_string());
         self.undo_if_unsafe(before)?;
-        self.adopt_configuration(has_watchdogs, news);
+        self.adopt_configuration(has_watchdogs, selectors, news);
         self.outdate_unfencings(devices);
         Ok(())
     }
@@ -69,10 +70,10 @@ impl Cluster {
             ));
         }
         let (has_watchdogs, before) = (self.has_noted_watchdogs(), self.state_for_undo());
-        let devices = self.devices_in_use();
+        let (devices, selectors) = (self.devices_in_use(), self.selectors());
         patch::apply(&mut self.cib, &diff).map_err(|error| Refusal::NotACib(error.to_string()))?;
         self.undo_if_unsafe(before)?;
-        self.adopt_configuration(has_watchdogs, news);
+        self.adopt_configuration(has_watchdogs, selectors, news);
         self.outdate_unfencings(devices);
         Ok(())
     }
@@ -124,8 +125,14 @@ impl Cluster {
         if expected == present { Ok(()) } else { Err(Refusal::OtherEpoch { expected, present }) }
     }
 
-    /// Brings nodes and status in line with a new configuration. `has_watchdogs` is about the previous one.
-    fn adopt_configuration(&mut self, has_watchdogs: bool, news: &mut Vec<What>) {
+    /// Brings nodes and status in line with a new configuration. `has_watchdogs` and `selectors` are about the previous one.
+    fn adopt_configuration(
+        &mut self,
+        has_watchdogs: bool,
+        mut selectors: Vec<Selector>,
+        news: &mut Vec<What>,
+    ) {
+        selectors.retain(|it| it.has_lost_its_node(&self.cib));
         self.configured = true;
         if has_watchdogs {
             self.keep_watchdogs();
@@ -146,6 +153,8 @@ impl Cluster {
                 record.id = id;
             }
         }
+        // Without its levels, one of two supplies would count as the fencing of a node that stays.
+        selectors.iter().for_each(|it| it.restore(&mut self.cib));
         if Feature::ForgetsUnlistedNodes.is_in(self.versions.level()) {
             status::forget_unlisted(&mut self.cib);
         }

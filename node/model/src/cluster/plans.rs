@@ -14,6 +14,7 @@ mod planning;
 pub mod policy;
 #[doc(hidden)]
 pub mod prospects;
+mod restarted_primaries;
 pub(super) mod results;
 pub mod running;
 pub mod transition;

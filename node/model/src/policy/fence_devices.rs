@@ -66,7 +66,8 @@ impl Setup<'_> {
     }
 
     fn never_on(&self, device: &Configured) -> Option<String> {
-        (device.only_takes_access() && !(device.unfences && self.has_unfencing))
+        let is_undone = device.unfences && self.has_unfencing;
+        (device.only_takes_access() && !device.only_listens() && !is_undone)
             .then(|| "never gives a node its access back: set its option provides=unfencing".into())
     }
 
@@ -83,23 +84,24 @@ impl Setup<'_> {
 
     /// A device that a level combines with another one of its kind only switches one of a machine's supplies or paths.
     fn leaves_a_supply(&self, device: &Configured) -> Option<String> {
-        let is_partner = |id: &&str| {
-            *id != device.id
-                && self.devices.iter().any(|it| it.id == *id && it.agent == device.agent)
+        let of_its_kind = |id: &str| {
+            self.devices
+                .iter()
+                .find(|it| it.id == id && it.id != device.id && it.agent == device.agent)
         };
         let shared =
             all_levels(self.cib).filter(|it| devices_of(self.cib, *it).any(|id| id == device.id));
-        let partner = shared.flat_map(|level| devices_of(self.cib, level)).find(is_partner)?;
+        let partner = shared.flat_map(|level| devices_of(self.cib, level)).find_map(of_its_kind)?;
+        let other = &partner.id;
         if device.settings().any(|it| it.action("off") == "reboot") {
             return Some(format!(
-                "is never off together with '{partner}': remove pcmk_off_action=reboot"
+                "is never off together with '{other}': remove pcmk_off_action=reboot"
             ));
         }
+        let mut without_levels = self.nodes.iter().filter(|(_, used)| used.is_none());
         let (node, _) =
-            self.nodes.iter().find(|(node, used)| used.is_none() && device.can_fence(node))?;
-        Some(format!(
-            "fences {node} without '{partner}', so it may run on: give {node} a fencing level"
-        ))
+            without_levels.find(|(it, _)| device.can_fence(it) && partner.can_fence(it))?;
+        Some(format!("may fence {node} without '{other}': give {node} a fencing level"))
     }
 }
 

@@ -81,8 +81,12 @@ impl Configured {
 
     /// Whether its action `status` is about the power of a machine.
     pub(crate) fn is_power_switch(&self) -> bool {
-        let only_listens = self.agent.kind == "fence_kdump" || self.is_heuristic();
-        !only_listens && !self.unfences && !self.uses_disks()
+        !self.only_listens() && !self.unfences && !self.uses_disks()
+    }
+
+    /// Whether it switches nothing.
+    pub(crate) fn only_listens(&self) -> bool {
+        self.agent.kind == "fence_kdump" || self.is_heuristic()
     }
 
     /// Whether it only decides if the other devices of its level are tried.

@@ -1,11 +1,11 @@
 //! Reads the section `fencing-topology`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::parse::{Document, ElementId};
 use regex::bytes::RegexBuilder;
 
-use crate::cluster::attributes;
+use crate::cluster::{Cluster, attributes, status};
 use crate::edit;
 
 /// The nodes that a level is for.
@@ -70,4 +70,74 @@ pub(crate) fn topology<'c>(cib: &'c Document, target: &str) -> Option<BTreeMap<u
         }
     }
     Some(levels)
+}
+
+/// A permanent attribute by which a level selects a node.
+pub(in crate::cluster) struct Selector {
+    node: String,
+    name: String,
+    value: String,
+}
+
+impl Cluster {
+    /// The attributes on which the fencing of a node may yet depend.
+    pub(in crate::cluster) fn selectors(&self) -> Vec<Selector> {
+        let cib = &self.cib;
+        // A remote node that answers may be deleted together with its connection.
+        let may_need_fencing = |node: &&String| {
+            self.has_to_stay(node) && !self.is_remote(node) || self.is_lost_with_services(node)
+        };
+        let mut found = Vec::new();
+        for name in
+            BTreeSet::from_iter(all_levels(cib).filter_map(|it| cib.attr(it, "target-attribute")))
+        {
+            found.extend(self.lives.keys().filter(may_need_fencing).filter_map(|node| {
+                let value = attributes::permanent(cib, node, name)?.into();
+                Some(Selector { node: node.clone(), name: name.into(), value })
+            }));
+        }
+        found
+    }
+}
+
+impl Selector {
+    pub(in crate::cluster) fn has_lost_its_node(&self, cib: &Document) -> bool {
+        status::listed(cib, &self.node).is_none()
+    }
+
+    pub(in crate::cluster) fn restore(&self, cib: &mut Document) {
+        attributes::set_permanent(cib, &self.node, &self.name, Some(&self.value));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::topology;
+    use crate::controller::testing::Sim;
+
+    fn cib(nodes: &str) -> String {
+        format!(
+            r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes>{nodes}</nodes><resources>
+            <primitive id="a" class="stonith" type="fence_x"/><primitive id="db" class="ocf" provider="p" type="Dummy"/>
+            </resources><constraints><rsc_location id="c" rsc="db" node="n3" score="9"/></constraints><fencing-topology>
+            <fencing-level id="l" index="1" target-attribute="supplies" target-value="2" devices="a,missing"/>
+            </fencing-topology></configuration></cib>"#
+        )
+    }
+
+    #[test]
+    fn a_lost_node_keeps_its_levels_unless_its_attribute_itself_is_deleted() {
+        for (nodes, is_kept) in [("", true), (r#"<node id="3" uname="n3"/>"#, false)] {
+            let mut sim = Sim::machines(3);
+            sim.configure_as(&cib(r#"<node id="3" uname="n3"><instance_attributes id="i">
+                <nvpair id="s" name="supplies" value="2"/></instance_attributes></node>"#));
+            sim.run(3_000);
+            sim.crash(2);
+            sim.run(9_000);
+            sim.configure_as(&cib(nodes));
+            sim.run(3_000);
+            assert_eq!(topology(sim.leading().cluster().cib(), "n3").is_some(), is_kept);
+            assert_eq!(sim.fenced.is_empty(), is_kept);
+        }
+    }
 }

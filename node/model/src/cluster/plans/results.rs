@@ -136,7 +136,7 @@ impl Cluster {
         if then != Then::Recover {
             self.plan_after(action);
             self.advance(news);
-            if self.would_start_unprobed(action) {
+            if self.would_start_unprobed(action) || self.would_stay_unpromoted(action) {
                 self.interrupt(&reason, news);
             }
         } else if self.gives_up_fencing(action) {

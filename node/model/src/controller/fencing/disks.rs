@@ -46,12 +46,45 @@ impl Controller {
     /// controller would count this node as fenced, and both would continue.
     ///
     /// A node announces only after its arrival was committed. So a controller that stored the announcement knows
-    /// about the arrival.
+    /// about the arrival. The announcement is the controller's, and outlasts a restart of the executor.
     pub(in crate::controller) fn check_own_announcement(&self, own: &str) -> Result<(), String> {
-        let is_current = self.has_joined(own) && self.cluster.disk_announcement(own).is_some();
+        let known = self.peers.get(own).zip(self.cluster.life(own));
+        let is_same_tenure = known.is_some_and(|(peer, life)| life.is_open_for(&peer.tenant()));
+        let is_current = (is_same_tenure || self.has_joined(own))
+            && self.cluster.disk_announcement(own).is_some();
         if is_current || configured_for(&self.cluster, own).is_none() {
             return Ok(());
         }
         Err(format!("{own} has not announced since its start whether it watches the shared disks"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::controller::testing::Sim;
+
+    #[test]
+    fn an_announcement_outlasts_its_executor_but_no_boot() {
+        for boots in [false, true] {
+            let mut sim = Sim::machines(3);
+            sim.configure_as(
+                r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes/><resources>
+                <primitive id="sbd" class="stonith" type="fence_sbd"/></resources><constraints/></configuration></cib>"#,
+            );
+            sim.run(3_000);
+            sim.set_attribute(0, Announcement::ATTRIBUTE, r#""idle""#);
+            sim.cut_power(&[1, 2]);
+            if boots {
+                sim.cut_power(&[0]);
+                sim.boot_machine(0);
+            } else {
+                sim.kill_executor(0);
+                sim.run_executor(0);
+            }
+            sim.run(200);
+            assert!(!sim.controller(0).has_joined("n1"));
+            assert_eq!(sim.controller(0).check_own_announcement("n1").is_err(), boots);
+        }
     }
 }

@@ -27,7 +27,7 @@ fn each_mistake_is_reported() {
     for (sound, wrong, expected) in [
         ("a,b,disk", "a,b", "'disk' fences no node"),
         (r#""unfencing""#, r#""nothing""#, "'disk' never gives a node its access back"),
-        (r#""n.""#, r#""n1""#, "'a' fences n2 without 'b'"),
+        (r#""n.""#, r#""n1""#, "'a' may fence n2 without 'b'"),
         (r#""n.""#, r#""*""#, "'l' has no effect"),
         (r#"pattern="n.""#, r#"attribute="rack" target-value="7""#, "'l' has no effect"),
         ("1,2", "1, 2", "'a' ignores '2'"),

@@ -68,6 +68,8 @@ fn a_busy_node_that_cannot_be_unfenced_holds_up_no_service() {
 
 /// The device `by` fences it.
 fn lose_n2(sim: &mut Sim, by: &str) {
+    sim.name_tenure("n2");
+    sim.play_but("");
     sim.power_off("n2");
     sim.services.retain(|(node, _)| node != "n2");
     sim.pass_time(5_000);

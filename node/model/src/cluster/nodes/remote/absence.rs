@@ -11,6 +11,7 @@ use lockstep_engine::graph::GraphAction;
 
 use super::Connection;
 use crate::cluster::attributes::{self, SHUTDOWN};
+use crate::cluster::command::{Cleanup, CleanupOperation};
 use crate::cluster::event::What;
 use crate::cluster::life::{Life, Phase};
 use crate::cluster::plans::action::resource;
@@ -109,6 +110,16 @@ impl Cluster {
             && settings.any(|pair| cib.attr(pair, "name") == Some("reconnect_interval"))
     }
 
+    /// A member that could not connect to a node which is off is not to blame, and may try again after its return.
+    fn forgive_starts(&mut self, node: &str, news: &mut Vec<What>) {
+        if self.connection(node).is_none() && !self.may_await_reconnect(node) {
+            let operation = Some(CleanupOperation { task: "start".into(), interval_ms: 0 });
+            let what = Cleanup { resource: Some(node.into()), operation, ..Cleanup::default() };
+            // It is only refused if nothing is left of the connection.
+            let _ = self.cleanup(&what, news);
+        }
+    }
+
     /// Takes a remote node that is off out of the plans, as soon as its connection needs no recovery.
     pub(in crate::cluster) fn leave_out_if_off(&mut self, node: &str, news: &mut Vec<What>) {
         if !self.is_off(node) {
@@ -123,6 +134,7 @@ impl Cluster {
             // Nothing has failed, and no monitor would find out before its interval is over.
             status::forget_resource(&mut self.cib, host, node);
         }
+        self.forgive_starts(node, news);
         self.allow_connection(node);
         let is_awaited = self.transition.as_ref().is_some_and(|plan| {
             plan.graph.synapses.iter().any(|synapse| self.connects_in_vain(&synapse.action))
@@ -130,5 +142,34 @@ impl Cluster {
         if connection.is_some() || is_awaited {
             self.interrupt(&format!("{node} is off"), news);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::controller::testing::Sim;
+
+    #[test]
+    fn a_remote_node_that_was_lost_with_its_host_returns_without_a_cleanup() {
+        let mut sim = Sim::machines(3);
+        sim.configure_as(
+            r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes/><resources>
+            <primitive id="power" class="stonith" type="fence_x"/>
+            <primitive id="n4" class="ocf" provider="pacemaker" type="remote"/>
+            <primitive id="db" class="ocf" provider="p" type="Dummy"/></resources><constraints>
+            <rsc_location id="a" rsc="n4" node="n3" score="9"/><rsc_location id="b" rsc="n4" node="n2" score="-INFINITY"/>
+            <rsc_location id="c" rsc="db" node="n4" score="9"/></constraints></configuration></cib>"#,
+        );
+        let is_home = |sim: &Sim| sim.services.contains(&("n4".into(), "db".into()));
+        sim.run(3_000);
+        sim.add_worker();
+        sim.run(5_000);
+        assert!(is_home(&sim));
+        sim.cut_power(&[2, 3]);
+        sim.run(40_000);
+        assert!(sim.fenced.contains(&"n4".into()));
+        sim.run_executor(3);
+        sim.run(5_000);
+        assert!(is_home(&sim));
     }
 }

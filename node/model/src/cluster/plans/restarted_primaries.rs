@@ -1,0 +1,68 @@
+//! Finds plans that restart a primary, and lack its promotion.
+//!
+//! If an ordering or an unfencing causes the restart, the engine takes the instance to be promoted afterwards, as Pacemaker
+//! does. Its monitor would then fail, and so would the services that need it. A new plan after the demotion promotes it.
+
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::GraphAction;
+
+use super::action::{is_on, resource};
+use crate::cluster::Cluster;
+
+impl Cluster {
+    /// Whether the plan restarts the instance that this action has demoted, and promotes none.
+    pub(super) fn would_stay_unpromoted(&self, action: &GraphAction) -> bool {
+        let (Some(plan), Some(node)) = (&self.transition, &action.node) else { return false };
+        let open = |task| {
+            let all = plan.open_actions().map(|(_, it)| it);
+            all.filter(move |it| it.to_task() == task && resource(it) == resource(action))
+        };
+        self.has_lives()
+            && action.to_task() == Task::Demote
+            && open(Task::Start).any(|start| is_on(start, &node.name))
+            && open(Task::Promote).next().is_none()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::controller::testing::Sim;
+
+    /// The primary of `p` needs `base` and the storage, and `db` needs the primary.
+    fn cib(disks: u8, version: u8) -> String {
+        format!(
+            r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes/><resources>
+            <primitive id="disk" class="stonith" type="fence_scsi">
+              <meta_attributes id="a"><nvpair id="a1" name="provides" value="unfencing"/></meta_attributes>
+              <instance_attributes id="b"><nvpair id="b1" name="devices" value="{disks}"/></instance_attributes></primitive>
+            <primitive id="base" class="ocf" provider="p" type="Dummy">
+              <instance_attributes id="c"><nvpair id="c1" name="version" value="{version}"/></instance_attributes></primitive>
+            <clone id="all"><meta_attributes id="d"><nvpair id="d1" name="promotable" value="true"/></meta_attributes>
+              <primitive id="p" class="ocf" provider="p" type="Dummy">
+              <operations><op id="e" name="monitor" interval="3s" role="Promoted"/></operations></primitive></clone>
+            <primitive id="db" class="ocf" provider="p" type="Dummy"/></resources><constraints>
+            <rsc_order id="f" first="base" then="all"/>
+            <rsc_order id="g" first="all" first-action="promote" then="db" then-action="start"/>
+            <rsc_colocation id="h" rsc="db" with-rsc="all" with-rsc-role="Promoted" score="INFINITY"/>
+            </constraints></configuration></cib>"#
+        )
+    }
+
+    #[test]
+    fn a_primary_that_restarts_for_something_else_is_promoted_before_its_users_start() {
+        for changed in [cib(2, 1), cib(1, 2)] {
+            let mut sim = Sim::machines(3);
+            sim.configure_as(&cib(1, 1));
+            sim.run(3_000);
+            sim.set_attribute(0, "master-p", "10");
+            sim.run(3_000);
+            sim.forget_operations();
+            sim.configure_as(&changed);
+            sim.run(9_000);
+            let expected = ["demote p", "stop p", "start p", "promote p", "start db"];
+            let mut operations = sim.operations(0);
+            operations.retain(|it| expected.contains(&it.as_str()));
+            assert_eq!(operations, expected);
+        }
+    }
+}
