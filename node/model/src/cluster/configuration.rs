@@ -153,8 +153,7 @@ impl Cluster {
                 record.id = id;
             }
         }
-        // Without its levels, one of two supplies would count as the fencing of a node that stays.
-        selectors.iter().for_each(|it| it.restore(&mut self.cib));
+        self.restore_selectors(&selectors);
         if Feature::ForgetsUnlistedNodes.is_in(self.versions.level()) {
             status::forget_unlisted(&mut self.cib);
         }

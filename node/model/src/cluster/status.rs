@@ -26,6 +26,8 @@ pub use configured::{spelled, spelled_among};
 pub(super) use digests::{Digests, restart_parameters};
 #[doc(hidden)]
 pub use history::failed_stops;
+#[doc(hidden)]
+pub use history::suspects;
 pub(super) use history::{
     Entry, agent_of, entries, failed_at, final_failure, histories, history_or_trace, is_role_known,
     is_trace, last_change_failed, leave_trace, remove_entries, renew_failure, role_in, suspect,
@@ -35,9 +37,9 @@ pub use node::has_left_in_order;
 #[doc(hidden)]
 pub use node::{Offline, has_connection, unlist};
 pub(super) use node::{
-    connection_begins, connection_ends, forget_node, forget_node_but, forget_unlisted, is_member,
-    is_remote_state, mark_deletion, mark_departure, member_is_remote, remote_is_fenced,
-    show_as_remote, states, with_deleted_connection,
+    connection_begins, connection_ends, end_membership, forget_node, forget_node_but,
+    forget_unlisted, is_member, is_remote_state, mark_deletion, mark_departure, member_is_remote,
+    remote_is_fenced, show_as_remote, states, with_deleted_connection,
 };
 pub use node::{
     find_state, has_history, is_expected, is_missing, member_since, members, node_is_expected_down,

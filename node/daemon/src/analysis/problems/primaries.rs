@@ -6,6 +6,7 @@ use lockstep_engine::Severity;
 use lockstep_engine::config::{Role, Variant};
 use lockstep_engine::id::ResourceId;
 use lockstep_model::cluster::view::left_behind::{LeftBehind, assumed_primaries};
+use lockstep_model::cluster::{base_name, status};
 
 use super::{Overview, Past, Problem, Seen, down, stalled};
 
@@ -48,12 +49,20 @@ fn vacancy(seen: &Seen<'_>, id: ResourceId) -> Option<Vacancy> {
     }
     let promoted = parts.iter().find(|id| down::role_then(seen, **id) == Role::Promoted);
     let successor = promoted.and_then(|id| seen.decided.transition.draft.resource[*id].node);
+    let primitives =
+        BTreeSet::from_iter(parts.iter().map(|id| state.resources[*id].config_id.clone()));
+    let is_starting = if parts.iter().any(|id| down::is_unprobed(seen, *id)) {
+        // If a replica is ready, the service is down during a probe, unless that may find the primary.
+        promoted.is_none_or(|id| state.resource_states[*id].active_on.is_empty())
+            || status::suspects(seen.cib).any(|name| primitives.contains(base_name(name)))
+    } else {
+        down::is_starting(seen, id)
+    };
     Some(Vacancy {
         clone: clone.config_id.clone(),
-        primitives: parts.iter().map(|id| state.resources[*id].config_id.clone()).collect(),
+        primitives,
         successor: successor.map(|node| state.nodes[node].name.clone()),
-        is_starting: down::is_starting(seen, id)
-            || parts.iter().any(|id| down::is_unprobed(seen, *id)),
+        is_starting,
     })
 }
 

@@ -11,7 +11,7 @@ use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Target;
 use crate::cluster::nodes::lives::NotFenced;
 use crate::cluster::plans::action::{expected_code, meta, parameter};
-use crate::cluster::{Cluster, attributes};
+use crate::cluster::{Cluster, attributes, status};
 use crate::orders::{OrderKey, Outcome};
 
 impl Cluster {
@@ -116,6 +116,9 @@ impl Cluster {
             self.interrupt(&format!("{node} was fenced during an action of an earlier plan"), news);
         }
         self.policy.record_fencing(&mut self.cib, node, operation);
+        if goes && self.has_lives() && !self.is_remote(node) {
+            status::end_membership(&mut self.cib, node);
+        }
         if goes {
             attributes::take_back(&mut self.cib, node, false);
             self.forget_arrivals(node);

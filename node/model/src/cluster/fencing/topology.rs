@@ -80,33 +80,40 @@ pub(in crate::cluster) struct Selector {
 }
 
 impl Cluster {
-    /// The attributes on which the fencing of a node may yet depend.
+    /// The attributes on which the fencing of nodes depends.
     pub(in crate::cluster) fn selectors(&self) -> Vec<Selector> {
         let cib = &self.cib;
-        // A remote node that answers may be deleted together with its connection.
-        let may_need_fencing = |node: &&String| {
-            self.has_to_stay(node) && !self.is_remote(node) || self.is_lost_with_services(node)
-        };
         let mut found = Vec::new();
         for name in
             BTreeSet::from_iter(all_levels(cib).filter_map(|it| cib.attr(it, "target-attribute")))
         {
-            found.extend(self.lives.keys().filter(may_need_fencing).filter_map(|node| {
+            found.extend(self.lives.keys().filter_map(|node| {
                 let value = attributes::permanent(cib, node, name)?.into();
                 Some(Selector { node: node.clone(), name: name.into(), value })
             }));
         }
         found
     }
+
+    /// Gives these attributes back to the nodes that stay although a new configuration lacks them. Without its levels, one
+    /// of a node's two supplies would count as its fencing.
+    pub(in crate::cluster) fn restore_selectors(&mut self, selectors: &[Selector]) {
+        for Selector { node, name, value } in selectors {
+            let stays = if self.is_remote(node) {
+                !self.is_connection_deleted(node) || self.is_lost_with_services(node)
+            } else {
+                status::listed(&self.cib, node).is_some()
+            };
+            if stays {
+                attributes::set_permanent(&mut self.cib, node, name, Some(value));
+            }
+        }
+    }
 }
 
 impl Selector {
     pub(in crate::cluster) fn has_lost_its_node(&self, cib: &Document) -> bool {
         status::listed(cib, &self.node).is_none()
-    }
-
-    pub(in crate::cluster) fn restore(&self, cib: &mut Document) {
-        attributes::set_permanent(cib, &self.node, &self.name, Some(&self.value));
     }
 }
 

@@ -198,6 +198,7 @@ impl Cluster {
         }
         if is_new_tenure || !was_up {
             self.show_arrival(&node, is_new_tenure);
+            self.forgive_starts(&node, news);
         }
         // A remote node without a connection is not part of any plan. The next one may connect to it.
         if !self.is_remote(&node) || is_new_process && self.connection(&node).is_some() {

@@ -256,6 +256,7 @@ impl Cluster {
             // Before anything is started there, the next plan probes the node.
             self.interrupt(&format!("the connection to {node} is a new one"), news);
         } else if action.to_task() == Task::Stop {
+            self.forgive_starts(&node, news);
             self.leave_out_if_off(&node, news);
         }
         Ok(())

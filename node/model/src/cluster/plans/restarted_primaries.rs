@@ -6,21 +6,25 @@
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
 
-use super::action::{is_on, resource};
+use super::action::{expected_code, is_on, resource};
 use crate::cluster::Cluster;
+use crate::orders::ResultCode;
 
 impl Cluster {
-    /// Whether the plan restarts the instance that this action has demoted, and promotes none.
+    /// Whether the plan restarts the instance that this action has demoted, and takes it for a primary afterwards.
     pub(super) fn would_stay_unpromoted(&self, action: &GraphAction) -> bool {
         let (Some(plan), Some(node)) = (&self.transition, &action.node) else { return false };
         let open = |task| {
             let all = plan.open_actions().map(|(_, it)| it);
             all.filter(move |it| it.to_task() == task && resource(it) == resource(action))
         };
+        let here = |task| open(task).filter(|it| is_on(it, &node.name));
+        let expects_primary = |it| expected_code(it) == ResultCode::RUNNING_PROMOTED.0;
         self.has_lives()
             && action.to_task() == Task::Demote
-            && open(Task::Start).any(|start| is_on(start, &node.name))
-            && open(Task::Promote).next().is_none()
+            && here(Task::Start).next().is_some()
+            && here(Task::Promote).next().is_none()
+            && (here(Task::Monitor).any(expects_primary) || open(Task::Promote).next().is_none())
     }
 }
 
@@ -64,5 +68,21 @@ mod tests {
             operations.retain(|it| expected.contains(&it.as_str()));
             assert_eq!(operations, expected);
         }
+    }
+
+    #[test]
+    fn the_promotion_of_a_second_primary_does_not_count_for_the_first() {
+        let mut sim = Sim::machines(3);
+        sim.configure_as(&cib(1, 1));
+        sim.run(3_000);
+        sim.set_attribute(0, "master-p", "10");
+        sim.set_attribute(1, "master-p", "5");
+        sim.run(3_000);
+        sim.forget_operations();
+        let two = r#"<nvpair id="d2" name="promoted-max" value="2"/><nvpair id="d1""#;
+        sim.configure_as(&cib(1, 2).replace(r#"<nvpair id="d1""#, two));
+        sim.run(9_000);
+        let count = |call: &str| sim.operations(0).iter().filter(|it| *it == call).count();
+        assert_eq!([count("start p"), count("promote p")], [1, 1]);
     }
 }

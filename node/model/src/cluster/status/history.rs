@@ -112,6 +112,12 @@ pub(in crate::cluster) fn is_trace(cib: &Document, history: ElementId) -> bool {
     cib.children(history).next().is_none()
 }
 
+/// The resources that may be running on some node, and have not been probed there.
+pub fn suspects(cib: &Document) -> impl Iterator<Item = &str> {
+    let all = super::states(cib).flat_map(|(_, state)| histories(cib, state));
+    all.filter(|(_, history)| is_trace(cib, *history)).map(|(name, _)| name)
+}
+
 pub(in crate::cluster) fn history_or_trace(
     cib: &Document,
     node: &str,

@@ -182,6 +182,15 @@ pub fn node_left(cib: &mut Document, id: &str, name: &str, clean: bool) {
     }
 }
 
+/// Shows that a fenced node is no member. The engine says so in words, which [`is_member`] cannot read without changing
+/// the plans of released levels.
+pub(in crate::cluster) fn end_membership(cib: &mut Document, name: &str) {
+    if let Some(state) = find_state(cib, name) {
+        cib.set_attr(state, "in_ccm", "0");
+        cib.set_attr(state, "crmd", "0");
+    }
+}
+
 /// Marks a node as gone, but keeps its history: some resources may still be running.
 pub fn node_is_gone(cib: &mut Document, id: &str, name: &str, clean: bool) {
     let state = node_state(cib, id, name);

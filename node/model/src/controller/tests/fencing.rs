@@ -1,7 +1,7 @@
 //! Fencing when the controller that ordered it or the node that carries it out is lost, and unfencing.
 
 use super::*;
-use crate::controller::testing::loops::runs_on;
+use crate::controller::testing::loops::{runs_on, upgraded};
 use crate::orders::Operation;
 use crate::policy::Engine;
 
@@ -345,4 +345,15 @@ fn an_older_executor_is_only_unfenced_after_a_confirmation() {
         assert_eq!(sim.leading().cluster().nodes()["n3"].online, is_confirmed);
         sim.propose(Command::ConfirmFenced { node: "n3".into() });
     }
+}
+
+#[test]
+fn a_fenced_node_is_no_member() {
+    let mut sim = upgraded(CIB);
+    sim.play_but("");
+    sim.power_off("n2");
+    sim.play_but("");
+    assert_eq!(sim.fenced, ["n2"]);
+    let members = crate::cluster::status::members(sim.leading().cluster().cib());
+    assert_eq!(Vec::from_iter(members), ["n1", "n3"]);
 }

@@ -7,7 +7,9 @@
 //! The same holds for a node that is leaving. Its worker only ends once it finds its connection stopped.
 
 use lockstep_engine::action::Task;
+use lockstep_engine::config::resolve;
 use lockstep_engine::graph::GraphAction;
+use lockstep_engine::time::Timestamp;
 
 use super::Connection;
 use crate::cluster::attributes::{self, SHUTDOWN};
@@ -15,9 +17,8 @@ use crate::cluster::command::{Cleanup, CleanupOperation};
 use crate::cluster::event::What;
 use crate::cluster::life::{Life, Phase};
 use crate::cluster::plans::action::resource;
-use crate::cluster::plans::policy::Reached;
+use crate::cluster::plans::policy::{Reached, guarded};
 use crate::cluster::{Cluster, status};
-use crate::edit;
 
 /// The transient attribute with the process of a worker whose connection was stopped for its shutdown. The leader removes
 /// it if that worker stays.
@@ -103,16 +104,24 @@ impl Cluster {
         let histories =
             status::states(cib).filter_map(|(host, _)| status::resource_history(cib, host, node));
         let mut entries = histories.flat_map(|history| status::entries(cib, history));
-        // A connection may have it from a template, or by reference.
-        let mut settings =
-            edit::section(cib, "resources").into_iter().flat_map(|all| cib.descendants(all));
-        entries.any(|entry| entry.has_failed())
-            && settings.any(|pair| cib.attr(pair, "name") == Some("reconnect_interval"))
+        entries.any(|entry| entry.has_failed()) && self.has_reconnect_interval(node)
     }
 
-    /// A member that could not connect to a node which is off is not to blame, and may try again after its return.
-    fn forgive_starts(&mut self, node: &str, news: &mut Vec<What>) {
-        if self.connection(node).is_none() && !self.may_await_reconnect(node) {
+    /// A connection may have it from a template, or by reference.
+    fn has_reconnect_interval(&self, node: &str) -> bool {
+        let resolved = guarded(|| resolve(&self.cib, Timestamp::utc(self.clock)).ok()).flatten();
+        resolved.is_some_and(|(_, roster)| {
+            roster.resources.iter().any(|it| it.id == node && it.meta.reconnect_interval_ms > 0)
+        })
+    }
+
+    /// Lets members connect again that have waited in vain for a worker, once that is known to be off or back.
+    pub(in crate::cluster) fn forgive_starts(&mut self, node: &str, news: &mut Vec<What>) {
+        if self.derived.remote_nodes.get(node) == Some(&Reached::Remote)
+            && (self.is_off(node) || self.running_process(node).is_some())
+            && self.connection(node).is_none()
+            && !self.may_await_reconnect(node)
+        {
             let operation = Some(CleanupOperation { task: "start".into(), interval_ms: 0 });
             let what = Cleanup { resource: Some(node.into()), operation, ..Cleanup::default() };
             // It is only refused if nothing is left of the connection.
@@ -134,7 +143,6 @@ impl Cluster {
             // Nothing has failed, and no monitor would find out before its interval is over.
             status::forget_resource(&mut self.cib, host, node);
         }
-        self.forgive_starts(node, news);
         self.allow_connection(node);
         let is_awaited = self.transition.as_ref().is_some_and(|plan| {
             plan.graph.synapses.iter().any(|synapse| self.connects_in_vain(&synapse.action))
@@ -149,27 +157,45 @@ impl Cluster {
 mod tests {
     use crate::controller::testing::Sim;
 
-    #[test]
-    fn a_remote_node_that_was_lost_with_its_host_returns_without_a_cleanup() {
+    /// Only n1 and n3 may connect to n4, which `db` prefers.
+    fn configured() -> Sim {
         let mut sim = Sim::machines(3);
         sim.configure_as(
             r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes/><resources>
+            <template id="unused" class="ocf" provider="pacemaker" type="remote"><instance_attributes id="i">
+              <nvpair id="r" name="reconnect_interval" value="1h"/></instance_attributes></template>
             <primitive id="power" class="stonith" type="fence_x"/>
             <primitive id="n4" class="ocf" provider="pacemaker" type="remote"/>
             <primitive id="db" class="ocf" provider="p" type="Dummy"/></resources><constraints>
             <rsc_location id="a" rsc="n4" node="n3" score="9"/><rsc_location id="b" rsc="n4" node="n2" score="-INFINITY"/>
             <rsc_location id="c" rsc="db" node="n4" score="9"/></constraints></configuration></cib>"#,
         );
-        let is_home = |sim: &Sim| sim.services.contains(&("n4".into(), "db".into()));
         sim.run(3_000);
-        sim.add_worker();
+        sim
+    }
+
+    fn gets_its_service(sim: &mut Sim) -> bool {
         sim.run(5_000);
-        assert!(is_home(&sim));
+        sim.services.contains(&("n4".into(), "db".into()))
+    }
+
+    #[test]
+    fn a_remote_node_that_was_lost_with_its_host_returns_without_a_cleanup() {
+        let mut sim = configured();
+        sim.add_worker();
+        assert!(gets_its_service(&mut sim));
         sim.cut_power(&[2, 3]);
         sim.run(40_000);
         assert!(sim.fenced.contains(&"n4".into()));
         sim.run_executor(3);
-        sim.run(5_000);
-        assert!(is_home(&sim));
+        assert!(gets_its_service(&mut sim));
+    }
+
+    #[test]
+    fn a_worker_may_first_join_after_all_members_have_given_up() {
+        let mut sim = configured();
+        sim.run(60_000);
+        sim.add_worker();
+        assert!(gets_its_service(&mut sim));
     }
 }
