@@ -56,8 +56,9 @@ impl Identity {
             .and_then(|line| line.strip_prefix(FIRST_WORDS))
             .and_then(|format| format.trim().parse::<u32>().ok())
             .ok_or_else(|| damaged(0, "the first line does not name a format"))?;
-        // Only the first line keeps its meaning over all formats.
-        if format == 0 || format > FOLDER_FORMAT {
+        // Only the first line keeps its meaning over all formats. If the checksum is that of this one, that line is damaged.
+        let has_own_sum = text.lines().last() == self.to_text().lines().last();
+        if (format == 0 || format > FOLDER_FORMAT) && !has_own_sum {
             return Err(StoreError::Newer { path, found: format, supported: FOLDER_FORMAT });
         }
         let (body, sum) = text

@@ -183,17 +183,19 @@ pub(super) fn scan_segment<F: Folder>(
     let Some(header) = bytes.first_chunk::<SEGMENT_HEADER>() else {
         return damaged(bytes.len(), "the segment is cut off in its header");
     };
-    let format = u32::from_le_bytes([header[8], header[9], header[10], header[11]]);
-    if &header[..8] == SEGMENT_MAGIC && format > SEGMENT_FORMAT {
-        return other_format(format);
-    }
     let u64_at = |at: usize| {
         let bytes = header[at..].first_chunk().copied();
         u64::from_le_bytes(bytes.expect("both numbers are within the header"))
     };
     let head = Head { number, seq: u64_at(24), older_index: u64_at(32) };
+    let sound = segment_header(salt, head);
+    let format = u32::from_le_bytes([header[8], header[9], header[10], header[11]]);
+    // If the checksum is that of this format, only the format's number is damaged.
+    if &header[..8] == SEGMENT_MAGIC && format > SEGMENT_FORMAT && header[12..] != sound[12..] {
+        return other_format(format);
+    }
     // A segment is put in place only when its beginning is durable, so here nothing can be torn.
-    if header[..] != segment_header(salt, head)[..] {
+    if header[..] != sound[..] {
         return damaged(0, "the segment header does not check out");
     }
     if let Some(expected) = expected {

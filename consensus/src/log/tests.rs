@@ -208,7 +208,6 @@ fn a_flipped_bit_anywhere_stops_the_member_and_names_the_place() {
                 assert_eq!(file, whole.path_of(&name), "byte {at}");
                 assert_eq!(offset, record as u64, "byte {at}");
             }
-            Err(StoreError::Newer { .. }) if at < 12 => {}
             other => panic!("byte {at} flipped: {:?}", other.map(|(_, recovered)| recovered)),
         }
         assert!(whole.damage(&name, at, 0x10));
@@ -294,6 +293,11 @@ fn folders_of_others_are_refused() {
     let text = String::from_utf8(content(&folder, "identity")).expect("text");
     let newer = text.replace("lockstep-data-folder 1", "lockstep-data-folder 2");
     overwrite(&folder, "identity", newer.as_bytes());
+    assert!(
+        matches!(open_as("test", 1), StoreError::Damaged { .. }),
+        "its sum is that of format 1"
+    );
+    overwrite(&folder, "identity", newer.replace("sum ", "sum 2").as_bytes());
     assert!(matches!(open_as("test", 1), StoreError::Newer { found: 2, supported: 1, .. }));
     overwrite(&folder, "identity", text.replace("test", "tost").as_bytes());
     assert!(matches!(open_as("tost", 1), StoreError::Damaged { .. }));

@@ -137,6 +137,7 @@ fn a_segment_of_a_newer_format_is_for_a_newer_program() {
     let folder = folder_with(&[bootstrap()]);
     let name = files(&folder, "log-").pop().expect("a segment");
     assert!(folder.damage(&name, 8, 0b11), "1 becomes 2");
+    assert!(folder.damage(&name, 40, 1), "another format has another checksum");
     let error = open(&folder).expect_err("it is newer");
     let (found, supported) = match error {
         StoreError::Newer { found, supported, .. } => (found, supported),
