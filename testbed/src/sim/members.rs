@@ -46,6 +46,20 @@ impl World {
         self.change_members(leader, step);
     }
 
+    /// Ends the controllers whose addition a fault has lost. `cluster join` fails then, and leaves no controller.
+    pub(super) fn end_failed_joins(&mut self) {
+        let Some((_, members)) = self.leaders_members() else { return };
+        for machine in 0..self.scenario.controllers {
+            let id = machine as NodeId + 1;
+            let is_unknown = !members.contains(id) && id >= members.next_id;
+            if is_unknown && self.machines[machine].membership == Membership::Member {
+                note!(self, "the join of controller {id} has failed");
+                self.machines[machine].membership = Membership::Spare;
+                self.end_process(machine, Part::Controller, true);
+            }
+        }
+    }
+
     /// Removes one of the controllers that vote.
     pub(super) fn remove_controller(&mut self) {
         let Some((leader, members)) = self.leaders_members() else {

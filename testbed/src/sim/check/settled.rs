@@ -68,6 +68,7 @@ impl World {
                     self.phase = Phase::Done;
                     note!(self, "all is well");
                     self.check_end();
+                    self.end_failed_joins();
                     if !self.has_no_rest() {
                         self.begin_aftermath();
                         self.begin_broken_agents();
