@@ -194,9 +194,8 @@ pub fn has_to_wait<'a>(
     others.any(|other| share_a_plug(&devices, &own.name, other))
 }
 
-/// The node that operates the devices. A node gives itself
-/// back its access (`on`), if it can; else a node is preferred on which the first device is
-/// started. After failures the next node has its turn.
+/// The node that operates the devices. A node gives itself back its access (`on`), if it can; else a node is preferred
+/// on which the first device is started. After failures the next node has its turn.
 fn operator(
     cluster: &Cluster,
     target: &str,

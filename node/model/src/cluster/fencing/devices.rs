@@ -243,12 +243,14 @@ fn nodes_for(
 ) -> Vec<String> {
     let above = |id: &ResourceId| state.resources[*id].parent;
     let itself_and_above: Vec<ResourceId> = std::iter::successors(Some(id), above).collect();
+    let locations = Vec::from_iter(constraints.locations.iter().filter(|location| {
+        itself_and_above.contains(&location.resource)
+            && matches!(location.role, None | Some(Role::Started))
+    }));
     let score = |node: NodeId| -> Option<Score> {
         let mut total = resource.allowed.get(node).map(|entry| entry.score);
-        for location in &constraints.locations {
-            let is_meant = itself_and_above.contains(&location.resource)
-                && matches!(location.role, None | Some(Role::Started));
-            let here = location.nodes.iter().filter(|(at, _)| is_meant && *at == node);
+        for location in &locations {
+            let here = location.nodes.iter().filter(|(at, _)| *at == node);
             for (_, score) in here {
                 total = Some(total.unwrap_or(Score::ZERO) + *score);
             }

@@ -116,7 +116,7 @@ impl Cluster {
             self.interrupt(&format!("{node} was fenced during an action of an earlier plan"), news);
         }
         self.policy.record_fencing(&mut self.cib, node, operation);
-        if goes && self.has_lives() && !self.is_remote(node) {
+        if goes && self.has_lives() {
             status::end_membership(&mut self.cib, node);
         }
         if goes {

@@ -182,7 +182,7 @@ pub fn node_left(cib: &mut Document, id: &str, name: &str, clean: bool) {
     }
 }
 
-/// Shows that a fenced node is no member. The engine says so in words, which [`is_member`] cannot read without changing
+/// Shows that a fenced node is not a member. The engine says so in words, which [`is_member`] cannot read without changing
 /// the plans of released levels.
 pub(in crate::cluster) fn end_membership(cib: &mut Document, name: &str) {
     if let Some(state) = find_state(cib, name) {

@@ -348,7 +348,7 @@ fn an_older_executor_is_only_unfenced_after_a_confirmation() {
 }
 
 #[test]
-fn a_fenced_node_is_no_member() {
+fn a_fenced_node_is_not_a_member() {
     let mut sim = upgraded(CIB);
     sim.play_but("");
     sim.power_off("n2");

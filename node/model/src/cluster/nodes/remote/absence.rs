@@ -19,6 +19,7 @@ use crate::cluster::life::{Life, Phase};
 use crate::cluster::plans::action::resource;
 use crate::cluster::plans::policy::{Reached, guarded};
 use crate::cluster::{Cluster, status};
+use crate::edit;
 
 /// The transient attribute with the process of a worker whose connection was stopped for its shutdown. The leader removes
 /// it if that worker stays.
@@ -100,16 +101,27 @@ impl Cluster {
     /// Whether `reconnect_interval` may keep a connection failed after its stop. The engine does not start it then. If its
     /// node were shutting down as well, each plan would fence that node again.
     fn may_await_reconnect(&self, node: &str) -> bool {
+        self.has_connection_failed(node) && self.has_reconnect_interval(node)
+    }
+
+    fn has_connection_failed(&self, node: &str) -> bool {
         let cib = &self.cib;
         let histories =
             status::states(cib).filter_map(|(host, _)| status::resource_history(cib, host, node));
         let mut entries = histories.flat_map(|history| status::entries(cib, history));
-        entries.any(|entry| entry.has_failed()) && self.has_reconnect_interval(node)
+        entries.any(|entry| entry.has_failed())
     }
 
     /// A connection may have it from a template, or by reference.
     fn has_reconnect_interval(&self, node: &str) -> bool {
-        let resolved = guarded(|| resolve(&self.cib, Timestamp::utc(self.clock)).ok()).flatten();
+        let cib = &self.cib;
+        let mut settings =
+            edit::section(cib, "resources").into_iter().flat_map(|all| cib.descendants(all));
+        // Asking the engine takes long in a large cluster.
+        if !settings.any(|pair| cib.attr(pair, "name") == Some("reconnect_interval")) {
+            return false;
+        }
+        let resolved = guarded(|| resolve(cib, Timestamp::utc(self.clock)).ok()).flatten();
         resolved.is_some_and(|(_, roster)| {
             roster.resources.iter().any(|it| it.id == node && it.meta.reconnect_interval_ms > 0)
         })
@@ -120,7 +132,8 @@ impl Cluster {
         if self.derived.remote_nodes.get(node) == Some(&Reached::Remote)
             && (self.is_off(node) || self.running_process(node).is_some())
             && self.connection(node).is_none()
-            && !self.may_await_reconnect(node)
+            && self.has_connection_failed(node)
+            && !self.has_reconnect_interval(node)
         {
             let operation = Some(CleanupOperation { task: "start".into(), interval_ms: 0 });
             let what = Cleanup { resource: Some(node.into()), operation, ..Cleanup::default() };
@@ -187,6 +200,7 @@ mod tests {
         sim.cut_power(&[2, 3]);
         sim.run(40_000);
         assert!(sim.fenced.contains(&"n4".into()));
+        assert!(super::status::members(sim.leading().cluster().cib()).eq(["n1", "n2"]));
         sim.run_executor(3);
         assert!(gets_its_service(&mut sim));
     }
