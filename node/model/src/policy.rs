@@ -7,7 +7,8 @@
 mod admission;
 mod capacity;
 mod durations;
-mod fence_devices;
+#[doc(hidden)]
+pub mod fence_devices;
 mod outlook;
 mod requested;
 #[doc(hidden)]

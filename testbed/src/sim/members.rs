@@ -23,19 +23,7 @@ pub(super) enum Membership {
 impl World {
     /// A spare machine, or one that was not heard, is to be a controller.
     pub(super) fn join_controller(&mut self) {
-        let Some((leader, members)) = self.leaders_members() else {
-            return;
-        };
-        let outside = |machine: &MachineId| {
-            let id = *machine as NodeId + 1;
-            self.machines[*machine].membership != Membership::Removed
-                && !self.is_lost_for_good(*machine)
-                && !members.contains(id)
-                && id >= members.next_id
-        };
-        let Some(machine) = (0..self.scenario.controllers).find(outside) else {
-            return;
-        };
+        let Some((leader, machine)) = self.leader().zip(self.next_to_join()) else { return };
         let id = machine as NodeId + 1;
         note!(self, "controller {id} is to join");
         self.machines[machine].membership = Membership::Member;
@@ -46,17 +34,26 @@ impl World {
         self.change_members(leader, step);
     }
 
-    /// Ends the controllers whose addition a fault has lost. `cluster join` fails then, and leaves no controller.
-    pub(super) fn end_failed_joins(&mut self) {
-        let Some((_, members)) = self.leaders_members() else { return };
-        for machine in 0..self.scenario.controllers {
-            let id = machine as NodeId + 1;
-            let is_unknown = !members.contains(id) && id >= members.next_id;
-            if is_unknown && self.machines[machine].membership == Membership::Member {
-                note!(self, "the join of controller {id} has failed");
-                self.machines[machine].membership = Membership::Spare;
-                self.end_process(machine, Part::Controller, true);
-            }
+    fn next_to_join(&self) -> Option<MachineId> {
+        let (_, members) = self.leaders_members()?;
+        (0..self.scenario.controllers).find(|machine| {
+            let id = *machine as NodeId + 1;
+            self.machines[*machine].membership != Membership::Removed
+                && !self.is_lost_for_good(*machine)
+                && !members.contains(id)
+                && id >= members.next_id
+        })
+    }
+
+    /// The controller whose addition a fault has lost.
+    pub(super) fn failed_join(&self) -> Option<MachineId> {
+        self.next_to_join().filter(|at| self.machines[*at].membership == Membership::Member)
+    }
+
+    /// An operator runs `cluster join` again if it has failed.
+    pub(super) fn repeat_failed_join(&mut self) {
+        if self.failed_join().is_some() {
+            self.join_controller();
         }
     }
 

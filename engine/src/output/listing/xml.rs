@@ -276,7 +276,10 @@ impl View<'_> {
         if let Some(features) = self.feature_set(id) {
             out.set(e, "feature_set", features);
         }
-        out.set(e, "shutdown", yes_no(state.shutdown));
+        // A request for a shutdown has a time. Controllers write 1 to keep a remote node out that is already off.
+        let is_kept_out =
+            !member && state.attributes.get("shutdown").is_some_and(|it| &**it == "1");
+        out.set(e, "shutdown", yes_no(state.shutdown && !is_kept_out));
         out.set(e, "expected_up", yes_no(state.expected_up));
         out.set(e, "is_dc", yes_no(self.state.dc == Some(id)));
         out.set(e, "resources_running", &state.running.len().to_string());

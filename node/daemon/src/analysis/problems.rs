@@ -8,6 +8,7 @@
 pub mod capacity;
 mod causes;
 mod checks;
+mod devices;
 pub mod disks;
 mod down;
 mod drbd;
@@ -224,7 +225,7 @@ pub(crate) fn overview(cib: &Document, now: Timestamp, past: &Past) -> Overview 
             explainer: &Explainer::new(&cluster, cib, &decided, now),
         };
         let mut overview = seen.overview(past);
-        overview.problems.extend(disks::all(&seen, now));
+        overview.problems.extend(devices::all(&seen, now));
         overview.problems.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
         Some(overview)
     });

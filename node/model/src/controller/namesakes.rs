@@ -7,7 +7,7 @@
 
 use lockstep_base::moment::Moment;
 
-use super::{Absence, Controller, Effect, Peer, tell};
+use super::{Absence, Controller, Effect, Exclusion, Peer, tell};
 use crate::cluster::life::Refusal;
 use crate::orders::tenure::Dismissal;
 use crate::orders::{ConnectionId, ToExecutor};
@@ -100,10 +100,14 @@ impl Controller {
         }
     }
 
-    /// The nodes that two running machines claim to be.
-    pub(super) fn claimed_twice(&self) -> impl Iterator<Item = &str> {
+    /// The nodes whose names a second machine claims. If the first one is silent, the second may be all that is left.
+    pub(super) fn claimed_twice(&self) -> impl Iterator<Item = (String, Exclusion)> {
         let others = self.namesakes.iter().filter(|it| it.standing != Standing::MayBeSuccessor);
-        others.map(|namesake| namesake.peer.executor.node.as_str())
+        others.map(|Namesake { peer, standing, .. }| {
+            let node = &peer.executor.node;
+            let has_rival = self.peers.contains_key(node) || *standing == Standing::Dismissed;
+            (node.clone(), if has_rival { Exclusion::TwoMachines } else { Exclusion::NameIsTaken })
+        })
     }
 
     fn next_standing(&mut self, now: Moment, at: usize, out: &mut Vec<Effect>) -> Standing {

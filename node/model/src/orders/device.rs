@@ -239,6 +239,11 @@ pub fn lists(output: &[u8], name: &str) -> bool {
     let lines = text.split('\n').flat_map(|line| line.split("\\n"));
     // Agents' warnings about unknown parameters.
     let lines = lines.filter(|line| !line.contains("invalid") && !line.contains("variable"));
+    if name.contains(' ') {
+        return lines
+            .flat_map(|line| line.split([',', ';']))
+            .any(|it| it.trim().eq_ignore_ascii_case(name));
+    }
     let mut words =
         lines.flat_map(|line| line.split(|c: char| c.is_whitespace() || matches!(c, ',' | ';')));
     words.any(|word| {

@@ -14,7 +14,8 @@ use crate::orders::Device;
 #[cfg(test)]
 mod tests;
 
-struct Setup<'c> {
+/// The enabled devices of a cluster, and their targets.
+pub struct Setup<'c> {
     cib: &'c Document,
     devices: Vec<Configured>,
     /// The nodes that devices fence, each with the devices in its levels, if it has levels.
@@ -22,38 +23,67 @@ struct Setup<'c> {
     has_unfencing: bool,
 }
 
+/// A setting with which a device fails, or reports a fencing that has not happened.
+pub struct Hazard {
+    pub device: String,
+    /// What the device does, to follow its name.
+    pub fault: String,
+    pub remedy: String,
+}
+
+impl Hazard {
+    fn new(device: &Configured, fault: impl Into<String>, remedy: impl Into<String>) -> Self {
+        Self { device: device.id.clone(), fault: fault.into(), remedy: remedy.into() }
+    }
+}
+
+/// The hazards, and the devices and levels that have no effect.
 pub(super) fn warnings(
     cib: &Document,
     cluster: &Cluster,
     constraints: &Constraints,
     now: Timestamp,
 ) -> Vec<Diagnostic> {
-    let machines = cluster.state.nodes.iter().filter(|node| node.kind != NodeKind::Guest);
-    let in_levels = |node| Some(topology(cib, node)?.into_values().flatten().collect());
-    let setup = Setup {
-        cib,
-        devices: devices::enabled(devices::of_state(cib, &cluster.state, constraints, now)),
-        nodes: machines.map(|node| (&*node.name, in_levels(&node.name))).collect(),
-        has_unfencing: cluster.config.options.unfencing,
-    };
-    let mut found = Vec::from_iter(all_levels(cib).filter_map(|level| setup.without_nodes(level)));
-    for device in &setup.devices {
-        let faults = [
-            setup.never_on(device),
-            setup.hidden(device),
-            setup.leaves_a_supply(device),
-            device.settings().find_map(stray_entry),
-            device.settings().find_map(defused),
-        ];
-        found.extend(faults.into_iter().flatten().map(|fault| {
-            let message = format!("fence device '{}' {fault}", device.id);
-            Diagnostic::warning(edit::resource(cib, &device.id), message)
-        }));
-    }
-    found
+    let setup = Setup::new(cib, cluster, constraints, now);
+    let doubts =
+        setup.devices.iter().flat_map(|it| [setup.never_on(it), setup.hidden(it)]).flatten();
+    let of_devices = setup.hazards().chain(doubts).map(|Hazard { device, fault, remedy }| {
+        let message = format!("fence device '{device}' {fault}: {remedy}");
+        Diagnostic::warning(edit::resource(cib, &device), message)
+    });
+    all_levels(cib).filter_map(|level| setup.without_nodes(level)).chain(of_devices).collect()
 }
 
-impl Setup<'_> {
+impl<'c> Setup<'c> {
+    pub fn new(
+        cib: &'c Document,
+        cluster: &'c Cluster,
+        constraints: &Constraints,
+        now: Timestamp,
+    ) -> Self {
+        let machines = cluster.state.nodes.iter().filter(|node| node.kind != NodeKind::Guest);
+        let in_levels = |node| Some(topology(cib, node)?.into_values().flatten().collect());
+        Self {
+            cib,
+            devices: devices::enabled(devices::of_state(cib, &cluster.state, constraints, now)),
+            nodes: machines.map(|node| (&*node.name, in_levels(&node.name))).collect(),
+            has_unfencing: cluster.config.options.unfencing,
+        }
+    }
+
+    /// Whether a device should be able to fence a node through shared disks.
+    pub fn has_disks_for(&self, node: &str) -> bool {
+        self.devices.iter().any(|device| device.uses_disks() && device.can_fence(node))
+    }
+
+    /// A node that joins can cause one without any change by an operator.
+    pub fn hazards(&self) -> impl Iterator<Item = Hazard> {
+        self.devices
+            .iter()
+            .flat_map(|it| [self.leaves_a_supply(it), stray_entry(it), defused(it)])
+            .flatten()
+    }
+
     /// The engine reports the levels that name an unknown node.
     fn without_nodes(&self, level: ElementId) -> Option<Diagnostic> {
         let cib = self.cib;
@@ -65,25 +95,27 @@ impl Setup<'_> {
         Some(Diagnostic::warning(level, message))
     }
 
-    fn never_on(&self, device: &Configured) -> Option<String> {
+    fn never_on(&self, device: &Configured) -> Option<Hazard> {
         let is_undone = device.unfences && self.has_unfencing;
-        (device.only_takes_access() && !device.only_listens() && !is_undone)
-            .then(|| "never gives a node its access back: set its option provides=unfencing".into())
+        (device.only_takes_access() && !device.only_listens() && !is_undone).then(|| {
+            let remedy = "unless it switches the power, set its option provides=unfencing";
+            Hazard::new(device, "never gives a node its access back", remedy)
+        })
     }
 
-    fn hidden(&self, device: &Configured) -> Option<String> {
+    fn hidden(&self, device: &Configured) -> Option<Hazard> {
         let mut targets = self.nodes.iter().filter(|(node, _)| device.can_fence(node)).peekable();
         targets.peek()?;
         targets
             .all(|(_, used)| used.as_ref().is_some_and(|used| !used.contains(&&*device.id)))
             .then(|| {
-                "fences no node, because no fencing level of its nodes names it: add it to one"
-                    .into()
+                let fault = "fences no node, because no fencing level of its nodes names it";
+                Hazard::new(device, fault, "add it to one")
             })
     }
 
     /// A device that a level combines with another one of its kind only switches one of a machine's supplies or paths.
-    fn leaves_a_supply(&self, device: &Configured) -> Option<String> {
+    fn leaves_a_supply(&self, device: &Configured) -> Option<Hazard> {
         let of_its_kind = |id: &str| {
             self.devices
                 .iter()
@@ -94,23 +126,27 @@ impl Setup<'_> {
         let partner = shared.flat_map(|level| devices_of(self.cib, level)).find_map(of_its_kind)?;
         let other = &partner.id;
         if device.settings().any(|it| it.action("off") == "reboot") {
-            return Some(format!(
-                "is never off together with '{other}': remove pcmk_off_action=reboot"
-            ));
+            let fault = format!("is never off together with '{other}'");
+            return Some(Hazard::new(device, fault, "remove pcmk_off_action=reboot"));
         }
         let mut without_levels = self.nodes.iter().filter(|(_, used)| used.is_none());
         let (node, _) =
             without_levels.find(|(it, _)| device.can_fence(it) && partner.can_fence(it))?;
-        Some(format!("may fence {node} without '{other}': give {node} a fencing level"))
+        let fault = format!("may fence {node} without '{other}'");
+        Some(Hazard::new(device, fault, format!("give {node} a fencing level")))
     }
 }
 
-fn stray_entry(settings: Device<'_>) -> Option<String> {
-    let entry = settings.stray_entry()?;
-    Some(format!("ignores '{entry}' in pcmk_host_map: write NODE:PLUG,PLUG without blanks"))
+fn stray_entry(device: &Configured) -> Option<Hazard> {
+    let entry = device.settings().find_map(Device::stray_entry)?;
+    let fault = format!("ignores '{entry}' in pcmk_host_map");
+    Some(Hazard::new(device, fault, "write NODE:PLUG,PLUG without blanks"))
 }
 
-fn defused(settings: Device<'_>) -> Option<String> {
-    let action = ["reboot", "off"].into_iter().find(|action| settings.is_defused(action))?;
-    Some(format!("cannot fence with pcmk_{action}_action={}: remove that", settings.action(action)))
+fn defused(device: &Configured) -> Option<Hazard> {
+    device.settings().find_map(|settings| {
+        let action = ["reboot", "off"].into_iter().find(|action| settings.is_defused(action))?;
+        let fault = format!("cannot fence with pcmk_{action}_action={}", settings.action(action));
+        Some(Hazard::new(device, fault, "remove that"))
+    })
 }

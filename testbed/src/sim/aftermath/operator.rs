@@ -123,10 +123,13 @@ impl World {
         }
     }
 
-    /// Whether the advice is to confirm several machines, and Lockstep runs on none of them.
-    fn may_confirm_all(&self, problem: &Problem) -> bool {
+    /// Whether the advice is to confirm several machines, and Lockstep runs on none of them. Every other time, the
+    /// operator tries to start them instead.
+    fn may_confirm_all(&mut self, problem: &Problem) -> bool {
+        let tried = self.operator().and_then(|it| it.tried.get(&remedy(problem)).copied());
         let mut named = self.machines.iter().filter(|it| problem.nodes.contains(&it.name));
         problem.advice.as_ref().is_some_and(|it| it.contains("confirm-down` for each of them"))
+            && tried.is_some_and(|count| count.is_multiple_of(2))
             && named.all(|it| it.controller.is_none() && it.executor.is_none())
     }
 

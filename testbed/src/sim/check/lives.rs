@@ -153,8 +153,7 @@ impl World {
         let is_named =
             |id: &str| said.iter().flat_map(|it| it.split([' ', ',', ':'])).any(|it| it == id);
         let is_here = |it: &view::Resource| {
-            it.active.iter().any(|on| on.node == state.name)
-                || state.services.keys().any(|service| service.split(':').next() == Some(&it.id))
+            state.services.keys().any(|service| service.split(':').next() == Some(&it.id))
         };
         let has_to_stop = |service: &&String| {
             let resource = resources.iter().find(|it| service.split(':').next() == Some(&it.id));

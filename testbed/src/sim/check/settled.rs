@@ -59,6 +59,7 @@ impl World {
                 self.clean_up_failed_stops();
                 self.confirm_predecessors();
                 self.vouch_for_copies();
+                self.repeat_failed_join();
                 self.upgrade_forgotten_remote();
                 if self.unsettled().is_some() {
                     if self.is_overdue() {
@@ -68,7 +69,6 @@ impl World {
                     self.phase = Phase::Done;
                     note!(self, "all is well");
                     self.check_end();
-                    self.end_failed_joins();
                     if !self.has_no_rest() {
                         self.begin_aftermath();
                         self.begin_broken_agents();
@@ -112,18 +112,21 @@ impl World {
         let cluster = controller.core.cluster();
         let is_alone = self.nodes().filter(|(_, it)| !cluster.is_removed(&it.name)).count() == 1;
         // Watchdogs replace no fence device for fewer than three controllers.
-        let cannot_fence =
-            is_alone || self.configuration.watchdogs && cluster.counts_on_watchdogs().is_none();
+        let is_too_few =
+            self.configuration.watchdogs && controller.group.members().voters.len() < 3;
+        let failed = || status::failed_stops(cluster.cib());
+        let unfenced = failed().filter(|_| is_alone || is_too_few);
+        let unfenced = BTreeSet::from_iter(unfenced.map(|(node, _)| node.to_owned()));
         let is_asked_for = self.configuration.blocks_stops || !self.configuration.is_fenced();
-        let failed = status::failed_stops(cluster.cib()).filter(|_| is_asked_for);
-        let blocked = BTreeSet::from_iter(failed.map(|(_, it)| base_name(it).to_owned()));
-        if !cannot_fence && blocked.is_empty() {
+        let blocked = failed().filter(|_| is_asked_for);
+        let blocked = BTreeSet::from_iter(blocked.map(|(_, it)| base_name(it).to_owned()));
+        if unfenced.is_empty() && blocked.is_empty() {
             return;
         }
         let problems = self.quick_status(leader).map(|(_, it)| it.problems).unwrap_or_default();
         for command in problems.into_iter().filter_map(|problem| problem.command) {
             let what = match command.split(' ').collect::<Vec<_>>()[..] {
-                ["lockstep", "resource", "cleanup", "--node", node] if cannot_fence => {
+                ["lockstep", "resource", "cleanup", "--node", node] if unfenced.contains(node) => {
                     Cleanup { node: Some(node.into()), ..Cleanup::default() }
                 }
                 ["lockstep", "resource", "cleanup", id, ..] if blocked.contains(id) => {
@@ -217,6 +220,9 @@ impl World {
         let Some(leader) = self.leader() else {
             return Some("there is no leader".into());
         };
+        if let Some(machine) = self.failed_join() {
+            return Some(format!("controller {} has not joined", machine + 1));
+        }
         // The last command, or a change of the members behind it.
         let known = self.members().into_iter().filter_map(|machine| {
             let controller = self.machines[machine].controller.as_ref()?;

@@ -190,7 +190,7 @@ impl Remark {
         match why {
             Exclusion::NameIsTaken => Self::warning(
                 format!("Another machine wants to be {node}"),
-                "it differs in its identity or its data folder, and services may still run on the first one",
+                "it differs in its identity or its data folder, or ran beside the first one, where services may still run",
                 format!(
                     "if it is a copy, {RENAME}. Otherwise it joins when a fencing has switched {node} off; or, if the \
                      first one is certainly off or has rebooted:"

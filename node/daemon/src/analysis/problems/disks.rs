@@ -1,38 +1,13 @@
 //! Problems with the shared disks through which nodes are fenced.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use lockstep_engine::Severity;
-use lockstep_engine::config::{Evaluation, Role};
 use lockstep_engine::parse::Document;
-use lockstep_engine::time::Timestamp;
-use lockstep_model::cluster::{attributes, status};
-use lockstep_model::orders::{Device, Reach};
-use lockstep_model::sbd::{self, Announcement, Trouble};
+use lockstep_model::cluster::attributes;
+use lockstep_model::sbd::{Announcement, Trouble};
 
-use super::{Problem, Seen, listed};
-
-/// The problems of all members that such a device should be able to fence.
-pub(super) fn all(seen: &Seen<'_>, now: Timestamp) -> Vec<Problem> {
-    let mut evaluation = Evaluation::new(seen.cib, now);
-    let mut devices: BTreeSet<Vec<(String, String)>> = BTreeSet::new();
-    for (_, resource) in seen.cluster.state.resources.enumerate() {
-        let is_enabled = resource.fence_device
-            && !resource.removed
-            && resource.meta.target_role != Some(Role::Stopped);
-        if is_enabled && resource.agent().is_some_and(|agent| sbd::is_agent(&agent.agent)) {
-            for node in seen.cluster.state.node_states.iter() {
-                let all = resource.parameters_on(&mut evaluation, Some(&node.attributes));
-                devices.insert(
-                    all.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect(),
-                );
-            }
-        }
-    }
-    let is_covered =
-        |node: &&str| devices.iter().any(|device| Device::new(device).reach(node) != Reach::No);
-    of_nodes(seen.cib, status::members(seen.cib).filter(is_covered))
-}
+use super::{Problem, listed};
 
 /// The state of a node's disks, as far as the node has reported it.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -635,3 +635,15 @@ fn a_later_confirmation_does_not_undo_a_take_over() {
     let left_at = |all| Past::with_fencings(all, NOW).left_behind_by("n2").map(|it| it.at);
     assert_eq!([left_at(&all[..]), left_at(&all[1..])], [Some(1), None]);
 }
+
+#[test]
+fn a_device_that_would_leave_a_supply_on_is_a_problem() {
+    let device = format!(
+        r#"<primitive id="power" class="stonith" type="fence_apc">
+        <instance_attributes id="i">{}</instance_attributes></primitive>"#,
+        pair("pcmk_host_map", "n1:1,2;n2:3, 4")
+    );
+    let expected = "Warning: Fencing with power is not reliable: it ignores '4' in pcmk_host_map \
+                    → write NODE:PLUG,PLUG without blanks";
+    assert_eq!(Told { device: &device, ..Told::default() }.lines(&[]), [expected]);
+}

@@ -143,14 +143,13 @@ impl Controller {
             };
             Some((node.clone(), exclusion))
         });
-        let twice = self.claimed_twice().map(|node| (node.to_owned(), Exclusion::TwoMachines));
         let following = self.leading.iter().flat_map(|leading| &leading.nodes);
         let forgetful = following.filter(|(node, following)| {
             following.has_forgotten
                 && self.peers.get(*node).is_some_and(|it| has_outlived_fencing(&self.cluster, it))
         });
         let forgetful = forgetful.map(|(node, _)| (node.clone(), Exclusion::OldJournal));
-        refused.chain(twice).chain(forgetful).collect()
+        refused.chain(self.claimed_twice()).chain(forgetful).collect()
     }
 }
 

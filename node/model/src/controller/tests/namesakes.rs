@@ -17,6 +17,7 @@ fn a_second_machine_with_the_name_of_a_node_does_not_take_its_place() {
     second_n1(&mut sim, 0);
     sim.pass_time(2_000);
     assert_eq!(sim.seen_twice, ["n1"], "it is said once");
+    assert_eq!(sim.leading().exclusions()["n1"], Exclusion::TwoMachines);
     let is_first = |sim: &Sim| {
         let record = &sim.leading().cluster().nodes()["n1"];
         record.online && record.incarnation == 1
@@ -34,6 +35,11 @@ fn a_second_machine_with_the_name_of_a_node_does_not_take_its_place() {
     sim.power_off("n1");
     sim.pass_time(1_500);
     assert!(!sim.leading().cluster().nodes()["n1"].online);
+    assert_eq!(
+        sim.leading().exclusions()["n1"],
+        Exclusion::NameIsTaken,
+        "only one is known to run"
+    );
 }
 
 #[test]

@@ -53,6 +53,7 @@ fn lists_of_nodes_have_many_forms() {
         assert_eq!(lists(text.as_bytes(), "n2"), expected, "{text:?}");
     }
     assert!(!lists(b"n1 on", "on"), "that is a state");
+    assert!(lists(b"my vm,1\n", "my vm") && !lists(b"my vm 2,1\n", "my vm"));
 }
 
 #[test]
