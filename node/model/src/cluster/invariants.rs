@@ -44,11 +44,9 @@ impl Cluster {
         let cib = &self.cib;
         let is_shown = |(node, state)| {
             let life = self.lives.get(node).filter(|_| cib.attr(state, "remote_node").is_none());
-            life.is_none_or(|life| match life.phase {
-                // An earlier level shows a node as not expected from its last order on.
-                Phase::Up => status::is_member(cib, state),
-                Phase::Lost => cib.attr(state, "expected") == Some("member"),
-                _ => cib.attr(state, "expected") != Some("member"),
+            life.is_none_or(|life| {
+                life.phase.is_open() == (cib.attr(state, "expected") == Some("member"))
+                    && (life.phase != Phase::Up || status::is_member(cib, state))
             })
         };
         let mut records = self.nodes.values().zip(self.lives.values());

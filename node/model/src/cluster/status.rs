@@ -37,7 +37,7 @@ pub use node::has_left_in_order;
 #[doc(hidden)]
 pub use node::{Offline, has_connection, unlist};
 pub(super) use node::{
-    connection_begins, connection_ends, end_membership, forget_node, forget_node_but,
+    connection_begins, connection_ends, end_membership, expect_again, forget_node, forget_node_but,
     forget_unlisted, is_member, is_remote_state, mark_deletion, mark_departure, member_is_remote,
     remote_is_fenced, show_as_remote, states, with_deleted_connection,
 };

@@ -52,6 +52,10 @@ impl Cluster {
         };
         self.lives = self.nodes.keys().filter_map(with_spared).collect();
         self.joined_after.clear();
+        // These levels stop expecting a node at its last order. From now on, only its sign-off counts.
+        for (node, _) in self.nodes.iter().filter(|(_, record)| record.online) {
+            status::expect_again(&mut self.cib, node);
+        }
         for node in self.derived.remote_nodes.keys() {
             status::member_is_remote(&mut self.cib, node);
         }

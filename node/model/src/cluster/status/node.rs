@@ -271,6 +271,14 @@ pub fn node_is_expected_down(cib: &mut Document, name: &str) {
     }
 }
 
+/// Takes back [`node_is_expected_down`].
+pub(in crate::cluster) fn expect_again(cib: &mut Document, name: &str) {
+    let state = find_state(cib, name).filter(|state| cib.attr(*state, "expected") == Some("down"));
+    if let Some(state) = state {
+        cib.set_attr(state, "expected", "member");
+    }
+}
+
 /// The `node_state` of a remote node, created if necessary. Its id is the node's name.
 fn remote_state(cib: &mut Document, name: &str) -> ElementId {
     find_state(cib, name).unwrap_or_else(|| node_state(cib, name, name))

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use crate::cluster::Cluster;
 use crate::cluster::command::{Command, NodeNews, VERSION};
 use crate::cluster::event::What;
 use crate::cluster::levels::versions::Versions;
 use crate::cluster::plans::policy::Digest;
-use crate::cluster::testing::{Rig, Scripted, graph, step};
+use crate::cluster::testing::{Rig, Scripted, cluster_step, graph, step};
+use crate::cluster::{Cluster, status};
 use crate::orders::tenure::{Services, Tenant, Tenure};
 use crate::orders::{AgentName, Remains};
 
@@ -102,6 +102,23 @@ fn a_snapshot_is_in_the_layout_that_the_last_controller_to_be_upgraded_can_read(
         assert!(rig.replicas[0].snapshot() == rig.replicas[2].snapshot());
     }
     assert_eq!(layout(&rig), layout_at(VERSION));
+}
+
+#[test]
+fn a_node_whose_shutdown_spans_the_upgrade_is_expected_until_it_signs_off() {
+    let shutdown = graph(&[cluster_step("do_shutdown", "n1", &[])]);
+    let mut rig = Rig::ready_at(OLD, &Scripted::new(vec![shutdown]));
+    rig.index += 1;
+    for replica in &mut rig.replicas {
+        replica.set_voters(rig.index, (1..=3).collect());
+    }
+    rig.plan();
+    rig.report("n1", (1, 1), 0).unwrap();
+    assert!(!status::is_expected(rig.cluster().cib(), "n1"));
+    (1..=3).for_each(|controller| is_upgraded(&mut rig, controller));
+    let incarnation = rig.cluster().nodes()["n1"].incarnation;
+    rig.apply(Command::NodeLost { node: "n1".into(), incarnation, clean: false }).unwrap();
+    assert!(status::is_expected(rig.cluster().cib(), "n1"), "the engine would not fence it");
 }
 
 #[test]
