@@ -1,6 +1,6 @@
 //! Problems of nodes: lost and fenced ones, and ones that run no resources.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
@@ -12,7 +12,7 @@ use lockstep_model::cluster::view::left_behind;
 use lockstep_model::cluster::{attributes, status};
 use lockstep_model::edit::is_true;
 
-use super::{Overview, Past, Problem, Seen, failed, loops};
+use super::{Overview, Past, Problem, Seen, failed, failures, loops};
 
 pub(super) fn add(seen: &Seen<'_>, past: &Past, overview: &mut Overview) {
     for id in seen.explainer.all_nodes() {
@@ -312,10 +312,14 @@ fn unfenced(seen: &Seen<'_>, node: &NodeExplanation, reason: &str, past: &Past) 
         .advised(format!("{repair}; or start Lockstep there, or repair the network; or, if {name} is certainly off:"));
     let problem = Problem { latest: failed.map(|failed| failed.at), ..problem };
     if is_member {
-        if !seen.explainer.remembered_failures().any(|failure| failure.node == *name) {
+        let here = seen.explainer.remembered_failures().filter(|failure| failure.node == *name);
+        let mut failed = BTreeSet::from_iter(here.map(|failure| failure.resource));
+        if failed.is_empty() {
             return problem;
         }
-        return problem
+        // No other problem names the failures on such a node.
+        failed.retain(|resource| failures::running(seen, resource).is_empty());
+        return Problem { affects: failed.into_iter().collect(), ..problem }
             .helped_by(format!("lockstep resource cleanup --node {}", quoted(name)))
             .advised(format!("{repair}; or fix the failure on {name}, and then:"));
     }

@@ -264,6 +264,14 @@ fn a_lost_node_that_cannot_be_fenced_is_an_error_with_the_way_out() {
 }
 
 #[test]
+fn a_failed_stop_that_waits_for_a_fencing_names_its_service() {
+    let history = failed("stop", 1, "busy").replace("n1", "n2");
+    let problems = Told { device: "", history_of_n2: &history, ..Told::default() }.problems(&[]);
+    let unfenced = problems.iter().find(|it| it.text.starts_with("n2 may still run services"));
+    assert_eq!(unfenced.expect("the problem of n2").affects, ["web"]);
+}
+
+#[test]
 fn settings_that_still_hold_are_noted() {
     let standby =
         format!(r#"<instance_attributes id="a">{}</instance_attributes>"#, pair("standby", "on"));
