@@ -110,7 +110,9 @@ impl World {
         let cluster = own.core.cluster();
         let cannot_be_fenced = |node: &str| {
             let latest = cluster.fencings().iter().rfind(|fencing| fencing.target == node);
-            let has_no_watchdog = latest.is_some_and(|fencing| !fencing.succeeded)
+            let is_worker = self.machine_of(node).is_some_and(|it| it >= self.scenario.controllers);
+            let has_no_watchdog = is_worker
+                || latest.is_some_and(|fencing| !fencing.succeeded)
                 || cluster.life(node).is_some_and(|life| !life.phase.is_open())
                 || own.group.members().voters.len() < 3;
             cluster.nodes().values().all(|record| !record.online)
