@@ -158,3 +158,19 @@ fn a_shutdown_that_would_end_badly_is_announced() {
     machines.ok("lockstep resource manage web");
     machines.until_db_runs_on(&["n1"]);
 }
+
+#[test]
+fn a_removal_names_the_services_that_would_stay() {
+    let machines = Machines::running(&Setup::new(&["n1", "w1"], "w1"));
+    let removal = "lockstep cluster remove w1 --dry-run 2>&1";
+    machines.omits(removal, "stay on w1");
+    for (begin, end) in [
+        ("resource unmanage db", "resource manage db"),
+        ("node maintenance w1", "node ready w1"),
+        ("option set maintenance-mode=true", "option unset maintenance-mode"),
+    ] {
+        machines.ok(&format!("lockstep {begin}"));
+        machines.prints(removal, "stay on w1: db\n");
+        machines.ok(&format!("lockstep {end}"));
+    }
+}

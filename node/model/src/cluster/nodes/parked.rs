@@ -9,8 +9,9 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::time::Timestamp;
 
 use crate::cluster::life::Phase;
-use crate::cluster::plans::policy::{Reached, guarded};
+use crate::cluster::plans::policy::Reached;
 use crate::cluster::probes::unasked::is_doubtful;
+use crate::cluster::view::left_behind::unmanaged_on;
 use crate::cluster::view::left_behind::{self, Fate, LeftBehind};
 use crate::cluster::view::{is_in_maintenance, unstoppable};
 use crate::cluster::{Cluster, Refusal, base_name, status};
@@ -68,22 +69,9 @@ impl Cluster {
         if services.is_empty() {
             return services;
         }
-        let read = || lockstep_engine::Cluster::read(&self.cib, Timestamp::utc(self.clock)).ok();
-        let Some(read) = guarded(read).flatten() else {
-            return services;
-        };
-        let state = &read.state;
-        let unmanaged = state.resources.enumerate().filter(|(id, resource)| {
-            let seen = &state.resource_states[*id];
-            // A resource that is only blocked by its failure keeps its node from leaving.
-            let is_left_alone = !seen.blocked || seen.maintenance || !resource.meta.managed;
-            !seen.managed
-                && is_left_alone
-                && seen.active_on.iter().any(|on| state.nodes[*on].name == node)
-        });
-        let unmanaged: BTreeSet<&str> =
-            unmanaged.map(|(_, resource)| base_name(&resource.config_id)).collect();
-        services.retain(|name, _| unmanaged.contains(base_name(name)));
+        if let Some(unmanaged) = unmanaged_on(&self.cib, node, Timestamp::utc(self.clock)) {
+            services.retain(|name, _| unmanaged.contains(base_name(name)));
+        }
         services
     }
 

@@ -2,6 +2,8 @@
 //!
 //! Without fencing, the engine takes most such nodes for empty. So this reads their histories itself.
 
+use std::collections::BTreeSet;
+
 use lockstep_engine::config::Role;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
@@ -79,4 +81,21 @@ pub fn fates(services: &[LeftBehind<'_>], cib: &Document, now: Timestamp) -> Opt
         }
     };
     Some(services.iter().map(fate).collect())
+}
+
+/// The services that a node would leave running, because they are unmanaged or in maintenance. `None` if the engine
+/// cannot read the CIB.
+pub fn unmanaged_on(cib: &Document, node: &str, now: Timestamp) -> Option<BTreeSet<String>> {
+    let read = guarded(|| lockstep_engine::Cluster::read(cib, now).ok()).flatten()?;
+    let state = &read.state;
+    let unmanaged = state.resources.enumerate().filter(|(id, resource)| {
+        let seen = &state.resource_states[*id];
+        // A resource that is only blocked by its failure keeps its node from leaving.
+        let is_left_alone = !seen.blocked || seen.maintenance || !resource.meta.managed;
+        resource.agent().is_some_and(|agent| agent.class != "stonith")
+            && !seen.managed
+            && is_left_alone
+            && seen.active_on.iter().any(|on| state.nodes[*on].name == node)
+    });
+    Some(unmanaged.map(|(_, resource)| base_name(&resource.config_id).to_owned()).collect())
 }

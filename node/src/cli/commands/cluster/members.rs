@@ -5,13 +5,15 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use lockstep_base::exit::Exit;
-use lockstep_base::text::listed;
+use lockstep_base::text::{listed, some_of};
 use lockstep_daemon::api::client::{Client, ClientError};
 use lockstep_daemon::api::types::{MemberText, MembersAnswer};
 use lockstep_daemon::host::config::Config;
 use lockstep_daemon::host::security::files::Files;
+use lockstep_model::cluster::view::left_behind::unmanaged_on;
 
 use crate::cli::shared::arguments::{ConfigFile, Target};
+use crate::cli::shared::confirm::Unattended;
 use crate::cli::shared::consent::{Consent, Review};
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::Live;
@@ -143,9 +145,9 @@ pub(super) fn transfer(arguments: &Transfer) -> Outcome {
 
 /// Go on without controllers that are gone for good, when those that are left have no quorum
 ///
-/// Whatever the others decided without this controller is lost; and if one of them still runs,
-/// services run twice. Run it where the controller is that shall go on. Two machines with fence
-/// devices do this by themselves.
+/// Whatever the others decided without this controller is lost. Run it where the controller is that shall go on, and
+/// first without --force: it then lists the connected machines. All others have to be off, workers too, or services run
+/// twice. Two machines with fence devices do this by themselves.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example: lockstep cluster take-over --force")]
 pub(super) struct TakeOver {
@@ -198,15 +200,54 @@ pub(super) struct Leave {
 
 pub(super) fn leave(arguments: &Leave) -> Outcome {
     let config = arguments.file.read()?;
-    if arguments.dry_run.is_set {
-        let live =
-            Live::new(&Target { api: config.api })?.reviewing(Review::DryRun { json: false });
+    let review =
+        if arguments.dry_run.is_set { Review::DryRun { json: false } } else { Review::Ask };
+    let live = Live::new(&Target { api: config.api })?.reviewing(review);
+    confirm_departure(&live, &live.members()?, &config.node, false)?;
+    if live.is_dry_run() {
         return review::departure(&live, &config.node, false, Consent::ROUTINE);
     }
     let leaving = Leaving::begin(&config)?;
     output::print("leaving: managed services are moved to other nodes\n")?;
     let id = leaving.finish()?;
     output::print(&format!("controller {id} is not a member any more\n"))
+}
+
+/// Asks before a machine leaves for good, if that costs the quorum or leaves services behind.
+pub(super) fn confirm_departure(
+    live: &Live,
+    group: &MembersAnswer,
+    node: &str,
+    force: bool,
+) -> Outcome {
+    let left = danger_of_unmanaged(live, node);
+    let mut dangers = danger_to_quorum(group, node).into_iter().chain(left);
+    dangers.try_for_each(|danger| live.confirm(&danger, force, Unattended::Proceeds))
+}
+
+/// Describes the loss of the quorum that would follow if a voter left for good.
+fn danger_to_quorum(answer: &MembersAnswer, node: &str) -> Option<String> {
+    let voters = answer.members.iter().filter(|it| ["leader", "voter"].contains(&it.role.as_str()));
+    let (own, others): (Vec<_>, Vec<_>) = voters.partition(|it| it.node == node);
+    let silent = others.iter().filter(|it| it.connected == Some(false));
+    let silent = Vec::from_iter(silent.map(|it| it.node.clone()));
+    (!own.is_empty() && !silent.is_empty() && 2 * silent.len() >= others.len()).then(|| {
+        let silent = listed(&silent);
+        format!(
+            "without {node}, no majority of the controllers runs. The rest would fence {silent}, or stop all services. \
+             Start or remove {silent} first"
+        )
+    })
+}
+
+fn danger_of_unmanaged(live: &Live, node: &str) -> Option<String> {
+    let staying = Vec::from_iter(unmanaged_on(&live.cib().ok()?, node, Live::now())?);
+    (!staying.is_empty()).then(|| {
+        format!(
+            "services that are unmanaged or in maintenance stay on {node}: {}",
+            some_of(&staying)
+        )
+    })
 }
 
 /// This machine while it leaves the cluster for good.
@@ -265,6 +306,26 @@ mod tests {
         ]);
         let answer = json!({"controller": 1, "leader": 1, "term": 1, "changing": false, "disk_full": false, "members": members});
         serde_json::from_value(answer).expect("a list of members")
+    }
+
+    #[test]
+    fn a_voter_is_warned_before_it_leaves_no_majority_behind() {
+        for (voters, silent, is_warned) in
+            [(1, 0, false), (2, 0, false), (3, 1, true), (4, 1, false), (5, 2, true)]
+        {
+            let members = (1..=voters).map(|id| {
+                let connected = id + silent <= voters;
+                json!({"id": id, "node": format!("n{id}"), "address": "", "role": "voter", "connected": connected})
+            });
+            let members = serde_json::from_value(members.collect()).expect("a list of members");
+            let answer = MembersAnswer { members, ..older_answer() };
+            assert_eq!(
+                danger_to_quorum(&answer, "n1").is_some(),
+                is_warned,
+                "{silent} of {voters}"
+            );
+            assert_eq!(danger_to_quorum(&answer, "w1"), None);
+        }
     }
 
     #[test]

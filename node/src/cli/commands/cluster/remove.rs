@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use lockstep_base::exit::Exit;
-use lockstep_daemon::api::types::{MembersAnswer, RemovalAnswer, StaysText};
+use lockstep_daemon::api::types::{RemovalAnswer, StaysText};
 
 use crate::cli::shared::confirm::Unattended;
 use crate::cli::shared::consent::Consent;
@@ -35,7 +35,8 @@ pub(super) struct Args {
 
 pub(super) fn run(Args { who, force, changing }: &Args) -> Outcome {
     let live = changing.cluster()?;
-    let MembersAnswer { members, .. } = live.members()?;
+    let group = live.members()?;
+    let members = &group.members;
     let who = &live.node_name(who)?;
     let member = members.iter().find(|member| member.node == *who || member.id.to_string() == *who);
     let node = member.map_or(who, |member| &member.node);
@@ -51,9 +52,10 @@ pub(super) fn run(Args { who, force, changing }: &Args) -> Outcome {
         None => {
             let nodes = live.status()?.nodes;
             let is_online = nodes.iter().any(|known| known.name == *node && known.online);
-            is_online.then(|| format!("'{node}' is online: its services will move to other nodes"))
+            is_online.then(|| format!("'{node}' is online: its managed services will move to other nodes"))
         }
     };
+    super::members::confirm_departure(&live, &group, node, *force)?;
     if let Some(danger) = danger {
         live.confirm(&danger, *force, Unattended::NeedsForce)?;
     }
