@@ -9,7 +9,7 @@ use lockstep_node::cluster::command::{
 use lockstep_node::cluster::life::Spared;
 use lockstep_node::cluster::{Cluster, as_patch};
 use lockstep_node::executor::{OrderKey, Report};
-use lockstep_node::orders::tenure::{Services, SignOff, Tenant, Tenure};
+use lockstep_node::orders::tenure::{Progress, Services, SignOff, Tenant, Tenure};
 use lockstep_node::orders::{AgentName, Remains};
 
 use crate::draft::{self, Draft, Edit};
@@ -483,7 +483,7 @@ fn news_of(state: &Cluster, kind: u8, tenant: [u8; 4], service: Option<&Name>) -
         AgentName { class: "ocf".into(), provider: Some("lockstep".into()), kind: "Dummy".into() };
     let remains = Remains { task: "start".into(), agent, parameters: Vec::new() };
     let services = Services::from_iter(service.map(|name| (name.text(), remains)));
-    match kind % 7 {
+    match kind % 8 {
         0 => NodeNews::Hello { tenant, acknowledged: 0, services },
         1 => NodeNews::SignOff(SignOff { running: services, ..SignOff::without_services(tenant) }),
         2 => NodeNews::SignOff(SignOff {
@@ -495,7 +495,7 @@ fn news_of(state: &Cluster, kind: u8, tenant: [u8; 4], service: Option<&Name>) -
         5 => {
             let report = Report {
                 sequence: number,
-                key: key_of(state, kind / 7),
+                key: key_of(state, kind / 8),
                 repeated: machine == 0,
                 resource: service.map(Name::text).unwrap_or_default(),
                 task: "start".into(),
@@ -503,6 +503,11 @@ fn news_of(state: &Cluster, kind: u8, tenant: [u8; 4], service: Option<&Name>) -
                 outcome: Outcome::new(ResultCode::OK, Status::Done, ""),
             };
             NodeNews::Misnumbered { process, report }
+        }
+        6 => {
+            let progress =
+                Progress { plan: u64::from(kind / 8), reported: number, acknowledged: number };
+            NodeNews::Ahead { tenant, progress, services }
         }
         _ => NodeNews::ConfirmedDown { process },
     }

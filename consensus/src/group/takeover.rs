@@ -384,19 +384,20 @@ impl Group {
         };
         if attempt.stage == Stage::Confirmed && can_lead {
             attempt.stage = Stage::Claims;
-            self.ask_for_take_over();
+            let rounds = if attempt.prepared.risk.is_some() { FORCED_ROUNDS } else { 1 };
+            self.ask_for_take_over(rounds);
         }
         if self.claim().is_some() && self.node.raft.state == StateRole::Leader {
             self.decide_take_over();
         }
     }
 
-    fn ask_for_take_over(&mut self) {
+    fn ask_for_take_over(&mut self, rounds: u64) {
         let raft = &mut self.node.raft;
         // No two members take over in the same term, even if a fence device reports a false success.
         // If the group splits, the terms in the two logs reveal it.
         let own = self.config.id % TERMS;
-        let term = (raft.term / TERMS + 1) * TERMS + own;
+        let term = (raft.term / TERMS + rounds) * TERMS + own;
         raft.become_follower(term - 1, raft::INVALID_ID);
         self.count_by_log(self.node.raft.raft_log.applied);
         self.node.raft.campaign(raft::CAMPAIGN_TRANSFER);
@@ -494,6 +495,10 @@ impl Group {
 /// Number of terms in a round. A take-over begins a new round, in which each member has a term of
 /// its own.
 const TERMS: u64 = 256;
+
+/// The rounds that a forced take-over skips. The missing members may have reached later terms without this member, and
+/// their clients refuse a leader of an earlier term.
+const FORCED_ROUNDS: u64 = 4_096;
 
 impl Attempt {
     /// The take-over that this member proposes, once the absent voters are off.

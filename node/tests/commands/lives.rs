@@ -3,6 +3,7 @@
 mod confirmations;
 mod departures;
 mod fenced;
+mod lost_entries;
 mod namesakes;
 mod restarts;
 mod stand_ins;

@@ -62,4 +62,12 @@ impl Checks {
             status: StatusChecks::default(),
         }
     }
+
+    /// Forgets what came after this entry and this plan, because an operator gives that up. Returns those entries.
+    pub(super) fn give_up_after(&mut self, index: u64, plan: u64) -> Vec<bytes::Bytes> {
+        self.commands.give_up_after(index);
+        self.lives.index = index;
+        self.orders.give_up_after(plan);
+        self.log.give_up_after(index, plan)
+    }
 }

@@ -244,10 +244,16 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "spare_running_machines",
     ),
     (
-        "An operator only goes on by force with a controller that has all entries.",
-        AskedFor,
+        "If a take-over by force loses entries, workers that are not connected to its controller are switched off first.",
+        Unknowable,
         "runbooks/losses.rs",
-        "knows_all",
+        "give_up_entries",
+    ),
+    (
+        "In runs with an upgrade, an operator only goes on by force with a controller that has all entries.",
+        OlderVersion,
+        "runbooks/losses.rs",
+        "may_lose_entries",
     ),
     (
         "Below the new level: no force, no check of an idle cluster, and a node that has left may be called lost.",

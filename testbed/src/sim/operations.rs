@@ -297,6 +297,13 @@ impl World {
         }
     }
 
+    /// The requests in these entries need not be in the log any more.
+    pub(super) fn give_up_promises(&mut self, lost: Vec<bytes::Bytes>) {
+        for request in lost.into_iter().filter_map(|data| Entry::decode(&data).ok()?.request) {
+            self.client.acknowledged.remove(&request);
+        }
+    }
+
     /// Checks that acknowledged requests are in the log and refused ones are not.
     pub(super) fn check_promises(&mut self) {
         let decode = |data: &bytes::Bytes| Entry::decode(data).ok()?.request;

@@ -56,6 +56,10 @@ const AFTER_LOSSES: &[Runbook] = &[
     ("go on by force with one controller", World::lose_all_controllers_but_one),
 ];
 
+/// A seed that has it takes it in half of its turns.
+const OUTDATED_SURVIVOR: Runbook =
+    ("go on by force with a controller that was off", World::lose_survivor_first);
+
 /// Runbooks that change the files of stopped machines. A seed has all of them or none.
 const WHILE_STOPPED: &[Runbook] = &[
     ("give all machines new addresses", World::move_cluster),
@@ -110,6 +114,8 @@ pub(super) enum RunbookEvent {
     EndNodeMaintenance,
     /// A new machine joins under the name of a removed one.
     Join(MachineId),
+    /// All other controllers are lost for good.
+    LoseAllBut(MachineId),
     /// Tell the last controller to go on by force.
     Force(MachineId),
     Rollout,
@@ -129,6 +135,8 @@ impl Runbooks {
             chosen.extend(WHILE_STOPPED);
         } else if Random::new(seed ^ 0x1055_e500).per_mille(300) {
             chosen.extend(AFTER_LOSSES);
+        } else if Random::new(seed ^ 0x057a_1e00).per_mille(300) {
+            chosen.resize(2 * chosen.len(), &OUTDATED_SURVIVOR);
         }
         if Random::new(seed ^ 0x0019_1ace).per_mille(250) {
             chosen.resize(2 * chosen.len(), &IN_PLACE);
@@ -164,6 +172,7 @@ impl World {
             RunbookEvent::WorkerLooks { worker, busy_us } => self.worker_looks(worker, busy_us),
             _ if self.is_over() => {}
             RunbookEvent::Join(machine) => self.join_by_token(machine),
+            RunbookEvent::LoseAllBut(survivor) => self.lose_all_controllers_but(survivor),
             RunbookEvent::Begin => self.begin_runbook(),
             RunbookEvent::Stop(machine) => self.stop_unit(machine),
             RunbookEvent::Fence(machine) => self.fence_by_hand(machine),

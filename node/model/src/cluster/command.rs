@@ -8,7 +8,7 @@ use lockstep_base::codec;
 
 use super::levels::feature::Feature;
 use super::life::Spared;
-use crate::orders::tenure::{Services, SignOff, Tenant};
+use crate::orders::tenure::{Progress, Services, SignOff, Tenant};
 use crate::orders::{OrderKey, Outcome, Report};
 
 #[cfg(test)]
@@ -300,6 +300,12 @@ pub enum NodeNews {
     Misnumbered {
         process: u64,
         report: Report,
+    },
+    /// The executor has followed a leader whose entries this log lacks.
+    Ahead {
+        tenant: Tenant,
+        progress: Progress,
+        services: Services,
     },
 }
 

@@ -4,6 +4,7 @@
 //! executors, and the log contains the rest.
 
 pub(super) mod arrivals;
+mod lost_entries;
 mod migrations;
 mod planning;
 
@@ -25,7 +26,7 @@ use super::{Controller, Effect, Joined, Peer, Settings, propose, tell};
 use crate::cluster::command::{Command, ControllerId, NodeNews};
 use crate::cluster::probes::migrations::{Origins, origins};
 use crate::cluster::{Cluster, NodeRecord, status};
-use crate::orders::tenure::Services;
+use crate::orders::tenure::{Progress, Services};
 use crate::orders::{
     ConnectionId, FromExecutor, OrderKey, OrderRefusal, REMAINS, Report, SENT_FROM, ToExecutor,
     Work,
@@ -65,6 +66,9 @@ struct Following {
     services: Option<Services>,
     /// Whether its journal may lack services of its machine's present boot.
     has_forgotten: bool,
+    progress: Progress,
+    /// Whether its journal was ahead of the log, which now has its account.
+    is_caught_up_with: bool,
     expectation: Expectation,
     is_dismissed: bool,
     /// Whether its arrival or loss has been proposed but not applied.
@@ -293,6 +297,9 @@ impl Leading {
             Command::Life { news: NodeNews::Misnumbered { report, .. }, .. } => {
                 self.open_orders.remove(&report.key);
             }
+            Command::Life { node, news: NodeNews::Ahead { .. } } => {
+                self.caught_up_with(node, now_ms)
+            }
             Command::Understands { controller, version } => {
                 self.announced.insert(*controller, *version);
             }
@@ -315,7 +322,7 @@ impl Leading {
             Command::Plan { .. } | Command::Overtake { .. } => self.proposed_plan = None,
             Command::NodeUp { node, .. }
             | Command::NodeLost { node, .. }
-            | Command::Life { node, news: NodeNews::Hello { .. } } => {
+            | Command::Life { node, news: NodeNews::Hello { .. } | NodeNews::Ahead { .. } } => {
                 if let Some(following) = self.nodes.get_mut(node) {
                     following.proposed_change = false;
                 }
@@ -383,10 +390,10 @@ impl Controller {
             self.late_effects.refused(connection, key);
         }
         match message {
-            FromExecutor::Holds { services, reported } => {
-                following.services = Some(services);
+            FromExecutor::Holds { services, progress } => {
+                (following.services, following.progress) = (Some(services), progress);
                 following.has_forgotten =
-                    self.cluster.has_forgotten(&node, peer.tenant(), reported);
+                    self.cluster.has_forgotten(&node, peer.tenant(), progress.reported);
             }
             FromExecutor::Expecting(services) => following.expectation.confirm(services),
             _ if leading.arrivals.intercepts(&node, &message) => {}
@@ -544,6 +551,7 @@ impl Controller {
             }
             if !following.proposed_change
                 && let Some(command) = arrival(&self.cluster, peer, following)
+                    .or_else(|| following.account(&self.cluster, peer))
             {
                 following.proposed_change = true;
                 out.push(propose(now, command));
@@ -589,8 +597,8 @@ impl Controller {
         self.is_answering(node) || self.voting_nodes.contains(node) && !self.hears_majority()
     }
 
-    /// A node that may have stopped services without a quorum, which the log does not say yet. The plan in force counts
-    /// on these services, so it starts nothing until then.
+    /// A node that may have stopped services without a quorum, or has followed lost plans. The plan in force starts
+    /// nothing until the log says what runs there.
     pub(super) fn node_with_news(&self) -> Option<String> {
         let leading = self.leading.as_ref()?;
         let has_news = |(node, peer): &(&String, &Peer)| {
@@ -609,6 +617,7 @@ impl Controller {
             .find(has_news)
             .map(|(node, _)| node.as_str())
             .or(at_work)
+            .or_else(|| self.node_ahead(leading, self.clock))
             .map(str::to_owned)
     }
 

@@ -389,7 +389,7 @@ impl Controller {
         self.aimed_at.retain(|_, aim| now.monotonic_ms < aim.until_ms);
         self.aimed_at.extend(open.clone().filter_map(|target| {
             let (key, node) = (target.order.as_ref()?.key, target.node.clone());
-            let may_take_access = self.cluster.fence_devices().iter().any(|device| device.unfences);
+            let may_take_access = self.cluster.fences_storage();
             Some((key, Aim { node, process: target.incarnation, until_ms, may_take_access }))
         }));
         let nodes: Vec<String> = open.map(|target| target.node.clone()).collect();

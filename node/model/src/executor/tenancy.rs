@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{Effects, Executor, KnownOrder};
-use crate::orders::tenure::{Dismissal, End, Services, SignOff, Tenant, Tenure};
+use crate::orders::tenure::{Dismissal, End, Progress, Services, SignOff, Tenant, Tenure};
 use crate::orders::{
     ConnectionId, FromExecutor, KnownRole, Operation, Order, OrderKey, ResultCode, SENT_AS, Work,
 };
@@ -160,8 +160,12 @@ impl Executor {
     /// Tells a leader what the journal's reports do not.
     pub(super) fn send_services(&self, to: ConnectionId, out: &mut Effects) {
         let Some(own) = &self.tenancy else { return };
-        let (services, reported) = (self.services(), self.next_sequence - 1);
-        out.messages.push((to, FromExecutor::Holds { services, reported }));
+        let progress = Progress {
+            plan: self.newest_transition,
+            reported: self.next_sequence - 1,
+            acknowledged: self.acknowledged,
+        };
+        out.messages.push((to, FromExecutor::Holds { services: self.services(), progress }));
         if !own.expected.is_empty() {
             out.messages.push((to, FromExecutor::Expecting(own.expected.clone())));
         }

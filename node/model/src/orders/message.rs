@@ -2,7 +2,7 @@
 
 use bincode::{Decode, Encode};
 
-use super::tenure::{Dismissal, Services, SignOff};
+use super::tenure::{Dismissal, Progress, Services, SignOff};
 use super::{Order, OrderKey, Report};
 
 /// The id of a connection, assigned by the shell that manages it.
@@ -60,10 +60,9 @@ pub enum FromExecutor {
     Refused { key: OrderKey, refusal: OrderRefusal },
     /// This executor leaves the cluster in order, and nothing runs on it any more.
     Leaving,
-    /// The services that may run here, according to a journal that ends with the report `reported`. It precedes
-    /// [`Self::Standing`].
+    /// The services that may run here, according to the journal. It precedes [`Self::Standing`].
     #[doc(hidden)]
-    Holds { services: Services, reported: u64 },
+    Holds { services: Services, progress: Progress },
     /// The executor has stored what [`ToExecutor::Expect`] said.
     #[doc(hidden)]
     Expecting(Services),

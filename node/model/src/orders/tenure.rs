@@ -62,6 +62,17 @@ impl Tenant {
     }
 }
 
+/// How far an executor's journal has got.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Progress {
+    /// The latest plan of which it has an order.
+    pub plan: u64,
+    /// Its last report.
+    pub reported: u64,
+    /// Its last report that a leader has called committed.
+    pub acknowledged: u64,
+}
+
 /// An executor's last word in a tenure. It starts nothing afterwards.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 pub struct SignOff {

@@ -1,8 +1,9 @@
 #!/bin/sh
 # A service that outlives Lockstep. It runs while the machine's folder has a file RESOURCE.runs, which holds its role.
+# The parameter `file` takes the place of RESOURCE.
 # Files named stop-hangs and stop-fails in that folder change what a stop does.
 machine=${0%/ocf/resource.d/*}
-name=${OCF_RESOURCE_INSTANCE%:*}
+name=${OCF_RESKEY_file:-${OCF_RESOURCE_INSTANCE%:*}}
 state=$machine/$name.runs
 
 record() {

@@ -35,6 +35,10 @@ struct FenceRequest {
 }
 
 impl CommandChecks {
+    pub(super) fn give_up_after(&mut self, index: u64) {
+        self.fencings.retain(|request| request.index <= index);
+    }
+
     pub(crate) fn removed(&mut self, machine: MachineId, life: u64) {
         self.removed.insert(machine, life);
     }

@@ -18,7 +18,7 @@ const RULE: &str = "2 (fenced before it is recovered)";
 #[derive(Debug, Default)]
 pub(crate) struct LifeChecks {
     /// The latest index of the log that was checked.
-    index: u64,
+    pub(super) index: u64,
     /// The ended tenures at that index: each with its last process, and its phase.
     ended: BTreeMap<MachineId, (u64, Phase)>,
     /// The journals and processes of executors whose sign-off a controller has taken in.

@@ -78,6 +78,14 @@ impl LogChecks {
         }
     }
 
+    pub(super) fn give_up_after(&mut self, index: u64, plan: u64) -> Vec<Bytes> {
+        self.effects.retain(|at, _| *at <= index);
+        self.cibs.retain(|at, _| *at <= index);
+        self.states.retain(|at, _| *at <= index);
+        self.graphs.retain(|number, _| *number <= plan);
+        self.entries.split_off(&(index + 1)).into_values().collect()
+    }
+
     /// The last index that any controller applied.
     pub(crate) fn last(&self) -> u64 {
         self.entries.last_key_value().map_or(0, |(index, _)| *index)

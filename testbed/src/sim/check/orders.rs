@@ -21,6 +21,12 @@ pub(crate) struct OrderChecks {
 }
 
 impl OrderChecks {
+    /// The numbers of later plans may be used again.
+    pub(super) fn give_up_after(&mut self, plan: u64) {
+        self.begun
+            .retain(|key, _| key.split(':').next().and_then(|it| it.parse().ok()) <= Some(plan));
+    }
+
     /// An order arrives at an executor that has heard of a leader of some term.
     pub(crate) fn arrives(&mut self, machine: MachineId, key: OrderKey, term: u64, heard: u64) {
         self.ordered.entry(key.to_string()).or_default().push((machine, term, heard));

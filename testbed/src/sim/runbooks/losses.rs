@@ -62,14 +62,34 @@ impl World {
         self.after_about(1_000_000, Event::PowerOn(machine));
     }
 
-    pub(super) fn lose_all_controllers_but_one(&mut self) {
+    fn choose_survivor(&mut self) -> Option<MachineId> {
         let is_forced = self.runbooks.as_ref().is_some_and(|runbooks| runbooks.is_forced);
         let members = self.members();
         if is_forced || members.len() < 2 || !self.has_life_cycle() {
-            return;
+            return None;
         }
         let survivor = members[self.operator_draws(members.len() as u64) as usize];
-        if self.is_witness(survivor) {
+        (!self.is_witness(survivor)).then_some(survivor)
+    }
+
+    pub(super) fn lose_all_controllers_but_one(&mut self) {
+        if let Some(survivor) = self.choose_survivor() {
+            self.lose_all_controllers_but(survivor);
+        }
+    }
+
+    /// The others go on without the survivor, and are lost when it returns.
+    pub(super) fn lose_survivor_first(&mut self) {
+        let Some(survivor) = self.choose_survivor() else { return };
+        let wait = 3_000_000 + self.operator_draws(OUTAGE_US);
+        let plug = &mut self.machines[survivor].unplugged_until;
+        *plug = (*plug).max(self.now + wait);
+        self.lose_power(survivor, false);
+        self.after_step(wait, RunbookEvent::LoseAllBut(survivor));
+    }
+
+    pub(super) fn lose_all_controllers_but(&mut self, survivor: MachineId) {
+        if self.runbooks.as_ref().is_some_and(|runbooks| runbooks.is_forced) {
             return;
         }
         for machine in (0..self.scenario.controllers).filter(|machine| *machine != survivor) {
@@ -81,12 +101,27 @@ impl World {
         self.after_step(wait, RunbookEvent::Force(survivor));
     }
 
+    /// The command says that it loses what the survivor lacks, and that unconnected workers have to be off.
+    fn give_up_entries(&mut self, survivor: MachineId) {
+        let Some(own) = &self.machines[survivor].controller else { return };
+        let (index, plan) = (own.core.cluster().index(), own.core.cluster().planned());
+        let workers = self.scenario.controllers..self.machines.len();
+        let silent =
+            Vec::from_iter(workers.filter(|at| !own.core.is_connected(&self.machines[*at].name)));
+        note!(self, "the entries after {index} may be lost");
+        for machine in silent {
+            self.lose_power(machine, false);
+            self.machines[machine].died_with.clear();
+        }
+        let lost = self.checks.give_up_after(index, plan);
+        self.give_up_promises(lost);
+    }
+
     /// Tells the survivor to go on until it leads, and then removes the other machines.
     pub(super) fn force(&mut self, survivor: MachineId) {
         let lost: Vec<_> = (0..self.scenario.controllers).filter(|it| *it != survivor).collect();
         let Some(runbooks) = &mut self.runbooks else { return };
         if !runbooks.is_forced {
-            // The command says that it loses what this controller lacks. No rule would hold after that.
             let own = self.machines[survivor].controller.as_ref();
             let knows_all =
                 own.is_some_and(|own| own.core.cluster().index() >= self.checks.log.last());
@@ -94,7 +129,9 @@ impl World {
                 own.is_some_and(|own| own.group.members().voters.contains(&(survivor as u64 + 1)));
             let is_removed =
                 own.is_some_and(|own| own.core.cluster().is_removed(&self.machines[survivor].name));
-            if !knows_all || !is_member || is_removed {
+            // An older executor does not tell how far its journal has got.
+            let may_lose_entries = self.upgrade.is_none();
+            if !(knows_all || may_lose_entries) || !is_member || is_removed {
                 return;
             }
             runbooks.is_forced = true;
@@ -104,6 +141,9 @@ impl World {
                 self.machines[*machine].died_with.clear();
                 // The operator switches off each machine of that name.
                 self.machines[*machine].on_predecessor.clear();
+            }
+            if !knows_all {
+                self.give_up_entries(survivor);
             }
         }
         let own = self.machines[survivor].controller.as_ref().filter(|_| self.is_leader(survivor));

@@ -159,6 +159,10 @@ impl<'c> View<'c> {
         self.core.controller.exclusions().get(node) == Some(&Exclusion::NameIsTaken)
     }
 
+    pub(super) fn connected(&self) -> Vec<String> {
+        self.core.controller.connected().map(str::to_owned).collect()
+    }
+
     pub(super) fn is_connected(&self, node: &str) -> bool {
         self.core.controller.is_connected(node)
     }

@@ -112,15 +112,23 @@ impl Membership {
             let missing = status.missing.keys().filter_map(|id| names.get(id));
             let missing: Vec<&str> = missing.map(String::as_str).collect();
             let left = self.core.ask(|view| left_running(view.cluster().cib())).await;
+            let connected = self.core.ask(|view| view.connected()).await.unwrap_or_default();
+            let fences_storage = self.core.ask(|view| view.cluster().fences_storage()).await;
             return Err(NotByHand::Unsafe {
+                storage: if fences_storage == Some(true) { REBOOT_FIRST } else { "" },
                 missing: missing.join(", "),
                 left: left.unwrap_or_default(),
+                connected: if connected.is_empty() { "none".into() } else { connected.join(", ") },
             });
         }
         let done = self.core.go_on(ByHand::GoOn).await;
         done.map(|()| self.me()).map_err(NotByHand::Refused)
     }
 }
+
+/// A lost entry may have fenced any remaining machine. Unfencing it with its old services could destroy data.
+const REBOOT_FIRST: &str =
+    "Reboot each of these first: it may have lost its storage, and still run old services. ";
 
 /// Why this controller does not continue without the others at an operator's request.
 #[derive(Debug, thiserror::Error)]
@@ -131,10 +139,11 @@ pub(crate) enum NotByHand {
     /// The operator did not confirm with `--force`.
     #[error(
         "whatever the others decided without this controller is lost. And if one of them still runs ({missing}), \
-         services run twice, and their data may be destroyed. {left}Make sure that they are off and stay off, and \
-         confirm with --force"
+         services run twice, and their data may be destroyed. {left}They may also have started services on \
+         machines that this controller does not know. Connected to it: {connected}. {storage}Make sure that all other machines \
+         of the cluster are off and stay off, and confirm with --force"
     )]
-    Unsafe { missing: String, left: String },
+    Unsafe { missing: String, left: String, connected: String, storage: &'static str },
     /// The group refuses.
     #[error("this controller cannot take over: {0}")]
     Refused(String),

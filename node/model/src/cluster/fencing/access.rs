@@ -33,6 +33,12 @@ impl Cluster {
         .then(|| self.fence_devices())
     }
 
+    /// Whether a device can take a node's storage, and leave its machine running.
+    #[doc(hidden)]
+    pub fn fences_storage(&self) -> bool {
+        self.fence_devices().iter().any(|device| device.unfences)
+    }
+
     /// Whether an unfencing could undo the fencing with this report.
     pub(super) fn has_only_cut_off(&self, target: &str, report: &str) -> bool {
         // Reading the devices takes long in a large cluster.

@@ -160,6 +160,9 @@ impl Cluster {
                 Ok(())
             }
             NodeNews::ConfirmedDown { process } => self.confirm_down(node, Some(process), news),
+            NodeNews::Ahead { tenant, progress, services } => {
+                self.catch_up_with(&node, tenant, progress, &services, news)
+            }
             NodeNews::Misnumbered { process, report } => {
                 self.misnumbered_report(&node, process, report, news)
             }

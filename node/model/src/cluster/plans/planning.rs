@@ -22,6 +22,7 @@ use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::fencing::shut_out;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::{Life, Phase};
+use crate::cluster::nodes::journals::MAX_SKIP;
 use crate::cluster::probes::duplicates;
 use crate::cluster::{Cluster, Refusal, status};
 use crate::orders::OrderKey;
@@ -106,7 +107,9 @@ impl Cluster {
         mut carried: Vec<Carried>,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
-        if number != self.planned + 1 {
+        // The numbers of lost plans are not used again.
+        let skips = self.has_lives() && (self.planned + 1..=MAX_SKIP).contains(&number);
+        if number != self.planned + 1 && !skips {
             return Err(Refusal::Superseded);
         }
         self.planned = number;

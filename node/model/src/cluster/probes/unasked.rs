@@ -83,6 +83,18 @@ impl Cluster {
         self.suspect_unasked();
     }
 
+    /// The same for all resources of a node, except the connections that it holds.
+    pub(in crate::cluster) fn forget_all_for_probes(&mut self, node: &str, news: &mut Vec<What>) {
+        let state = status::find_state(&self.cib, node).into_iter();
+        let resources = state.flat_map(|state| status::histories(&self.cib, state));
+        let resources = resources.map(|(name, _)| name).filter(|name| !self.is_remote(name));
+        for resource in Vec::from_iter(resources.map(str::to_owned)) {
+            news.append(&mut migrations::forget_targets(&mut self.cib, node, &resource));
+            forget(&mut self.cib, node, &resource, self.versions.level());
+        }
+        self.suspect_unasked();
+    }
+
     /// Before a node counts as lost: marks the resources that are being started there.
     pub(in crate::cluster) fn suspect_open_starts(&mut self, node: &str) {
         if !Feature::SuspectsOpenStarts.is_in(self.versions.level()) {

@@ -40,6 +40,11 @@ impl Arrivals {
         self.0.contains_key(node)
     }
 
+    /// Whether an executor waits for more than its own answer.
+    pub(super) fn is_kept_out(&self, node: &str) -> bool {
+        matches!(self.0.get(node), Some(Stage::Barred | Stage::Refused { .. }))
+    }
+
     /// The time at which an online node counts as lost, if its connected executor may not join.
     pub(super) fn lost_at_ms(&self, node: &str, node_lost_ms: u64) -> Option<u64> {
         match self.0.get(node)? {

@@ -22,7 +22,7 @@ const BRIEF_ACTION_MS: u64 = 50;
 const SYNAPSES_PER_MS: u64 = 10;
 
 /// Time for which a plan waits until a node has joined, in milliseconds.
-const JOINS_WITHIN_MS: u64 = 1_000;
+pub(super) const JOINS_WITHIN_MS: u64 = 1_000;
 
 /// The kinds of proposed plans.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,13 +101,14 @@ impl Controller {
             && leading.proposed_plan.is_none()
             && self.cluster.is_configured()
             && self.knows_all_orders(leading)
+            && self.node_ahead(leading, now).is_none()
             && !self.is_joining(now)
             && now.monotonic_ms >= leading.changed_at_ms.saturating_add(delay_ms())
     }
 
     /// The command for the next plan; `None` if that has to wait for actions.
     fn next_plan(&self, leading: &Leading, now: Moment) -> Option<Command> {
-        let (transition, utc_offset) = (self.cluster.planned() + 1, now.utc_offset);
+        let (transition, utc_offset) = (leading.next_number(&self.cluster), now.utc_offset);
         let present = self.cluster.transition();
         let spans: Vec<_> = leading.spans(self.patience_ms()).collect();
         if spans.is_empty() && present.is_none_or(Transition::is_over) {
