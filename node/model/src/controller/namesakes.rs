@@ -100,7 +100,7 @@ impl Controller {
         }
     }
 
-    /// The nodes whose names a second machine claims. If the first one is silent, the second may be all that is left.
+    /// The nodes whose names a second machine claims. If the first one is silent, only the second may be left.
     pub(super) fn claimed_twice(&self) -> impl Iterator<Item = (String, Exclusion)> {
         let others = self.namesakes.iter().filter(|it| it.standing != Standing::MayBeSuccessor);
         others.map(|Namesake { peer, standing, .. }| {

@@ -140,8 +140,8 @@ pub(crate) enum NotByHand {
     #[error(
         "whatever the others decided without this controller is lost. And if one of them still runs ({missing}), \
          services run twice, and their data may be destroyed. {left}They may also have started services on \
-         machines that this controller does not know. Connected to it: {connected}. {storage}Make sure that all other machines \
-         of the cluster are off and stay off, and confirm with --force"
+         machines that this controller does not know. Connected to it: {connected}. {storage}Make sure that all other \
+         machines of the cluster are off and stay off, and confirm with --force"
     )]
     Unsafe { missing: String, left: String, connected: String, storage: &'static str },
     /// The group refuses.

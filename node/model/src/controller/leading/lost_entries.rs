@@ -1,4 +1,4 @@
-//! Catches up with executors whose [journals](crate::cluster::nodes::journals) are ahead of the log.
+//! Catches up with executors whose journals are ahead of the log.
 //!
 //! Such an executor may run any service. So nothing is planned or started until the log has its account, or until it
 //! has stopped its services because the log calls it fenced.
