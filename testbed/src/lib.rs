@@ -1,6 +1,6 @@
 //! The testbed, which tests Lockstep as a whole.
 //!
-//! Each folder uses only those before it: [`base`], [`record`], [`plans`], [`sim`], [`live`],
+//! Each folder uses only those before it: [`base`], [`record`], [`plans`], [`live`],
 //! [`bench`](mod@bench).
 
 /// Random numbers, output and threads.
@@ -24,7 +24,13 @@ mod plans {
     pub mod differential;
 }
 
-pub mod sim;
+/// The released paths of [`lockstep_sim`].
+pub mod sim {
+    pub use lockstep_sim::{
+        BUGS, Bug, Ending, Finding, Moment, Profile, Report, SimSettings, Simulation, Situation,
+        Summary, Tracing, campaign, mode, run, seed_list, selection,
+    };
+}
 
 /// Clusters of real processes, and the faults that strike them.
 mod live {
@@ -42,5 +48,6 @@ pub mod bench;
 // Other crates use the modules without their folders. This crate uses the real paths.
 pub use base::{output, random};
 pub use live::{faults, guide, hosts, kill_controllers, observer, plants, scenarios};
+pub use lockstep_sim::say;
 pub use plans::{convergence, determinism, differential};
 pub use record::{checkers, report, witness};

@@ -10,7 +10,6 @@ mod cli {
     pub(crate) mod guide;
     pub(crate) mod kill_controllers;
     pub(crate) mod scenario;
-    pub(crate) mod sim;
 }
 
 use std::io;
@@ -41,7 +40,7 @@ enum Command {
     Differential(cli::differential::Args),
     Guide(cli::guide::Args),
     KillControllers(cli::kill_controllers::Args),
-    Sim(cli::sim::Args),
+    Sim(lockstep_sim::cli::Args),
     /// List all scenarios
     List,
     Plants(cli::scenario::PlantsArgs),
@@ -84,7 +83,7 @@ fn run(cli: Cli) -> io::Result<ExitCode> {
         Command::Differential(args) => cli::differential::run(args),
         Command::Guide(args) => cli::guide::run(&args),
         Command::KillControllers(args) => cli::kill_controllers::run(args),
-        Command::Sim(args) => cli::sim::run(args),
+        Command::Sim(args) => lockstep_sim::cli::run(args),
         Command::List => Ok(cli::scenario::list()),
         Command::Plants(args) => cli::scenario::plants(&args),
         Command::Report(args) => cli::scenario::report(&args),

@@ -25,8 +25,8 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::live::hosts::levers::Levers;
-use crate::sim::policy::{self, SharedClock};
-use crate::sim::{BUGS, Bug};
+use lockstep_sim::policy::{self, SharedClock};
+use lockstep_sim::{BUGS, Bug};
 
 #[cfg(test)]
 mod tests;

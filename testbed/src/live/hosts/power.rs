@@ -19,7 +19,7 @@ use super::host::{Host, Off};
 use crate::live::plants;
 use crate::record::report::chronicle::{Chronicle, Kind};
 use crate::record::witness::Witness;
-use crate::sim::Bug;
+use lockstep_sim::Bug;
 
 /// The command by which this program becomes the fence agent.
 pub const COMMAND: &str = "power-agent";

@@ -3,7 +3,7 @@
 use super::{PLANTS, Plant};
 use crate::live::hosts::levers::Levers;
 use crate::live::scenarios;
-use crate::sim::{BUGS, Bug};
+use lockstep_sim::{BUGS, Bug};
 
 #[test]
 fn each_is_a_bug_of_the_simulator_with_a_scenario_that_there_is() {

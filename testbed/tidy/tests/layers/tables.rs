@@ -194,7 +194,6 @@ const TESTBED: Layers = &[
     ("plans/differential", "Pacemaker's scheduler beside the engine"),
     ("plans/convergence", "plans carried out, and made again"),
     ("plans/determinism", "two processes, the same bytes"),
-    ("sim", "whole clusters in virtual time"),
     ("live/hosts/system", "programs of this machine"),
     ("live/hosts/levers", "the library in front of the C library"),
     ("live/plants", "bugs that hosts can have"),

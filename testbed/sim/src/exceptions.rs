@@ -1,0 +1,389 @@
+//! Everything that the simulator leaves out or excuses. The manual shows this table.
+
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/internals/simulation.md");
+const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src");
+const HEADER: &str = "| exception | reason | place |\n|---|---|---|\n";
+
+#[derive(Clone, Copy)]
+enum Reason {
+    Unknowable,
+    /// The cluster needs time to notice it.
+    NotYetKnown,
+    /// The cluster does what an operator or a configuration has asked for.
+    AskedFor,
+    /// The previous version is known to do it, and cannot be changed.
+    OlderVersion,
+    /// The manual names it as a limit of the product.
+    Limit,
+    /// The simulator could check more.
+    Gap,
+}
+
+impl Reason {
+    fn text(self) -> &'static str {
+        match self {
+            Self::Unknowable => "no cluster could know",
+            Self::NotYetKnown => "not known yet",
+            Self::AskedFor => "asked for",
+            Self::OlderVersion => "the older version",
+            Self::Limit => "a limit",
+            Self::Gap => "a gap",
+        }
+    }
+}
+
+use Reason::{AskedFor, Gap, Limit, NotYetKnown, OlderVersion, Unknowable};
+
+/// Each exception with its reason, its file, and a name in that file.
+const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
+    (
+        "A stop or a fence device never reports a success that it did not have. A monitor never misses a service.",
+        Unknowable,
+        "agents.rs",
+        "play_wrong",
+    ),
+    (
+        "A watchdog runs on while its machine stands still.",
+        Unknowable,
+        "watchdog.rs",
+        "watchdog_looks",
+    ),
+    (
+        "An operator only confirms a machine that is off, and keeps it off while the confirmation holds.",
+        Unknowable,
+        "operations.rs",
+        "confirm_down",
+    ),
+    (
+        "A copy of a worker differs from its original in its product UUID, machine id or host name.",
+        Unknowable,
+        "namesakes.rs",
+        "hardware",
+    ),
+    (
+        "If the log does not know a machine, a copy looks like a boot. An operator lets the cluster fence it.",
+        Unknowable,
+        "check/settled.rs",
+        "may_be_copy",
+    ),
+    (
+        "A fencing may run again on another executor, if the first one is lost.",
+        Unknowable,
+        "check/orders.rs",
+        "fences",
+    ),
+    (
+        "An order that starts nothing may run again after a crash, if the disk had refused to record it.",
+        Unknowable,
+        "check/orders.rs",
+        "is_unrecorded",
+    ),
+    (
+        "A fence device may act late on an order that it already has. The faults are over after that.",
+        Unknowable,
+        "agents.rs",
+        "is_device_late",
+    ),
+    (
+        "A node without storage may still carry out earlier orders, and unfence itself. What then runs is checked.",
+        Unknowable,
+        "check/lives.rs",
+        "cut_off_process",
+    ),
+    (
+        "Without devices, a node that signs off need not be reset for its fencing. What runs there is checked.",
+        Unknowable,
+        "check/commands.rs",
+        "note_sign_off",
+    ),
+    (
+        "A service whose agent has reported a failure is compared neither with the status nor with the state.",
+        Unknowable,
+        "check/status.rs",
+        "has_failed",
+    ),
+    (
+        "A service that a leader has started need not stop without a quorum while its executor follows that leader.",
+        Unknowable,
+        "check/lives.rs",
+        "is_alone",
+    ),
+    (
+        "A controller that has lost its log only follows a leader that has a majority without it.",
+        Unknowable,
+        "check/returned.rs",
+        "provable_since",
+    ),
+    (
+        "The status is not compared for nodes that it calls unknown or unclean, or that its controller cannot reach.",
+        Unknowable,
+        "check/status.rs",
+        "is_certain",
+    ),
+    (
+        "A pair need not tell a broken path from a dead machine.",
+        Unknowable,
+        "aftermath/half_broken.rs",
+        "needs_third",
+    ),
+    (
+        "A single voter need not name a closed port or lost packets: it has no other voter to compare with.",
+        Unknowable,
+        "aftermath/half_broken.rs",
+        "needs_second",
+    ),
+    (
+        "A promise of `status` that depends on a promotion score only covers the replicas.",
+        Unknowable,
+        "aftermath.rs",
+        "promotion score",
+    ),
+    (
+        "Logs are only damaged beside a sound majority.",
+        Unknowable,
+        "damage.rs",
+        "has_sound_majority_without",
+    ),
+    (
+        "Where nothing may move, an executor only restarts while it waits for no agent, and its journal does not fail.",
+        Unknowable,
+        "faults.rs",
+        "is_busy",
+    ),
+    ("The time of a plan may be wrong by 15 s.", NotYetKnown, "check/time.rs", "TOLERANCE_S"),
+    (
+        "`status` may be wrong for 6 or 12 s, while it says that it is behind, and during an action.",
+        NotYetKnown,
+        "check/status.rs",
+        "tolerance_us",
+    ),
+    (
+        "`status` need not notice a service that ends on a node in maintenance, or that runs with earlier parameters.",
+        AskedFor,
+        "check/status.rs",
+        "is_unwatched",
+    ),
+    (
+        "A confirmation ends a request for fencing.",
+        AskedFor,
+        "check/commands.rs",
+        "is_confirmation",
+    ),
+    (
+        "Unmanaged services may stay on a node that leaves, and are not compared with the state.",
+        AskedFor,
+        "check/commands.rs",
+        "may_stay",
+    ),
+    (
+        "A group member need not stop without a quorum while a later one is unmanaged, if `status` names it.",
+        AskedFor,
+        "check/lives.rs",
+        "precedes_unmanaged",
+    ),
+    (
+        "A configuration whose plans go round in a circle, also in `crm_simulate`, need not come to rest.",
+        AskedFor,
+        "check/settled.rs",
+        "has_no_rest",
+    ),
+    (
+        "A monitor that has failed is begun again by each plan until a cleanup, as in Pacemaker.",
+        AskedFor,
+        "check/settled.rs",
+        "is_failed_monitor",
+    ),
+    (
+        "A broken resource may cause six plans for each `failure-timeout` and broken machine.",
+        AskedFor,
+        "broken_agents.rs",
+        "attempts_asked_for",
+    ),
+    (
+        "After the faults, an operator ends maintenance, manages all resources, and lets held nodes in.",
+        AskedFor,
+        "check/settled.rs",
+        "end_late_maintenance",
+    ),
+    (
+        "An operator cleans up a failed stop on the only node, without a means of fencing, or with `on-fail=block`.",
+        Limit,
+        "check/settled.rs",
+        "clean_up_failed_stops",
+    ),
+    (
+        "A fencing that has failed `fencing-max-attempts` times waits for the next event.",
+        AskedFor,
+        "check/progress.rs",
+        "has_given_up",
+    ),
+    (
+        "An operator cancels a rolling restart that a fault has stopped, or whose next machine cannot be spared.",
+        AskedFor,
+        "runbooks/rolling.rs",
+        "is_given_up",
+    ),
+    (
+        "Only clones that run on every machine have `requires=quorum`. Others would ask to run twice.",
+        AskedFor,
+        "cib.rs",
+        "requires",
+    ),
+    ("A later change voids a promise of `status`.", AskedFor, "aftermath.rs", "changes"),
+    (
+        "Rule 7 does not apply to watchdogs, halves and runbooks, which end services on purpose.",
+        AskedFor,
+        "scenario.rs",
+        "ends_services",
+    ),
+    ("Harmless runs have no departures and no restarts.", AskedFor, "harmless.rs", "DISRUPTIVE"),
+    (
+        "Without fencing, machines only fail by losing their power, and leave no services behind.",
+        AskedFor,
+        "variants.rs",
+        "spare_running_machines",
+    ),
+    (
+        "If a take-over by force loses entries, workers that are not connected to its controller are switched off first.",
+        Unknowable,
+        "runbooks/losses.rs",
+        "give_up_entries",
+    ),
+    (
+        "In runs with an upgrade, an operator only goes on by force with a controller that has all entries.",
+        OlderVersion,
+        "runbooks/losses.rs",
+        "may_lose_entries",
+    ),
+    (
+        "Below the new level: no force, no check of an idle cluster, and a node that has left may be called lost.",
+        OlderVersion,
+        "upgrade.rs",
+        "has_life_cycle",
+    ),
+    (
+        "Harmless runs with watchdogs or shared disks have no upgrade.",
+        OlderVersion,
+        "world.rs",
+        "may_upgrade",
+    ),
+    (
+        "The journals of the older program are not damaged.",
+        OlderVersion,
+        "damage.rs",
+        "knows_tenures",
+    ),
+    (
+        "A learner, or a program that was put back, may be too old.",
+        OlderVersion,
+        "upgrade.rs",
+        "is_too_old",
+    ),
+    (
+        "Below the new level: no namesakes, and no unmanaged services if nodes leave.",
+        OlderVersion,
+        "upgrade.rs",
+        "may_leave_services_behind",
+    ),
+    (
+        "Runs with an upgrade have no devices that only take storage, and no forbidden probes.",
+        OlderVersion,
+        "world.rs",
+        "skips_probes",
+    ),
+    (
+        "Where nothing may move, an executor only restarts with the new program, and at the new level.",
+        OlderVersion,
+        "faults.rs",
+        "may_move",
+    ),
+    (
+        "A service that was migrated without its target's knowledge may stay there.",
+        OlderVersion,
+        "agents.rs",
+        "unannounced",
+    ),
+    (
+        "A service that the log lacks when the new level begins may stay on a remote node until that is upgraded.",
+        OlderVersion,
+        "check/settled.rs",
+        "upgrade_forgotten_remote",
+    ),
+    (
+        "A start need not wait for an unplanned stop of a service that has ended with a boot under the older program.",
+        OlderVersion,
+        "check/overlaps.rs",
+        "has_forgotten_boot",
+    ),
+    (
+        "Without fence devices, an operator confirms a lost worker, or a machine whose controller was removed.",
+        Limit,
+        "tenures.rs",
+        "call_operator",
+    ),
+    ("Workers have no `no-quorum-policy`.", Limit, "check/lives.rs", "check_stopped"),
+    (
+        "Controllers may give up a restored backup after a time.",
+        Limit,
+        "runbooks/backups.rs",
+        "is_overdue",
+    ),
+    (
+        "An executor that stops services by itself needs no order, and does not wait for agents of earlier plans.",
+        Limit,
+        "check/overlaps.rs",
+        "UNPLANNED",
+    ),
+    (
+        "Where no fencing or quorum can end a namesake's wait, an operator confirms that the first machine is off.",
+        Unknowable,
+        "namesakes.rs",
+        "confirm_predecessors",
+    ),
+    (
+        "A witness does not lead, so a broken path between the two nodes beside it may get one fenced.",
+        Limit,
+        "aftermath/half_broken.rs",
+        "is_witness",
+    ),
+    (
+        "An operator does not go on by force with a witness, which refuses that.",
+        Limit,
+        "runbooks/losses.rs",
+        "is_witness",
+    ),
+    ("Only copies of workers run beside their originals.", Gap, "variants.rs", "Twins"),
+    (
+        "Nothing has to name a half-broken machine without a controller, nor the cause on a fenced one or a learner.",
+        Gap,
+        "aftermath/half_broken.rs",
+        "has_cause",
+    ),
+];
+
+#[test]
+fn each_exception_is_where_the_table_says() {
+    for (_, _, file, name) in EXCEPTIONS {
+        let source = std::fs::read_to_string(format!("{SOURCES}/{file}")).expect(file);
+        assert!(source.contains(name), "{file} has no {name}");
+    }
+}
+
+#[test]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the developer who runs the test wants the page written"
+)]
+fn the_manual_shows_the_table() {
+    let row = |(what, reason, file, _): &(&str, Reason, &str, &str)| {
+        format!("| {what} | {} | `{file}` |\n", reason.text())
+    };
+    let rows: String = EXCEPTIONS.iter().map(row).collect();
+    let page = std::fs::read_to_string(PAGE).expect("the page");
+    let (before, rest) = page.split_once(HEADER).expect("the table");
+    let (shown, after) = rest.split_at(rest.find("\n\n").expect("its end") + 1);
+    if std::env::var_os("LOCKSTEP_UPDATE").is_some() {
+        return std::fs::write(PAGE, format!("{before}{HEADER}{rows}{after}")).expect("the page");
+    }
+    assert_eq!(shown, rows, "LOCKSTEP_UPDATE=1 writes the table again");
+}

@@ -1,0 +1,225 @@
+//! Simulates whole clusters in one thread, in virtual time and under faults; everything follows from a seed.
+//!
+//! ```text
+//!                     ┌──────────── one machine ─────────────┐
+//!   other controllers │ group ─── controller      executor   │   what really runs
+//!  ◀──── messages ────┼─▶ │           │  ▲            │  ▲   │
+//!                     │ log disk      └──┼─ links ────┘  │   │
+//!                     │                  ▼        agents ┼───┼──▶ services, fencing
+//!                     └──────────────────────────────────────┘
+//! ```
+//!
+//! The cores are the real thing: `consensus::group` on `LogStore`, `model::controller` on
+//! `model::cluster` with the real engine, `model::executor` on its journal. The simulator is what the
+//! shells are in a running cluster: clocks, disks, connections, processes, agents.
+
+mod aftermath;
+mod agents;
+mod ambushes;
+mod broken_agents;
+mod bugs;
+pub mod campaign;
+mod check;
+mod cib;
+pub mod cli;
+mod controller;
+mod damage;
+mod disk;
+#[cfg(test)]
+mod drills;
+#[cfg(test)]
+mod exceptions;
+mod executor;
+mod failed_syncs;
+mod faults;
+mod founding;
+mod grey;
+mod half_open;
+mod harmless;
+mod members;
+pub mod mode;
+mod moments;
+mod namesakes;
+mod network;
+mod operations;
+pub mod output;
+mod overtaken;
+pub mod policy;
+mod power_status;
+mod previews;
+mod runbooks;
+mod scenario;
+pub mod seed_list;
+pub mod selection;
+mod settings;
+mod shared_disks;
+mod situations;
+mod status;
+mod storage_fencing;
+mod supplies;
+mod tenures;
+mod trace;
+mod twins;
+mod upgrade;
+mod variants;
+mod watchdog;
+mod world;
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+pub use bugs::{BUGS, Bug};
+pub use moments::Moment;
+pub use scenario::Profile;
+pub use settings::{SimSettings, run};
+pub use situations::{Ending, Situation};
+pub use trace::Tracing;
+
+use founding::Site;
+use mode::Mode;
+use world::World;
+
+/// One run of the simulator.
+#[derive(Clone, Debug)]
+pub struct Simulation {
+    /// Seed of everything random in the run.
+    pub seed: u64,
+    pub mode: Mode,
+    /// A bug to plant.
+    pub bug: Option<Bug>,
+    /// The kind of run; the seed chooses it if it is not given.
+    pub profile: Option<Profile>,
+    /// When to stop and look, in virtual microseconds.
+    pub until_us: Option<u64>,
+    /// The lines of the trace that are kept or printed.
+    pub tracing: Tracing,
+}
+
+impl Simulation {
+    /// A whole run of the seed's choice, without a planted bug.
+    pub fn new(seed: u64, mode: Mode) -> Self {
+        Self { seed, mode, bug: None, profile: None, until_us: None, tracing: Tracing::Last }
+    }
+
+    /// Plays the run. A panic of a core is a finding.
+    pub fn run(&self) -> Report {
+        let seed = self.seed;
+        let mode = self.bug.map_or(self.mode, |bug| bug.adapt(self.mode, seed));
+        let Some(setup) = mode.setup(seed) else {
+            let mut site = Site::new(self);
+            let finding = find(|| site.run());
+            let (trace, fingerprint) = site.trace.into_parts();
+            let (summary, situations) = (site.summary, BTreeSet::new());
+            return Report { seed, summary, situations, finding, trace, cib: None, fingerprint };
+        };
+        let mut world = match mode {
+            Mode::Previews => previews::world(self),
+            Mode::Worn => damage::worn_world(self, setup),
+            Mode::Grey => grey::world(self, setup),
+            _ => World::new(self, setup),
+        };
+        let finding =
+            find(|| if mode == Mode::Previews { previews::run(&mut world) } else { world.run() });
+        let cib = world.latest_cib();
+        let (summary, situations, trace) = world.into_parts();
+        let situations = situations.into_reached();
+        let (trace, fingerprint) = trace.into_parts();
+        Report { seed, summary, situations, finding, trace, cib, fingerprint }
+    }
+}
+
+/// Counts of a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Summary {
+    /// Events that the simulator played: what the run cost.
+    pub events: u64,
+    /// Length in virtual microseconds.
+    pub time_us: u64,
+    /// Faults that struck.
+    pub faults: u64,
+    /// Operations of operators.
+    pub operations: u64,
+    /// Elections that a controller won.
+    pub elections: u64,
+    /// Entries of the log.
+    pub entries: u64,
+    /// Changes that were acknowledged.
+    pub acknowledged: u64,
+    pub snapshots: u64,
+    /// Snapshots taken up.
+    pub restores: u64,
+    pub plans: u64,
+    /// Runs of agents.
+    pub runs: u64,
+    pub fencings: u64,
+    /// Times that half of the controllers went on without the others.
+    pub take_overs: u64,
+    /// Nodes that fenced themselves.
+    pub resets: u64,
+    /// Controllers that joined or were removed.
+    pub membership_changes: u64,
+    /// Writes that found a disk full.
+    pub full_disks: u64,
+    /// Controllers that were upgraded.
+    pub upgrades: u64,
+    /// Controllers that stopped because they were too old.
+    pub too_old: u64,
+    /// Configurations under which the engine alone never comes to rest.
+    pub restless: u64,
+    /// Previews that were compared with what happened.
+    #[doc(hidden)]
+    pub previews: u64,
+    /// Those of them that were made in the middle of a plan, or with a lost machine.
+    #[doc(hidden)]
+    pub previews_in_trouble: u64,
+    /// Those of them that did not come true, because an assumption that they had named did not hold.
+    #[doc(hidden)]
+    pub previews_excused: u64,
+    /// Files of logs and journals that were flipped, cut or deleted.
+    #[doc(hidden)]
+    pub damaged_files: u64,
+    /// Times that a clock was set wrong.
+    #[doc(hidden)]
+    pub wrong_clocks: u64,
+    /// Times that a machine or a path became half broken.
+    #[doc(hidden)]
+    pub grey_faults: u64,
+}
+
+/// A rule that was broken.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Finding {
+    /// The rule's number and a few words.
+    pub rule: &'static str,
+    pub what: String,
+}
+
+/// A run and what came of it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Report {
+    pub seed: u64,
+    pub summary: Summary,
+    /// What was half done when something went wrong, and how it ended.
+    pub situations: BTreeSet<Situation>,
+    /// The broken rule, if one was found.
+    pub finding: Option<Finding>,
+    /// The last lines of the trace, or all.
+    pub trace: Vec<String>,
+    /// The CIB at the end, as the leader has it.
+    pub cib: Option<String>,
+    /// Digest of the whole trace and of every event's time: equal runs have equal ones.
+    pub fingerprint: u64,
+}
+
+/// The rule that a run breaks, if any.
+fn find(run: impl FnOnce() -> Result<(), Finding>) -> Option<Finding> {
+    let outcome = catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
+        let text = panic.downcast_ref::<String>().cloned();
+        let text = text.or_else(|| panic.downcast_ref::<&str>().map(|s| (*s).to_owned()));
+        Err(Finding { rule: "robustness", what: format!("panic: {}", text.unwrap_or_default()) })
+    });
+    outcome.err()
+}

@@ -1,0 +1,13 @@
+//! The command `lockstep-testbed sim` as a program of its own, which builds sooner.
+
+use std::process::ExitCode;
+
+use clap::Parser;
+use lockstep_sim::cli;
+
+fn main() -> ExitCode {
+    cli::run(cli::Args::parse()).unwrap_or_else(|error| {
+        eprintln!("lockstep-sim: {error}");
+        ExitCode::from(2)
+    })
+}

@@ -1,0 +1,227 @@
+//! The engine of the controllers: the real one, or one that a planted bug asks in the wrong way.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use lockstep_consensus::random::Random;
+use lockstep_engine::encode;
+use lockstep_engine::graph::{Graph, GraphAction};
+use lockstep_engine::parse::Document;
+use lockstep_engine::time::Timestamp;
+use lockstep_model::cluster::digest_of;
+use lockstep_model::cluster::plans::policy::{ActionResult, Digest, Planned, Policy, Reached};
+use lockstep_model::cluster::plans::prospects::Prospects;
+use lockstep_model::policy::{Engine, Replanner};
+
+use super::bugs::Bug;
+use super::world::MachineId;
+
+/// A machine's date, for a policy that should not look at it.
+#[derive(Clone, Debug, Default)]
+pub struct SharedClock(Arc<AtomicI64>);
+
+impl SharedClock {
+    pub fn set(&self, at: i64) {
+        self.0.store(at, Ordering::Relaxed);
+    }
+}
+
+/// Runs in which the controllers share their plans, per thousand.
+const SHARING: u64 = 900;
+
+/// The plans of a run by the digests of their inputs, so that each is computed once.
+/// In the other runs, every controller plans with its own kept results, and their digests have to agree.
+#[derive(Clone, Debug, Default)]
+pub struct SharedPlans(Arc<Mutex<BTreeMap<Digest, Result<Planned, String>>>>);
+
+impl SharedPlans {
+    /// The empty store of a run, if its seed says that plans are shared.
+    pub(crate) fn of(seed: u64) -> Option<Self> {
+        Random::new(seed ^ 0x05a4_ed00).per_mille(SHARING).then(Self::default)
+    }
+}
+
+/// The policy of a machine's controller.
+pub fn of(
+    bug: Option<Bug>,
+    machine: MachineId,
+    clock: &SharedClock,
+    plans: Option<SharedPlans>,
+) -> Box<dyn Policy> {
+    match bug {
+        Some(Bug::LocalClock) => Box::new(LocalClock(clock.clone())),
+        Some(Bug::StartBeforeFencing) => Box::new(Changed(without_waiting_for_fencing)),
+        Some(Bug::ForgetPromotion) => Box::new(ForgetfulOfPromotion),
+        Some(Bug::UnstablePlan) if machine == 0 => Box::new(Changed(in_another_order)),
+        _ => Box::new(Sharing {
+            own: Replanner::default(),
+            plans,
+            rests_after_deletion: bug == Some(Bug::NoPlanAfterDeletion),
+        }),
+    }
+}
+
+/// Takes a plan from another controller that has had exactly the same input.
+struct Sharing {
+    own: Replanner,
+    plans: Option<SharedPlans>,
+    /// The planted bug: the plan after one with a deletion is empty.
+    rests_after_deletion: bool,
+}
+
+#[deny(clippy::missing_trait_methods)]
+impl Policy for Sharing {
+    fn plan(
+        &self,
+        cib: &Document,
+        transition: u64,
+        now: Timestamp,
+        level: u16,
+    ) -> Result<Planned, String> {
+        let plan = || self.own.plan(cib, transition, now, level);
+        let Some(SharedPlans(plans)) = &self.plans else {
+            return plan();
+        };
+        let input = format!("{transition} {now:?} {level} {}", cib.to_xml());
+        let mut plans = plans.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut planned = plans.entry(digest_of(input.as_bytes())).or_insert_with(plan).clone()?;
+        if self.rests_after_deletion {
+            let graphs = plans.values().flatten().map(|earlier| &earlier.graph);
+            let previous = graphs.filter(|graph| graph.attributes.transition_id + 1 == transition);
+            if previous.flat_map(|graph| &graph.synapses).any(|one| one.action.task == "delete") {
+                planned.graph.synapses.clear();
+            }
+        }
+        Ok(planned)
+    }
+
+    fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {
+        self.own.record(cib, action, result);
+    }
+
+    fn record_fencing(&self, cib: &mut Document, node: &str, operation: &str) {
+        self.own.record_fencing(cib, node, operation);
+    }
+
+    fn remote_nodes(&self, cib: &Document) -> BTreeMap<String, Reached> {
+        self.own.remote_nodes(cib)
+    }
+
+    fn ample_nodes(
+        &self,
+        cib: &Document,
+        now: Timestamp,
+        arrivals: &BTreeSet<(&str, &str)>,
+    ) -> BTreeSet<String> {
+        self.own.ample_nodes(cib, now, arrivals)
+    }
+
+    fn migratable(&self, cib: &Document) -> BTreeSet<String> {
+        self.own.migratable(cib)
+    }
+
+    fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
+        self.own.comes_to_rest(cib, now)
+    }
+
+    fn prospects(&self, cib: &Document, now: Timestamp) -> Prospects {
+        self.own.prospects(cib, now)
+    }
+}
+
+/// Plans with the machine's own clock.
+struct LocalClock(SharedClock);
+
+impl Policy for LocalClock {
+    fn plan(
+        &self,
+        cib: &Document,
+        transition: u64,
+        now: Timestamp,
+        level: u16,
+    ) -> Result<Planned, String> {
+        let seconds = self.0.0.load(Ordering::Relaxed);
+        Engine.plan(cib, transition, Timestamp { seconds, ..now }, level)
+    }
+
+    fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {
+        Engine.record(cib, action, result);
+    }
+
+    fn record_fencing(&self, cib: &mut Document, node: &str, operation: &str) {
+        Engine.record_fencing(cib, node, operation);
+    }
+}
+
+/// Writes each reload down as Pacemaker does.
+struct ForgetfulOfPromotion;
+
+impl Policy for ForgetfulOfPromotion {
+    fn plan(
+        &self,
+        cib: &Document,
+        transition: u64,
+        now: Timestamp,
+        level: u16,
+    ) -> Result<Planned, String> {
+        Engine.plan(cib, transition, now, level)
+    }
+
+    fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {
+        let mut action = action.clone();
+        if action.key.contains("_reload-agent_") {
+            "reload-agent".clone_into(&mut action.task);
+        }
+        Engine.record(cib, &action, result);
+    }
+
+    fn record_fencing(&self, cib: &mut Document, node: &str, operation: &str) {
+        Engine.record_fencing(cib, node, operation);
+    }
+}
+
+/// Makes something else of the engine's graphs.
+struct Changed(fn(&mut Graph));
+
+impl Policy for Changed {
+    fn plan(
+        &self,
+        cib: &Document,
+        transition: u64,
+        now: Timestamp,
+        level: u16,
+    ) -> Result<Planned, String> {
+        let mut graph = Engine.plan(cib, transition, now, level)?.graph;
+        self.0(&mut graph);
+        let digest = encode::digest(&graph).0;
+        Ok(Planned { graph, digest })
+    }
+
+    fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {
+        Engine.record(cib, action, result);
+    }
+
+    fn record_fencing(&self, cib: &mut Document, node: &str, operation: &str) {
+        Engine.record_fencing(cib, node, operation);
+    }
+}
+
+fn without_waiting_for_fencing(graph: &mut Graph) {
+    let is_fencing =
+        |action: &GraphAction| action.task == "stonith" || action.task.starts_with("stonith_");
+    let fencing: Vec<bool> =
+        graph.synapses.iter().map(|synapse| is_fencing(&synapse.action)).collect();
+    for synapse in &mut graph.synapses {
+        synapse.inputs.retain(|input| !fencing.get(*input as usize).copied().unwrap_or(false));
+    }
+}
+
+fn in_another_order(graph: &mut Graph) {
+    let ids: Vec<u32> = graph.synapses.iter().map(|s| s.action.id).collect();
+    if let [.., a, b] = ids.as_slice() {
+        let last = graph.synapses.len() - 1;
+        graph.synapses[last].action.id = *a;
+        graph.synapses[last - 1].action.id = *b;
+    }
+}
