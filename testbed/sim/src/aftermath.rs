@@ -16,6 +16,7 @@ use super::bugs::Bug;
 use super::check::STATUS_RULE;
 use super::mode::{Faults, Setup};
 use super::scenario::{Profile, Scenario};
+use super::script::Choices;
 use super::world::{MachineId, Phase, ServiceRole, World, note};
 use damage::{Damage, SHORT_NOTICE_US};
 use operator::Operator;
@@ -59,7 +60,12 @@ enum Stage {
 }
 
 impl Aftermath {
-    pub(super) fn of(simulation: &Simulation, setup: Setup, scenario: &Scenario) -> Option<Self> {
+    pub(super) fn of(
+        simulation: &Simulation,
+        setup: Setup,
+        scenario: &Scenario,
+        choices: &mut Choices,
+    ) -> Option<Self> {
         let mut random = Random::new(simulation.seed ^ 0x0af7_e4a7);
         let is_drawn = simulation.mode.is_mixed() && random.per_mille(SHARE);
         let is_wanted = is_drawn
@@ -68,8 +74,13 @@ impl Aftermath {
                 Some(Bug::StaleReserve | Bug::WrongRemedy | Bug::NoReports)
             );
         let stage = Stage::Damaged { until_us: 0, was_promised: false };
-        (is_wanted && scenario.profile == Profile::Mixed && setup.faults != Faults::Harmless)
-            .then_some(Self { random, damage: None, before: None, stage })
+        let may_fail = scenario.profile == Profile::Mixed && setup.faults != Faults::Harmless;
+        (may_fail && choices.feature("aftermath", is_wanted)).then_some(Self {
+            random,
+            damage: None,
+            before: None,
+            stage,
+        })
     }
 }
 
@@ -156,6 +167,8 @@ impl World {
         let damaged =
             self.damage().and_then(Damage::victim).filter(|_| self.aftermath_draws(4) > 0);
         let machine = damaged.unwrap_or_else(|| self.any_in_service());
+        let count = self.machines.len();
+        let machine = self.choices.setting_if("lost_for_good", machine, |at| *at < count);
         note!(
             self,
             "AFTERMATH: n{} is lost for good; survival is promised: {is_promised}",

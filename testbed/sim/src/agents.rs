@@ -17,11 +17,13 @@ use lockstep_engine::parse::Document;
 use lockstep_model::edit::{self, nvpairs::Pairs};
 use lockstep_model::orders::fencing_report;
 use lockstep_model::orders::{Attempt, TARGET};
+use serde::{Deserialize, Serialize};
 
 use super::bugs::Bug;
 use super::cib::STATEFUL;
 use super::moments::{Moment, Target};
 use super::runbooks::Unit;
+use super::script::Source;
 use super::situations::Ending as SituationEnding;
 use super::world::{Event, MachineId, Part, ServiceRole, World, note};
 
@@ -230,13 +232,12 @@ impl World {
         {
             return (effect, ends, outcome.map_or(Ending::Honest, Ending::Says));
         }
-        let Some(wrong) = self.goes_wrong(operation) else {
+        let Some((wrong, kind)) = self.goes_wrong(machine, operation) else {
             return (Some(takes / 2), takes, Ending::Honest);
         };
         let (task, resource) = (&operation.task, &operation.resource);
         let number = machine + 1;
         note!(self, "{task} of {resource} on n{number} {}", wrong.name());
-        let kind = self.random.below(3);
         self.play_wrong(operation, wrong, kind, takes, timeout_us)
     }
 
@@ -316,23 +317,26 @@ impl World {
         }
     }
 
-    fn goes_wrong(&mut self, operation: &Operation) -> Option<Wrong> {
+    /// The way in which a run goes wrong, and one of three kinds of that way.
+    fn goes_wrong(&mut self, machine: MachineId, operation: &Operation) -> Option<(Wrong, u64)> {
         if !self.is_trouble() {
             return None;
         }
         let is_fencing = operation.task == FENCE;
         let rate = if is_fencing { self.scenario.fencing } else { self.scenario.agents };
         if is_fencing && self.now < self.no_fencing_until {
-            return Some(Wrong::Hangs);
+            return Some((Wrong::Hangs, self.random.below(3)));
         }
-        if !self.random.per_mille(rate) {
-            return None;
-        }
-        Some(match self.random.below(3) {
-            0 => Wrong::Hangs,
-            1 => Wrong::Fails,
-            _ => Wrong::Lies,
-        })
+        let drawn = self.random.per_mille(rate).then(|| {
+            let wrong = [Wrong::Hangs, Wrong::Fails, Wrong::Lies][self.random.below(3) as usize];
+            (wrong, self.random.below(3))
+        });
+        let cue = || match Moment::of(operation) {
+            Some(Moment::Fencing) => format!("fencing by {}", operation.resource),
+            Some(Moment::Probe) => format!("probe of {} on n{}", operation.resource, machine + 1),
+            _ => format!("{} of {} on n{}", operation.task, operation.resource, machine + 1),
+        };
+        self.choices.on_cue(Source::Agent, self.now, cue, drawn)
     }
 
     /// When the effect comes, if at all, when the run ends, and how.
@@ -731,7 +735,7 @@ fn steps(mut times: Vec<(u64, Step)>, ends: u64) -> VecDeque<(u64, Step)> {
 }
 
 /// Ways in which a run may go wrong.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Wrong {
     Hangs,
     Fails,

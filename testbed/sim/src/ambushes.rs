@@ -10,6 +10,7 @@ use lockstep_model::orders::FENCE;
 
 use super::cib::{Configuration, Resource, Shape};
 use super::moments::Moment;
+use super::script::Source;
 use super::world::{Event, MachineId, Part, ServiceRole, World, note};
 
 /// Ambushes that a seed chooses, per thousand. With all of them, the cluster would seldom get to work.
@@ -94,11 +95,10 @@ impl Ambushes {
     /// Chooses the ambushes of a seed, and adds the resources that their causes need to its configuration.
     pub(super) fn new(seed: u64, configuration: &mut Configuration) -> Self {
         let mut random = Random::new(seed ^ 0xa3_b054);
-        configuration.add_shaped(Shape::Promotable(2), &mut random);
-        configuration.add_shaped(Shape::Primitive, &mut random);
-        if let Some(primitive) = configuration.resources.last_mut() {
-            primitive.can_migrate = true;
-        }
+        let promotable = configuration.draw_shaped(Shape::Promotable(2), &mut random);
+        configuration.add_resource(promotable);
+        let primitive = configuration.draw_shaped(Shape::Primitive, &mut random);
+        configuration.add_resource(Resource { can_migrate: true, ..primitive });
         let chosen = AMBUSHES.iter().filter(|_| random.per_mille(CHOSEN)).collect();
         Self { random, chosen, waiting: None }
     }
@@ -109,10 +109,12 @@ impl World {
     pub(super) fn lay_ambush(&mut self) {
         let may_strike = self.is_trouble() && self.may_lose_machines();
         let Some(ambushes) = self.ambushes.as_mut().filter(|_| may_strike) else { return };
-        let Some(&ambush) = ambushes.random.pick(&ambushes.chosen) else { return };
+        let drawn = ambushes.random.pick(&ambushes.chosen).copied();
+        let chosen = self.choices.entry("what", drawn, AMBUSHES.iter(), |it| it.name.into());
+        let Some(ambush) = chosen else { return };
         ambushes.waiting = Some(ambush);
         let wait = CUT_OFF_US + ambushes.random.below(CUT_OFF_US);
-        self.after(wait, Event::LayAmbush);
+        self.after(wait, Event::Turn(Source::Ambush));
         note!(self, "AMBUSH: {}", ambush.name);
         (ambush.cause)(self);
     }
@@ -138,8 +140,11 @@ impl World {
     fn lose_busy_machine(&mut self) {
         let machines = 0..self.machines.len();
         let busy: Vec<_> = machines.filter(|at| !self.machines[*at].services.is_empty()).collect();
-        match self.random.pick(&busy) {
-            Some(&victim) if self.random.per_mille(500) => self.lose_power(victim, false),
+        let drawn = self.random.pick(&busy);
+        match self.choices.entry("machine", drawn, busy.iter(), |at| format!("n{}", *at + 1)) {
+            Some(&victim) if self.detail_per_mille("power_cut", 500) => {
+                self.lose_power(victim, false)
+            }
             Some(&victim) => self.isolate(victim, false, 2 * CUT_OFF_US),
             None => {}
         }
@@ -149,7 +154,8 @@ impl World {
     fn resource_that(&mut self, fits: fn(&Resource) -> bool) -> Option<usize> {
         let resources = &self.configuration.resources;
         let places: Vec<_> = (0..resources.len()).filter(|at| fits(&resources[*at])).collect();
-        self.random.pick(&places).copied()
+        let drawn = self.random.pick(&places).copied();
+        self.choices.entry("resource", drawn, places.into_iter(), |at| resources[*at].id.clone())
     }
 
     fn move_resource(&mut self, fits: fn(&Resource) -> bool) {

@@ -14,6 +14,7 @@ use super::Simulation;
 use super::bugs::Bug;
 use super::mode::{Faults, Setup};
 use super::scenario::{Profile, Scenario};
+use super::script::Choices;
 use super::world::{Phase, World, note};
 use defects::Defect;
 use steps::Step;
@@ -39,13 +40,18 @@ pub(super) struct BrokenAgents {
 }
 
 impl BrokenAgents {
-    pub(super) fn of(simulation: &Simulation, setup: Setup, scenario: &Scenario) -> Option<Self> {
+    pub(super) fn of(
+        simulation: &Simulation,
+        setup: Setup,
+        scenario: &Scenario,
+        choices: &mut Choices,
+    ) -> Option<Self> {
         let mut random = Random::new(simulation.seed ^ 0x0b20_4e4a);
         let is_drawn = simulation.mode.is_mixed() && random.per_mille(SHARE);
         let is_wanted = is_drawn || simulation.bug.is_some_and(Bug::needs_broken_agents);
         let may_fail = matches!(scenario.profile, Profile::Mixed | Profile::Calm)
             && setup.faults != Faults::Harmless;
-        (is_wanted && may_fail).then_some(Self {
+        (may_fail && choices.feature("broken_agents", is_wanted)).then_some(Self {
             random,
             defects: Vec::new(),
             survivors: Vec::new(),
@@ -63,11 +69,14 @@ impl World {
             return;
         };
         self.phase = Phase::BrokenAgents;
-        for at in 0..1 + usize::from(stage.random.per_mille(250)) {
-            let defect = Defect::draw(&mut stage.random, &mut self.configuration);
+        let has_second = self.choices.feature("second_defect", stage.random.per_mille(250));
+        for at in 0..1 + usize::from(has_second) {
+            let defect =
+                Defect::draw(&mut stage.random, &mut self.configuration, &mut self.choices);
             stage.steps.extend(Step::draw_all(&mut stage.random, at, &defect));
             stage.defects.push(defect);
         }
+        stage.steps = self.choices.feature("steps", stage.steps);
         stage.steps.reverse();
         stage.next_step_us = self.now + PREPARATION_US;
         self.broken_agents = Some(stage);
@@ -85,7 +94,8 @@ impl World {
         };
         match stage.steps.pop() {
             Some(step) => {
-                stage.next_step_us = self.now + stage.random.below(STEP_US);
+                stage.next_step_us =
+                    self.now + self.choices.setting("step_us", stage.random.below(STEP_US));
                 self.take_step(step);
                 self.restart_progress();
             }

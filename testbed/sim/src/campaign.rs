@@ -1,5 +1,6 @@
 //! Runs many seeds on several threads.
 
+use std::ops::ControlFlow::{self, Break, Continue};
 use std::ops::Range;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -50,16 +51,8 @@ pub fn run_simulations(
     enough: usize,
     tell: &(dyn Fn(u64, usize) + Sync),
 ) -> Outcome {
-    let next = AtomicUsize::new(0);
-    let outcome = Mutex::new(Outcome::default());
-    let work = || loop {
-        let Some(simulation) = runs.get(next.fetch_add(1, Ordering::Relaxed)) else {
-            return;
-        };
-        let report = simulation.run();
-        let Ok(mut outcome) = outcome.lock() else {
-            return;
-        };
+    let mut outcome = Outcome::default();
+    in_parallel(runs, jobs, Simulation::run, |_, report| {
         outcome.seeds += 1;
         outcome.total.add(&report.summary);
         if report.finding.is_some() {
@@ -67,20 +60,36 @@ pub fn run_simulations(
         } else {
             outcome.candidates.push(Candidate::of(report));
         }
-        if outcome.found.len() >= enough {
-            next.store(runs.len(), Ordering::Relaxed);
-        }
         tell(outcome.seeds, outcome.found.len());
-    };
-    std::thread::scope(|scope| {
-        for _ in 0..jobs.max(1) {
-            scope.spawn(work);
-        }
+        if outcome.found.len() < enough { Continue(()) } else { Break(()) }
     });
-    let mut outcome = outcome.into_inner().unwrap_or_default();
     outcome.found.sort_by_key(|report| report.seed);
     outcome.candidates.sort_by_key(|candidate| candidate.seed);
     outcome
+}
+
+/// Works on the items in several threads, and passes each result to `collect`. After a break, no further item is begun.
+pub(crate) fn in_parallel<T: Sync, R>(
+    items: &[T],
+    jobs: usize,
+    work: impl Fn(&T) -> R + Sync,
+    collect: impl FnMut(&T, R) -> ControlFlow<()> + Send,
+) {
+    let (next, collect) = (AtomicUsize::new(0), Mutex::new(collect));
+    let job = || {
+        while let Some(item) = items.get(next.fetch_add(1, Ordering::Relaxed)) {
+            let result = work(item);
+            let Ok(mut collect) = collect.lock() else { return };
+            if collect(item, result).is_break() {
+                next.store(items.len(), Ordering::Relaxed);
+            }
+        }
+    };
+    std::thread::scope(|scope| {
+        for _ in 0..jobs.max(1) {
+            scope.spawn(job);
+        }
+    });
 }
 
 impl Summary {

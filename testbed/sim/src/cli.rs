@@ -1,6 +1,10 @@
 //! The command line, which checks the safety rules in simulated clusters under faults.
 
+mod compare;
+mod scripts;
+
 use std::collections::BTreeSet;
+use std::fmt::Display;
 use std::io;
 use std::num::NonZero;
 use std::ops::Range;
@@ -74,6 +78,15 @@ pub struct Args {
     /// Write the seeds that reach the most different situations to FILE
     #[arg(long, value_name = "FILE", conflicts_with_all = ["from", "replay", "plants"])]
     select: Option<PathBuf>,
+    /// Cut the finding of this seed down to a short script, and write that to FILE
+    #[arg(long, value_name = "FILE", requires = "replay", conflicts_with_all = ["trace", "until", "cib"])]
+    shrink: Option<PathBuf>,
+    /// Play these scripts; with --replay, only that run of each
+    #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with_all = ["seeds", "from", "select", "plants", "shrink"])]
+    script: Vec<PathBuf>,
+    /// Check that each seed does the same in another build of lockstep-sim or lockstep-testbed
+    #[arg(long, value_name = "PROGRAM", conflicts_with_all = ["replay", "select", "plants", "script"])]
+    compare: Option<PathBuf>,
     /// Plant a known bug (`list` names them); it must be found
     #[arg(long, value_name = "BUG")]
     plant: Option<String>,
@@ -99,7 +112,7 @@ fn range(text: &str) -> Result<Range<u64>, String> {
 /// Runs the command.
 ///
 /// # Errors
-/// If no such bug can be planted.
+/// If no such bug can be planted, or a file or another program cannot be used.
 pub fn run(args: Args) -> io::Result<ExitCode> {
     // A panic of a core is a finding, and told as one.
     std::panic::set_hook(Box::new(|_| {}));
@@ -120,11 +133,15 @@ pub fn run(args: Args) -> io::Result<ExitCode> {
     if args.plants {
         return Ok(plant_all(&args, jobs));
     }
+    if !args.script.is_empty() {
+        return scripts::play(&args, bug, jobs);
+    }
     if let Some(seed) = args.replay {
-        let until_us = args.until.map(|seconds| (seconds * 1e6) as u64);
-        let tracing = if args.trace { Tracing::Print } else { Tracing::Last };
-        let simulation = Simulation { until_us, tracing, ..args.simulation(seed, bug) };
-        return replay(&simulation, args.cib.as_deref());
+        let simulation = args.traced(args.simulation(seed, bug));
+        return match &args.shrink {
+            Some(path) => scripts::write(&simulation, path),
+            None => print_replay(&args, &simulation.run(), &options(&simulation)).map(exit_code),
+        };
     }
     let tell = |seeds: u64, found: usize| {
         if seeds.is_multiple_of(500) {
@@ -135,11 +152,14 @@ pub fn run(args: Args) -> io::Result<ExitCode> {
         Some(path) => listed(path, bug)?,
         None => args.simulations(bug),
     };
+    if let Some(program) = &args.compare {
+        return compare::run(&runs, program, jobs, args.findings).map(exit_code);
+    }
     let outcome = run_simulations(&runs, jobs, args.findings, &tell);
     say!("{}", told(&outcome));
     for report in &outcome.found {
         if let Some(simulation) = runs.iter().find(|simulation| simulation.seed == report.seed) {
-            print_finding(report, simulation);
+            print_finding(report, &options(simulation));
         }
     }
     let holds = outcome.found.is_empty();
@@ -181,6 +201,13 @@ impl Args {
         Simulation { bug, ..Simulation::new(seed, self.mode()) }
     }
 
+    /// The run with the options of `--replay`.
+    fn traced(&self, simulation: Simulation) -> Simulation {
+        let until_us = self.until.map(|seconds| (seconds * 1e6) as u64);
+        let tracing = if self.trace { Tracing::Print } else { Tracing::Last };
+        Simulation { until_us, tracing, ..simulation }
+    }
+
     fn simulations(&self, bug: Option<Bug>) -> Vec<Simulation> {
         self.seeds.clone().map(|seed| self.simulation(seed, bug)).collect()
     }
@@ -188,11 +215,8 @@ impl Args {
 
 /// Reads the seeds of a file.
 fn listed(path: &Path, bug: Option<Bug>) -> io::Result<Vec<Simulation>> {
-    let invalid = |text: String| {
-        let text = format!("{}: {text}", path.display());
-        io::Error::new(io::ErrorKind::InvalidData, text)
-    };
-    let listed = seed_list::read_simulations(&std::fs::read_to_string(path)?).map_err(invalid)?;
+    let text = std::fs::read_to_string(path).map_err(|error| in_file(path, error))?;
+    let listed = seed_list::read_simulations(&text).map_err(|error| in_file(path, error))?;
     Ok(listed.into_iter().map(|simulation| Simulation { bug, ..simulation }).collect())
 }
 
@@ -221,21 +245,21 @@ fn list() {
     }
 }
 
-fn replay(simulation: &Simulation, cib: Option<&Path>) -> io::Result<ExitCode> {
-    let report = simulation.run();
-    let seed = simulation.seed;
+/// Prints the end of a single run. Returns whether it has kept the rules.
+fn print_replay(args: &Args, report: &Report, options: &str) -> io::Result<bool> {
+    let seed = report.seed;
     match &report.finding {
-        Some(finding) if simulation.tracing == Tracing::Print => {
+        Some(finding) if args.trace => {
             say!("\nrule {}: {}", finding.rule, finding.what)
         }
-        Some(_) => print_finding(&report, simulation),
+        Some(_) => print_finding(report, options),
         None => say!("seed {seed}: no rule was broken; {:?}", report.summary),
     }
     say!("fingerprint {:016x}", report.fingerprint);
-    if let Some((path, text)) = cib.zip(report.cib.as_deref()) {
+    if let Some((path, text)) = args.cib.as_ref().zip(report.cib.as_deref()) {
         std::fs::write(path, text)?;
     }
-    Ok(exit_code(report.finding.is_none()))
+    Ok(report.finding.is_none())
 }
 
 fn plant_all(args: &Args, jobs: usize) -> ExitCode {
@@ -300,7 +324,7 @@ fn told(outcome: &Outcome) -> String {
     )
 }
 
-fn print_finding(report: &Report, simulation: &Simulation) {
+fn print_finding(report: &Report, options: &str) {
     let Some(finding) = &report.finding else {
         return;
     };
@@ -310,13 +334,22 @@ fn print_finding(report: &Report, simulation: &Simulation) {
     for line in &report.trace {
         say!("  {line}");
     }
-    let plant = simulation.bug.map(|bug| format!(" --plant {}", bug.name()));
-    let plant = plant.unwrap_or_default();
-    let options = simulation.mode.options();
-    say!(
-        "again: cargo run --profile ci -p lockstep-testbed -- sim --replay {}{options}{plant} --trace",
-        report.seed
-    );
+    say!("again: cargo sim {options} --trace");
+}
+
+/// The options that replay a run.
+fn options(simulation: &Simulation) -> String {
+    let Simulation { seed, mode, bug, .. } = simulation;
+    format!("--replay {seed}{}{}", mode.options(), plant_option(*bug))
+}
+
+fn plant_option(bug: Option<Bug>) -> String {
+    bug.map(|bug| format!(" --plant {}", bug.name())).unwrap_or_default()
+}
+
+/// An error that begins with the name of its file.
+fn in_file(path: &Path, error: impl Display) -> io::Error {
+    io::Error::other(format!("{}: {error}", path.display()))
 }
 
 fn exit_code(holds: bool) -> ExitCode {

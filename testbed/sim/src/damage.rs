@@ -6,6 +6,7 @@ use super::check::LatePlan;
 use super::controller::ControllerProcess;
 use super::faults::WEAR;
 use super::mode::Setup;
+use super::script::Choices;
 use super::world::{Event, MachineId, World, note};
 use super::{Profile, Simulation};
 
@@ -38,9 +39,9 @@ impl Decay {
 }
 
 /// A world in which every kind of wear strikes, at random times of its trouble.
-pub(super) fn worn_world(simulation: &Simulation, setup: Setup) -> World {
+pub(super) fn worn_world(simulation: &Simulation, setup: Setup, choices: Choices) -> World {
     let simulation = Simulation { profile: Some(Profile::Mixed), ..simulation.clone() };
-    let mut world = World::new(&simulation, setup);
+    let mut world = World::new(&simulation, setup, choices);
     for turn in 0..ROUNDS * WEAR.len() {
         let wait = world.random.below(world.scenario.trouble_us);
         world.after(wait, Event::Wear(turn % WEAR.len()));
@@ -55,7 +56,7 @@ impl World {
         if !self.has_sound_majority_without(victim) {
             return;
         }
-        let is_scrubbed = self.random.per_mille(300);
+        let is_scrubbed = self.detail_per_mille("while_running", 300);
         if !is_scrubbed {
             self.kill_controller(victim, false);
         }
@@ -102,6 +103,7 @@ impl World {
     pub(super) fn set_clock_wrong(&mut self, victim: MachineId) {
         let limit_s = [60, 60, 12 * 3_600, 20 * YEAR_S][self.random.below(4) as usize];
         let offset_s = self.random.below(2 * limit_s as u64) as i64 - limit_s;
+        let offset_s = self.choices.detail("offset_s", offset_s);
         note!(self, "the clock of n{} is wrong by {offset_s} s", victim + 1);
         self.summary.wrong_clocks += 1;
         self.machines[victim].clock.offset_s = offset_s;

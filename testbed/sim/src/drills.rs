@@ -8,6 +8,7 @@ use lockstep_daemon::api::types::{Drill, DrillConditions, DrillKind};
 
 use super::cib::Configuration;
 use super::mode::{Mode, Setup, Size};
+use super::script::Choices;
 use super::world::{ServiceRole, World};
 use super::{Profile, Simulation};
 
@@ -41,7 +42,7 @@ pub(super) fn calm(seed: u64, random: &mut Random) -> World {
     let setup = Setup { size: if halves { Size::Halves } else { Size::Odd }, ..Setup::default() };
     let calm =
         Simulation { profile: Some(Profile::Calm), ..Simulation::new(seed, Mode::Cluster(setup)) };
-    let mut world = World::new(&calm, setup);
+    let mut world = World::new(&calm, setup, Choices::default());
     world.scenario.operations.clear();
     world.scenario.trouble_us = 2_000_000;
     world.configuration = Configuration::new(random, world.configuration.nodes.clone(), false);

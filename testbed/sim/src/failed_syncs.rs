@@ -5,6 +5,7 @@
 
 use lockstep_consensus::random::Random;
 
+use super::script::{Choices, Source};
 use super::world::{Event, MachineId, World, note};
 
 /// Runs with such disks, per thousand.
@@ -22,9 +23,9 @@ pub(super) struct FailedSyncs {
 
 impl FailedSyncs {
     /// Whether there are any in a run, as its seed says.
-    pub(super) fn of(seed: u64) -> Option<Self> {
+    pub(super) fn of(seed: u64, choices: &mut Choices) -> Option<Self> {
         let mut random = Random::new(seed ^ 0x00f5_9c1d);
-        random.per_mille(FAILING).then_some(Self { random })
+        choices.feature("failed_syncs", random.per_mille(FAILING)).then_some(Self { random })
     }
 }
 
@@ -32,7 +33,7 @@ impl World {
     pub(super) fn plan_failed_sync(&mut self) {
         if let Some(failed) = &mut self.failed_syncs {
             let wait = 1 + failed.random.below(2 * EVERY_US);
-            self.after(wait, Event::FailSync);
+            self.after(wait, Event::Turn(Source::FailedSync));
         }
     }
 
@@ -47,11 +48,15 @@ impl World {
             return;
         };
         // An executor that ends may stay away until its node is lost.
-        let is_log = !may_lose_machines || !is_fenced || failed.random.per_mille(500);
+        let is_log = !may_lose_machines
+            || !is_fenced
+            || self.choices.detail("log", failed.random.per_mille(500));
         let among = if is_log { controllers } else { machines };
         let machine = failed.random.below(among as u64) as MachineId;
-        let power_cut = (may_lose_machines && failed.random.per_mille(500))
-            .then(|| failed.random.below(POWER_CUT_US));
+        let machine = self.choices.machine("machine", machine, among);
+        let power_cut = (may_lose_machines
+            && self.choices.detail("power_cut", failed.random.per_mille(500)))
+        .then(|| self.choices.detail("power_cut_us", failed.random.below(POWER_CUT_US)));
         let (disk, name) = if is_log {
             (&self.machines[machine].log_disk, "a controller's disk fails to sync")
         } else {

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use lockstep_consensus::group::Input as GroupInput;
 
 use super::network::{Cut, End};
+use super::script::Source;
 use super::world::{Event, MachineId, Part, Phase, World, note};
 
 /// One kind of fault.
@@ -131,24 +132,24 @@ pub(super) const FAULTS: &[Fault] = &[
     }),
     fault("a controller's disk fills up", 1, true, |w| {
         let victim = w.some_controller();
-        let room = w.random.below(4_000);
+        let room = w.detail_below("room", 4_000);
         w.machines[victim].log_disk.set_room(Some(room));
         w.until(4_000_000, Ending::Room(victim));
     }),
     fault("an executor's disk fills up", 1, false, |w| {
         let victim = w.some_machine();
-        let room = w.random.below(800);
+        let room = w.detail_below("room", 800);
         w.machines[victim].journal_disk.set_room(Some(room));
         w.until(3_000_000, Ending::Room(victim));
     }),
     fault("a disk is slow", 1, true, |w| {
         let victim = w.some_controller();
-        w.machines[victim].disk_slowness = 20 + w.random.below(200);
+        w.machines[victim].disk_slowness = w.choices.detail("factor", 20 + w.random.below(200));
         w.until(5_000_000, Ending::FastDisk(victim));
     }),
     fault("a controller's disk fails", 1, true, |w| {
         let victim = w.some_controller();
-        let changes = w.random.below(6);
+        let changes = w.detail_below("writes", 6);
         w.machines[victim].log_disk.die_after(changes);
     }),
     WRONG_CLOCK,
@@ -157,12 +158,12 @@ pub(super) const FAULTS: &[Fault] = &[
     fault("a service dies", 3, false, |w| {
         let victim = w.some_machine();
         let services: Vec<_> = w.machines[victim].services.keys().cloned().collect();
-        if let Some(service) = w.random.pick(&services).cloned() {
+        if let Some(service) = w.detail_among("service", &services) {
             w.deactivate(victim, &service, "died");
         }
     }),
     fault("no fence device can be reached", 1, false, |w| {
-        w.no_fencing_until = w.now + w.random.below(15_000_000);
+        w.no_fencing_until = w.now + w.detail_below("for_us", 15_000_000);
     }),
 ];
 
@@ -185,7 +186,7 @@ impl World {
         if !self.is_trouble() {
             return;
         }
-        self.after_about(self.scenario.fault_us, Event::Fault);
+        self.after_about(self.scenario.fault_us, Event::Turn(Source::Fault));
         let choice = &self.scenario.faults;
         let weights: u64 = choice.iter().map(|at| FAULTS[*at].weight).sum();
         let mut ticket = self.random.below(weights);
@@ -195,10 +196,14 @@ impl World {
             ticket = ticket.saturating_sub(weight);
             hit
         });
-        let Some(fault) = chosen.map(|at| &FAULTS[*at]) else {
-            return;
-        };
-        self.strike_once(fault);
+        self.strike_chosen(chosen.map(|at| &FAULTS[*at]));
+    }
+
+    /// Starts the drawn fault, or the one that a script names.
+    pub(super) fn strike_chosen(&mut self, drawn: Option<&Fault>) {
+        if let Some(fault) = self.choices.entry("what", drawn, FAULTS.iter(), |it| it.name.into()) {
+            self.strike_once(fault);
+        }
     }
 
     /// Starts a fault.
@@ -210,7 +215,7 @@ impl World {
     }
 
     fn until(&mut self, most: u64, ending: Ending) {
-        let wait = self.random.below(most);
+        let wait = self.detail_below("for_us", most);
         self.after(wait, Event::FaultEnds(ending));
     }
 
@@ -245,14 +250,15 @@ impl World {
             return machine;
         }
         let anyone = self.random.below(self.scenario.controllers as u64) as usize;
-        if self.random.per_mille(500) { self.leader().unwrap_or(anyone) } else { anyone }
+        let leader = self.detail_per_mille("leader", 500).then(|| self.leader()).flatten();
+        leader.unwrap_or_else(|| self.choices.machine("machine", anyone, self.scenario.controllers))
     }
 
-    fn some_machine(&mut self) -> MachineId {
+    pub(super) fn some_machine(&mut self) -> MachineId {
         if let Some(machine) = self.aimed_machine() {
             return machine;
         }
-        self.random.below(self.machines.len() as u64) as usize
+        self.detail_machine("machine", self.machines.len())
     }
 
     pub(super) fn kill_controllers(&mut self) {
@@ -267,11 +273,11 @@ impl World {
         }
         note!(self, "controller {} dies", victim + 1);
         if writing {
-            let changes = self.random.below(8);
+            let changes = self.detail_below("log_writes", 8);
             self.write_until_death(victim, changes);
         }
         self.end_process(victim, Part::Controller, true);
-        let wait = 100_000 + self.random.below(4_000_000);
+        let wait = self.choices.detail("for_us", 100_000 + self.random.below(4_000_000));
         self.after(wait, Event::StartController(victim));
     }
 
@@ -290,11 +296,11 @@ impl World {
         }
         note!(self, "executor n{} dies", victim + 1);
         if writing {
-            let changes = self.random.below(4);
+            let changes = self.detail_below("journal_writes", 4);
             self.journal_until_death(victim, changes);
         }
         self.end_process(victim, Part::Executor, true);
-        let wait = 100_000 + self.random.below(3_000_000);
+        let wait = self.choices.detail("for_us", 100_000 + self.random.below(3_000_000));
         self.after(wait, Event::StartExecutor(victim));
     }
 
@@ -323,19 +329,19 @@ impl World {
         }
         note!(self, "n{} loses its power", victim + 1);
         if writing {
-            let changes = self.random.below(8);
+            let changes = self.detail_below("log_writes", 8);
             self.write_until_death(victim, changes);
-            let changes = self.random.below(4);
+            let changes = self.detail_below("journal_writes", 4);
             self.journal_until_death(victim, changes);
         }
         self.power_off(victim);
-        let wait = 300_000 + self.random.below(8_000_000);
+        let wait = self.choices.detail("for_us", 300_000 + self.random.below(8_000_000));
         self.after(wait, Event::PowerOn(victim));
     }
 
     /// A part of a machine, or all of it, stands still.
     fn pause(&mut self, victim: MachineId, part: Option<Part>) {
-        let until = self.now + self.random.below(5_000_000);
+        let until = self.now + self.detail_below("for_us", 5_000_000);
         let machine = &mut self.machines[victim];
         match part {
             Some(part) => machine.paused_until[part as usize] = until,
@@ -352,7 +358,7 @@ impl World {
     }
 
     fn cut_for_a_while(&mut self, ways: BTreeSet<(MachineId, MachineId)>, only_controllers: bool) {
-        let wait = self.random.below(6_000_000);
+        let wait = self.detail_below("for_us", 6_000_000);
         self.cut_for(wait, ways, only_controllers);
     }
 
@@ -368,7 +374,7 @@ impl World {
     }
 
     fn isolate_for_a_while(&mut self, victim: MachineId, only_controllers: bool) {
-        let wait = self.random.below(6_000_000);
+        let wait = self.detail_below("for_us", 6_000_000);
         self.isolate(victim, only_controllers, wait);
     }
 
@@ -397,7 +403,16 @@ impl World {
 
     fn sides(&mut self, only_controllers: bool) -> Vec<(MachineId, bool)> {
         let all = self.others(only_controllers);
-        all.into_iter().map(|machine| (machine, self.random.per_mille(500))).collect()
+        let side = self.some_of("side", &all, 500);
+        all.into_iter().map(|machine| (machine, side.contains(&machine))).collect()
+    }
+
+    /// Draws each of these machines in `share` of a thousand cases.
+    fn some_of(&mut self, detail: &str, all: &[MachineId], share: u64) -> Vec<MachineId> {
+        let name = |at: &MachineId| format!("n{}", at + 1);
+        let drawn = Vec::from_iter(all.iter().filter(|_| self.random.per_mille(share)).map(name));
+        let chosen = self.choices.detail(detail, drawn);
+        all.iter().copied().filter(|at| chosen.contains(&name(at))).collect()
     }
 
     fn split(&mut self, only_controllers: bool) {
@@ -408,30 +423,24 @@ impl World {
 
     fn bridge(&mut self, only_controllers: bool) {
         let sides = self.sides(only_controllers);
-        let bridge = self.random.pick(&sides).map(|(machine, _)| *machine);
-        let ways = ways_between(&sides, bridge);
+        let bridge = self.detail_machine("bridge", sides.len());
+        let ways = ways_between(&sides, Some(bridge));
         self.cut_for_a_while(ways, only_controllers);
     }
 
     fn one_way(&mut self, only_controllers: bool) {
-        let all = self.others(only_controllers);
-        let from = self.some_controller();
-        let mut ways = BTreeSet::new();
-        for to in all {
-            if to != from && self.random.per_mille(600) {
-                ways.insert((from, to));
-            }
-        }
-        if self.random.per_mille(500) {
-            ways = ways.into_iter().map(|(a, b)| (b, a)).collect();
-        }
+        let (from, mut others) = (self.some_controller(), self.others(only_controllers));
+        others.retain(|other| *other != from);
+        let others = self.some_of("others", &others, 600).into_iter();
+        let is_inbound = self.detail_per_mille("inbound", 500);
+        let ways = others.map(|to| if is_inbound { (to, from) } else { (from, to) }).collect();
         self.cut_for_a_while(ways, only_controllers);
     }
 
     fn flap(&mut self, only_controllers: bool) {
         let sides = self.sides(only_controllers);
         let cut = Cut { ways: ways_between(&sides, None), only_controllers };
-        let times = 2 + self.random.below(8);
+        let times = self.choices.detail("times", 2 + self.random.below(8));
         self.after(1, Event::FaultEnds(Ending::Flap(cut, times)));
     }
 

@@ -8,12 +8,14 @@ use lockstep_consensus::random::Random;
 use lockstep_model::cluster::nodes::unsteady::{UNWRITABLE, disk_mark};
 use lockstep_model::controller::Input;
 use lockstep_model::controller::health::{Disk, Health, Measured, STALL_MS};
+use serde::{Deserialize, Serialize};
 
 use super::Simulation;
 use super::bugs::Bug;
 use super::mode::{Faults, Setup};
 use super::network::Cut;
 use super::scenario::{Profile, Scenario};
+use super::script::{Choices, Source};
 use super::world::{Event, MachineId, Part, World, note};
 
 /// Runs of the mixed mode with such faults during their trouble, per thousand.
@@ -34,7 +36,7 @@ const TRY_FOLDER_US: u64 = 5_000_000;
 const REPORT_US: u64 = 700;
 
 /// A state that is neither working nor dead.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Grey {
     /// The disks of this many controllers, from this one on, complete no write.
     Frozen {
@@ -55,7 +57,6 @@ pub(super) enum Grey {
 
 #[derive(Clone, Debug)]
 pub(super) enum GreyEvent {
-    Strike,
     End(Grey),
     /// A lossy machine drops out, or returns.
     Drop(MachineId),
@@ -76,7 +77,12 @@ pub(super) struct Greys {
 }
 
 impl Greys {
-    pub(super) fn of(simulation: &Simulation, setup: Setup, scenario: &Scenario) -> Self {
+    pub(super) fn of(
+        simulation: &Simulation,
+        setup: Setup,
+        scenario: &Scenario,
+        choices: &mut Choices,
+    ) -> Self {
         let mut random = Random::new(simulation.seed ^ 0x067e_7f00);
         let may_strike = simulation.mode.is_mixed()
             && scenario.profile == Profile::Mixed
@@ -87,7 +93,8 @@ impl Greys {
             active: Vec::new(),
             is_used: false,
             tried_us: 0,
-            is_harsh: Random::new(simulation.seed ^ 0x04a2_5400).per_mille(HARSH),
+            is_harsh: choices
+                .feature("harsh", Random::new(simulation.seed ^ 0x04a2_5400).per_mille(HARSH)),
         }
     }
 
@@ -133,9 +140,9 @@ impl Greys {
 }
 
 /// A world in which a machine becomes half broken in the first half of the trouble, and others may follow.
-pub(super) fn world(simulation: &Simulation, setup: Setup) -> World {
+pub(super) fn world(simulation: &Simulation, setup: Setup, choices: Choices) -> World {
     let simulation = Simulation { profile: Some(Profile::Mixed), ..simulation.clone() };
-    let mut world = World::new(&simulation, setup);
+    let mut world = World::new(&simulation, setup, choices);
     world.greys.first_within_us = Some(world.scenario.trouble_us / 2);
     world
 }
@@ -172,19 +179,24 @@ impl World {
 
     fn strike_grey_within(&mut self, limit_us: u64) {
         let wait = self.greys.random.below(limit_us);
-        self.after(wait, Event::Grey(GreyEvent::Strike));
+        self.after(wait, Event::Turn(Source::HalfBroken));
+    }
+
+    pub(super) fn strike_grey(&mut self) {
+        if !self.is_trouble() {
+            return;
+        }
+        let drawn = self.some_grey(self.scenario.controllers);
+        let grey = self.choices.detail("what", drawn);
+        self.summary.faults += 1;
+        self.begin_grey(grey);
+        let wait = self.choices.detail("for_us", self.greys.random.below(LONGEST_US));
+        self.after(wait, Event::Grey(GreyEvent::End(grey)));
+        self.strike_grey_within(2 * EVERY_US);
     }
 
     pub(super) fn grey_happens(&mut self, event: GreyEvent) {
         match event {
-            GreyEvent::Strike if self.is_trouble() => {
-                let grey = self.some_grey(self.scenario.controllers);
-                self.summary.faults += 1;
-                self.begin_grey(grey);
-                let wait = self.greys.random.below(LONGEST_US);
-                self.after(wait, Event::Grey(GreyEvent::End(grey)));
-                self.strike_grey_within(2 * EVERY_US);
-            }
             GreyEvent::End(grey) if self.is_trouble() => self.end_grey(grey),
             GreyEvent::Drop(machine) if self.greys.has(Grey::Lossy(machine)) => {
                 self.network.cut(&self.ways_of(machine));

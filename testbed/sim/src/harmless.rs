@@ -8,6 +8,7 @@ use lockstep_consensus::random::Random;
 use lockstep_daemon::host::config::Timers;
 use lockstep_model::cluster::event::{Event, What};
 use lockstep_model::controller::Effect;
+use serde::{Deserialize, Serialize};
 
 use super::Simulation;
 use super::bugs::Bug;
@@ -15,6 +16,7 @@ use super::mode::Fencing;
 use super::network::SILENCE_US;
 use super::operations::OPERATIONS;
 use super::scenario::{Profile, Scenario};
+use super::script::{Choices, Source};
 use super::world::{MachineId, World, note};
 
 /// The time by which the controllers have found each other.
@@ -30,14 +32,14 @@ const DISRUPTIVE: [&str; 3] =
     ["leave", "a controller is removed", "restart one controller after the other"];
 
 /// One of the two networks between machines.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Cable {
     #[default]
     First,
     Second,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Serialize, Deserialize)]
 enum Disturbance {
     Cuts,
     Pauses { longest_us: u64 },
@@ -63,7 +65,12 @@ pub(super) struct Harmless {
 
 impl Harmless {
     /// Takes all other faults out of the scenario, and gives it the product's timers.
-    pub(super) fn new(simulation: &Simulation, fencing: Fencing, scenario: &mut Scenario) -> Self {
+    pub(super) fn new(
+        simulation: &Simulation,
+        fencing: Fencing,
+        scenario: &mut Scenario,
+        choices: &mut Choices,
+    ) -> Self {
         let mut random = Random::new(simulation.seed ^ 0x2_11c5);
         let platform_ms = PLATFORMS_MS[random.below(PLATFORMS_MS.len() as u64) as usize];
         let pauses = Disturbance::Pauses { longest_us: platform_ms * 1_000 - RETURN_US };
@@ -87,6 +94,7 @@ impl Harmless {
         scenario.node_lost_ms = timers.node_lost_ms;
         scenario.without_quorum.lost_ms = timers.quorum_lost_ms;
         scenario.trouble_us += timers.node_lost_ms * 1_000;
+        let disturbance = choices.setting("disturbance", disturbance);
         let (outage, used) = Default::default();
         Self { random, disturbance, next_us: FIRST_FAULT_US, outage, used }
     }
@@ -94,29 +102,35 @@ impl Harmless {
 
 impl World {
     /// Starts the next fault when it is due. They never overlap.
+    pub(super) fn disturb_if_due(&mut self) {
+        if self.is_trouble() && self.harmless.as_ref().is_some_and(|it| it.next_us <= self.now) {
+            self.take_turn(Source::Harmless);
+        }
+    }
+
     pub(super) fn disturb(&mut self) {
-        let (now, count, is_trouble) = (self.now, self.machines.len(), self.is_trouble());
-        let is_due = |harmless: &&mut Harmless| is_trouble && harmless.next_us <= now;
-        let Some(harmless) = self.harmless.as_mut().filter(is_due) else { return };
+        let (now, count) = (self.now, self.machines.len());
+        let Some(harmless) = &mut self.harmless else { return };
         let random = &mut harmless.random;
-        let victim = random.below(count as u64) as usize;
+        let victim = self.choices.machine("machine", random.below(count as u64) as usize, count);
         let until_us = match harmless.disturbance {
             Disturbance::Pauses { longest_us } => {
-                let pause_us = random.below(longest_us);
+                let pause_us = self.choices.detail("for_us", random.below(longest_us));
                 note!(self, "FAULT: n{} pauses for {pause_us} µs", victim + 1);
                 self.machines[victim].frozen_until = now + pause_us;
                 now + pause_us
             }
             Disturbance::Cuts => {
                 let cable = if random.per_mille(500) { Cable::First } else { Cable::Second };
+                let cable = self.choices.detail("cable", cable);
                 // A switch, a cable, or one direction of a cable.
-                let extent = random.below(3);
+                let extent = self.choices.detail("extent", random.below(3));
                 let is_cut = |&(from, to): &(MachineId, MachineId)| {
                     from != to && (extent == 0 || from == victim || extent == 1 && to == victim)
                 };
                 let all = (0..count).flat_map(|from| (0..count).map(move |to| (from, to)));
                 let ways = all.filter(is_cut).collect();
-                let until_us = now + random.below(8_000_000);
+                let until_us = now + self.choices.detail("for_us", random.below(8_000_000));
                 note!(self, "FAULT: the {cable:?} link is cut until {until_us} µs: {ways:?}");
                 harmless.outage = Outage { cable, ways, since_us: now, until_us };
                 until_us

@@ -49,6 +49,7 @@ mod power_status;
 mod previews;
 mod runbooks;
 mod scenario;
+mod script;
 pub mod seed_list;
 pub mod selection;
 mod settings;
@@ -80,6 +81,7 @@ pub use trace::Tracing;
 
 use founding::Site;
 use mode::Mode;
+use script::Choices;
 use world::World;
 
 /// One run of the simulator.
@@ -106,28 +108,40 @@ impl Simulation {
 
     /// Plays the run. A panic of a core is a finding.
     pub fn run(&self) -> Report {
-        let seed = self.seed;
-        let mode = self.bug.map_or(self.mode, |bug| bug.adapt(self.mode, seed));
+        self.run_with(Choices::default()).0
+    }
+
+    /// The mode in which the planted bug can do harm.
+    fn adapted_mode(&self) -> Mode {
+        self.bug.map_or(self.mode, |bug| bug.adapt(self.mode, self.seed))
+    }
+
+    fn run_with(&self, mut choices: Choices) -> (Report, Choices) {
+        let (seed, mode) = (self.seed, self.adapted_mode());
         let Some(setup) = mode.setup(seed) else {
             let mut site = Site::new(self);
             let finding = find(|| site.run());
             let (trace, fingerprint) = site.trace.into_parts();
-            let (summary, situations) = (site.summary, BTreeSet::new());
-            return Report { seed, summary, situations, finding, trace, cib: None, fingerprint };
+            let (summary, situations, cib) = (site.summary, BTreeSet::new(), None);
+            return (
+                Report { seed, summary, situations, finding, trace, cib, fingerprint },
+                choices,
+            );
         };
+        let setup = setup.chosen(&mut choices);
         let mut world = match mode {
             Mode::Previews => previews::world(self),
-            Mode::Worn => damage::worn_world(self, setup),
-            Mode::Grey => grey::world(self, setup),
-            _ => World::new(self, setup),
+            Mode::Worn => damage::worn_world(self, setup, choices),
+            Mode::Grey => grey::world(self, setup, choices),
+            _ => World::new(self, setup, choices),
         };
         let finding =
             find(|| if mode == Mode::Previews { previews::run(&mut world) } else { world.run() });
         let cib = world.latest_cib();
-        let (summary, situations, trace) = world.into_parts();
+        let (summary, situations, trace, choices) = world.into_parts();
         let situations = situations.into_reached();
         let (trace, fingerprint) = trace.into_parts();
-        Report { seed, summary, situations, finding, trace, cib, fingerprint }
+        (Report { seed, summary, situations, finding, trace, cib, fingerprint }, choices)
     }
 }
 

@@ -64,7 +64,10 @@ impl World {
         };
         let voters: Vec<NodeId> = members.voters.iter().copied().collect();
         if voters.len() > FEWEST
-            && let Some(&id) = self.random.pick(&voters)
+            && let Some(&id) =
+                self.choices.entry("machine", self.random.pick(&voters), voters.iter(), |id| {
+                    format!("n{id}")
+                })
         {
             note!(self, "controller {id} is to be removed");
             self.change_members(leader, MemberStep::Remove { id });

@@ -2,6 +2,8 @@
 
 use lockstep_consensus::random::Random;
 
+use super::script::Choices;
+
 /// What a run simulates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
@@ -95,6 +97,14 @@ impl Mode {
         matches!(self, Self::Mixed | Self::Grey)
     }
 
+    /// Whether a finding can be written as a script.
+    pub(super) fn has_scripts(self) -> bool {
+        !matches!(
+            self,
+            Self::Founding | Self::Previews | Self::Cluster(Setup { size: Size::Huge, .. })
+        )
+    }
+
     /// The options that select this mode on the command line, each with a space before it.
     pub fn options(self) -> String {
         let Setup { size, fencing, faults, operator: _ } = match self {
@@ -125,6 +135,27 @@ impl Mode {
 }
 
 impl Setup {
+    pub(super) fn chosen(self, choices: &mut Choices) -> Self {
+        Self {
+            size: choices.variant("size", self.size, &[Size::Odd, Size::Halves]),
+            fencing: choices.variant(
+                "fencing",
+                self.fencing,
+                &[Fencing::Devices, Fencing::Watchdogs, Fencing::Disks],
+            ),
+            faults: choices.variant(
+                "faults",
+                self.faults,
+                &[Faults::Random, Faults::Aimed, Faults::Harmless],
+            ),
+            operator: choices.variant(
+                "operator",
+                self.operator,
+                &[Operator::Everyday, Operator::Runbooks],
+            ),
+        }
+    }
+
     /// Draws any combination, except for huge clusters, which take minutes.
     fn of_seed(seed: u64) -> Self {
         let mut random = Random::new(seed ^ 0x0a11_0de5);

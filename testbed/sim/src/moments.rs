@@ -11,12 +11,16 @@ use lockstep_daemon::host::agent::{FENCE, Operation};
 
 use super::faults::FAULTS;
 use super::operations::OPERATIONS;
+use super::script::Trigger;
 use super::world::{Event, MachineId, World, note};
 
 /// Mean time between two strikes, in microseconds.
 const EVERY_US: u64 = 1_000_000;
 /// Moments that a strike waits for, per thousand: the first one that comes is struck.
 const AWAITED: u64 = 300;
+
+/// The strike that only a fencing can get.
+const RETURN: &str = "the machine comes back";
 
 /// Something that is half done for a while.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -127,6 +131,7 @@ impl World {
     /// Something has begun. A strike that waited for it follows soon.
     pub(super) fn half_done(&mut self, moment: Moment, target: Target) {
         self.spring_ambush(moment, target.machine);
+        let cue = self.cue_script(moment, &target);
         let Some(aim) = &mut self.aim else {
             return;
         };
@@ -135,8 +140,8 @@ impl World {
         }
         aim.awaited.clear();
         let within = MOMENTS.iter().find(|(known, _)| *known == moment).map_or(1, |known| known.1);
-        let wait = aim.random.below(within);
-        self.after(wait, Event::Strike(moment, target));
+        let delay_us = aim.random.below(within);
+        self.after(delay_us, Event::Strike(moment, target, Trigger { delay_us, ..cue }));
     }
 
     /// Strikes what is half done.
@@ -154,11 +159,19 @@ impl World {
         let machine = target.machine;
         aim.target = Some(target);
         note!(self, "AIMED at {moment:?} on n{}", machine + 1);
-        match (choice, operation, fault) {
-            (0 | 1, ..) if moment == Moment::Fencing => self.after(1, Event::PowerOn(machine)),
-            (0..4, Some(operation), _) => self.operate_once(operation),
-            (_, _, Some(fault)) => self.strike_once(fault),
-            _ => {}
+        let drawn = match (choice, operation) {
+            (0 | 1, _) if moment == Moment::Fencing => Some(RETURN),
+            (0..4, Some(operation)) => Some(operation.name),
+            _ => fault.map(|fault| fault.name),
+        };
+        let all = FAULTS.iter().map(|it| it.name).chain(OPERATIONS.iter().map(|it| it.name));
+        let what = self.choices.entry("what", drawn, all.chain([RETURN]), ToString::to_string);
+        if let Some(fault) = FAULTS.iter().find(|it| Some(it.name) == what) {
+            self.strike_once(fault);
+        } else if let Some(operation) = OPERATIONS.iter().find(|it| Some(it.name) == what) {
+            self.operate_once(operation);
+        } else if what == Some(RETURN) {
+            self.after(1, Event::PowerOn(machine));
         }
         if let Some(aim) = &mut self.aim {
             aim.target = None;
@@ -169,7 +182,7 @@ impl World {
     pub(super) fn aimed_machine(&mut self) -> Option<MachineId> {
         let aim = self.aim.as_mut()?;
         let target = aim.target.as_ref()?.machine;
-        aim.random.per_mille(700).then_some(target)
+        self.choices.detail("hits_target", aim.random.per_mille(700)).then_some(target)
     }
 
     /// The place of the configured resource that the present strike is aimed at.

@@ -32,7 +32,7 @@ impl World {
         }
         let running = self.machines[machine].services.clone();
         self.power_off(machine);
-        let is_copy = self.random.per_mille(500) || !is_worker;
+        let is_copy = self.detail_per_mille("copy", 500) || !is_worker;
         note!(self, "another machine is called n{}; it is a copy: {is_copy}", machine + 1);
         let state = &mut self.machines[machine];
         let all = std::mem::take(&mut state.died_with).into_iter();

@@ -429,7 +429,7 @@ impl World {
 
     /// Connections live by what is heard over them.
     pub(super) fn pulse(&mut self) {
-        self.disturb();
+        self.disturb_if_due();
         let ids: Vec<LinkId> = self.links.keys().copied().collect();
         for id in ids {
             self.drain(id);

@@ -12,6 +12,7 @@ use lockstep_model::cluster::command::{
 };
 use lockstep_model::cluster::{Cluster, Refusal, as_patch};
 
+use super::script::Source;
 use super::world::{Event, MachineId, Part, Process, World, note};
 
 /// Time after which operators stop waiting for the answer to a command.
@@ -39,7 +40,7 @@ const fn operation(name: &'static str, weight: u64, run: fn(&mut World)) -> Oper
 /// All kinds of operations.
 pub(super) const OPERATIONS: &[Operation] = &[
     operation("standby", 3, |w| {
-        let value = w.random.per_mille(500).then(|| "on".to_owned());
+        let value = w.detail_per_mille("on", 500).then(|| "on".to_owned());
         w.set_attribute("standby", value, Lifetime::Permanent);
     }),
     operation("node attribute", 1, |w| {
@@ -57,7 +58,8 @@ pub(super) const OPERATIONS: &[Operation] = &[
     operation("add a resource", 1, |w| {
         let mut random = w.random.fork();
         if w.configuration.resources.len() < 8 {
-            w.configuration.add_resource(&mut random);
+            let drawn = w.configuration.draw_resource(&mut random);
+            w.configuration.add_resource(w.choices.detail("resource", drawn));
         }
         w.replace_configuration();
     }),
@@ -71,7 +73,7 @@ pub(super) const OPERATIONS: &[Operation] = &[
         w.change_resource(|resource| resource.stopped = !resource.stopped);
     }),
     operation("change a parameter", 2, |w| {
-        if w.configuration.fences_storage && w.random.per_mille(300) {
+        if w.configuration.fences_storage && w.detail_per_mille("adds_disk", 300) {
             w.configuration.added_disks += 1;
         }
         w.change_resource(super::cib::Resource::change_parameter);
@@ -82,14 +84,15 @@ pub(super) const OPERATIONS: &[Operation] = &[
     operation("move a resource", 3, |w| {
         let node = w.some_node();
         if let Some(id) = w.some_resource() {
-            let score = w.random.below(2_000) as i64 - 500;
+            let score = w.choices.detail("score", w.random.below(2_000) as i64 - 500);
             w.configuration.preferences.insert(id, (node, score));
         }
         w.replace_configuration();
     }),
     operation("add a constraint", 1, |w| {
         let mut random = w.random.fork();
-        w.configuration.add_constraint(&mut random);
+        let drawn = w.configuration.draw_constraint(&mut random);
+        w.configuration.add_constraints(w.choices.detail("constraint", drawn));
         w.replace_configuration();
     }),
     operation("maintenance mode", 1, |w| _ = w.set_maintenance(!w.configuration.maintenance)),
@@ -100,7 +103,7 @@ pub(super) const OPERATIONS: &[Operation] = &[
     }),
     operation("clean up", 1, |w| {
         let resource = w.some_primitive();
-        let everything = w.random.per_mille(500);
+        let everything = w.detail_per_mille("refresh", 500);
         w.submit_soon(Command::Cleanup {
             what: Cleanup { resource, everything, ..Cleanup::default() },
         });
@@ -112,8 +115,11 @@ pub(super) const OPERATIONS: &[Operation] = &[
         }
     }),
     operation("grant or revoke a ticket", 1, |w| {
-        let change =
-            if w.random.per_mille(500) { TicketChange::Grant } else { TicketChange::Revoke };
+        let change = if w.detail_per_mille("grant", 500) {
+            TicketChange::Grant
+        } else {
+            TicketChange::Revoke
+        };
         let ticket = "t1".to_owned();
         w.submit_soon(Command::Ticket { ticket, change });
     }),
@@ -121,7 +127,7 @@ pub(super) const OPERATIONS: &[Operation] = &[
     operation("a controller is removed", 2, World::remove_controller),
     operation("hand leadership over", 2, |w| {
         let id = w.number();
-        let to = 1 + w.random.below(w.scenario.controllers as u64);
+        let to = 1 + w.detail_machine("to", w.scenario.controllers) as u64;
         if let Some(leader) = w.leader() {
             let process = w.process(leader, Part::Controller);
             let input = GroupInput::TransferLeader { id, to };
@@ -188,7 +194,7 @@ impl World {
         if self.is_over() {
             return;
         }
-        self.after_about(self.scenario.operation_us, Event::Operate);
+        self.after_about(self.scenario.operation_us, Event::Turn(Source::Operation));
         let choice = &self.scenario.operations;
         let weights: u64 = choice.iter().map(|at| OPERATIONS[*at].weight).sum();
         let mut ticket = self.random.below(weights);
@@ -198,7 +204,8 @@ impl World {
             ticket = ticket.saturating_sub(weight);
             hit
         });
-        if let Some(operation) = chosen.map(|at| &OPERATIONS[*at]) {
+        let (drawn, all) = (chosen.map(|at| &OPERATIONS[*at]), OPERATIONS.iter());
+        if let Some(operation) = self.choices.entry("what", drawn, all, |it| it.name.into()) {
             self.operate_once(operation);
         }
     }
@@ -400,15 +407,13 @@ impl World {
             state.on_predecessor.clear();
             self.after(1_000, Event::PowerOn(machine));
         }
-        let wait = self.random.below(5_000_000);
+        let wait = self.detail_below("confirm_us", 5_000_000);
         let change = self.want(Command::ConfirmFenced { node }, false);
         self.after(wait, Event::ClientAgain(change));
     }
 
     pub(super) fn some_node(&mut self) -> String {
-        let aimed = self.aimed_machine();
-        let any = |world: &mut Self| world.random.below(world.machines.len() as u64) as MachineId;
-        let machine = aimed.unwrap_or_else(|| any(self));
+        let machine = self.some_machine();
         self.machines[machine].name.clone()
     }
 
@@ -416,24 +421,19 @@ impl World {
         if let Some(at) = self.aimed_resource() {
             return Some(self.configuration.resources[at].id.clone());
         }
-        let resources = &self.configuration.resources;
-        let picked = self.random.pick(resources);
-        picked.map(|resource| resource.id.clone())
+        let ids = Vec::from_iter(self.configuration.resources.iter().map(|it| it.id.clone()));
+        self.detail_among("resource", &ids)
     }
 
     /// A resource by the name that it has, or that its instances have.
     fn some_primitive(&mut self) -> Option<String> {
         let ids: Vec<String> = self.configuration.limits.keys().cloned().collect();
-        self.random.pick(&ids).cloned()
+        self.detail_among("resource", &ids)
     }
 
     fn change_resource(&mut self, change: impl Fn(&mut super::cib::Resource)) {
-        let count = self.configuration.resources.len() as u64;
-        let at = match self.aimed_resource() {
-            Some(at) => at,
-            None => self.random.below(count) as usize,
-        };
-        if let Some(resource) = self.configuration.resources.get_mut(at) {
+        if let Some(resource) = self.some_resource().and_then(|id| self.configuration.resource(&id))
+        {
             change(resource);
         }
         self.replace_configuration();

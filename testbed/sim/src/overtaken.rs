@@ -9,6 +9,7 @@
 use lockstep_consensus::random::Random;
 use lockstep_model::cluster::command::{Command, Entry};
 
+use super::script::{Choices, Source};
 use super::world::{Event, MachineId, Part, Process, World, note};
 
 /// Runs whose leaders are overtaken, per thousand.
@@ -36,9 +37,13 @@ pub(super) struct Overtaking {
 
 impl Overtaking {
     /// Whether there is any in a run, as its seed says.
-    pub(super) fn of(seed: u64) -> Option<Self> {
+    pub(super) fn of(seed: u64, choices: &mut Choices) -> Option<Self> {
         let mut random = Random::new(seed ^ 0x0007_e57e);
-        random.per_mille(OVERTAKEN).then_some(Self { random, due: false, held_up: None })
+        choices.feature("overtaking", random.per_mille(OVERTAKEN)).then_some(Self {
+            random,
+            due: false,
+            held_up: None,
+        })
     }
 }
 
@@ -47,7 +52,7 @@ impl World {
     pub(super) fn plan_overtaking(&mut self) {
         if let Some(overtaking) = &mut self.overtaking {
             let wait = 1 + overtaking.random.below(2 * EVERY_US);
-            self.after(wait, Event::Overtake);
+            self.after(wait, Event::Turn(Source::Overtaking));
         }
     }
 

@@ -19,6 +19,7 @@ use lockstep_model::cluster::command::Command;
 use self::reading::{Places, failed_places, places, promised, shown_places};
 use super::cib::Configuration;
 use super::mode::Setup;
+use super::script::Choices;
 use super::world::{ServiceRole, World, note};
 use super::{Finding, Profile, Simulation};
 
@@ -37,7 +38,7 @@ const PATIENCE_US: u64 = 120_000_000;
 /// A random cluster without faults, whose plans do not depend on the date.
 pub(super) fn world(simulation: &Simulation) -> World {
     let calm = Simulation { profile: Some(Profile::Calm), ..simulation.clone() };
-    let mut world = World::new(&calm, Setup::default());
+    let mut world = World::new(&calm, Setup::default(), Choices::default());
     world.scenario.operations.clear();
     world.scenario.trouble_us = 2_000_000;
     let nodes = world.configuration.nodes.clone();

@@ -16,6 +16,7 @@ use lockstep_model::controller::{ByHand, CONFIRMATION_MS, Input};
 
 use super::members::{FEWEST, Membership};
 use super::scenario::Scenario;
+use super::script::Source;
 use super::world::{Event, MachineId, Part, Process, World, note};
 use backups::Backup;
 pub(super) use backups::StartUp;
@@ -77,6 +78,9 @@ const BY_STATUS: &[Runbook] = &[
 const IN_PLACE: Runbook =
     ("restart Lockstep on a node in maintenance", World::restart_node_in_maintenance);
 
+const ALL: &[&[Runbook]] =
+    &[RUNBOOKS, AFTER_LOSSES, WHILE_STOPPED, BY_STATUS, &[OUTDATED_SURVIVOR, IN_PLACE]];
+
 /// The state of the operator. Seeds without runbooks run as if they did not exist.
 pub(super) struct Runbooks {
     random: Random,
@@ -93,8 +97,6 @@ pub(super) struct Runbooks {
 /// A step of a runbook.
 #[derive(Debug)]
 pub(super) enum RunbookEvent {
-    /// Begin the next runbook.
-    Begin,
     /// Stop Lockstep on a machine.
     Stop(MachineId),
     /// Start Lockstep on a machine, once it has stopped there.
@@ -160,7 +162,7 @@ impl World {
     pub(super) fn plan_first_runbook(&mut self) {
         if self.runbooks.is_some() {
             self.make_backup();
-            self.after_step(FIRST_US, RunbookEvent::Begin);
+            self.after(FIRST_US, Event::Turn(Source::Runbook));
         }
     }
 
@@ -173,7 +175,6 @@ impl World {
             _ if self.is_over() => {}
             RunbookEvent::Join(machine) => self.join_by_token(machine),
             RunbookEvent::LoseAllBut(survivor) => self.lose_all_controllers_but(survivor),
-            RunbookEvent::Begin => self.begin_runbook(),
             RunbookEvent::Stop(machine) => self.stop_unit(machine),
             RunbookEvent::Fence(machine) => self.fence_by_hand(machine),
             RunbookEvent::NewAddress(machine) => self.give_new_address(machine),
@@ -186,13 +187,16 @@ impl World {
         }
     }
 
-    fn begin_runbook(&mut self) {
-        let wait = self.operator_draws(2 * EVERY_US);
-        self.after_step(wait, RunbookEvent::Begin);
-        let Some(Runbooks { random, chosen, .. }) = &mut self.runbooks else {
+    pub(super) fn begin_runbook(&mut self) {
+        let is_over = self.is_over();
+        let Some(Runbooks { random, chosen, .. }) = self.runbooks.as_mut().filter(|_| !is_over)
+        else {
             return;
         };
-        if let Some(&&(name, begin)) = random.pick(chosen) {
+        let (wait, drawn) = (random.below(2 * EVERY_US), random.pick(chosen).copied());
+        self.after(wait, Event::Turn(Source::Runbook));
+        let all = ALL.iter().copied().flatten();
+        if let Some(&(name, begin)) = self.choices.entry("what", drawn, all, |it| it.0.into()) {
             note!(self, "RUNBOOK: {name}");
             self.summary.operations += 1;
             self.note_trouble(name);
@@ -207,10 +211,10 @@ impl World {
 
     /// Unplugs a machine. A controller without a leader gets the confirmation itself, as from the command line.
     fn confirm_to_survivor(&mut self) {
-        let controllers = self.scenario.controllers as u64;
-        let (target, asked) = (self.any_machine(), self.operator_draws(controllers) as MachineId);
+        let target = self.any_machine();
+        let asked = self.operator_picks("asked", self.scenario.controllers);
         self.confirm_down(target);
-        let wait = 2_000_000 + self.operator_draws(3_000_000);
+        let wait = 2_000_000 + self.operator_draws("tell_us", 3_000_000);
         self.after_step(wait, RunbookEvent::Confirm { target, asked });
     }
 
@@ -234,7 +238,7 @@ impl World {
         if !self.configuration.removed.is_empty() || is_member && self.members().len() <= FEWEST {
             return;
         }
-        if self.operator_draws(2) == 0 {
+        if self.operator_draws("stays_on", 2) == 0 {
             self.machines[machine].unplugged_until =
                 self.machines[machine].unplugged_until.max(self.now + EVERY_US);
             self.lose_power(machine, false);
@@ -280,10 +284,21 @@ impl World {
     }
 
     fn any_machine(&mut self) -> MachineId {
-        self.operator_draws(self.machines.len() as u64) as MachineId
+        self.operator_picks("machine", self.machines.len())
     }
 
-    fn operator_draws(&mut self, below: u64) -> u64 {
+    /// Draws one of the first `count` machines.
+    fn operator_picks(&mut self, detail: &str, count: usize) -> MachineId {
+        let drawn = self.operator_number(count as u64) as MachineId;
+        self.choices.machine(detail, drawn, count)
+    }
+
+    fn operator_draws(&mut self, detail: &str, below: u64) -> u64 {
+        let drawn = self.operator_number(below);
+        self.choices.detail_if(detail, drawn, |number| *number < below)
+    }
+
+    fn operator_number(&mut self, below: u64) -> u64 {
         self.runbooks.as_mut().map_or(0, |runbooks| runbooks.random.below(below))
     }
 

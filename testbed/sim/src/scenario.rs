@@ -7,6 +7,7 @@ use lockstep_model::controller::Patience;
 use super::faults::FAULTS;
 use super::mode::{Fencing, Operator, Setup, Size};
 use super::operations::OPERATIONS;
+use super::script::Choices;
 
 /// Kinds of runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -103,6 +104,39 @@ impl Scenario {
             scenario.controllers = scenario.voters;
         }
         scenario
+    }
+
+    /// Records the scenario, or takes that of a script.
+    pub(super) fn choose(&mut self, choices: &mut Choices) {
+        let profiles = [Profile::Mixed, Profile::Calm, Profile::ControlPlane, Profile::Large];
+        self.profile = choices.variant("profile", self.profile, &profiles);
+        let spares = choices.feature("spares", self.controllers - self.voters);
+        self.voters = choices.setting_if("voters", self.voters, |voters| (2..=7).contains(voters));
+        self.controllers = self.voters + spares;
+        self.workers = choices.feature("workers", self.workers);
+        for (name, value) in [
+            ("lost_messages", &mut self.loss),
+            ("doubled_messages", &mut self.duplication),
+            ("late_messages", &mut self.delay),
+            ("drift_ppm", &mut self.drift_ppm),
+            ("clock_offset_s", &mut self.clock_offset_s),
+        ] {
+            *value = choices.feature(name, *value);
+        }
+        for (name, value) in [
+            ("snapshot_entries", &mut self.snapshot_entries),
+            ("node_lost_ms", &mut self.node_lost_ms),
+            ("quorum_lost_ms", &mut self.without_quorum.lost_ms),
+            ("quorum_stop_ms", &mut self.without_quorum.stop_ms),
+        ] {
+            *value = choices.setting(name, *value);
+        }
+        if choices.is_scripted() {
+            let has = |name| choices.mentions("what", name);
+            self.faults = (0..FAULTS.len()).filter(|at| has(FAULTS[*at].name)).collect();
+            self.operations =
+                (0..OPERATIONS.len()).filter(|at| has(OPERATIONS[*at].name)).collect();
+        }
     }
 
     /// The number of machines with a name of their own.

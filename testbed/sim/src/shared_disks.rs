@@ -16,6 +16,7 @@ use lockstep_model::sbd::{Poll, Reading};
 
 use super::agents::RunNumber;
 use super::scenario::{Profile, Scenario};
+use super::script::Choices;
 use super::world::{Event, MachineId, Process, World};
 use sender::{Sending, Step};
 use storage::Storage;
@@ -39,7 +40,6 @@ pub(super) struct SharedDisks {
 
 #[derive(Debug)]
 pub(super) enum DiskEvent {
-    Fault,
     /// An operator erases the messages to a machine.
     Erase(MachineId),
     /// A poll reaches its disk.
@@ -56,7 +56,7 @@ pub(super) enum DiskEvent {
 
 impl SharedDisks {
     /// The disks of a run. Adapts the scenario, because only nodes with a controller watch disks.
-    pub(super) fn new(seed: u64, scenario: &mut Scenario) -> Self {
+    pub(super) fn new(seed: u64, scenario: &mut Scenario, choices: &mut Choices) -> Self {
         let mut random = Random::new(seed ^ 0x05bd_d15c);
         while !matches!(scenario.profile, Profile::Mixed | Profile::Calm) {
             *scenario = Scenario::of(&mut random.fork());
@@ -68,7 +68,11 @@ impl SharedDisks {
         scenario.fault_us *= if random.per_mille(300) { 3 } else { 30 };
         scenario.operation_us *= 3;
         Self {
-            storage: Storage::new(1 + random.below(3) as usize),
+            storage: Storage::new(choices.setting_if(
+                "disks",
+                1 + random.below(3) as usize,
+                |count| (1..=3).contains(count),
+            )),
             watchers: BTreeMap::new(),
             sendings: BTreeMap::new(),
             late_pill_at: None,
@@ -97,7 +101,6 @@ pub(super) fn fence_device(paths: &str) -> String {
 impl World {
     pub(super) fn disk_event(&mut self, event: DiskEvent) {
         match event {
-            DiskEvent::Fault => self.strike_disks(),
             DiskEvent::Erase(machine) => self.erase_messages(machine),
             DiskEvent::Poll(process, poll) => self.poll_disk(process, poll),
             DiskEvent::Polled(process, poll, answer) => self.disk_answers(process, poll, answer),

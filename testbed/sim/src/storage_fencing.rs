@@ -5,18 +5,19 @@
 use lockstep_consensus::random::Random;
 
 use super::mode::{Faults, Fencing, Setup, Size};
+use super::script::Choices;
 use super::world::{MachineId, World, note};
 
 /// Runs with such devices, per thousand of those that can have them.
 const SHARE: u64 = 300;
 
 /// Whether a seed has such devices.
-pub(super) fn is_used(seed: u64, setup: Setup) -> bool {
+pub(super) fn is_used(seed: u64, setup: Setup, choices: &mut Choices) -> bool {
     let Setup { size, fencing, faults, .. } = setup;
     size != Size::Huge
         && fencing == Fencing::Devices
         && faults != Faults::Harmless
-        && Random::new(seed ^ 0x5c51).per_mille(SHARE)
+        && choices.feature("storage_fencing", Random::new(seed ^ 0x5c51).per_mille(SHARE))
 }
 
 impl World {

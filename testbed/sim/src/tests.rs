@@ -2,6 +2,11 @@
 
 use super::*;
 
+/// The number of seeds for a test: `few` in a build without optimisation, and `many` in that of CI.
+pub(crate) fn seeds(few: u64, many: u64) -> u64 {
+    if cfg!(debug_assertions) { few } else { many }
+}
+
 #[track_caller]
 fn assert_clean(report: &Report) {
     if let Some(finding) = &report.finding {

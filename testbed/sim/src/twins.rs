@@ -3,6 +3,7 @@
 //! Both executors connect under one name. Fence devices and migrations reach the machine that has last joined.
 
 use super::scenario::Scenario;
+use super::script::Source;
 use super::world::{Event, FOREVER_US, MachineId, World, note};
 
 /// Mean time between two copies, in microseconds.
@@ -41,7 +42,7 @@ impl Twins {
 impl World {
     pub(super) fn plan_twin(&mut self) {
         if self.twins.is_some() {
-            self.after_about(EVERY_US, Event::CopyMachine);
+            self.after_about(EVERY_US, Event::Turn(Source::Copy));
         }
     }
 

@@ -22,9 +22,11 @@ use lockstep_model::cluster::levels::versions::TooEarly;
 use lockstep_model::cluster::plans::policy::{ActionResult, Planned, Policy, Reached};
 use lockstep_model::cluster::plans::prospects::Prospects;
 use lockstep_model::controller::Controller;
+use serde::{Deserialize, Serialize};
 
 use super::bugs::Bug;
 use super::operations::OPERATIONS;
+use super::script::Choices;
 use super::world::{Event, MachineId, Part, World, note};
 
 /// The version of the older program, with which an upgrade begins.
@@ -37,7 +39,7 @@ const PUT_BACK: u64 = 150;
 const AGAIN_US: u64 = 2_000_000;
 
 /// The version of a controller's program.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Program {
     /// A program that knows the commands up to the version before this one's.
     Older,
@@ -68,9 +70,9 @@ pub(super) struct Upgrade {
 
 impl Upgrade {
     /// Whether there is one in a run, as its seed says.
-    pub(super) fn of(seed: u64) -> Option<Self> {
+    pub(super) fn of(seed: u64, choices: &mut Choices) -> Option<Self> {
         let mut random = Random::new(seed ^ 0x0bad_cafe);
-        random.per_mille(UPGRADED).then(|| Self {
+        choices.feature("upgrade", random.per_mille(UPGRADED)).then(|| Self {
             random,
             put_back: Vec::new(),
             voters: Default::default(),
@@ -96,7 +98,7 @@ impl World {
                 installs.push((later, machine, Program::Older));
             }
         }
-        for (at, machine, program) in installs {
+        for (at, machine, program) in self.choices.feature("installs", installs) {
             self.after(at, Event::Install(machine, program));
         }
     }

@@ -1,16 +1,18 @@
 //! Less common kinds of clusters. A seed has one of them at most.
 
 use lockstep_consensus::random::Random;
+use serde::{Deserialize, Serialize};
 
 use super::Simulation;
 use super::faults::FAULTS;
 use super::mode::{Faults, Fencing, Operator, Setup, Size};
 use super::scenario::{Profile, Scenario};
+use super::script::Choices;
 
 /// Runs with each variant, per thousand of those that can have it.
 const SHARE: u64 = 150;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Variant {
     /// The first worker is a remote node.
     Remote,
@@ -32,6 +34,7 @@ impl Variant {
         simulation: &Simulation,
         setup: Setup,
         scenario: &mut Scenario,
+        choices: &mut Choices,
     ) -> Option<Self> {
         let mut random = Random::new(simulation.seed ^ 0x7a41_a275);
         let all = [
@@ -43,7 +46,7 @@ impl Variant {
             Self::Twins,
         ];
         let at = random.below(1_000) / SHARE;
-        let variant = *all.get(at as usize)?;
+        let variant = choices.feature("variant", all.get(at as usize).copied())?;
         let has_devices = setup.fencing == Fencing::Devices;
         let fits = match variant {
             _ if setup.size == Size::Huge => false,
@@ -65,7 +68,9 @@ impl Variant {
         };
         match fits.then_some(variant)? {
             Self::Unfenced => spare_running_machines(scenario),
-            Self::UnguardedWorkers => scenario.workers = 1 + random.below(2) as usize,
+            Self::UnguardedWorkers => {
+                scenario.workers = choices.setting("workers", 1 + random.below(2) as usize)
+            }
             Self::Twins => scenario.workers = scenario.workers.max(1),
             Self::Remote | Self::Levels | Self::Witness => {}
         }

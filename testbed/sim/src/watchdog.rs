@@ -11,6 +11,7 @@ use lockstep_model::controller::{Controller, Guard, WithoutQuorum};
 use super::bugs::Bug;
 use super::controller::ELECTION_MS;
 use super::moments::Moment;
+use super::script::Choices;
 use super::shared_disks::Disks;
 use super::world::{Event, Machine, MachineId, Part, World, note};
 
@@ -35,8 +36,9 @@ pub(super) struct Timer {
 }
 
 impl Timer {
-    pub(super) fn new(random: &mut Random) -> Self {
-        let is_fixed = random.per_mille(FIXED);
+    pub(super) fn new(machine: &str, random: &mut Random, choices: &mut Choices) -> Self {
+        let is_fixed =
+            choices.feature(&format!("fixed_watchdog_{machine}"), random.per_mille(FIXED));
         Self { reset_at: None, timeout_ms: if is_fixed { FIXED_MS } else { DEFAULT_MS }, is_fixed }
     }
 

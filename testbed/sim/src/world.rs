@@ -4,6 +4,7 @@
 mod clocks;
 mod event;
 mod machine;
+mod outline;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
@@ -22,7 +23,6 @@ use super::failed_syncs::FailedSyncs;
 use super::grey::Greys;
 use super::half_open::HalfOpen;
 use super::harmless::Harmless;
-use super::members::Membership;
 use super::mode::{Faults, Fencing, Operator, Setup, Size};
 use super::moments::Aim;
 use super::network::{Link, LinkId, Network};
@@ -31,18 +31,17 @@ use super::overtaken::Overtaking;
 use super::policy::SharedPlans;
 use super::runbooks::Runbooks;
 use super::scenario::{Profile, Scenario};
+use super::script::{Choices, Source};
 use super::shared_disks::SharedDisks;
 use super::situations::Situations;
 use super::trace::Trace;
 use super::twins::Twins;
-use super::upgrade::{Program, Upgrade};
+use super::upgrade::Upgrade;
 use super::variants::Variant;
-use super::watchdog::Timer;
 use super::{Finding, Simulation, Summary};
-use super::{storage_fencing, supplies};
-use clocks::MachineClock;
 pub(super) use event::Event;
 pub(super) use machine::{Machine, Part, Process, ServiceRole};
+use outline::Outline;
 
 /// Place of a machine in [`World::machines`]. The first ones have controllers, numbered from 1.
 pub(super) type MachineId = usize;
@@ -59,19 +58,6 @@ const PULSE_US: u64 = 100_000;
 const LOOK_US: u64 = 500_000;
 /// Time until the first ambush, in microseconds: services have to run first.
 const FIRST_AMBUSH_US: u64 = 5_000_000;
-
-/// Runs in which some resources are not probed on the node that they prefer, per thousand.
-const SKIPS_PROBES: u64 = 150;
-/// Runs with faults of machines in which probes set promotion scores, per thousand.
-const PROBES_SET_SCORES: u64 = 700;
-/// Runs of the mixed mode in which resources have `on-fail` and `requires`, per thousand.
-const REACTIONS: u64 = 150;
-/// Runs of the mixed mode in which failed stops have `on-fail=block`, per thousand.
-const BLOCKS: u64 = 100;
-/// Runs of the mixed mode in which operators unmanage one member of a group, per thousand.
-const SINGLE_MEMBERS: u64 = 400;
-/// Runs with a fencing level that have a second one, per thousand.
-const SECOND_LEVEL: u64 = 500;
 
 struct Scheduled {
     at: (u64, u64),
@@ -121,6 +107,7 @@ pub(super) struct World {
     pub(super) scenario: Scenario,
     pub(super) bug: Option<Bug>,
     pub(super) random: Random,
+    pub(super) choices: Choices,
     pub(super) now: u64,
     until_us: Option<u64>,
     queue: BinaryHeap<Reverse<Scheduled>>,
@@ -178,90 +165,47 @@ fn newcomers(scenario: &Scenario) -> usize {
 }
 
 impl World {
-    pub(super) fn new(simulation: &Simulation, setup: Setup) -> Self {
-        let mut random = Random::new(simulation.seed ^ 0x10c5_7e90);
+    pub(super) fn new(simulation: &Simulation, setup: Setup, mut choices: Choices) -> Self {
+        let seed = simulation.seed;
+        let mut random = Random::new(seed ^ 0x10c5_7e90);
         let mut scenario = Scenario::draw(&mut random, simulation.profile, setup);
         let shared_disks = (setup.fencing == Fencing::Disks)
-            .then(|| SharedDisks::new(simulation.seed, &mut scenario));
+            .then(|| SharedDisks::new(seed, &mut scenario, &mut choices));
         let harmless = (setup.faults == Faults::Harmless)
-            .then(|| Harmless::new(simulation, setup.fencing, &mut scenario));
+            .then(|| Harmless::new(simulation, setup.fencing, &mut scenario, &mut choices));
+        scenario.choose(&mut choices);
         // A watchdog resets a machine whose controller is too old to start.
         let may_upgrade = setup.faults != Faults::Harmless || setup.fencing == Fencing::Devices;
-        let upgrade = Upgrade::of(simulation.seed).filter(|_| may_upgrade);
-        let variant = Variant::of(simulation, setup, &mut scenario);
-        let is_unfenced = variant == Some(Variant::Unfenced);
+        let upgrade = may_upgrade.then(|| Upgrade::of(seed, &mut choices)).flatten();
+        let variant = Variant::of(simulation, setup, &mut scenario, &mut choices);
         let has_runbooks = setup.operator == Operator::Runbooks;
-        let runbooks = has_runbooks.then(|| Runbooks::new(simulation.seed, &mut scenario));
-        let is_aimed = setup.faults == Faults::Aimed;
-        let mut clocks = random.fork();
-        let count = scenario.machines();
-        let mut machines: Vec<Machine> = (1..=count)
-            .map(|number| {
-                let clock = MachineClock {
-                    drift_ppm: clocks.below(2 * scenario.drift_ppm + 1) as i64
-                        - scenario.drift_ppm as i64,
-                    offset_s: clocks.below(scenario.clock_offset_s + 1) as i64,
-                };
-                Machine::new(format!("n{number}"), clock, Timer::new(&mut clocks), simulation.bug)
-            })
-            .collect();
-        for machine in &mut machines[..scenario.voters] {
-            machine.membership = Membership::Member;
-        }
-        let nodes = machines[..count - newcomers(&scenario)]
-            .iter()
-            .map(|machine| machine.name.clone())
-            .collect();
+        let runbooks = has_runbooks.then(|| Runbooks::new(seed, &mut scenario));
+        scenario.trouble_us = choices.setting("trouble_us", scenario.trouble_us);
         let twins = (variant == Some(Variant::Twins)).then(|| Twins::of(&scenario));
-        if let Some(Machine { name, clock, watchdog, .. }) = twins.map(|it| &machines[it.original])
-        {
-            let copy = Machine::new(name.clone(), *clock, *watchdog, simulation.bug);
-            machines.push(Machine { unplugged_until: FOREVER_US, ..copy });
-        }
-        let quiet = scenario.profile == Profile::ControlPlane;
-        let mut configuration = Configuration::new(&mut random.fork(), nodes, !quiet);
-        configuration.newcomers = newcomers(&scenario);
-        if setup.size == Size::Huge {
-            configuration.fill(&mut random.fork());
-        }
-        configuration.variant = variant;
-        configuration.remote =
-            (variant == Some(Variant::Remote)).then(|| machines[scenario.controllers].name.clone());
-        configuration.witness =
-            (variant == Some(Variant::Witness)).then(|| machines[scenario.voters - 1].name.clone());
-        let has_levels = variant == Some(Variant::Levels);
-        let draws = |salt: u64, share| Random::new(simulation.seed ^ salt).per_mille(share);
-        let probes_set_scores =
-            scenario.profile != Profile::ControlPlane && draws(0x05c0_4e50, PROBES_SET_SCORES);
-        configuration.has_second_level = has_levels && draws(0x2e7e_1000, SECOND_LEVEL);
-        configuration.has_reactions = simulation.mode.is_mixed() && draws(0x04fa_1100, REACTIONS);
-        configuration.blocks_stops = simulation.mode.is_mixed() && draws(0x0b10_c500, BLOCKS);
-        configuration.unmanaged_member = (simulation.mode.is_mixed()
-            && draws(0x3e3b_e400, SINGLE_MEMBERS))
-        .then_some(simulation.seed as usize);
-        configuration.double_supplies = has_levels || supplies::are_double(simulation.seed);
-        // The older level would unfence a node that still runs its services, and relies on probes after any restart.
-        if upgrade.is_none() {
-            configuration.fences_storage =
-                !is_unfenced && storage_fencing::is_used(simulation.seed, setup);
-            configuration.skips_probes = draws(0xd15c, SKIPS_PROBES);
-        }
-        configuration.watchdogs = setup.fencing == Fencing::Watchdogs;
+        let mut outline = Outline {
+            simulation,
+            setup,
+            scenario: &scenario,
+            variant,
+            has_upgrade: upgrade.is_some(),
+            choices: &mut choices,
+        };
+        let machines = outline.machines(&mut random.fork(), twins);
+        let mut configuration = outline.configuration(&mut random, &machines);
+        let probes_set_scores = outline.probes_set_scores();
         configuration.shared_disks = shared_disks.as_ref().map(SharedDisks::paths);
-        let ambushes = is_aimed.then(|| Ambushes::new(simulation.seed, &mut configuration));
+        let is_aimed = setup.faults == Faults::Aimed;
+        let ambushes = is_aimed.then(|| Ambushes::new(seed, &mut configuration));
+        configuration.choose(&mut choices);
         let checks = Checks::new(scenario.compare_every);
-        if upgrade.is_some() {
-            for machine in &mut machines {
-                machine.program = Program::Older;
-            }
-        }
+        let quiet = scenario.profile == Profile::ControlPlane;
         Self {
-            aftermath: Aftermath::of(simulation, setup, &scenario),
-            broken_agents: BrokenAgents::of(simulation, setup, &scenario),
+            aftermath: Aftermath::of(simulation, setup, &scenario, &mut choices),
+            broken_agents: BrokenAgents::of(simulation, setup, &scenario, &mut choices),
             network: Network::default(),
             links: BTreeMap::new(),
             half_open: HalfOpen::new(),
-            greys: Greys::of(simulation, setup, &scenario),
+            greys: Greys::of(simulation, setup, &scenario, &mut choices),
             damage: Decay::default(),
             harmless,
             next_number: 1,
@@ -289,20 +233,22 @@ impl World {
             checks,
             twins,
             upgrade,
-            overtaking: Overtaking::of(simulation.seed),
-            failed_syncs: FailedSyncs::of(simulation.seed),
-            aim: is_aimed.then(|| Aim::new(simulation.seed)),
+            overtaking: Overtaking::of(seed, &mut choices),
+            failed_syncs: FailedSyncs::of(seed, &mut choices),
+            aim: is_aimed.then(|| Aim::new(seed)),
             ambushes,
             // The plans of a huge cluster would fill the memory.
-            plans: SharedPlans::of(simulation.seed).filter(|_| setup.size != Size::Huge),
+            plans: SharedPlans::of(seed).filter(|_| setup.size != Size::Huge),
             situations: Situations::default(),
             shared_disks,
+            choices,
         }
     }
 
     /// Runs to the end. The error is the first broken rule.
     pub(super) fn run(&mut self) -> Result<(), Finding> {
         note!(self, "{:?}, {:?}, {:?}", self.setup, self.configuration.variant, self.scenario);
+        self.plan_script();
         self.plan_grey_fault();
         let (count, newcomers) = (self.scenario.machines(), newcomers(&self.scenario));
         for machine in 0..count {
@@ -312,7 +258,7 @@ impl World {
         }
         self.after(PULSE_US, Event::Pulse);
         self.after(LOOK_US, Event::Look);
-        self.after(1_000_000, Event::Operate);
+        self.after(1_000_000, Event::Turn(Source::Operation));
         let faulty = self.scenario.profile != Profile::Calm;
         if faulty && self.phase == Phase::Trouble {
             self.begin_trouble();
@@ -364,10 +310,10 @@ impl World {
         self.plan_failed_sync();
         self.plan_strike();
         if self.ambushes.is_some() {
-            self.after(FIRST_AMBUSH_US, Event::LayAmbush);
+            self.after(FIRST_AMBUSH_US, Event::Turn(Source::Ambush));
         }
         let wait = self.random.below(2 * self.scenario.fault_us);
-        self.after(wait, Event::Fault);
+        self.after(wait, Event::Turn(Source::Fault));
         self.after(self.scenario.trouble_us, Event::Heal);
     }
 
@@ -381,9 +327,9 @@ impl World {
         Some(leader.or_else(latest)?.core.cluster().cib().to_xml())
     }
 
-    pub(super) fn into_parts(mut self) -> (Summary, Situations, Trace) {
+    pub(super) fn into_parts(mut self) -> (Summary, Situations, Trace, Choices) {
         self.summary.events = self.scheduled;
-        (self.summary, self.situations, self.trace)
+        (self.summary, self.situations, self.trace, self.choices)
     }
 
     /// Notes that a rule is broken; the first one counts.

@@ -5,6 +5,7 @@ use lockstep_model::checks::{Finding, REPORT, Report, Subject, Verdict};
 use lockstep_model::cluster::command::Command;
 use lockstep_model::cluster::nodes::hidden_attributes;
 use lockstep_model::orders::TARGET;
+use serde::{Deserialize, Serialize};
 
 use super::super::grey::Grey;
 use super::super::world::{MachineId, World, note};
@@ -15,7 +16,7 @@ const NOTICE_US: u64 = 25_000_000;
 /// Time within which a machine is back, or a report is in the log, in microseconds.
 pub(super) const SHORT_NOTICE_US: u64 = 3_000_000;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Damage {
     /// No fence device answers.
     Devices,
@@ -60,6 +61,7 @@ impl World {
             }
             _ => None,
         };
+        let damage = self.choices.feature("damage", damage);
         note!(self, "AFTERMATH: damage {damage:?}");
         if let Some(aftermath) = &mut self.aftermath {
             aftermath.damage = damage;

@@ -6,6 +6,7 @@ use lockstep_consensus::random::Random;
 use lockstep_daemon::host::agent::{Operation, Outcome, ResultCode, Status};
 
 use super::super::cib::{Configuration, MISSPELT, Shape};
+use super::super::script::Choices;
 use super::super::world::{MachineId, World};
 
 /// The calls of an agent that are broken.
@@ -131,10 +132,15 @@ impl Calls {
 
 impl Defect {
     /// Draws a defect of a resource that gets such calls. Adds that resource, if the configuration has none.
-    pub(super) fn draw(random: &mut Random, configuration: &mut Configuration) -> Self {
+    pub(super) fn draw(
+        random: &mut Random,
+        configuration: &mut Configuration,
+        choices: &mut Choices,
+    ) -> Self {
         let calls = *random.pick(CALLS).expect("there are calls");
-        let is_promotable =
-            calls.needs_promotable() || !calls.is_migration() && random.per_mille(300);
+        let calls = choices.variant("defect_calls", calls, CALLS);
+        let is_promotable = calls.needs_promotable()
+            || !calls.is_migration() && choices.setting("defect_promotable", random.per_mille(300));
         let fits = |shape| match shape {
             _ if calls.is_migration() => shape == Shape::Primitive,
             Shape::Promotable(_) => true,
@@ -142,29 +148,37 @@ impl Defect {
         };
         if !configuration.resources.iter().any(|resource| fits(resource.shape)) {
             let instances = 2 + random.below(2) as usize;
-            configuration.add_shaped(
-                if is_promotable { Shape::Promotable(instances) } else { Shape::Primitive },
-                random,
+            let shape = if is_promotable { Shape::Promotable(instances) } else { Shape::Primitive };
+            let drawn = configuration.draw_shaped(shape, random);
+            configuration.add_resource(
+                choices.setting_if("defect_new_resource", drawn, |it| fits(it.shape)),
             );
         }
         let mut fitting = Vec::from_iter(
             configuration.resources.iter_mut().filter(|resource| fits(resource.shape)),
         );
-        let resource = fitting.swap_remove(random.below(fitting.len() as u64) as usize);
+        let ids = Vec::from_iter(fitting.iter().map(|resource| resource.id.as_str()));
+        let id = choices.variant("defect_resource", *random.pick(&ids).expect("one fits"), &ids);
+        let at = ids.iter().position(|other| *other == id).expect("it is one of them");
+        let resource = fitting.swap_remove(at);
         resource.stopped = false;
         resource.can_migrate |= calls.is_migration();
         let id = &resource.id;
         let primitive = match resource.shape {
             Shape::Primitive => id.clone(),
-            Shape::Group(members) => format!("{id}m{}", random.below(members as u64)),
+            Shape::Group(members) => {
+                let drawn = random.below(members as u64) as usize;
+                format!("{id}m{}", choices.setting_if("defect_member", drawn, |at| *at < members))
+            }
             Shape::Clone(_) | Shape::Promotable(_) => format!("{id}i"),
         };
+        let behaviour = *random.pick(BEHAVIOURS).expect("there are behaviours");
         Self {
             resource: id.clone(),
             primitive,
             calls,
-            behaviour: *random.pick(BEHAVIOURS).expect("there are behaviours"),
-            has_effect: random.per_mille(300),
+            behaviour: choices.variant("defect_behaviour", behaviour, BEHAVIOURS),
+            has_effect: choices.setting("defect_has_effect", random.per_mille(300)),
             machines: BTreeSet::new(),
         }
     }

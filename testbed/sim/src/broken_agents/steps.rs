@@ -2,6 +2,7 @@
 
 use lockstep_consensus::random::Random;
 use lockstep_model::cluster::command::{Cleanup, Command};
+use serde::{Deserialize, Serialize};
 
 use super::super::cib::Resource;
 use super::super::world::{MachineId, World, note};
@@ -11,13 +12,13 @@ use super::defects::{Calls, Defect};
 const EVERYWHERE: u64 = 250;
 
 /// Something that happens to the resource of a defect.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Step {
     defect: usize,
     change: Change,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Change {
     AgentBreaks,
     ServiceDies,
@@ -78,7 +79,8 @@ impl World {
         note!(self, "BROKEN AGENTS: {change:?}, {} on n{}", defect.primitive, machine + 1);
         match change {
             Change::AgentBreaks => {
-                let is_everywhere = random.per_mille(EVERYWHERE);
+                let is_everywhere =
+                    self.choices.setting("defect_everywhere", random.per_mille(EVERYWHERE));
                 let broken = if defect.calls == Calls::MigrateFrom { next } else { machine };
                 let Some(stage) = &mut self.broken_agents else { return };
                 stage.defects[at]

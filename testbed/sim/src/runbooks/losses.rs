@@ -26,7 +26,7 @@ impl World {
         let is_remote = self.configuration.remote.as_ref() == Some(&self.machines[machine].name);
         if machine >= self.scenario.controllers && !is_remote {
             self.remove_machine(machine);
-            let wait = self.operator_draws(EVERY_US);
+            let wait = self.operator_draws("join_us", EVERY_US);
             self.after_step(wait, RunbookEvent::Join(machine));
         }
     }
@@ -68,7 +68,7 @@ impl World {
         if is_forced || members.len() < 2 || !self.has_life_cycle() {
             return None;
         }
-        let survivor = members[self.operator_draws(members.len() as u64) as usize];
+        let survivor = members[self.operator_draws("survivor", members.len() as u64) as usize];
         (!self.is_witness(survivor)).then_some(survivor)
     }
 
@@ -81,7 +81,7 @@ impl World {
     /// The others go on without the survivor, and are lost when it returns.
     pub(super) fn lose_survivor_first(&mut self) {
         let Some(survivor) = self.choose_survivor() else { return };
-        let wait = 3_000_000 + self.operator_draws(OUTAGE_US);
+        let wait = 3_000_000 + self.operator_draws("outage_us", OUTAGE_US);
         let plug = &mut self.machines[survivor].unplugged_until;
         *plug = (*plug).max(self.now + wait);
         self.lose_power(survivor, false);
@@ -97,7 +97,7 @@ impl World {
             *plug = (*plug).max(self.now + OUTAGE_US);
             self.lose_power(machine, false);
         }
-        let wait = 3_000_000 + self.operator_draws(3_000_000);
+        let wait = 3_000_000 + self.operator_draws("force_us", 3_000_000);
         self.after_step(wait, RunbookEvent::Force(survivor));
     }
 

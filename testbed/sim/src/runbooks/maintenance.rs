@@ -22,7 +22,7 @@ impl World {
     /// Stops the machines in turn. The last one has no quorum, and is missing when the maintenance ends.
     pub(super) fn stop_all_in_maintenance(&mut self) {
         let count = self.scenario.controllers;
-        let last = self.operator_draws(count as u64) as MachineId;
+        let last = self.operator_picks("last", count);
         let stopped_us = count as u64 * STOP_US / 2 + 2 * STOP_US;
         for turn in 1..=count {
             let machine = (last + turn) % count;
@@ -30,7 +30,7 @@ impl World {
             self.after_step(turn as u64 * STOP_US / 2 + late_us / 8, RunbookEvent::Stop(machine));
             self.after_step(stopped_us + late_us, RunbookEvent::Start(machine));
         }
-        let end_us = stopped_us + self.operator_draws(MISSING_US / 2);
+        let end_us = stopped_us + self.operator_draws("end_us", MISSING_US / 2);
         self.after_step(end_us, RunbookEvent::EndMaintenance);
     }
 
@@ -39,7 +39,7 @@ impl World {
         if !self.set_maintenance(true) {
             return;
         }
-        let machine = self.operator_draws(self.scenario.controllers as u64) as MachineId;
+        let machine = self.operator_picks("machine", self.scenario.controllers);
         self.after_step(CHANGE_US, RunbookEvent::Stop(machine));
         self.after_step(CHANGE_US + STOP_US, RunbookEvent::Tidy(machine));
         self.after_step(2 * CHANGE_US + STOP_US, RunbookEvent::EndMaintenance);
@@ -51,10 +51,10 @@ impl World {
         if !self.may_leave_services_behind() {
             return;
         }
-        let machine = self.operator_draws(self.scenario.controllers as u64) as MachineId;
+        let machine = self.operator_picks("machine", self.scenario.controllers);
         self.set_node_maintenance(Some(machine));
-        let start_us = CHANGE_US + 1 + self.operator_draws(STOP_US);
-        let end_us = start_us + self.operator_draws(2 * STOP_US);
+        let start_us = CHANGE_US + 1 + self.operator_draws("start_us", STOP_US);
+        let end_us = start_us + self.operator_draws("end_us", 2 * STOP_US);
         self.after_step(CHANGE_US, RunbookEvent::Stop(machine));
         self.after_step(start_us, RunbookEvent::Start(machine));
         self.after_step(end_us, RunbookEvent::EndNodeMaintenance);
@@ -66,7 +66,7 @@ impl World {
     }
 
     pub(super) fn tidy(&mut self, machine: MachineId) {
-        match self.operator_draws(3) {
+        match self.operator_number(3) {
             0 => {
                 let what = Cleanup { everything: true, ..Cleanup::default() };
                 self.submit_soon(Command::Cleanup { what });

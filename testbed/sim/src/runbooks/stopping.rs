@@ -31,15 +31,16 @@ impl World {
     /// Returns the time until the last moment before the first start.
     pub(super) fn stop_cluster(&mut self, gap_us: u64) -> u64 {
         let count = self.scenario.controllers;
-        let first = self.operator_draws(count as u64) as MachineId;
+        let first = self.operator_picks("first", count);
         let mut wait = 0;
         for machine in (0..count).map(|at| (first + at) % count) {
             self.after_step(wait, RunbookEvent::Stop(machine));
-            wait += self.operator_draws(gap_us);
+            wait += self.operator_draws("gap_us", gap_us);
         }
-        let missing = self.operator_draws(2 * count as u64) as MachineId;
+        let missing = self.operator_picks("missing", 2 * count);
         for machine in 0..count {
-            let late = if machine == missing { MISSING_US } else { self.operator_draws(2_000_000) };
+            let late =
+                if machine == missing { MISSING_US } else { self.operator_number(2_000_000) };
             self.after_step(wait + DOWNTIME_US + late, RunbookEvent::Start(machine));
         }
         wait + DOWNTIME_US - 1
@@ -47,17 +48,17 @@ impl World {
 
     /// Stops a machine, and starts it again. Returns it, and the time until the last moment before its start.
     pub(super) fn stop_some_node(&mut self) -> (MachineId, u64) {
-        let machine = self.operator_draws(self.scenario.controllers as u64) as MachineId;
+        let machine = self.operator_picks("machine", self.scenario.controllers);
         self.stop_unit(machine);
-        let wait = self.operator_draws(2 * DOWNTIME_US);
+        let wait = self.operator_draws("for_us", 2 * DOWNTIME_US);
         self.after_step(wait, RunbookEvent::Start(machine));
         (machine, wait.saturating_sub(1))
     }
 
     pub(super) fn stop_and_fence(&mut self) {
-        let machine = self.operator_draws(self.scenario.controllers as u64) as MachineId;
+        let machine = self.operator_picks("machine", self.scenario.controllers);
         self.stop_unit(machine);
-        let wait = self.operator_draws(DOWNTIME_US / 2);
+        let wait = self.operator_draws("fence_us", DOWNTIME_US / 2);
         self.after_step(wait, RunbookEvent::Fence(machine));
         self.after_step(DOWNTIME_US + MISSING_US, RunbookEvent::Start(machine));
     }

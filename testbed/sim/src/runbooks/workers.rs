@@ -14,7 +14,7 @@ const IDLE_US: u64 = 10_000_000;
 impl World {
     pub(super) fn stop_some_worker(&mut self) {
         if self.scenario.workers > 0 {
-            let at = self.operator_draws(self.scenario.workers as u64) as MachineId;
+            let at = self.operator_draws("worker", self.scenario.workers as u64) as MachineId;
             self.stop_worker(self.scenario.controllers + at);
         }
     }

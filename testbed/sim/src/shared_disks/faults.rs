@@ -1,7 +1,9 @@
 //! Faults of shared disks, and partitions that last longer than a fencing.
 
 use lockstep_model::sbd::{Disk, Mailbox};
+use serde::{Deserialize, Serialize};
 
+use super::super::script::Source;
 use super::super::world::{Event, MachineId, World, note};
 use super::DiskEvent;
 use super::storage::PathFault;
@@ -15,61 +17,96 @@ const LATE_US: u64 = 12_000_000;
 /// The longest delay of answers that a node can outlive: a lease and a watchdog's timeout, less the time between polls.
 const OUTLIVED_US: u64 = 8_000_000;
 
+#[derive(Clone, Copy, Serialize, Deserialize)]
+enum DiskFault {
+    AllPaths,
+    /// Only the paths of the struck machine fail.
+    OwnPaths,
+    OtherPaths,
+    /// Each side keeps the disks that the other one loses.
+    Crosswise,
+    Format,
+    NoWatchdog,
+    LateAnswers,
+    OnlyNetwork,
+}
+
+const DISK_FAULTS: [DiskFault; 10] = {
+    use DiskFault::*;
+    [
+        AllPaths,
+        OwnPaths,
+        OwnPaths,
+        OtherPaths,
+        Crosswise,
+        Crosswise,
+        Format,
+        NoWatchdog,
+        LateAnswers,
+        OnlyNetwork,
+    ]
+};
+
 impl World {
     pub(crate) fn plan_disk_fault(&mut self) {
         if self.shared_disks.is_some() {
-            self.after_disks(RECOVERY_US, DiskEvent::Fault);
+            self.after(RECOVERY_US, Event::Turn(Source::SharedDisks));
         }
     }
 
-    pub(super) fn strike_disks(&mut self) {
-        if !self.is_trouble() {
+    pub(crate) fn strike_disks(&mut self) {
+        if !self.is_trouble() || self.shared_disks.is_none() {
             return;
         }
         self.summary.faults += 1;
         let machines = self.machines.len();
         let victim = self.draw(machines as u64) as usize;
+        let victim = self.choices.machine("machine", victim, machines);
         let others: Vec<MachineId> = (0..machines).filter(|other| *other != victim).collect();
         let all = self.disks().storage.all();
         let one = self.draw(all.len() as u64) as usize;
+        let one = self.choices.detail_if("disk", one, |disk| all.contains(disk));
         let length = if self.draw(5) == 0 { self.draw(FENCING_US) } else { FENCING_US };
+        let length = self.choices.detail("for_us", length);
         // Some faults overlap, or strike while nodes recover.
         let span = length + RECOVERY_US;
         let pause = if self.draw(4) == 0 { self.draw(span) } else { span };
-        self.after_disks(pause, DiskEvent::Fault);
-        match self.draw(10) {
-            0 => self.break_paths(&Vec::from_iter(0..machines), all, length),
-            1 | 2 => self.break_paths(&[victim], all, length),
-            3 => self.break_paths(&others, all, length),
-            // Each side keeps the disks that the other one loses.
-            4 | 5 => {
+        self.after(pause, Event::Turn(Source::SharedDisks));
+        let drawn = DISK_FAULTS[self.draw(DISK_FAULTS.len() as u64) as usize];
+        match self.choices.detail("what", drawn) {
+            DiskFault::AllPaths => self.break_paths(&Vec::from_iter(0..machines), all, length),
+            DiskFault::OwnPaths => self.break_paths(&[victim], all, length),
+            DiskFault::OtherPaths => self.break_paths(&others, all, length),
+            DiskFault::Crosswise => {
                 self.break_paths(&[victim], [one], length);
                 self.break_paths(&others, all.filter(|disk| *disk != one), length);
             }
-            6 => {
+            DiskFault::Format => {
                 note!(self, "FAULT: disk {one} is formatted again");
                 self.disks().storage.format(one);
             }
-            7 => {
+            DiskFault::NoWatchdog => {
                 note!(self, "FAULT: the watchdog of n{} cannot be opened", victim + 1);
                 self.disks().watcher(victim).no_watchdog_until = self.now + length;
                 if self.may_lose_machines() {
                     self.lose_power(victim, false);
                 }
             }
-            8 => {
+            DiskFault::LateAnswers => {
                 let fault = PathFault::AnswersLate(OUTLIVED_US - self.draw(1_000_000));
                 note!(self, "FAULT: all disks of n{}: {fault:?} for {length} µs", victim + 1);
                 let until = self.now + length;
                 all.for_each(|disk| self.disks().storage.break_path((victim, disk), fault, until));
             }
-            // Only the network fails.
-            _ => {}
+            DiskFault::OnlyNetwork => {}
         }
-        if self.may_lose_machines() && self.draw(6) > 0 {
+        let is_cut_off = self.may_lose_machines() && self.draw(6) > 0;
+        if self.choices.detail("cut_off", is_cut_off) {
             self.isolate(victim, false, length);
-            if self.draw(3) == 0 {
+            let restarts = self.draw(3) == 0;
+            if self.choices.detail("restart", restarts) {
                 let wait = self.draw(LATE_US);
+                let wait = self.choices.detail("restart_us", wait);
                 self.after(wait, Event::Restart(victim));
             }
         }
@@ -95,6 +132,7 @@ impl World {
             2 => PathFault::AnswersLate(self.draw(LATE_US)),
             _ => PathFault::DropsWrites,
         };
+        let fault = self.choices.detail("path", fault);
         let until = self.now + length;
         for disk in disks {
             for machine in machines {
@@ -106,8 +144,12 @@ impl World {
 
     /// Now and then, an operator erases a pill right after it was sent.
     pub(super) fn plan_erasure(&mut self, target: MachineId) {
-        if self.is_trouble() && self.draw(4) == 0 {
-            let wait = self.draw(500_000);
+        if !self.is_trouble() {
+            return;
+        }
+        let drawn = (self.draw(4) == 0).then(|| self.draw(500_000));
+        let cue = || format!("pill to n{}", target + 1);
+        if let Some(wait) = self.choices.on_cue(Source::Erasure, self.now, cue, drawn) {
             self.after_disks(wait, DiskEvent::Erase(target));
         }
     }

@@ -5,6 +5,7 @@ use std::io;
 use std::ops::Range;
 
 use lockstep_model::sbd::{Disk, Header, Sectors};
+use serde::{Deserialize, Serialize};
 
 use super::super::world::MachineId;
 
@@ -13,7 +14,7 @@ const SECTOR: usize = 512;
 pub(super) const LATENCY_US: u64 = 2_000;
 
 /// A fault between one machine and one disk.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum PathFault {
     /// Every access fails.
     Lost,

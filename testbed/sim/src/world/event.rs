@@ -12,6 +12,7 @@ use super::super::grey::GreyEvent;
 use super::super::moments::{Moment, Target};
 use super::super::network::{End, LinkId};
 use super::super::runbooks::RunbookEvent;
+use super::super::script::{Source, Trigger};
 use super::super::shared_disks::DiskEvent;
 use super::super::upgrade::Program;
 use super::{CORE_TICK_US, LOOK_US, MachineId, PULSE_US, Part, Process, World};
@@ -65,31 +66,25 @@ pub(crate) enum Event {
     /// A watchdog may have run down.
     Watchdog(MachineId),
     SharedDisks(DiskEvent),
-    Operate,
+    /// A source of faults or operations acts, as the seed has planned.
+    Turn(Source),
+    /// The event of the script with this index happens. An aimed strike comes with its moment.
+    Scripted(usize, Option<(Moment, Target)>),
     Runbook(RunbookEvent),
-    Fault,
     FaultEnds(Ending),
     Grey(GreyEvent),
     /// The fault with this index in [`WEAR`] strikes.
     Wear(usize),
     /// The report of another controller arrives.
     Health(Process, Box<Health>),
-    /// A copy of a worker starts beside it.
-    CopyMachine,
     /// The watchdog resets the earlier machine of this name.
     PredecessorResets(MachineId),
-    /// A leader is to be overtaken.
-    Overtake,
-    /// Let a sync fail.
-    FailSync,
     /// Cut the power of a machine.
     CutPower(MachineId),
     /// The next strike waits for a moment from here on.
     Aim,
     /// What is half done is struck.
-    Strike(Moment, Target),
-    /// The cause of an ambush strikes.
-    LayAmbush,
+    Strike(Moment, Target, Trigger),
     /// The moment of an ambush has come, on this machine.
     Ambush(&'static Ambush, MachineId),
     /// An operator switches a machine off, and confirms that.
@@ -152,24 +147,25 @@ impl World {
             }
             Event::Watchdog(machine) => self.watchdog_looks(machine),
             Event::SharedDisks(event) => self.disk_event(event),
-            Event::Operate => self.operate(),
             Event::Runbook(event) => self.runbook_event(event),
-            Event::Wear(kind) => self.strike_once(&WEAR[kind]),
+            Event::Turn(source) => self.take_turn(source),
+            Event::Scripted(index, aim) => self.scripted_event(index, aim),
+            Event::Wear(kind) => {
+                let strike = |world: &mut Self| world.strike_chosen(Some(&WEAR[kind]));
+                self.drawn_event(Source::Wear, Trigger::at(self.now), strike);
+            }
             Event::Grey(event) => self.grey_happens(event),
             Event::Health(process, report) if self.lives(process) => {
                 self.hear_health(process.machine, report);
             }
             Event::Health(..) => {}
-            Event::Fault => self.strike(),
             Event::FaultEnds(ending) => self.fault_ends(ending),
-            Event::CopyMachine => self.copy_machine(),
             Event::PredecessorResets(machine) => self.reset_predecessor(machine),
-            Event::Overtake => self.overtaking_is_due(),
-            Event::FailSync => self.fail_sync(),
             Event::CutPower(machine) => self.cut_power(machine),
             Event::Aim => self.take_aim(),
-            Event::Strike(moment, target) => self.strike_at(moment, target),
-            Event::LayAmbush => self.lay_ambush(),
+            Event::Strike(moment, target, trigger) => {
+                self.drawn_event(Source::Aimed, trigger, |world| world.strike_at(moment, target));
+            }
             Event::Ambush(ambush, machine) => self.strike_from_ambush(ambush, machine),
             Event::ConfirmDown(machine) => self.confirm_down(machine),
             Event::StorageAnswers => self.end_survivors(self.now),

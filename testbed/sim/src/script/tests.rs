@@ -1,0 +1,93 @@
+//! Scripts repeat the runs from which they were recorded, and report what they cannot follow.
+
+use super::*;
+use crate::Tracing;
+
+const POWER_CUT: &str = r#"rule = "2 (fenced before it is recovered)"
+mode = ""
+plant = "start-before-fencing"
+seed = 1
+runs = 2
+events = [
+    { at = 6.000000, do = "fault", what = "a machine loses its power", for_us = 6000000, machine = "n2" },
+]
+
+[with]
+constraints = [
+    { node = "n2", resource = "r1", score = 500 },
+]
+resources = [
+    { id = "r1", monitor_s = 2, shape = "Primitive" },
+]
+
+[cluster]
+profile = "Mixed"
+trouble_us = 12000000
+voters = 3
+"#;
+
+fn changed(from: &str, to: &str) -> Result<Script, text::ScriptError> {
+    assert!(POWER_CUT.contains(from));
+    POWER_CUT.replace(from, to).parse()
+}
+
+#[test]
+fn a_script_is_written_as_it_was_read() {
+    assert_eq!(POWER_CUT.parse::<Script>().unwrap().to_string(), POWER_CUT);
+}
+
+#[test]
+fn a_script_finds_its_planted_bug() {
+    POWER_CUT.parse::<Script>().unwrap().check().unwrap();
+    let elsewhere = changed(r#"node = "n2""#, r#"node = "n3""#).unwrap();
+    assert!(matches!(elsewhere.check(), Err(Failure::Misses(Bug::StartBeforeFencing))));
+}
+
+#[test]
+fn a_script_fails_if_the_simulator_ignores_a_part() {
+    let script = changed("for_us", "for_ms").unwrap();
+    let Err(Failure::Unused(parts)) = Script { plant: None, ..script }.check() else { panic!() };
+    assert_eq!(Vec::from_iter(parts), ["`for_ms` of event 1"]);
+}
+
+#[test]
+fn mistakes_are_named() {
+    for (from, to, words) in [
+        (r#"mode = """#, r#"mode = "--founding""#, "no mode '--founding'"),
+        (r#"mode = """#, r#"mode = "--mixd""#, "no mode '--mixd'"),
+        ("start-before", "stop-before", "no bug"),
+        ("runs = 2", "runs = 0", "`runs`"),
+        ("at = 6.000000", "at = nan", "`at` of event 1"),
+        ("voters = 3", "voters = 3000", "`voters` in [cluster]"),
+        (r#""fault""#, r#""aimed""#, "need `after`"),
+        (r#""fault""#, r#""flood""#, "line 7"),
+    ] {
+        let error = changed(from, to).unwrap_err().to_string();
+        assert!(error.contains(words), "{error}");
+    }
+}
+
+/// A fault or a feature that bypasses `Choices` would strike in every script.
+#[test]
+fn a_script_without_events_has_no_faults() {
+    for seed in 0..crate::tests::seeds(2, 100) {
+        let (report, _) =
+            Simulation::new(seed, Mode::Mixed).run_with(Choices::following(Story::default()));
+        assert_eq!(report.finding, None, "seed {seed}");
+        assert_eq!((report.summary.faults, report.summary.upgrades), (0, 0), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_recorded_run_is_repeated() {
+    for seed in 0..crate::tests::seeds(1, 30) {
+        let simulation = Simulation { tracing: Tracing::All, ..Simulation::new(seed, Mode::Mixed) };
+        let (first, choices) = simulation.run_with(Choices::recording());
+        let script = Script { story: choices.into_recorded(), ..POWER_CUT.parse().unwrap() };
+        let (second, _) = script.to_string().parse::<Script>().unwrap().play(&simulation);
+        // The first line has the seed's choice of faults.
+        let mut lines = first.trace.iter().zip(&second.trace).skip(1);
+        assert_eq!(lines.find(|(first, second)| first != second), None, "seed {seed}");
+        assert_eq!(first.cib, second.cib, "seed {seed}");
+    }
+}
