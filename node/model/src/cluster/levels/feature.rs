@@ -134,7 +134,7 @@ pub enum Feature {
 }
 
 impl Feature {
-    /// The first level with this change.
+    /// The first level with this change. Levels up to 6 are released and frozen: a new change needs a higher one.
     pub const fn since(self) -> u16 {
         match self {
             Self::KeepsHistory
