@@ -292,11 +292,12 @@ fn set_len(content: &mut Vec<u8>, len: usize) {
 }
 
 fn write(content: &mut Vec<u8>, offset: usize, bytes: &[u8]) {
-    let end = offset + bytes.len();
-    if content.len() < end {
-        set_len(content, end);
+    if content.len() < offset {
+        set_len(content, offset);
     }
-    content[offset..end].copy_from_slice(bytes);
+    let (within, beyond) = bytes.split_at(bytes.len().min(content.len() - offset));
+    content[offset..offset + within.len()].copy_from_slice(within);
+    content.extend_from_slice(beyond);
 }
 
 impl Inode {
@@ -339,6 +340,7 @@ impl Inode {
             Change::SetLen(len) if arrives(0) => return set_len(&mut self.durable, len),
             Change::SetLen(_) => return,
         };
+        self.durable.reserve((offset + bytes.len()).saturating_sub(self.durable.len()));
         let mut at = 0;
         while at < bytes.len() {
             let sector = (offset + at) / SECTOR_BYTES;

@@ -3,7 +3,7 @@
 //!
 //! Code that reads or edits these elements uses this module, so that their nesting is defined once.
 
-use super::parse::{Document, ElementId};
+use super::parse::{Document, ElementId, Name, names};
 
 /// The child with this name; created if it is missing.
 pub fn child_or_new(cib: &mut Document, parent: ElementId, name: &str) -> ElementId {
@@ -50,38 +50,38 @@ pub fn section_or_new(cib: &mut Document, path: &[&str]) -> ElementId {
 
 fn in_section<'c>(
     cib: &'c Document,
-    path: &[&str],
-    name: &'static str,
+    path: &[Name],
+    name: Name,
 ) -> impl Iterator<Item = ElementId> + use<'c> {
-    let section = section(cib, path).into_iter();
-    section.flat_map(move |section| cib.children_named(section, name))
+    let section = path.iter().try_fold(cib.root(), |at, name| cib.child_by(at, *name));
+    section.into_iter().flat_map(move |section| cib.children_by(section, name))
 }
 
 /// The configured nodes.
 pub fn nodes(cib: &Document) -> impl Iterator<Item = ElementId> {
-    in_section(cib, &["configuration", "nodes"], "node")
+    in_section(cib, &[names::CONFIGURATION, names::NODES], names::NODE)
 }
 
 /// The configured node with this name.
 #[must_use]
 pub fn node(cib: &Document, name: &str) -> Option<ElementId> {
-    nodes(cib).find(|node| cib.attr(*node, "uname") == Some(name))
+    nodes(cib).find(|node| cib.attr_by(*node, names::UNAME) == Some(name))
 }
 
 /// The sets of cluster options.
 pub fn option_sets(cib: &Document) -> impl Iterator<Item = ElementId> {
-    in_section(cib, &["configuration", "crm_config"], "cluster_property_set")
+    in_section(cib, &[names::CONFIGURATION, names::CRM_CONFIG], names::CLUSTER_PROPERTY_SET)
 }
 
 /// The `node_state` elements, one for each node that was observed.
 pub fn node_states(cib: &Document) -> impl Iterator<Item = ElementId> {
-    in_section(cib, &["status"], "node_state")
+    in_section(cib, &[names::STATUS], names::NODE_STATE)
 }
 
 /// The `node_state` of the node with this name.
 #[must_use]
 pub fn node_state(cib: &Document, name: &str) -> Option<ElementId> {
-    node_states(cib).find(|state| cib.attr(*state, "uname") == Some(name))
+    node_states(cib).find(|state| cib.attr_by(*state, names::UNAME) == Some(name))
 }
 
 /// The resource that a failure attribute (`fail-count-…`, `last-failure-…`) is about, and the
@@ -106,9 +106,9 @@ pub fn forget_life(cib: &mut Document, node_state: ElementId) {
 
 /// The operation histories of all resources on a node.
 pub fn histories(cib: &Document, node_state: ElementId) -> impl Iterator<Item = ElementId> {
-    let lrm = cib.child(node_state, "lrm");
-    let list = lrm.and_then(|lrm| cib.child(lrm, "lrm_resources"));
-    list.into_iter().flat_map(|list| cib.children_named(list, "lrm_resource"))
+    let lrm = cib.child_by(node_state, names::LRM);
+    let list = lrm.and_then(|lrm| cib.child_by(lrm, names::LRM_RESOURCES));
+    list.into_iter().flat_map(|list| cib.children_by(list, names::LRM_RESOURCE))
 }
 
 /// The element that contains a node's operation histories; created if it is missing.
@@ -127,7 +127,7 @@ pub fn histories_or_new(cib: &mut Document, node_state: ElementId) -> ElementId 
 
 /// The state of all tickets that were ever granted or changed.
 pub fn tickets(cib: &Document) -> impl Iterator<Item = ElementId> {
-    in_section(cib, &["status", "tickets"], "ticket_state")
+    in_section(cib, &[names::STATUS, names::TICKETS], names::TICKET_STATE)
 }
 
 /// The state of the ticket with this name.

@@ -19,7 +19,7 @@ use std::sync::{Mutex, PoisonError};
 
 use lockstep_engine::config::{ResolveError, Variant, resolve};
 use lockstep_engine::graph::{Graph, GraphAction};
-use lockstep_engine::parse::Document;
+use lockstep_engine::parse::{Document, names};
 use lockstep_engine::record::{OperationResult, record_fencing, record_operation};
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Input, Planner, encode, plan};
@@ -86,6 +86,14 @@ impl Policy for Engine {
     }
 
     fn remote_nodes(&self, cib: &Document) -> BTreeMap<String, Reached> {
+        let may_connect = |one| {
+            cib.is(one, names::BUNDLE)
+                || cib.attr_by(one, names::TYPE).is_some_and(|it| it.eq_ignore_ascii_case("remote"))
+                || cib.attr_by(one, names::NAME) == Some("remote-node")
+        };
+        if !cib.subtree(cib.root()).any(may_connect) {
+            return BTreeMap::new();
+        }
         // The list of nodes does not depend on the time, so the controllers may ask at different
         // times.
         let resolved = guarded(|| resolve(cib, Timestamp::utc(0)).ok()).flatten();
@@ -120,7 +128,8 @@ impl Policy for Engine {
         // Most clusters have none, and their recoveries should not wait for this answer.
         let configuration = cib.child(cib.root(), "configuration").into_iter();
         let mut elements = configuration.flat_map(|all| cib.descendants(all));
-        let is_mentioned = elements.any(|one| cib.attr(one, "name") == Some("allow-migrate"));
+        let is_mentioned =
+            elements.any(|one| cib.attr_by(one, names::NAME) == Some("allow-migrate"));
         let resolved = is_mentioned.then(|| guarded(|| resolve(cib, Timestamp::utc(0)).ok())?);
         let Some((_, roster)) = resolved.flatten() else {
             return BTreeSet::new();

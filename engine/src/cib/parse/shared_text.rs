@@ -41,10 +41,14 @@ impl SharedText {
     pub fn joined(&self) -> Arc<str> {
         match &*self.pieces {
             [only] if only.range.len() == only.of.len() => Arc::clone(&only.of),
-            pieces => Vec::from_iter(pieces.iter().map(|piece| &piece.of[piece.range.clone()]))
-                .concat()
-                .into(),
+            _ => Vec::from_iter(self.pieces()).concat().into(),
         }
+    }
+
+    /// The parts of the text, in their order.
+    #[doc(hidden)]
+    pub fn pieces(&self) -> impl Iterator<Item = &str> {
+        self.pieces.iter().map(|piece| &piece.of[piece.range.clone()])
     }
 
     /// Another text, which shares the lines that it has in common with this one.
@@ -54,14 +58,15 @@ impl SharedText {
         let own = self.joined();
         let (mut starts, mut end) = (BTreeMap::new(), 0);
         for line in own.split_inclusive('\n') {
-            starts.entry(line).or_insert(end);
+            // Lines have long common beginnings, so their lengths tell them apart sooner.
+            starts.entry((line.len(), line)).or_insert(end);
             end += line.len();
         }
         let (mut next, mut end) = (NextText::default(), 0);
         for line in text.split_inclusive('\n') {
             // Many lines occur several times. The one that follows the previous match needs no further piece.
             let following = own[end..].starts_with(line).then_some(end);
-            if let Some(start) = following.or_else(|| starts.get(line).copied()) {
+            if let Some(start) = following.or_else(|| starts.get(&(line.len(), line)).copied()) {
                 end = start + line.len();
                 next.keep(start..end);
             } else {

@@ -43,6 +43,7 @@ impl OptionSource<'_> {
 
 /// Options by their current names, with defaults for missing and invalid values.
 struct EffectiveOptions {
+    /// The valid values that are configured.
     set: Attributes,
 }
 
@@ -66,21 +67,15 @@ impl EffectiveOptions {
             messages.push(Diagnostic::warning(at.option(old), message).older_name());
             self.set.insert(spec.name.into(), value);
         }
-        match self.set.get(spec.name) {
-            Some(value) if spec.values.accept(value) => return,
-            Some(value) => {
-                let name = spec.name;
-                let message = format!(
-                    "Using default value for cluster option '{name}' because '{value}' is invalid"
-                );
-                let option = at.option(name).or(at.option(spec.old_name.unwrap_or(name)));
-                messages.push(Diagnostic::error(option.or(at.section), message).at(names::VALUE));
-            }
-            None => {}
+        if let Some(value) = self.set.get(spec.name).filter(|value| !spec.values.accept(value)) {
+            let name = spec.name;
+            let message = format!(
+                "Using default value for cluster option '{name}' because '{value}' is invalid"
+            );
+            let option = at.option(name).or(at.option(spec.old_name.unwrap_or(name)));
+            messages.push(Diagnostic::error(option.or(at.section), message).at(names::VALUE));
+            self.set.remove(name);
         }
-        self.set.remove(spec.name);
-        let default = spec.default;
-        self.set.extend(default.map(|default| (spec.name.into(), default.into())));
     }
 
     fn warn_if_false(
@@ -104,7 +99,8 @@ impl EffectiveOptions {
             OPTIONS.iter().any(|spec| spec.name == name && spec.default.is_some()),
             "{name} is read, so the table has it with a default",
         );
-        self.set.get(name).map_or("", AsRef::as_ref)
+        let default = || OPTIONS.iter().find(|spec| spec.name == name)?.default;
+        self.set.get(name).map(AsRef::as_ref).or_else(default).unwrap_or("")
     }
 
     fn is_true(&self, name: &str) -> bool {
@@ -272,11 +268,10 @@ mod tests {
     fn invalid_values_count_as_unset() {
         let document = Document::new("cib");
         let at = OptionSource { document: &document, section: None };
-        let effective = |set| EffectiveOptions::new(set, &at, &mut Vec::new()).set;
-        let defaults = effective(Attributes::new());
-        assert!(defaults.contains_key("fencing-enabled"));
         let checked = OPTIONS.iter().filter(|spec| !spec.values.accept("?"));
         let nonsense = checked.map(|spec| (spec.name.into(), "?".into()));
-        assert_eq!(effective(nonsense.collect()), defaults);
+        let options = EffectiveOptions::new(nonsense.collect(), &at, &mut Vec::new());
+        assert_eq!(options.set, Attributes::new());
+        assert!(options.is_true("fencing-enabled"));
     }
 }

@@ -33,7 +33,8 @@ pub use facts::QuorumDevice;
 pub use facts::{LinkNumbers, Remark, Weight};
 pub use facts::{OwnFacts, Voters};
 pub(crate) use health::{copied_log, lost_log};
-pub(crate) use placement::Whereabouts;
+#[doc(hidden)]
+pub use placement::Whereabouts;
 pub use placement::{Observation, Placement};
 
 use lockstep_base::moment::Moment;
@@ -139,7 +140,9 @@ impl Knowledge {
         self.conclude(self.overview(), placement)
     }
 
-    fn conclude(&self, overview: Overview, mut placement: Placement) -> Assessment {
+    /// The same, with an [overview](Self::overview) that is already known.
+    #[doc(hidden)]
+    pub fn conclude(&self, overview: Overview, mut placement: Placement) -> Assessment {
         let Overview { problems, mut down, mut without_primary, starting, unprobed, .. } = overview;
         down.retain(|name, _| !unprobed.contains(name) && !self.past.being_started.contains(name));
         without_primary.retain(|name, _| !unprobed.contains(name));
@@ -185,7 +188,8 @@ impl Knowledge {
     }
 
     /// The engine's view. Without a quorum, only the notices about settings still hold: the state has moved on.
-    fn overview(&self) -> Overview {
+    #[doc(hidden)]
+    pub fn overview(&self) -> Overview {
         let mut overview = problems::overview(&self.cib, self.now, &self.past);
         if self.no_quorum.is_none() {
             return overview;

@@ -191,7 +191,8 @@ impl Problem {
 
 /// All problems of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Overview {
+#[doc(hidden)]
+pub struct Overview {
     /// The most severe first.
     pub(crate) problems: Vec<Problem>,
     /// Primitives that should run, do not, and will not by themselves, each with the reason.

@@ -114,7 +114,9 @@ pub struct Frozen {
 impl Frozen {
     /// The snapshot.
     pub fn encode(&self) -> Vec<u8> {
-        let mut bytes = Vec::new();
+        let Snapshot { cib, history, .. } = &self.parts.0;
+        let inputs: usize = history.records().map(|plan| plan.input.len()).sum();
+        let mut bytes = Vec::with_capacity(inputs + 2 * cib.len());
         self.write(&mut bytes).unwrap_or_else(in_memory);
         bytes
     }

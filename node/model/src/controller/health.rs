@@ -196,6 +196,14 @@ impl Health {
         self.silent.keys().chain(self.absent.keys()).map(String::as_str).collect()
     }
 
+    /// Those of them that another report does hear.
+    fn only_heard_by<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a String> {
+        let only_absent = self.absent.keys().filter(|node| !self.silent.contains_key(*node));
+        let is_heard =
+            |node: &&String| !other.silent.contains_key(*node) && !other.absent.contains_key(*node);
+        self.silent.keys().chain(only_absent).filter(is_heard)
+    }
+
     fn cannot_call(&self, node: &str) -> bool {
         self.silent.contains_key(node) || self.closed.contains(node)
     }
@@ -217,7 +225,7 @@ impl Health {
     }
 
     fn misses_more_than(&self, earlier: &Self) -> bool {
-        !self.unheard().is_subset(&earlier.unheard())
+        self.only_heard_by(earlier).next().is_some()
     }
 }
 
@@ -246,8 +254,8 @@ impl Observations {
 
     /// Counts a break for each node that was missed, and whose controller and executor are both heard again.
     fn count_breaks(&mut self, latest: &Health, now: Moment) {
-        for node in self.own.unheard().difference(&latest.unheard()) {
-            let Some(breaks) = self.breaks.get_mut(*node) else { continue };
+        for node in self.own.only_heard_by(latest) {
+            let Some(breaks) = self.breaks.get_mut(node) else { continue };
             if !std::mem::take(&mut breaks.is_restart) {
                 breaks.ended_ms.push_front(now.monotonic_ms);
                 breaks.ended_ms.truncate(BREAKS);

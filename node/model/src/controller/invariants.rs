@@ -5,6 +5,12 @@ use super::{Controller, Namesake};
 impl Controller {
     /// A violated invariant, if there is one.
     pub fn contradiction(&self) -> Option<&'static str> {
+        self.own_contradiction().or_else(|| self.cluster.contradiction())
+    }
+
+    /// The same without the replicated state, which only the log changes.
+    #[doc(hidden)]
+    pub fn own_contradiction(&self) -> Option<&'static str> {
         // There are few namesakes and absent nodes, and this is called very often.
         let has_place =
             |waiting: &Namesake| self.nodes_by_connection.contains_key(&waiting.connection());
@@ -24,7 +30,6 @@ impl Controller {
                 "only without a quorum is anything kept that the log has to be told",
             ),
         ];
-        let own = rules.into_iter().find(|(holds, _)| !holds);
-        own.map(|(_, rule)| rule).or_else(|| self.cluster.contradiction())
+        rules.into_iter().find(|(holds, _)| !holds).map(|(_, rule)| rule)
     }
 }

@@ -201,8 +201,10 @@ impl Controller {
 
     /// Does what is due without a quorum.
     pub(super) fn act_without_quorum(&mut self, now: Moment, out: &mut Vec<Effect>) {
-        let has_majority = self.hears_majority();
-        let awaits_disks = self.quorum_lost.is_some() && self.awaits_disks(now);
+        if self.quorum_lost.is_none() {
+            return;
+        }
+        let (has_majority, awaits_disks) = (self.hears_majority(), self.awaits_disks(now));
         let Some(lost) = &mut self.quorum_lost else { return };
         if awaits_disks {
             // Disks that return need an election, like controllers that return.

@@ -7,7 +7,7 @@ mod search;
 #[cfg(test)]
 mod tests;
 
-use lockstep_engine::parse::{Document, ElementId};
+use lockstep_engine::parse::{Document, ElementId, names};
 use lockstep_engine::places;
 
 use super::id::new_id;
@@ -48,13 +48,13 @@ impl Pairs<'_> {
     /// The pairs with that name. There can be several, in sets with rules.
     #[must_use]
     pub fn named(self, cib: &Document, name: &str) -> Vec<ElementId> {
-        self.all(cib).filter(|pair| cib.attr(*pair, "name") == Some(name)).collect()
+        self.all(cib).filter(|pair| cib.attr_by(*pair, names::NAME) == Some(name)).collect()
     }
 
     /// The names, in document order.
     #[must_use]
     pub fn names(self, cib: &Document) -> Vec<&str> {
-        self.all(cib).filter_map(|pair| cib.attr(pair, "name")).collect()
+        self.all(cib).filter_map(|pair| cib.attr_by(pair, names::NAME)).collect()
     }
 
     /// The names and values, in document order.
@@ -66,7 +66,7 @@ impl Pairs<'_> {
     /// The first value with that name, which counts.
     #[must_use]
     pub fn get<'c>(self, cib: &'c Document, name: &str) -> Option<&'c str> {
-        self.named(cib, name).into_iter().find_map(|pair| cib.attr(pair, "value"))
+        self.named(cib, name).into_iter().find_map(|pair| cib.attr_by(pair, names::VALUE))
     }
 
     /// Changes a value wherever it is set. Returns whether it was set.
@@ -122,7 +122,7 @@ pub fn in_set(cib: &Document, set: ElementId) -> impl Iterator<Item = ElementId>
 /// The pair with that name in a set.
 #[must_use]
 pub fn find(cib: &Document, set: ElementId, name: &str) -> Option<ElementId> {
-    in_set(cib, set).find(|pair| cib.attr(*pair, "name") == Some(name))
+    in_set(cib, set).find(|pair| cib.attr_by(*pair, names::NAME) == Some(name))
 }
 
 /// The pair with that name in a set; created if it is missing.
@@ -133,7 +133,7 @@ pub fn find_or_new(cib: &mut Document, set: ElementId, name: &str) -> ElementId 
 /// Name and value of a pair, unless one of them is missing.
 #[must_use]
 pub fn name_and_value(cib: &Document, pair: ElementId) -> Option<(&str, &str)> {
-    Some((cib.attr(pair, "name")?, cib.attr(pair, "value")?))
+    Some((cib.attr_by(pair, names::NAME)?, cib.attr_by(pair, names::VALUE)?))
 }
 
 /// Adds a set of name-value pairs. In a primitive it may stand anywhere, but in a group, clone or

@@ -19,10 +19,11 @@ type Found = (Vec<ResourceStatus>, Vec<view::Node>);
 
 /// The resources and nodes in a CIB. They are computed once for all clones, when they are first needed.
 #[derive(Clone)]
-pub(crate) struct Whereabouts(Arc<LazyLock<Found, Box<dyn FnOnce() -> Found + Send>>>);
+#[doc(hidden)]
+pub struct Whereabouts(Arc<LazyLock<Found, Box<dyn FnOnce() -> Found + Send>>>);
 
 impl Whereabouts {
-    pub(crate) fn later(cib: Document, now: Moment) -> Self {
+    pub fn later(cib: Document, now: Moment) -> Self {
         Self::at(cib, Timestamp { seconds: now.at, offset: now.utc_offset })
     }
 
@@ -63,7 +64,8 @@ impl Observation {
     }
 
     /// The same, if the whereabouts in the replicated state may be known already.
-    pub(crate) fn with_cache(
+    #[doc(hidden)]
+    pub fn with_cache(
         controller: &Controller,
         own: &str,
         now: Moment,

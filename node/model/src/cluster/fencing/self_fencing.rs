@@ -167,8 +167,8 @@ fn reset_report(node: &str) -> String {
 /// Whether an action cuts a node's power.
 pub fn is_switching_off(action: &GraphAction) -> bool {
     let is_fencing = action.kind == GraphActionKind::Cluster && action.to_task() == Task::Fence;
-    let what = parameter(action, "stonith_action").unwrap_or("reboot");
-    is_fencing && !what.eq_ignore_ascii_case("on")
+    let what = || parameter(action, "stonith_action").unwrap_or("reboot");
+    is_fencing && !what().eq_ignore_ascii_case("on")
 }
 
 /// Whether an action gives a node its access back.

@@ -1,5 +1,7 @@
 //! The replicated state's part in fencing through shared disks.
 
+use lockstep_engine::parse::names;
+
 use super::self_fencing::is_switching_off;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::{Cluster, attributes};
@@ -14,7 +16,7 @@ impl Cluster {
         let mut all = edit::section(cib, "resources").into_iter().flat_map(|e| cib.subtree(e));
         Feature::FencesThroughDisks.is_in(self.versions.level())
             && all.any(|e| {
-                cib.attr(e, "class") == Some("stonith")
+                cib.attr_by(e, names::CLASS) == Some("stonith")
                     && cib.attr(e, "type").is_some_and(sbd::is_agent)
             })
     }

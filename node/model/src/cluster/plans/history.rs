@@ -9,6 +9,7 @@ use std::sync::{Arc, OnceLock};
 
 use bincode::de::Decoder;
 use bincode::enc::Encoder;
+use bincode::enc::write::Writer;
 use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
 use lockstep_engine::parse::SharedText;
@@ -90,9 +91,12 @@ impl PartialEq for Record {
 
 impl Eq for Record {}
 
+/// Writes the bytes of its [`SavedPlan`], without putting the input together.
 impl Encode for Record {
     fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
-        self.joined().encode(encoder)
+        let SavedPlan { transition, index, now, utc_offset, reason, digest, cib: _ } = &self.head;
+        (transition, index, now, utc_offset, reason, digest, self.input.len()).encode(encoder)?;
+        self.input.pieces().try_for_each(|piece| encoder.writer().write(piece.as_bytes()))
     }
 }
 

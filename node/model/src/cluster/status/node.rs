@@ -5,7 +5,7 @@
 //! `expected` whether it should. For remote nodes and guests, `in_ccm` says whether their
 //! connection is started.
 
-use lockstep_engine::parse::{Document, ElementId};
+use lockstep_engine::parse::{Document, ElementId, names};
 use lockstep_engine::places::{self, forget_life, remove_children};
 
 use super::node_id;
@@ -18,7 +18,7 @@ const DELETED: &str = "lockstep-connection-deleted";
 
 /// Every `node_state`, with the name of its node.
 pub(in crate::cluster) fn states(cib: &Document) -> impl Iterator<Item = (&str, ElementId)> {
-    places::node_states(cib).filter_map(|state| Some((cib.attr(state, "uname")?, state)))
+    places::node_states(cib).filter_map(|state| Some((cib.attr_by(state, names::UNAME)?, state)))
 }
 
 /// Whether the node of a `node_state` is a member.

@@ -3,8 +3,6 @@
 //! The date is the median of the controllers' clocks, and the zone is the most frequent one. In a tie, the cluster stays
 //! with what it has.
 
-use std::collections::BTreeMap;
-
 use lockstep_base::moment::Moment;
 use serde::{Deserialize, Serialize};
 
@@ -83,12 +81,10 @@ fn median(readings: &[Reading], cluster_time: i64) -> i64 {
 }
 
 fn most_frequent_zone(readings: &[Reading], planned: Option<i32>) -> Option<i32> {
-    let mut counts: BTreeMap<i32, usize> = BTreeMap::new();
-    readings.iter().for_each(|reading| *counts.entry(reading.utc_offset).or_default() += 1);
-    counts
-        .into_iter()
-        .max_by_key(|(zone, count)| (*count, Some(*zone) == planned))
-        .map(|(zone, _)| zone)
+    let zones = || readings.iter().map(|reading| reading.utc_offset);
+    zones().max_by_key(|&zone| {
+        (zones().filter(|other| *other == zone).count(), Some(zone) == planned, zone)
+    })
 }
 
 #[cfg(test)]

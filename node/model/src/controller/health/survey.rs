@@ -173,7 +173,9 @@ impl Controller {
     fn accused(&self, now: Moment, named: fn(&Health) -> &BTreeSet<String>) -> BTreeSet<String> {
         let voters = &self.voting_nodes;
         let mut witnesses: BTreeMap<&String, usize> = BTreeMap::new();
-        let is_witness = |it: &&Health| voters.contains(&it.node) && it.all_lossy.is_empty();
+        let is_witness = |it: &&Health| {
+            !named(it).is_empty() && voters.contains(&it.node) && it.all_lossy.is_empty()
+        };
         for report in self.observations.fresh(now).filter(is_witness) {
             for node in named(report).iter().filter(|node| **node != report.node) {
                 *witnesses.entry(node).or_default() += 1;
