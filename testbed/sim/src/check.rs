@@ -28,6 +28,7 @@ mod settled;
 mod status;
 mod time;
 
+use super::status::Answers;
 pub(super) use commands::CommandChecks;
 pub(super) use commands::RULE as COMMANDS_RULE;
 pub(super) use lives::LifeChecks;
@@ -39,6 +40,7 @@ pub(super) use time::LatePlan;
 
 /// Notes of the checks, for comparisons later in the run.
 pub(super) struct Checks {
+    pub(super) answers: Option<Answers>,
     pub(super) commands: CommandChecks,
     pub(super) late_plan: LatePlan,
     pub(super) lives: LifeChecks,
@@ -52,6 +54,7 @@ pub(super) struct Checks {
 impl Checks {
     pub(super) fn new(compare_every: u64) -> Self {
         Self {
+            answers: None,
             commands: CommandChecks::default(),
             late_plan: LatePlan::default(),
             lives: LifeChecks::default(),
@@ -66,6 +69,7 @@ impl Checks {
     /// Forgets what came after this entry and this plan, because an operator gives that up. Returns those entries.
     pub(super) fn give_up_after(&mut self, index: u64, plan: u64) -> Vec<bytes::Bytes> {
         self.commands.give_up_after(index);
+        self.answers = None;
         self.lives.index = index;
         self.orders.give_up_after(plan);
         self.log.give_up_after(index, plan)

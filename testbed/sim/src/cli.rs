@@ -334,7 +334,7 @@ fn print_finding(report: &Report, options: &str) {
     for line in &report.trace {
         say!("  {line}");
     }
-    say!("again: cargo sim {options} --trace");
+    say!("again: cargo run --profile ci -p lockstep-sim -- {options} --trace");
 }
 
 /// The options that replay a run.

@@ -201,7 +201,7 @@ impl World {
             self.after(wait, Event::Dial(process, other));
         }
         self.peers_connect(machine);
-        self.step_group(machine, Vec::from_iter(is_witness.then_some(Witness(true))));
+        self.step_group(machine, is_witness.then_some(Witness(true)));
     }
 
     /// Holds back all inputs of a controller's core for this many microseconds.

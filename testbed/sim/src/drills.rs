@@ -119,6 +119,7 @@ fn suffer(world: &mut World, drill: &Drill) -> Outcome {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn failures_end_as_their_drills_predict() {
     const KINDS: [DrillKind; 4] =
         [DrillKind::Machine, DrillKind::Machines, DrillKind::Machine, DrillKind::Service];

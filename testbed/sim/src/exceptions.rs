@@ -226,7 +226,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
     (
         "Only clones that run on every machine have `requires=quorum`. Others would ask to run twice.",
         AskedFor,
-        "cib.rs",
+        "cib/xml.rs",
         "requires",
     ),
     ("A later change voids a promise of `status`.", AskedFor, "aftermath.rs", "changes"),
@@ -288,7 +288,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
     (
         "Runs with an upgrade have no devices that only take storage, and no forbidden probes.",
         OlderVersion,
-        "world.rs",
+        "world/outline.rs",
         "skips_probes",
     ),
     (

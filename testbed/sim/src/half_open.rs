@@ -56,7 +56,7 @@ impl World {
     pub(super) fn give_up(&mut self, writer: Process, machine: MachineId) {
         if self.lives(writer) && self.half_open.remove(&(writer.machine, machine)).is_some() {
             let input = GroupInput::PeerClosed(machine as u64 + 1);
-            self.step_group(writer.machine, vec![input]);
+            self.step_group(writer.machine, Some(input));
         }
     }
 

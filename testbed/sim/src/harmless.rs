@@ -194,6 +194,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
     fn cuts_and_pauses_lose_no_node() {
         for seed in 0..4 {
             let report =
@@ -204,6 +205,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
     fn they_would_without_the_second_link_or_the_longer_timers() {
         for bug in [Bug::FirstLinkOnly, Bug::ShortTimers, Bug::SilentMeansOff] {
             let planted =

@@ -128,6 +128,9 @@ impl World {
         let Some(controller) = self.machines[machine].controller.as_ref() else {
             return;
         };
+        if controller.group.members().learners.is_empty() {
+            return;
+        }
         let position = controller.group.position();
         if position.members.is_joint() {
             return;

@@ -206,8 +206,8 @@ impl World {
         if matches!(message.body, Body::Plain(Plain::Vote { pre: false, granted: true, .. })) {
             self.passes(Moment::Vote, sender, None);
         }
-        for delay in delays {
-            self.after(delay, Event::Packet(message.clone()));
+        for (copy, delay) in std::iter::repeat_n(message, delays.len()).zip(delays) {
+            self.after(delay, Event::Packet(copy));
         }
     }
 
@@ -222,7 +222,7 @@ impl World {
             self.after(wait, Event::Packet(message));
             return;
         }
-        self.step_group(machine, vec![GroupInput::Message(message)]);
+        self.step_group(machine, Some(GroupInput::Message(message)));
     }
 
     /// Controllers that can reach each other connect.
@@ -320,6 +320,9 @@ impl World {
 
     /// Hands over what has arrived and can be taken.
     pub(super) fn drain(&mut self, id: LinkId) {
+        if self.links.get(&id).is_none_or(|link| link.queues.iter().all(VecDeque::is_empty)) {
+            return;
+        }
         for end in [End::Caller, End::Callee] {
             while let Some(parcel) = self.next_parcel(id, end) {
                 self.take_parcel(id, end, parcel);

@@ -7,10 +7,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use lockstep_consensus::random::Random;
 use lockstep_engine::encode;
 use lockstep_engine::graph::{Graph, GraphAction};
-use lockstep_engine::parse::Document;
+use lockstep_engine::parse::{Document, Rewriter};
 use lockstep_engine::time::Timestamp;
-use lockstep_model::cluster::digest_of;
-use lockstep_model::cluster::plans::policy::{ActionResult, Digest, Planned, Policy, Reached};
+use lockstep_model::cluster::plans::policy::{ActionResult, Planned, Policy, Reached};
 use lockstep_model::cluster::plans::prospects::Prospects;
 use lockstep_model::policy::{Engine, Replanner};
 
@@ -30,10 +29,13 @@ impl SharedClock {
 /// Runs in which the controllers share their plans, per thousand.
 const SHARING: u64 = 900;
 
-/// The plans of a run by the digests of their inputs, so that each is computed once.
+/// The plans of a run by their inputs, so that each is computed once.
 /// In the other runs, every controller plans with its own kept results, and their digests have to agree.
 #[derive(Clone, Debug, Default)]
-pub struct SharedPlans(Arc<Mutex<BTreeMap<Digest, Result<Planned, String>>>>);
+pub struct SharedPlans(Arc<Mutex<BTreeMap<PlanInput, Result<Planned, String>>>>);
+
+/// The number of a plan, its time with the zone, the level, and the CIB.
+type PlanInput = (u64, i64, i32, u16, Arc<str>);
 
 impl SharedPlans {
     /// The empty store of a run, if its seed says that plans are shared.
@@ -57,6 +59,7 @@ pub fn of(
         _ => Box::new(Sharing {
             own: Replanner::default(),
             plans,
+            inputs: Mutex::default(),
             rests_after_deletion: bug == Some(Bug::NoPlanAfterDeletion),
         }),
     }
@@ -66,6 +69,7 @@ pub fn of(
 struct Sharing {
     own: Replanner,
     plans: Option<SharedPlans>,
+    inputs: Mutex<Rewriter>,
     /// The planted bug: the plan after one with a deletion is empty.
     rests_after_deletion: bool,
 }
@@ -83,9 +87,10 @@ impl Policy for Sharing {
         let Some(SharedPlans(plans)) = &self.plans else {
             return plan();
         };
-        let input = format!("{transition} {now:?} {level} {}", cib.to_xml());
+        let text = self.inputs.lock().unwrap_or_else(PoisonError::into_inner).write(cib);
+        let input = (transition, now.seconds, now.offset, level, text);
         let mut plans = plans.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut planned = plans.entry(digest_of(input.as_bytes())).or_insert_with(plan).clone()?;
+        let mut planned = plans.entry(input).or_insert_with(plan).clone()?;
         if self.rests_after_deletion {
             let graphs = plans.values().flatten().map(|earlier| &earlier.graph);
             let previous = graphs.filter(|graph| graph.attributes.transition_id + 1 == transition);

@@ -1,8 +1,11 @@
 //! The status that a controller gives, put together as `driver::status` does.
 
+use std::collections::BTreeMap;
+
 use lockstep_daemon::analysis::assessment::{
-    Assessment, Drilled, Knowledge, Observation, OwnFacts,
+    Assessment, Drilled, Knowledge, Observation, OwnFacts, Whereabouts,
 };
+use lockstep_daemon::analysis::problems::Overview;
 use lockstep_daemon::api::types::{DrillConditions, Status};
 use lockstep_engine::Severity;
 use serde_json::json;
@@ -10,7 +13,41 @@ use serde_json::json;
 use super::bugs::Bug;
 use super::world::{MachineId, Part, World};
 
+/// The engine's answers about the state at one index. Most runs share them between controllers, as they share plans.
+pub(super) struct Answers {
+    index: u64,
+    /// The daemon keeps these until the next entry, too.
+    whereabouts: Whereabouts,
+    /// By the date, and by whether there is a quorum.
+    overviews: BTreeMap<(i64, bool), Overview>,
+}
+
 impl World {
+    /// As [`Self::quick_status`], for the rules that keep asking.
+    pub(super) fn sampled_status(
+        &mut self,
+        machine: MachineId,
+        known: &Knowledge,
+    ) -> Option<Assessment> {
+        let (state, now) = (&self.machines[machine], self.agreed_moment(machine));
+        let core = &state.controller.as_ref()?.core;
+        let index = core.cluster().index();
+        if self.plans.is_none() || index < self.checks.log.last() {
+            return self.assess(machine, known);
+        }
+        self.checks.answers.take_if(|answers| answers.index != index);
+        let Answers { whereabouts, overviews, .. } = self.checks.answers.get_or_insert_with(|| {
+            let whereabouts = Whereabouts::later(known.cib.clone(), now);
+            Answers { index, whereabouts, overviews: BTreeMap::new() }
+        });
+        let overview = overviews
+            .entry((now.at, known.no_quorum.is_none()))
+            .or_insert_with(|| known.overview());
+        let observation = Observation::with_cache(core, &state.name, now, || whereabouts.clone());
+        let assessment = known.conclude(overview.clone(), observation.placement());
+        Some(self.with_planted_bug(assessment))
+    }
+
     /// The status without drills and proofs; `None` if the controller does not answer.
     pub(super) fn quick_status(&self, machine: MachineId) -> Option<(Knowledge, Assessment)> {
         let known = self.knowledge(machine)?;
@@ -65,13 +102,14 @@ impl World {
         self.knowledge(machine).is_some_and(|known| known.behind.is_none())
     }
 
-    fn knowledge(&self, machine: MachineId) -> Option<Knowledge> {
+    pub(super) fn knowledge(&self, machine: MachineId) -> Option<Knowledge> {
         let controller = self.machines[machine].controller.as_ref()?;
         let cluster = controller.core.cluster();
         if self.stands_still(machine, Part::Controller) || !cluster.is_configured() {
             return None;
         }
-        let mut known = Knowledge::of(&controller.core, std::iter::empty(), self.moment(machine));
+        let mut known =
+            Knowledge::of(&controller.core, std::iter::empty(), self.agreed_moment(machine));
         known.no_quorum = controller.role.leader.is_none().then(|| "there is no leader".to_owned());
         // A learner keeps its last leader in mind. The daemon would get no confirmation from that one.
         let leader = controller.role.leader.map(|id| id as MachineId - 1);
@@ -98,7 +136,7 @@ impl World {
         let state = &self.machines[machine];
         let controller =
             state.controller.as_ref().filter(|_| !self.stands_still(machine, Part::Controller))?;
-        let mut facts = OwnFacts::of(&controller.core, &state.name, self.moment(machine));
+        let mut facts = OwnFacts::of(&controller.core, &state.name, self.agreed_moment(machine));
         facts.disk_full = controller.disk_full;
         facts.free_space = self.has_full_disk(machine).then(|| ("/data".to_owned(), 0));
         Some(facts)
@@ -117,9 +155,15 @@ impl World {
 
     fn assess(&self, machine: MachineId, known: &Knowledge) -> Option<Assessment> {
         let state = &self.machines[machine];
-        let observation =
-            Observation::of(&state.controller.as_ref()?.core, &state.name, self.moment(machine));
-        let mut assessment = known.assess(observation.placement());
+        let observation = Observation::of(
+            &state.controller.as_ref()?.core,
+            &state.name,
+            self.agreed_moment(machine),
+        );
+        Some(self.with_planted_bug(known.assess(observation.placement())))
+    }
+
+    fn with_planted_bug(&self, mut assessment: Assessment) -> Assessment {
         if self.bug == Some(Bug::FailedMeansDown) {
             let warnings = assessment.problems.iter().filter(|one| one.severity > Severity::Notice);
             let failed: Vec<&String> = warnings.flat_map(|one| &one.resource).collect();
@@ -138,6 +182,6 @@ impl World {
             of_running
                 .for_each(|problem| problem.severity = problem.severity.min(Severity::Warning));
         }
-        Some(assessment)
+        assessment
     }
 }

@@ -2,11 +2,6 @@
 
 use super::*;
 
-/// The number of seeds for a test: `few` in a build without optimisation, and `many` in that of CI.
-pub(crate) fn seeds(few: u64, many: u64) -> u64 {
-    if cfg!(debug_assertions) { few } else { many }
-}
-
 #[track_caller]
 fn assert_clean(report: &Report) {
     if let Some(finding) = &report.finding {
@@ -16,6 +11,7 @@ fn assert_clean(report: &Report) {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn clusters_in_which_nothing_fails_do_what_their_operators_want() {
     for seed in 0..3 {
         let report = run(&SimSettings { profile: Some(Profile::Calm), ..SimSettings::new(seed) });
@@ -26,6 +22,7 @@ fn clusters_in_which_nothing_fails_do_what_their_operators_want() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn clusters_in_trouble_keep_the_rules() {
     for seed in 0..3 {
         assert_clean(&run(&SimSettings::new(seed)));
@@ -33,6 +30,7 @@ fn clusters_in_trouble_keep_the_rules() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn controllers_in_trouble_end_no_service() {
     for seed in 0..3 {
         let report =
@@ -43,6 +41,7 @@ fn controllers_in_trouble_end_no_service() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn half_of_the_controllers_goes_on_and_keeps_the_rules() {
     let mut take_overs = 0;
     for seed in 0..4 {
@@ -54,6 +53,7 @@ fn half_of_the_controllers_goes_on_and_keeps_the_rules() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn machines_that_reset_themselves_keep_the_rules() {
     let has_reset = |seed| {
         let report = run(&SimSettings { watchdogs: true, ..SimSettings::new(seed) });
@@ -71,6 +71,7 @@ fn seeds_of_the_mixed_mode_keep_the_rules() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn worn_clusters_heal() {
     for seed in 0..2 {
         let report = Simulation::new(seed, Mode::Worn).run();
@@ -80,6 +81,7 @@ fn worn_clusters_heal() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn clusters_with_half_broken_machines_keep_the_rules() {
     for seed in 0..2 {
         let report = Simulation::new(seed, Mode::Grey).run();
@@ -100,6 +102,7 @@ fn machines_with_one_file_found_one_cluster() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn a_seed_does_the_same_each_time() {
     for seed in [1, 2] {
         let settings = SimSettings { tracing: Tracing::All, ..SimSettings::new(seed) };
@@ -111,12 +114,14 @@ fn a_seed_does_the_same_each_time() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn seeds_differ() {
     assert_ne!(run(&SimSettings::new(1)).fingerprint, run(&SimSettings::new(2)).fingerprint);
 }
 
 /// Those that show quickly; `sim --plants` tries all of them.
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn planted_bugs_are_found() {
     for (bug, within) in
         [(Bug::UnstablePlan, 10), (Bug::ForgetAgent, 10), (Bug::StartBeforeFencing, 40)]

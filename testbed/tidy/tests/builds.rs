@@ -1,4 +1,4 @@
-//! Checks that the README's two commands share one build.
+//! Checks that the README's two commands and the simulator share one build.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -23,5 +23,15 @@ fn the_program_needs_no_other_features_than_the_tests() {
     assert!(
         built_twice.is_empty(),
         "ask for the features of the tests in the workspace's Cargo.toml: {built_twice:#?}"
+    );
+}
+
+#[test]
+fn the_simulator_needs_no_other_features_than_the_tests() {
+    let (simulator, tests) = (crates(&["--package", "lockstep-sim"]), crates(&["--workspace"]));
+    let built_twice = Vec::from_iter(simulator.difference(&tests));
+    assert!(
+        built_twice.is_empty(),
+        "give them their other features in testbed/sim: {built_twice:#?}"
     );
 }

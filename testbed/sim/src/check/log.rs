@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use lockstep_engine::parse::Rewriter;
 use lockstep_engine::places;
-use lockstep_model::cluster::digest_of;
 use lockstep_model::cluster::event::What;
 use lockstep_model::controller::Effect;
 
@@ -21,11 +21,12 @@ pub(crate) struct LogChecks {
     /// The last index that each controller applied.
     applied: BTreeMap<MachineId, u64>,
     /// Events and refusals by index.
-    effects: BTreeMap<u64, u64>,
-    /// The configuration and status by index.
-    cibs: BTreeMap<u64, [u8; 32]>,
-    /// The whole state by index.
-    states: BTreeMap<u64, [u8; 32]>,
+    effects: BTreeMap<u64, Vec<Effect>>,
+    /// Checksums of the configuration and status, by index.
+    cibs: BTreeMap<u64, u32>,
+    writers: BTreeMap<MachineId, Rewriter>,
+    /// Checksums of the whole state, by index.
+    states: BTreeMap<u64, u32>,
     /// Graphs by transition.
     graphs: BTreeMap<u64, [u8; 32]>,
 }
@@ -39,6 +40,7 @@ impl LogChecks {
             applied: BTreeMap::new(),
             effects: BTreeMap::new(),
             cibs: BTreeMap::new(),
+            writers: BTreeMap::new(),
             states: BTreeMap::new(),
             graphs: BTreeMap::new(),
         }
@@ -103,19 +105,18 @@ impl LogChecks {
         index: u64,
         snapshot: &[u8],
     ) -> Result<(), String> {
-        let digest = digest_of(snapshot);
-        same(&mut self.states, index, digest, machine, "state")
+        same(&mut self.states, index, crc32fast::hash(snapshot), machine, "state")
     }
 }
 
-fn same<T: PartialEq + Copy>(
+fn same<T: PartialEq + Clone>(
     known: &mut BTreeMap<u64, T>,
     at: u64,
     value: T,
     machine: MachineId,
     what: &str,
 ) -> Result<(), String> {
-    if *known.entry(at).or_insert(value) == value {
+    if *known.entry(at).or_insert_with(|| value.clone()) == value {
         return Ok(());
     }
     Err(format!("controller {} has another {what} at {at} than others have", machine + 1))
@@ -161,31 +162,28 @@ impl World {
             return Ok(());
         };
         let log = &mut self.checks.log;
-        let mut hash = 0u64;
-        for effect in effects {
-            let text = match effect {
-                Effect::Event(event) => format!("{} {:?}", event.at, event.what),
-                Effect::Answered { request, outcome, .. } => format!("{request:?} {outcome:?}"),
-                _ => continue,
-            };
-            for byte in text.bytes() {
-                hash = (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
-            }
-        }
+        let replicated =
+            effects.iter().filter(|it| matches!(it, Effect::Event(_) | Effect::Answered { .. }));
         let cluster = controller.core.cluster();
         if let Some(transition) = cluster.transition() {
             let (number, digest) = (transition.number, transition.digest);
             same(&mut log.graphs, number, digest, machine, "graph")?;
         }
-        same(&mut log.effects, index, hash, machine, "set of events")?;
+        same(
+            &mut log.effects,
+            index,
+            Vec::from_iter(replicated.cloned()),
+            machine,
+            "set of events",
+        )?;
         if index.is_multiple_of(log.compare_every) {
-            let xml = cluster.cib().to_xml();
-            let digest = digest_of(xml.as_bytes());
-            same(&mut log.cibs, index, digest, machine, "CIB")?;
+            let mut checksum = crc32fast::Hasher::new();
+            let xml = log.writers.entry(machine).or_default().share(cluster.cib());
+            xml.pieces().for_each(|piece| checksum.update(piece.as_bytes()));
+            same(&mut log.cibs, index, checksum.finalize(), machine, "CIB")?;
         }
         if index.is_multiple_of(16 * log.compare_every) {
-            let digest = digest_of(&cluster.snapshot());
-            same(&mut log.states, index, digest, machine, "state")?;
+            log.state(machine, index, &cluster.snapshot())?;
         }
         Ok(())
     }

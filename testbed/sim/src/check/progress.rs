@@ -193,12 +193,15 @@ impl World {
             return;
         }
         let (controllers, first) = (self.scenario.controllers, self.checks.progress.samples / 2);
-        let mut answers =
-            (first..first + controllers).filter_map(|at| self.quick_status(at % controllers));
-        let current = answers.find(|(known, _)| known.behind.is_none() || self.leader().is_none());
+        let mut answers = (first..first + controllers)
+            .map(|at| at % controllers)
+            .filter_map(|at| Some((at, self.knowledge(at)?)));
+        let current = answers.find(|(_, known)| known.behind.is_none() || self.leader().is_none());
         let earlier = std::mem::take(&mut self.checks.progress.unreported);
         let earlier_replicas = std::mem::take(&mut self.checks.progress.only_replicas);
-        let Some((_, status)) = current else { return };
+        let Some(status) = current.and_then(|(at, known)| self.sampled_status(at, &known)) else {
+            return;
+        };
         let enabled =
             status.placement.resources.iter().filter(|one| !one.disabled && !is_virtual(one));
         for service in enabled.filter(|service| !is_reported(&status, service)) {

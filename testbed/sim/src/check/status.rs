@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use lockstep_daemon::analysis::assessment::Assessment;
+use lockstep_daemon::analysis::assessment::{Assessment, Knowledge};
 use lockstep_daemon::api::types::{NodeStatus, ResourceStatus};
 
 use super::super::agents::is_described_by;
@@ -72,16 +72,16 @@ impl World {
 
     /// The status of a controller, unless that says that it is out of date.
     fn current_status(&mut self, machine: MachineId) -> Option<Assessment> {
-        let (known, status) = self.quick_status(machine)?;
+        let is_current = |known: &Knowledge| known.no_quorum.is_some() || known.behind.is_none();
+        let known = self.knowledge(machine).filter(is_current)?;
+        let status = self.sampled_status(machine, &known)?;
         if self.bug == Some(Bug::StaleStatus) {
             if known.no_quorum.is_some() {
                 return self.checks.status.remembered.get(&machine).cloned();
             }
-            if known.behind.is_none() {
-                self.checks.status.remembered.insert(machine, status.clone());
-            }
+            self.checks.status.remembered.insert(machine, status.clone());
         }
-        (known.no_quorum.is_some() || known.behind.is_none()).then_some(status)
+        Some(status)
     }
 
     fn untruths(&self, asked: MachineId, status: &Assessment) -> Vec<Untruth> {

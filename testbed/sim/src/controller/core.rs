@@ -16,12 +16,12 @@ use super::super::world::{Event, MachineId, Part, World, note};
 impl World {
     pub(in super::super) fn core_tick(&mut self, machine: MachineId) {
         let (now, measured) = (self.now, self.measure(machine));
+        let lines = self.machines[machine].controller.iter().flat_map(|it| it.lines.keys());
+        let nodes = lines.chain([&machine]).map(|at| self.machines[*at].name.clone()).collect();
         let Some(controller) = self.controller(machine) else {
             return;
         };
         controller.inbox.extend(measured);
-        let answering = controller.lines.keys().chain([&machine]);
-        let nodes = answering.map(|other| format!("n{}", other + 1)).collect();
         controller.inbox.extend([Input::Answering { nodes }, Input::Tick]);
         let late: Vec<u64> = controller
             .passed_on
@@ -85,6 +85,10 @@ impl World {
             Input::Restore { data } => Some(data.clone()),
             _ => None,
         };
+        let is_of_log = matches!(
+            input,
+            Input::Committed { .. } | Input::Members { .. } | Input::Restore { .. }
+        );
         let effects = match controller.core.step(moment, input) {
             Ok(effects) => effects,
             Err(ControllerError::TooOld { level, knows }) => {
@@ -95,8 +99,9 @@ impl World {
                 return self.violate("robustness", what);
             }
         };
-        let controller = self.controller(machine);
-        if let Some(rule) = controller.and_then(|controller| controller.core.contradiction()) {
+        let core = &controller.core;
+        if let Some(rule) = if is_of_log { core.contradiction() } else { core.own_contradiction() }
+        {
             let what = format!("controller {}: {rule}", machine + 1);
             self.violate("9 (no part contradicts itself)", what);
         }

@@ -26,17 +26,17 @@ impl World {
         let jitter = self.random.below(TICK_US / 10);
         let wait = self.local(machine, TICK_US) + jitter;
         self.after(wait, Event::Tick(process));
-        self.step_group(machine, vec![GroupInput::Tick]);
+        self.step_group(machine, Some(GroupInput::Tick));
     }
 
     /// Lets the group take in what happened, and carries out what it wants.
-    pub(in super::super) fn step_group(&mut self, machine: MachineId, inputs: Vec<GroupInput>) {
+    pub(in super::super) fn step_group(&mut self, machine: MachineId, input: Option<GroupInput>) {
         let process = self.process(machine, Part::Controller);
         let Some(controller) = self.controller(machine) else {
             return;
         };
         let Effects { send, persist, apply, role, reads, snapshots: _, rejected, malformed } =
-            controller.group.step(inputs);
+            controller.group.step(input);
         if let Some(persist) = persist {
             controller.writes.push_back(persist);
         }

@@ -83,7 +83,7 @@ impl World {
         };
         controller.open.insert(id, Open::Other(link, number));
         let data = entry.into();
-        self.step_group(machine, vec![GroupInput::Propose { id, data }]);
+        self.step_group(machine, Some(GroupInput::Propose { id, data }));
     }
 
     /// Handles the leader's answer to a proposal that was passed on.

@@ -72,7 +72,7 @@ impl World {
         if std::mem::replace(&mut controller.disk_full, false) {
             self.set_eligible(machine);
         }
-        self.step_group(machine, vec![GroupInput::Persisted { upto }]);
+        self.step_group(machine, Some(GroupInput::Persisted { upto }));
     }
 
     /// A controller tells the others that its disk has failed, and stops. An operator starts it again.
@@ -104,7 +104,7 @@ impl World {
             return;
         };
         let eligible = controller.eligible && !controller.disk_full;
-        self.step_group(machine, vec![GroupInput::Eligible(eligible)]);
+        self.step_group(machine, Some(GroupInput::Eligible(eligible)));
     }
 }
 

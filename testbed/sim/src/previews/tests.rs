@@ -31,6 +31,7 @@ fn cluster(world: &World) -> &Cluster {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn operations_on_sick_and_busy_clusters_end_as_their_previews_say() {
     let mut in_trouble = 0;
     for seed in 0..6 {
@@ -42,6 +43,7 @@ fn operations_on_sick_and_busy_clusters_end_as_their_previews_say() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn changes_end_as_their_previews_say_and_can_be_reverted() {
     let operations = Vec::from_iter(OPERATIONS.iter().filter(|one| CHANGES.contains(&one.name)));
     let (mut effective, mut restless, mut wrong) = (0, 0, Vec::new());

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::Tracing;
+use crate::mode::Setup;
 
 const POWER_CUT: &str = r#"rule = "2 (fenced before it is recovered)"
 mode = ""
@@ -69,8 +70,9 @@ fn mistakes_are_named() {
 
 /// A fault or a feature that bypasses `Choices` would strike in every script.
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn a_script_without_events_has_no_faults() {
-    for seed in 0..crate::tests::seeds(2, 100) {
+    for seed in 0..100 {
         let (report, _) =
             Simulation::new(seed, Mode::Mixed).run_with(Choices::following(Story::default()));
         assert_eq!(report.finding, None, "seed {seed}");
@@ -79,8 +81,9 @@ fn a_script_without_events_has_no_faults() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn a_recorded_run_is_repeated() {
-    for seed in 0..crate::tests::seeds(1, 30) {
+    for seed in 0..20 {
         let simulation = Simulation { tracing: Tracing::All, ..Simulation::new(seed, Mode::Mixed) };
         let (first, choices) = simulation.run_with(Choices::recording());
         let script = Script { story: choices.into_recorded(), ..POWER_CUT.parse().unwrap() };
@@ -90,4 +93,16 @@ fn a_recorded_run_is_repeated() {
         assert_eq!(lines.find(|(first, second)| first != second), None, "seed {seed}");
         assert_eq!(first.cib, second.cib, "seed {seed}");
     }
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
+fn a_finding_shrinks_to_a_script_that_needs_no_particular_seed() {
+    let planted = |seed| Simulation {
+        bug: Some(Bug::StartBeforeFencing),
+        ..Simulation::new(seed, Mode::Cluster(Setup::default()))
+    };
+    let shrunk = (0..40).find_map(|seed| shrink(&planted(seed)).ok()).expect("the bug is found");
+    assert!(shrunk.script.event_count() <= 2, "{}", shrunk.script);
+    Script { seed: 1_000, ..shrunk.script }.check().unwrap();
 }

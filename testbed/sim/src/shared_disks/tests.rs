@@ -3,6 +3,7 @@
 use crate::{Bug, SimSettings, run};
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn machines_that_are_fenced_through_disks_keep_the_rules() {
     let has_reset = |seed| {
         let report = run(&SimSettings { disks: true, ..SimSettings::new(seed) });
@@ -13,6 +14,7 @@ fn machines_that_are_fenced_through_disks_keep_the_rules() {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn a_reset_by_a_storage_outage_is_found() {
     let bug = Some(Bug::IgnoreTrust);
     let planted = |seed| SimSettings { bug, halves: true, ..SimSettings::new(seed) };

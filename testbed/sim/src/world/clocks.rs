@@ -39,8 +39,13 @@ impl World {
 
     /// The date that a machine's controller gives its entries.
     pub(crate) fn agreed_date(&self, machine: MachineId) -> i64 {
+        self.agreed_moment(machine).at
+    }
+
+    /// The present time as a machine's controller takes it.
+    pub(crate) fn agreed_moment(&self, machine: MachineId) -> Moment {
         let (own, controller) = (self.moment(machine), self.machines[machine].controller.as_ref());
-        controller.map_or(own, |controller| controller.core.agreed(own)).at
+        controller.map_or(own, |controller| controller.core.agreed(own))
     }
 
     /// The present time by a machine's clocks.

@@ -120,7 +120,7 @@ impl World {
             Event::Packet(message) => self.packet_arrives(message),
             Event::GroupInput(process, input) => {
                 if self.lives(process) {
-                    self.step_group(process.machine, vec![input]);
+                    self.step_group(process.machine, Some(input));
                 }
             }
             Event::LogWritten(process) => self.log_written(process),
