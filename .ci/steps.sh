@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Runs the steps of .ci/run and .ci/nightly, and reports what came of each.
+# Runs the steps of .ci/quick, .ci/run and .ci/nightly, and reports what came of each.
 #   LOCKSTEP_LEAVE_OUT=PATTERN  leaves out the steps whose names match; they are listed, and do not fail the run
 . testbed/system/lib/debian.sh
 . testbed/system/lib/programs.sh
@@ -9,7 +9,7 @@ export CARGO_TERM_COLOR=never
 [ -z "${CI:-}" ] || export CARGO_BUILD_BUILD_DIR=${XDG_CACHE_HOME:-$HOME/.cache}/lockstep-ci
 
 records=$(mktemp -d)
-touch "$records"/{times,failed,skipped,left-out}
+touch "$records"/{times,figures,failed,skipped,left-out}
 background=
 trap '[ -z "$background" ] || kill -- "-$background" 2>/dev/null; rm -rf "$records"' EXIT
 
@@ -68,6 +68,7 @@ list() {
 finish() {
     local verdict="All steps passed" status=0
     list "Times, elapsed and on the processors:" times || true
+    list "Figures:" figures || true
     ! list "Left out:" left-out || verdict="The other steps passed"
     if list "Skipped:" skipped; then
         verdict="The other steps passed"
@@ -79,8 +80,11 @@ finish() {
 }
 
 testbed() { "$LOCKSTEP_PROGRAMS/lockstep-testbed" "$@"; }
+sim() { "$LOCKSTEP_PROGRAMS/lockstep-sim" "$@"; }
 
-installing() { step "installation" .ci/install; }
+# The arguments of .ci/install. Without any, it installs everything.
+needs=()
+installing() { step "installation" .ci/install "${needs[@]}"; }
 
 # What needs only the compilers can be built during the installation.
 while_installing() { :; }
