@@ -76,7 +76,8 @@ impl World {
             stage.steps.extend(Step::draw_all(&mut stage.random, at, &defect));
             stage.defects.push(defect);
         }
-        stage.steps = self.choices.feature("steps", stage.steps);
+        let fits = |steps: &Vec<Step>| steps.iter().all(|step| step.defect < stage.defects.len());
+        stage.steps = self.choices.feature_if("steps", stage.steps, fits);
         stage.steps.reverse();
         stage.next_step_us = self.now + PREPARATION_US;
         self.broken_agents = Some(stage);

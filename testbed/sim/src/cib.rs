@@ -214,7 +214,10 @@ impl Configuration {
             1 + usize::from(choices.feature("second_device", self.fence_devices > 1));
         self.fence_in_turn = choices.feature("devices_in_turn", self.fence_in_turn);
         self.limits.clear();
-        for resource in choices.feature("resources", take(&mut self.resources)) {
+        let are_distinct = |all: &Vec<Resource>| {
+            BTreeSet::from_iter(all.iter().map(|it| &it.id)).len() == all.len()
+        };
+        for resource in choices.feature_if("resources", take(&mut self.resources), are_distinct) {
             self.add_resource(resource);
         }
         let elements = take(&mut self.constraints).into_iter().map(NewConstraint::Element);

@@ -55,6 +55,21 @@ pub(super) enum Grey {
     NoExecutor(MachineId),
 }
 
+impl Grey {
+    /// Whether it only concerns the first `machines`.
+    pub(super) fn is_among(self, machines: usize) -> bool {
+        match self {
+            Self::Frozen { first, count } => first + count <= machines,
+            Self::BrokenPath(a, b) => a.max(b) < machines,
+            Self::ReadOnly(at)
+            | Self::ClosedPort(at)
+            | Self::SmallPackets(at)
+            | Self::Lossy(at)
+            | Self::NoExecutor(at) => at < machines,
+        }
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(super) enum GreyEvent {
     End(Grey),
@@ -187,7 +202,8 @@ impl World {
             return;
         }
         let drawn = self.some_grey(self.scenario.controllers);
-        let grey = self.choices.detail("what", drawn);
+        let grey =
+            self.choices.detail_if("what", drawn, |it| it.is_among(self.scenario.controllers));
         self.summary.faults += 1;
         self.begin_grey(grey);
         let wait = self.choices.detail("for_us", self.greys.random.below(LONGEST_US));

@@ -12,6 +12,7 @@ use lockstep_model::cluster::command::{
 };
 use lockstep_model::cluster::{Cluster, Refusal, as_patch};
 
+use super::cib::Resource;
 use super::script::Source;
 use super::world::{Event, MachineId, Part, Process, World, note};
 
@@ -59,7 +60,10 @@ pub(super) const OPERATIONS: &[Operation] = &[
         let mut random = w.random.fork();
         if w.configuration.resources.len() < 8 {
             let drawn = w.configuration.draw_resource(&mut random);
-            w.configuration.add_resource(w.choices.detail("resource", drawn));
+            let is_new =
+                |it: &Resource| w.configuration.resources.iter().all(|old| old.id != it.id);
+            let resource = w.choices.detail_if("resource", drawn, is_new);
+            w.configuration.add_resource(resource);
         }
         w.replace_configuration();
     }),
@@ -76,7 +80,7 @@ pub(super) const OPERATIONS: &[Operation] = &[
         if w.configuration.fences_storage && w.detail_per_mille("adds_disk", 300) {
             w.configuration.added_disks += 1;
         }
-        w.change_resource(super::cib::Resource::change_parameter);
+        w.change_resource(Resource::change_parameter);
     }),
     operation("change a monitor", 1, |w| {
         w.change_resource(|resource| resource.monitor_s = 1 + resource.monitor_s % 5);
@@ -431,7 +435,7 @@ impl World {
         self.detail_among("resource", &ids)
     }
 
-    fn change_resource(&mut self, change: impl Fn(&mut super::cib::Resource)) {
+    fn change_resource(&mut self, change: impl Fn(&mut Resource)) {
         if let Some(resource) = self.some_resource().and_then(|id| self.configuration.resource(&id))
         {
             change(resource);

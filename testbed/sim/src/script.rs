@@ -105,10 +105,10 @@ pub(crate) enum Failure {
 impl Script {
     /// Plays all runs. They have to keep the rules, unless the script's bug is planted.
     pub(crate) fn check(&self) -> Result<(), Failure> {
-        let mut unused = self.story.parts();
+        let mut used = BTreeSet::new();
         let mut play = |seed, bug| {
             let (report, choices) = self.play(&Simulation { bug, ..self.simulation(seed) });
-            unused.retain(|part| !choices.has_used(part));
+            used.extend(choices.into_used());
             report
         };
         let seeds = (0..self.runs).map(|run| self.seed.wrapping_add(run));
@@ -122,6 +122,7 @@ impl Script {
                 return Err(Failure::Misses(bug));
             }
         }
+        let unused = self.unused_parts(&used);
         if unused.is_empty() { Ok(()) } else { Err(Failure::Unused(unused)) }
     }
 
@@ -137,21 +138,28 @@ impl Script {
     pub(crate) fn event_count(&self) -> usize {
         self.story.events.len()
     }
+
+    /// The names of the parts that should have had an effect, and are not among the used ones.
+    pub(crate) fn unused_parts(&self, used: &BTreeSet<String>) -> BTreeSet<String> {
+        let Story { cluster, with, events } = &self.story;
+        let mut parts = BTreeSet::from_iter(cluster.keys().map(|key| Section::Cluster.part(key)));
+        parts.extend(with.keys().map(|key| Section::With.part(key)));
+        for (index, event) in events.iter().enumerate() {
+            let section = Section::Event(index);
+            if used.contains(&section.part("do")) {
+                parts.extend(event.details.keys().map(|key| section.part(key)));
+            } else if !event.is_optional {
+                parts.insert(format!(
+                    "event {}: its time or its cue has not come within `trouble_us`",
+                    index + 1
+                ));
+            }
+        }
+        &parts - used
+    }
 }
 
 impl Story {
-    /// The names of all parts that a run has to use.
-    fn parts(&self) -> BTreeSet<String> {
-        let cluster = self.cluster.keys().map(|key| Section::Cluster.part(key));
-        let with = self.with.keys().map(|key| Section::With.part(key));
-        let events = self.events.iter().enumerate().filter(|(_, event)| !event.is_optional);
-        let events = events.flat_map(|(index, event)| {
-            let keys = event.details.keys().map(String::as_str).chain(["do"]);
-            keys.map(move |key| Section::Event(index).part(key))
-        });
-        cluster.chain(with).chain(events).collect()
-    }
-
     fn table(&mut self, section: Section) -> &mut Table {
         match section {
             Section::Cluster => &mut self.cluster,

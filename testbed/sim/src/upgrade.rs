@@ -98,7 +98,10 @@ impl World {
                 installs.push((later, machine, Program::Older));
             }
         }
-        for (at, machine, program) in self.choices.feature("installs", installs) {
+        let count = self.scenario.controllers;
+        let fits =
+            |all: &Vec<(_, MachineId, _)>| all.iter().all(|(_, machine, _)| *machine < count);
+        for (at, machine, program) in self.choices.feature_if("installs", installs, fits) {
             self.after(at, Event::Install(machine, program));
         }
     }

@@ -32,6 +32,17 @@ pub(super) enum Damage {
 }
 
 impl Damage {
+    /// Whether it only concerns the first `machines`.
+    fn is_among(self, machines: usize) -> bool {
+        match self {
+            Self::Devices => true,
+            Self::Plug(at) | Self::Programs(at) | Self::Watchdog(at) | Self::FullDisk(at) => {
+                at < machines
+            }
+            Self::Grey(grey) => grey.is_among(machines),
+        }
+    }
+
     /// The machine whose loss it matters for most.
     pub(super) fn victim(self) -> Option<MachineId> {
         match self {
@@ -61,7 +72,8 @@ impl World {
             }
             _ => None,
         };
-        let damage = self.choices.feature("damage", damage);
+        let fits = |it: &Option<Damage>| it.is_none_or(|it| it.is_among(self.machines.len()));
+        let damage = self.choices.feature_if("damage", damage, fits);
         note!(self, "AFTERMATH: damage {damage:?}");
         if let Some(aftermath) = &mut self.aftermath {
             aftermath.damage = damage;

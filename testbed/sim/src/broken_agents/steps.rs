@@ -14,7 +14,7 @@ const EVERYWHERE: u64 = 250;
 /// Something that happens to the resource of a defect.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Step {
-    defect: usize,
+    pub(super) defect: usize,
     change: Change,
 }
 

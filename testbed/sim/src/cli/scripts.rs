@@ -17,9 +17,15 @@ const MAX_BYTES: u64 = 1 << 20;
 
 /// Writes the script of a finding. Fails if that script would not outlast a change of the timing.
 pub(super) fn write(simulation: &Simulation, path: &Path) -> io::Result<ExitCode> {
-    let shrunk = shrink(simulation).map_err(io::Error::other)?;
+    if path.exists() {
+        return Err(in_file(path, "this file exists: choose another name, or delete it"));
+    }
+    let progress = |script: &Script| {
+        say!("{} events in {} lines", script.event_count(), script.to_string().lines().count())
+    };
+    let shrunk = shrink(simulation, progress).map_err(io::Error::other)?;
     let (script, hits) = (&shrunk.script, shrunk.hits);
-    say!("{script}");
+    say!("\n{script}");
     fs::write(path, script.to_string()).map_err(|error| in_file(path, error))?;
     say!(
         "{}: {} of {} events are left. They break the rule in {hits} of {TRIAL_RUNS} runs with other timing.",
@@ -51,8 +57,11 @@ pub(super) fn play(args: &Args, bug: Option<Bug>, jobs: usize) -> io::Result<Exi
     let mut failed = 0;
     if let Some(seed) = args.replay {
         for (path, script) in &scripts {
-            let (report, _) =
+            let (report, choices) =
                 script.play(&args.traced(Simulation { bug, ..script.simulation(seed) }));
+            for part in script.unused_parts(&choices.into_used()) {
+                say!("this run has not used {part}");
+            }
             failed += usize::from(!print_replay(args, &report, &options(path, seed, bug))?);
         }
         return Ok(exit_code(failed == 0));
@@ -88,9 +97,9 @@ fn print_failure(path: &Path, script: &Script, failure: Failure) {
             bug.name()
         ),
         Failure::Unused(parts) => {
-            say!("  no run has used {}.", Vec::from_iter(parts).join(", "));
+            parts.iter().for_each(|part| say!("  no run has used {part}"));
             say!(
-                "  Correct the name or the value. If the fix prevents an event, give it `optional = true`."
+                "  Correct these names and values: see \"Keep a finding\" in docs/internals/simulation.md."
             );
         }
     }

@@ -60,8 +60,8 @@ impl Choices {
         self.recorded.unwrap_or_default()
     }
 
-    pub(super) fn has_used(&self, part: &str) -> bool {
-        self.used.contains(part)
+    pub(crate) fn into_used(self) -> BTreeSet<String> {
+        self.used
     }
 
     pub(crate) fn is_scripted(&self) -> bool {
@@ -103,8 +103,18 @@ impl Choices {
 
     /// A choice that a cluster can do without. It has its default in scripts that do not name it.
     pub(crate) fn feature<T: Choice + Default + PartialEq>(&mut self, name: &str, drawn: T) -> T {
+        self.feature_if(name, drawn, |_| true)
+    }
+
+    /// As [`Self::feature`]. The script's value stays unused unless it fits.
+    pub(crate) fn feature_if<T: Choice + Default + PartialEq>(
+        &mut self,
+        name: &str,
+        drawn: T,
+        fits: impl Fn(&T) -> bool,
+    ) -> T {
         let drawn = if self.is_scripted() { T::default() } else { drawn };
-        let value = self.choose(Section::With.into(), name, drawn, |_| true);
+        let value = self.choose(Section::With.into(), name, drawn, fits);
         if let Some(recorded) = self.recorded.as_mut().filter(|_| value == T::default()) {
             recorded.with.remove(name);
         }

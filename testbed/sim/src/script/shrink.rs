@@ -4,6 +4,7 @@ use toml::Value;
 
 use super::text::MAX_RUNS;
 use super::{Choices, Script, Story};
+use crate::mode::{Mode, Setup};
 use crate::{Finding, Simulation};
 
 /// The number of runs with which a shorter story is tried.
@@ -38,8 +39,11 @@ pub(crate) enum ShrinkError {
     NotRepeated,
 }
 
-/// Records a run that breaks a rule, and removes parts for as long as that rule breaks.
-pub(crate) fn shrink(simulation: &Simulation) -> Result<Shrunk, ShrinkError> {
+/// Records a run that breaks a rule, and removes parts for as long as that rule breaks. Shows each step to `progress`.
+pub(crate) fn shrink(
+    simulation: &Simulation,
+    progress: fn(&Script),
+) -> Result<Shrunk, ShrinkError> {
     let Simulation { seed, mode, bug, .. } = *simulation;
     if !mode.has_scripts() || !simulation.adapted_mode().has_scripts() {
         return Err(ShrinkError::Mode);
@@ -49,9 +53,11 @@ pub(crate) fn shrink(simulation: &Simulation) -> Result<Shrunk, ShrinkError> {
     let story = choices.into_recorded();
     let events_before = story.events.len();
     let rule = finding.rule.to_owned();
+    // The story has the setup.
+    let mode = if let Mode::Cluster(_) = mode { Mode::Cluster(Setup::default()) } else { mode };
     let script = Script { rule, mode, plant: bug, seed, runs: MIN_RUNS, story };
     let seeds = Vec::from_iter((0..TRIES as u64).map(|run| seed.wrapping_add(run)));
-    let mut shrinker = Shrinker { script, finding, seeds, hits: 1 };
+    let mut shrinker = Shrinker { script, finding, seeds, hits: 1, progress };
     if !shrinker.accept(shrinker.script.story.clone()) {
         return Err(ShrinkError::NotRepeated);
     }
@@ -74,6 +80,7 @@ struct Shrinker {
     /// The seeds to try. The first `hits` of them break the rule with the present story.
     seeds: Vec<u64>,
     hits: usize,
+    progress: fn(&Script),
 }
 
 impl Shrinker {
@@ -130,6 +137,7 @@ impl Shrinker {
         let Some(used) = used.filter(|_| hits.len() >= self.hits) else { return false };
         self.seeds.sort_by_key(|seed| !hits.contains(seed));
         (self.script.story, self.hits) = (used, hits.len());
+        (self.progress)(&self.script);
         true
     }
 

@@ -46,9 +46,20 @@ fn a_script_finds_its_planted_bug() {
 
 #[test]
 fn a_script_fails_if_the_simulator_ignores_a_part() {
-    let script = changed("for_us", "for_ms").unwrap();
-    let Err(Failure::Unused(parts)) = Script { plant: None, ..script }.check() else { panic!() };
-    assert_eq!(Vec::from_iter(parts), ["`for_ms` of event 1"]);
+    for (from, to, part) in [
+        ("for_us", "for_ms", "`for_ms` of event 1"),
+        ("a machine loses", "a mchine loses", "`what` of event 1"),
+        ("at = 6.0", "at = 13.0", "within `trouble_us`"),
+        (
+            "resources = [",
+            r#"resources = [{ id = "r1", monitor_s = 1, shape = "Primitive" },"#,
+            "`resources` in [with]",
+        ),
+    ] {
+        let script = Script { plant: None, runs: 1, ..changed(from, to).unwrap() };
+        let Err(Failure::Unused(parts)) = script.check() else { panic!("'{to}' is accepted") };
+        assert!(parts.iter().any(|it| it.contains(part)), "{parts:?}");
+    }
 }
 
 #[test]
@@ -57,6 +68,8 @@ fn mistakes_are_named() {
         (r#"mode = """#, r#"mode = "--founding""#, "no mode '--founding'"),
         (r#"mode = """#, r#"mode = "--mixd""#, "no mode '--mixd'"),
         ("start-before", "stop-before", "no bug"),
+        (r#"mode = """#, r#"mode = "--disks""#, "the rest in [cluster]"),
+        ("for_us", "optional = true, for_us", "or `optional`"),
         ("runs = 2", "runs = 0", "`runs`"),
         ("at = 6.000000", "at = nan", "`at` of event 1"),
         ("voters = 3", "voters = 3000", "`voters` in [cluster]"),
@@ -102,7 +115,8 @@ fn a_finding_shrinks_to_a_script_that_needs_no_particular_seed() {
         bug: Some(Bug::StartBeforeFencing),
         ..Simulation::new(seed, Mode::Cluster(Setup::default()))
     };
-    let shrunk = (0..40).find_map(|seed| shrink(&planted(seed)).ok()).expect("the bug is found");
+    let shrunk =
+        (0..40).find_map(|seed| shrink(&planted(seed), |_| {}).ok()).expect("the bug is found");
     assert!(shrunk.script.event_count() <= 2, "{}", shrunk.script);
     Script { seed: 1_000, ..shrunk.script }.check().unwrap();
 }

@@ -7,8 +7,8 @@ use serde::Deserialize;
 use toml::{Table, Value};
 
 use super::{Script, ScriptEvent, Section, Source, Story, Trigger};
-use crate::mode::Mode;
-use crate::{Bug, seed_list};
+use crate::Bug;
+use crate::mode::{Mode, Setup};
 
 /// Upper bound on the runs of a script.
 pub(super) const MAX_RUNS: u64 = 200;
@@ -24,7 +24,7 @@ pub(crate) enum ScriptError {
     #[error(transparent)]
     Syntax(#[from] toml::de::Error),
     #[error(
-        "scripts have no mode '{0}': write options such as \"--mixed\" or \"--halves --disks\""
+        "scripts have no mode '{0}': write \"\", \"--mixed\", \"--worn\" or \"--grey\", and the rest in [cluster]"
     )]
     Mode(String),
     #[error("no bug '{0}' can be planted; `--plant list` names those that can")]
@@ -34,7 +34,7 @@ pub(crate) enum ScriptError {
     #[error("{0} is out of range: times go up to an hour, and counts up to {MAX_COUNT}")]
     Range(String),
     #[error(
-        "event {0}: \"aimed\", \"agent\" and \"erasure\" need `after`, and no other event takes it; \
+        "event {0}: \"aimed\", \"agent\" and \"erasure\" need `after`, and no other event takes that or `optional`; \
          only \"aimed\" takes `delay_us`"
     )]
     Cue(usize),
@@ -86,8 +86,8 @@ impl FromStr for Script {
 }
 
 fn read_mode(options: &str) -> Option<Mode> {
-    let mode = seed_list::read_simulations(&format!("0 {options}")).ok()?.first()?.mode;
-    (mode.has_scripts() && mode.options().trim() == options).then_some(mode)
+    let modes = [Mode::Cluster(Setup::default()), Mode::Mixed, Mode::Worn, Mode::Grey];
+    modes.into_iter().find(|mode| mode.options().trim() == options)
 }
 
 fn read_event((index, line): (usize, Line)) -> Result<ScriptEvent, ScriptError> {
@@ -98,7 +98,10 @@ fn read_event((index, line): (usize, Line)) -> Result<ScriptEvent, ScriptError> 
     }
     check_ranges(Section::Event(index), &details)?;
     let needs_cue = matches!(source, Source::Aimed | Source::Agent | Source::Erasure);
-    if needs_cue != after.is_some() || delay_us > 0 && source != Source::Aimed {
+    if needs_cue != after.is_some()
+        || optional && !needs_cue
+        || delay_us > 0 && source != Source::Aimed
+    {
         return Err(ScriptError::Cue(index + 1));
     }
     let trigger = Trigger { at_us: at_us as u64, cue: after, delay_us: delay_us.into() };
