@@ -7,6 +7,8 @@ prepare() { furnish_site "$@"; }
 furnish_site() {
     furnish_system "$2"
     furnish_power "$2"
+    # crmsh asks the firmware whether it is in a cloud. A container would see the tables of its host, or fail without any.
+    printf '#!/bin/sh\necho Not Specified\n' | install /dev/stdin "$2/usr/sbin/dmidecode"
     echo "$1" >"$2/var/www/html/index.html"
     # Shared storage.
     mkdir -p "$work/vm" "$2/srv/vm"
