@@ -7,8 +7,9 @@
 //! It relies on three things that other checks cover: the log is one sequence; a node arms its watchdog before the
 //! others count on it; and an armed watchdog resets its machine within the wait.
 
-use std::collections::BTreeSet;
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash, Hasher};
+use std::ops::Deref;
+use std::sync::Arc;
 
 use crate::cluster::life::{Event, Hello, Life, Phase, Proof, Refusal, Spared, Target, next};
 use crate::orders::tenure::{Relation, Services, Tenant, Tenure};
@@ -47,8 +48,36 @@ impl Flaw {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct World {
-    nodes: [Node; 3],
+    nodes: [SharedNode; 3],
     bound: Bound,
+}
+
+/// An action changes one node. The next world shares the other two, without copying or hashing them again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct SharedNode {
+    digest: u64,
+    node: Arc<Node>,
+}
+
+impl SharedNode {
+    fn new(node: Node) -> Self {
+        let digest = BuildHasherDefault::<DefaultHasher>::new().hash_one(&node);
+        Self { digest, node: Arc::new(node) }
+    }
+}
+
+impl Hash for SharedNode {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        hasher.write_u64(self.digest);
+    }
+}
+
+impl Deref for SharedNode {
+    type Target = Node;
+
+    fn deref(&self) -> &Node {
+        &self.node
+    }
 }
 
 /// How many incidents may happen, and to how many nodes. The others only start and stop the service.
@@ -73,7 +102,19 @@ struct Node {
     fencings: Vec<usize>,
     /// All machines of its name.
     machines: Vec<Machine>,
-    messages: BTreeSet<Message>,
+    messages: Messages,
+}
+
+/// A set as a sorted list, which is quicker to copy than a tree.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Messages(Vec<Message>);
+
+impl Messages {
+    fn insert(&mut self, message: Message) {
+        if let Err(at) = self.0.binary_search(&message) {
+            self.0.insert(at, message);
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -183,16 +224,16 @@ impl World {
     /// All nodes have joined.
     pub(super) fn new(bound: Bound) -> Self {
         let machine = Machine::new(0, 0, 1);
-        let node = Node {
+        let node = SharedNode::new(Node {
             life: Some(Life::new(machine.tenant(), Phase::Up, 0)),
             is_struck: false,
             has_history: false,
             has_promise: false,
             start_for: None,
             fencings: Vec::new(),
-            messages: [Message::Hello { from: (0, 0), runs: false }].into(),
+            messages: Messages(vec![Message::Hello { from: (0, 0), runs: false }]),
             machines: vec![machine],
-        };
+        });
         Self { nodes: [node.clone(), node.clone(), node], bound }
     }
 
@@ -221,7 +262,7 @@ impl World {
 
     pub(super) fn actions(&self) -> impl Iterator<Item = (usize, Action)> {
         let is_full = self.nodes.iter().filter(|node| node.is_struck).count() == self.bound.nodes;
-        let of_node = move |(at, node): (usize, &Node)| {
+        let of_node = move |(at, node): (usize, &SharedNode)| {
             let may_strike = self.bound.incidents > 0 && (node.is_struck || !is_full);
             let incidents = if may_strike { node.incidents() } else { Vec::new() };
             let all = node.routine().into_iter().chain(incidents.into_iter().map(Action::Incident));
@@ -235,14 +276,12 @@ impl World {
         if action == Action::OrderStart && self.nodes.iter().any(|node| node.may_run(flaw)) {
             return None;
         }
-        let node = self.nodes[at].after(action, flaw).filter(|node| *node != self.nodes[at])?;
+        let node = self.nodes[at].after(action, flaw).filter(|node| *node != *self.nodes[at])?;
         let mut world = self.clone();
-        world.nodes[at] = node;
+        world.nodes[at] = SharedNode::new(node);
         world.bound.incidents -= u8::from(matches!(action, Action::Incident(_)));
         // The nodes are alike, so their order does not matter.
-        world
-            .nodes
-            .sort_by_cached_key(|node| BuildHasherDefault::<DefaultHasher>::new().hash_one(node));
+        world.nodes.sort_by_key(|node| node.digest);
         Some(world)
     }
 }
@@ -321,7 +360,7 @@ impl Node {
             actions.extend([Start, ServiceEnds].map(|it| Action::Machine(0, it)));
             return actions;
         }
-        actions.extend(self.messages.iter().copied().map(Action::Deliver));
+        actions.extend(self.messages.0.iter().copied().map(Action::Deliver));
         for (at, machine) in self.machines.iter().enumerate() {
             actions
                 .extend((0..machine.tenants.len()).map(|process| Action::Silence((at, process))));
@@ -475,7 +514,7 @@ impl Node {
             Incident::Replace => {
                 self.life.take().filter(|life| !life.keeps_name())?;
                 self.machines.iter_mut().for_each(|machine| machine.is_barred = true);
-                self.messages.retain(|message| !matches!(message, Message::Hello { .. }));
+                self.messages.0.retain(|message| !matches!(message, Message::Hello { .. }));
                 self.add_machine(false);
             }
         }
