@@ -23,13 +23,10 @@ use std::path::Path;
 const GRAMMAR: &str = "src/cib/schema/grammar/cib.grammar";
 
 fn main() -> Result<(), Box<dyn Error>> {
-    println!("cargo::rerun-if-changed=build.rs");
-    println!("cargo::rerun-if-changed=build");
-    println!("cargo::rerun-if-changed=src/cib/schema/grammar");
-    println!("cargo::rerun-if-changed=src/cib/schema/version.rs");
-    let text = std::fs::read_to_string(GRAMMAR)?;
-    let notation =
-        notation::Notation::read(&text).map_err(|fault| format!("{GRAMMAR}: {fault}"))?;
+    // All inputs are compiled into this script. Without any such line, each change in the package would run it again.
+    println!("cargo::rerun-if-changed=Cargo.toml");
+    let text = include_str!("src/cib/schema/grammar/cib.grammar");
+    let notation = notation::Notation::read(text).map_err(|fault| format!("{GRAMMAR}: {fault}"))?;
     let compiled = compile::compile(&notation).map_err(|fault| format!("{GRAMMAR}: {fault}"))?;
     #[expect(clippy::disallowed_methods, reason = "so cargo tells where to write")]
     let folder = std::env::var("OUT_DIR")?;

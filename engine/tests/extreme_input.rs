@@ -14,6 +14,7 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::schema;
 use lockstep_engine::simulate::{self, Settings};
 use lockstep_engine::time::Timestamp;
+use lockstep_engine::xpath::{XPathError, select};
 
 /// Much more than any of these takes, even unoptimised on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(600);
@@ -274,10 +275,19 @@ fn loops_of_colocations_and_orderings() {
 
 #[test]
 fn everything_with_everything() {
-    const ALL: usize = 40;
+    relate_all_pairs(6);
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_everything_with_everything() {
+    relate_all_pairs(40);
+}
+
+fn relate_all_pairs(count: usize) {
     let mut constraints = String::new();
-    for one in 0..ALL {
-        for other in 0..ALL {
+    for one in 0..count {
+        for other in 0..count {
             let _ = write!(
                 constraints,
                 "<rsc_colocation id=\"c{one}-{other}\" rsc=\"r{one}\" with-rsc=\"r{other}\" score=\"{one}\"/>\
@@ -285,7 +295,7 @@ fn everything_with_everything() {
             );
         }
     }
-    plans(cluster(&primitives(ALL), &constraints));
+    plans(cluster(&primitives(count), &constraints));
     // Pacemaker does not terminate here: it follows each colocation once for every path to it.
 }
 
@@ -427,4 +437,13 @@ fn a_long_chain_is_explained_by_its_beginning_and_its_end() {
         );
         assert_eq!(steps, blocked(&explainer(), key), "earlier questions change nothing");
     }
+}
+
+#[test]
+fn a_path_that_takes_too_long_is_given_up() {
+    let many = format!("<cib>{}</cib>", "<a/>".repeat(2000));
+    let many = Document::parse(many.as_bytes(), &Limits::default()).expect("it is XML");
+    assert_eq!(select(&many, "//a[//a[//a[//a]]]"), Err(XPathError::TooMuchWork));
+    let ids = format!("//a[{}]", ["id('x')"; 6].join(" or "));
+    assert_eq!(select(&many, &ids), Err(XPathError::TooMuchWork));
 }

@@ -129,12 +129,3 @@ fn what_is_not_a_path_is_refused_with_its_reason() {
     assert!(select(&cib, &"(".repeat(1000)).is_err());
     assert!(select(&cib, &"/a".repeat(read::MAX_LENGTH)).is_err());
 }
-
-#[test]
-fn a_path_that_takes_too_long_is_given_up() {
-    let many = format!("<cib>{}</cib>", "<a/>".repeat(2000));
-    let many = Document::parse(many.as_bytes(), &Limits::default()).expect("it is XML");
-    assert_eq!(select(&many, "//a[//a[//a[//a]]]"), Err(XPathError::TooMuchWork));
-    let ids = format!("//a[{}]", ["id('x')"; 6].join(" or "));
-    assert_eq!(select(&many, &ids), Err(XPathError::TooMuchWork));
-}

@@ -57,7 +57,10 @@ impl Case {
 
 /// Names of the cases with their files, without extension.
 fn cases() -> Vec<(String, PathBuf)> {
-    let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("testdata/assign");
+    // The package is the engine, or `unit-tests` below it.
+    let package = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
+    let mut folders = package.ancestors().map(|folder| folder.join("testdata/assign"));
+    let folder = folders.find(|folder| folder.is_dir()).expect("a folder of cases");
     let mut cases: Vec<(String, PathBuf)> = std::fs::read_dir(folder)
         .expect("a folder of cases")
         .map(|file| file.expect("a file").path())
