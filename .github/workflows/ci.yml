@@ -16,7 +16,8 @@ jobs:
     runs-on: ubuntu-24.04-arm
     steps:
       - uses: actions/checkout@v4
-      - run: cargo test -p lockstep-engine --locked
+      - run: cargo test -p lockstep-engine -p lockstep-engine-unit-tests --locked
+      - run: .ci/long-tests lockstep-engine
   advisories:
     runs-on: ubuntu-24.04
     steps:

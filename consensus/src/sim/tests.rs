@@ -10,6 +10,12 @@ fn run_seeds(seeds: std::ops::Range<u64>) -> Vec<Summary> {
 
 #[test]
 fn the_group_keeps_its_promises_under_faults() {
+    assert!(run_seeds(0..5).iter().any(|run| run.acknowledged > 0 && run.crashes > 0));
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_the_group_keeps_its_promises_under_faults() {
     let summaries = run_seeds(0..50);
     let total = |count: fn(&Summary) -> usize| summaries.iter().map(count).sum::<usize>();
     println!(
@@ -56,6 +62,14 @@ fn run_halves(
 
 #[test]
 fn half_of_a_group_goes_on_and_takes_the_others_back() {
+    let runs = run_halves(0..5, None).into_iter();
+    let runs = runs.map(|run| run.unwrap_or_else(|violation| panic!("{violation}")));
+    assert!(runs.map(|run| run.take_overs).sum::<usize>() > 0);
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_half_of_a_group_goes_on_and_takes_the_others_back() {
     let runs = run_halves(0..40, None);
     let summaries: Vec<Summary> =
         runs.into_iter().map(|run| run.unwrap_or_else(|violation| panic!("{violation}"))).collect();

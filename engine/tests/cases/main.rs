@@ -33,15 +33,24 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::rearrange::Goal;
 use lockstep_engine::time::Timestamp;
 
-/// Number of clusters of each family, and number of random events in each.
-const SEEDS: u64 = 4;
+/// The numbers of clusters in random tests.
+#[derive(Clone, Copy)]
+struct Counts {
+    of_each_family: u64,
+    /// Clusters with many parts.
+    crowds: u64,
+    /// Such clusters that lose nodes.
+    losses: u64,
+    /// Clusters of guests, for each check.
+    clouds: u64,
+}
+
+const SHORT: Counts = Counts { of_each_family: 1, crowds: 2, losses: 3, clouds: 20 };
+/// For `.ci/long-tests`.
+const LONG: Counts = Counts { of_each_family: 4, crowds: 8, losses: 12, clouds: 300 };
+
+/// Number of random events in each of these clusters.
 const EVENTS: usize = 12;
-/// Number of random clusters with many parts.
-const CROWDS: u64 = 8;
-/// Number of such clusters that lose nodes.
-const LOSSES: u64 = 12;
-/// Number of random clusters of guests for each check.
-const CLOUDS: u64 = 300;
 /// Number of random events after each case.
 const EVENTS_OF_CASE: usize = 4;
 
@@ -73,17 +82,8 @@ fn main() -> ExitCode {
         let root = root.clone();
         move || check_digests(&root, update)
     }));
-    for family in families::ALL {
-        let name = format!("planning again: {}", family.name);
-        trials.push(Trial::test(name, || check_family(family)));
-    }
-    trials.push(Trial::test("planning again: crowd", check_crowds));
-    trials.push(Trial::test("planning again: lost nodes", check_losses));
-    trials.push(Trial::test("fit: lost hosts", || check_clouds(fit::check_loss)));
-    for goal in [Goal::Room, Goal::Reserve, Goal::Balance] {
-        let check = move || check_clouds(|seed| fit::check_rearrangement(seed, goal));
-        trials.push(Trial::test(format!("fit: rearranging for {goal:?}"), check));
-    }
+    trials.extend(random_trials("", SHORT));
+    trials.extend(random_trials("long_", LONG).into_iter().map(|it| it.with_ignored_flag(true)));
     for (name, path) in cases(&root) {
         let settings = settings.clone();
         trials.push(Trial::test(name.clone(), move || {
@@ -91,6 +91,26 @@ fn main() -> ExitCode {
         }));
     }
     libtest_mimic::run(&Arguments::from_args(), trials).exit_code()
+}
+
+fn random_trials(prefix: &str, counts: Counts) -> Vec<Trial> {
+    let Counts { of_each_family, crowds, losses, clouds } = counts;
+    let mut trials = vec![
+        Trial::test(format!("{prefix}planning again: crowd"), move || check_crowds(crowds)),
+        Trial::test(format!("{prefix}planning again: lost nodes"), move || check_losses(losses)),
+        Trial::test(format!("{prefix}fit: lost hosts"), move || {
+            check_clouds(clouds, fit::check_loss)
+        }),
+    ];
+    for family in families::ALL {
+        let name = format!("{prefix}planning again: {}", family.name);
+        trials.push(Trial::test(name, move || check_family(family, of_each_family)));
+    }
+    for goal in [Goal::Room, Goal::Reserve, Goal::Balance] {
+        let check = move || check_clouds(clouds, |seed| fit::check_rearrangement(seed, goal));
+        trials.push(Trial::test(format!("{prefix}fit: rearranging for {goal:?}"), check));
+    }
+    trials
 }
 
 /// Cases by name, sorted.
@@ -157,8 +177,8 @@ fn run(name: &str, path: &Path, settings: &Settings) -> Result<(), String> {
 }
 
 /// Runs small clusters of a family through random events.
-fn check_family(family: &families::Family) -> Result<(), Failed> {
-    for seed in 0..SEEDS {
+fn check_family(family: &families::Family, seeds: u64) -> Result<(), Failed> {
+    for seed in 0..seeds {
         let text = (family.make)(4 + seed as usize);
         let limits = Limits::default();
         let cib = Document::parse(text.as_bytes(), &limits).map_err(|error| error.message())?;
@@ -168,8 +188,8 @@ fn check_family(family: &families::Family) -> Result<(), Failed> {
 }
 
 /// Runs clusters with many small parts through events that affect few of them.
-fn check_crowds() -> Result<(), Failed> {
-    for seed in 0..CROWDS {
+fn check_crowds(seeds: u64) -> Result<(), Failed> {
+    for seed in 0..seeds {
         let text = random_cluster::make(&mut Random(seed));
         let limits = Limits::default();
         let cib = Document::parse(text.as_bytes(), &limits).map_err(|error| error.message())?;
@@ -179,8 +199,8 @@ fn check_crowds() -> Result<(), Failed> {
 }
 
 /// The same with lost nodes, and options under which their loss leaves most resources alone.
-fn check_losses() -> Result<(), Failed> {
-    for seed in 0..LOSSES {
+fn check_losses(seeds: u64) -> Result<(), Failed> {
+    for seed in 0..seeds {
         let mut random = Random(seed);
         let text = random_cluster::make(&mut random);
         let mut cib = Document::parse(text.as_bytes(), &Limits::default())
@@ -200,12 +220,12 @@ fn check_losses() -> Result<(), Failed> {
 }
 
 /// Runs a check that says whether its cluster needed a migration. Some have to.
-fn check_clouds(check: impl Fn(u64) -> Result<bool, String>) -> Result<(), Failed> {
+fn check_clouds(seeds: u64, check: impl Fn(u64) -> Result<bool, String>) -> Result<(), Failed> {
     let mut migrated = 0;
-    for seed in 0..CLOUDS {
+    for seed in 0..seeds {
         migrated += u64::from(check(seed).map_err(|why| format!("seed {seed}: {why}"))?);
     }
-    if migrated < CLOUDS / 50 {
+    if migrated < seeds / 50 {
         return Err(format!("only {migrated} clusters needed a migration").into());
     }
     Ok(())

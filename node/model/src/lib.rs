@@ -15,6 +15,8 @@ pub mod metadata;
 pub mod operation;
 pub mod orders;
 pub mod policy;
+#[cfg(test)]
+mod sample;
 pub mod sbd;
 pub mod support;
 #[doc(hidden)]

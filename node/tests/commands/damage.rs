@@ -45,6 +45,25 @@ fn start_and_await(machines: &mut Machines) {
     machines.until(&machines.at(2, "lockstep status | grep 'All is well'"));
 }
 
+/// Starts n3, which has to know all earlier changes and take another. Then stops it again.
+fn return_and_change(machines: &mut Machines, number: usize) {
+    start_and_await(machines);
+    machines.ok(&machines.at(2, &format!("lockstep node attribute set n1 change-{number} 1")));
+    machines.ok(&machines.at(
+        2,
+        &format!("lockstep config show | grep -c 'name=\"change-' | grep -x {}", number + 1),
+    ));
+    stop(machines, "n3");
+}
+
+#[test]
+fn a_machine_returns_after_a_flipped_bit_in_its_log() {
+    let mut machines = Machines::running(&Setup::new(&NODES, "n3"));
+    stop(&mut machines, "n3");
+    flip(&log_of(&machines, "n3"));
+    return_and_change(&mut machines, 0);
+}
+
 fn every_file_heals(damage: fn(&Path)) {
     let mut machines = Machines::running(&Setup::new(&NODES, "n3"));
     stop(&mut machines, "n3");
@@ -55,28 +74,25 @@ fn every_file_heals(damage: fn(&Path)) {
         let file = &all[number.min(all.len() - 1)];
         println!("{}", file.display());
         damage(file);
-        start_and_await(&mut machines);
-        machines.ok(&machines.at(2, &format!("lockstep node attribute set n1 change-{number} 1")));
-        machines.ok(&machines.at(
-            2,
-            &format!("lockstep config show | grep -c 'name=\"change-' | grep -x {}", number + 1),
-        ));
-        stop(&mut machines, "n3");
+        return_and_change(&mut machines, number);
     }
 }
 
 #[test]
-fn a_machine_returns_after_a_flipped_bit_in_any_file() {
+#[ignore = "for .ci/long-tests"]
+fn long_a_machine_returns_after_a_flipped_bit_in_any_file() {
     every_file_heals(flip);
 }
 
 #[test]
-fn a_machine_returns_after_any_file_was_cut() {
+#[ignore = "for .ci/long-tests"]
+fn long_a_machine_returns_after_any_file_was_cut() {
     every_file_heals(cut);
 }
 
 #[test]
-fn a_machine_returns_after_any_file_was_deleted() {
+#[ignore = "for .ci/long-tests"]
+fn long_a_machine_returns_after_any_file_was_deleted() {
     every_file_heals(delete);
 }
 
@@ -95,14 +111,16 @@ fn a_controller_repairs_its_log_from_memory_before_it_stops() {
 }
 
 #[test]
-fn a_running_controller_repairs_its_log() {
+#[ignore = "for .ci/long-tests"]
+fn long_a_running_controller_repairs_its_log() {
     let machines = Machines::running(&Setup::new(&["n1"], "n1"));
     delete(&log_of(&machines, "n1"));
     machines.until("lockstep status | grep 'A damaged log was repaired'");
 }
 
 #[test]
-fn a_running_executor_repairs_its_files_so_that_its_successor_is_not_fenced() {
+#[ignore = "for .ci/long-tests"]
+fn long_a_running_executor_repairs_its_files_so_that_its_successor_is_not_fenced() {
     let machines = Machines::running(&Setup::new(&NODES, "n3"));
     let executors = NODES.map(|node| machines.executor(node));
     machines.ok("cp n1/executor/tenure.json tenure.json && cp n2/executor/lock lock");

@@ -4,10 +4,11 @@
 use std::io::{BufRead, BufReader};
 use std::process::{Child, ChildStdout, Command, Stdio};
 
-use crate::harness::{PROGRAM, command};
+use crate::harness::{command, program_path};
 
 #[test]
-fn the_next_leader_finishes_the_same_plan() {
+#[ignore = "for .ci/long-tests"]
+fn long_the_next_leader_finishes_the_same_plan() {
     let output = command(&["demo", "--check"]).output().expect("the program runs");
     let text = String::from_utf8_lossy(&output.stdout);
     let errors = String::from_utf8_lossy(&output.stderr);
@@ -57,7 +58,7 @@ impl Demo {
         let file = folder.path().join("cib.xml");
         std::fs::write(&file, cib).expect("it can be written");
         let mut process = Command::new("timeout")
-            .args(["--signal=INT", "300", PROGRAM, "demo", "--cib"])
+            .args(["--signal=INT", "300", program_path(), "demo", "--cib"])
             .arg(file)
             .stdout(Stdio::piped())
             .spawn()

@@ -5,21 +5,30 @@ pub(crate) mod machines;
 
 use std::io::Write;
 use std::process::{Command, Output, Stdio};
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use lockstep_node::clock::Clock;
 
 pub(crate) use cluster::{SHOP, TestCluster, agents_with, dummy, power};
 
-pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_lockstep");
-
 /// Time limit of every wait. It only runs out if something is wrong, also on a busy machine.
 const WAIT_LIMIT: Duration = Duration::from_secs(180);
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// Most probes start a process, so their pauses grow during a long wait.
+const SHORTEST_PAUSE: Duration = Duration::from_millis(50);
+const LONGEST_PAUSE: Duration = Duration::from_millis(400);
+
+/// The program under test. `.ci/long-tests` names an optimised build in `LOCKSTEP_TESTED_PROGRAM`.
+#[expect(clippy::disallowed_methods, reason = "a switch of the shell that runs the tests")]
+pub(crate) fn program_path() -> &'static str {
+    static GIVEN: LazyLock<Option<String>> =
+        LazyLock::new(|| std::env::var("LOCKSTEP_TESTED_PROGRAM").ok());
+    GIVEN.as_deref().unwrap_or(env!("CARGO_BIN_EXE_lockstep"))
+}
 
 /// The program with these arguments, and without the settings of the shell that runs the tests.
 pub(crate) fn command(arguments: &[&str]) -> Command {
-    let mut command = Command::new(PROGRAM);
+    let mut command = Command::new(program_path());
     command.args(arguments);
     for name in ["LOCKSTEP_API", "LOCKSTEP_LOG", "CIB_file", "CIB_shadow"] {
         command.env_remove(name);
@@ -55,7 +64,7 @@ pub(crate) fn wait_for<T>(mut probe: impl FnMut() -> Result<T, String>) -> T {
             clippy::disallowed_methods,
             reason = "no event tells when another process is ready"
         )]
-        std::thread::sleep(POLL_INTERVAL);
+        std::thread::sleep((clock.elapsed() / 8).clamp(SHORTEST_PAUSE, LONGEST_PAUSE));
     }
 }
 

@@ -1,6 +1,6 @@
 //! The program contains its libraries, if the machine that built it has them as archives.
 
-use crate::harness::{PROGRAM, skip};
+use crate::harness::{program_path, skip};
 
 /// The types of an ELF program's segments, from its headers.
 fn parts(program: &[u8]) -> Vec<u32> {
@@ -21,7 +21,7 @@ fn the_program_needs_no_library_of_the_host() {
         skip("the C library's archive is not here, or not wanted");
         return;
     };
-    let program = std::fs::read(PROGRAM).expect("the program");
+    let program = std::fs::read(program_path()).expect("the program");
     if !program.starts_with(b"\x7fELF\x02\x01") {
         skip("only programs of 64 bits, lowest byte first, are read");
         return;

@@ -421,7 +421,8 @@ fn all_agree(machines: &[Machine; 3]) {
 }
 
 #[test]
-fn one_controller_gets_a_new_address_and_then_all_of_them() {
+#[ignore = "for .ci/long-tests"]
+fn long_one_controller_gets_a_new_address_and_then_all_of_them() {
     let home = tempfile::tempdir().expect("a folder");
     let (mut all, worker) = cluster_with_worker(home.path(), ["n1", "n2", "n3"]);
     let addresses = relocate(&mut all[..1]);

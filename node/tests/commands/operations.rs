@@ -110,11 +110,21 @@ fn compare(
 
 #[test]
 fn the_command_the_page_and_the_remedy_make_the_same_change() {
+    compare_changes(&["member", "primaries"], &[]);
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_the_command_the_page_and_the_remedy_make_the_same_change() {
+    compare_changes(&NAMES, &["bundle", "service"]);
+}
+
+fn compare_changes(names: &[&str], of_bundle: &[&str]) {
     let cluster = TestCluster::new(&["n1"], &["n2"], &shapes());
     cluster.ok("for node in n1 n2; do lockstep node attribute set $node master-db 5; done");
     cluster.ok("lockstep option set drill-policy=off && lockstep resource wait primaries");
     // The steps of a restart cannot be taken in a file. Their previews play them.
-    for id in NAMES {
+    for id in names {
         let said = cluster.ok(&format!("lockstep resource restart {id} --dry-run"));
         let preview: Preview =
             get(&cluster, &format!("/v1/preview?resource={id}&operation=restart"));
@@ -124,7 +134,7 @@ fn the_command_the_page_and_the_remedy_make_the_same_change() {
     }
     std::fs::write(cluster.path("bundle.toml"), BUNDLE).unwrap();
     cluster.ok("lockstep config apply bundle.toml --unchecked && lockstep resource wait primaries");
-    let names = [&NAMES[..], &["bundle", "service"]].concat();
+    let names = [names, of_bundle].concat();
     let before = cluster.ok("lockstep config show");
     for &id in &names {
         let same = |verb: &str, operation: &str| {
@@ -189,6 +199,16 @@ fn the_command_the_page_and_the_remedy_make_the_same_change() {
 
 #[test]
 fn the_command_the_page_and_the_remedy_clean_up_the_same_failures() {
+    compare_cleanups(&["group", "instance"]);
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_the_command_the_page_and_the_remedy_clean_up_the_same_failures() {
+    compare_cleanups(&NAMES);
+}
+
+fn compare_cleanups(names: &[&str]) {
     const PRIMITIVES: [&str; 6] = ["alone", "first", "member", "instance", "deep", "db"];
     let cluster = TestCluster::new(&["n1"], &[], &shapes());
     let count = |id: &str| format!("fail-count-{id}#monitor_10000");
@@ -202,7 +222,7 @@ fn the_command_the_page_and_the_remedy_clean_up_the_same_failures() {
         let is_clean = |id: &&str| attributes::transient(cib, "n1", &count(id)).is_none();
         Vec::from_iter(PRIMITIVES.into_iter().filter(is_clean))
     };
-    for id in NAMES {
+    for &id in names {
         fail_all();
         let (mut cib, measure) = (present(), Measure::CleanUp { resource: id.to_owned() });
         assert!(take_measure(

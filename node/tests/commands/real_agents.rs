@@ -18,7 +18,7 @@ use lockstep_node::http::types::Status;
 use lockstep_node::local_cluster::ports::free;
 use table::Real;
 
-use crate::harness::{PROGRAM, skip, wait_for};
+use crate::harness::{program_path, skip, wait_for};
 
 /// Shell commands that prepare the node's namespace: an interface for addresses, and mounts of its
 /// own where agents leave their traces.
@@ -53,7 +53,7 @@ impl Host {
         );
         std::fs::write(at("cib.xml"), cib).unwrap();
         let config = at("lockstep.toml");
-        let mut init = Command::new(PROGRAM);
+        let mut init = Command::new(program_path());
         init.args(["cluster", "init", "--name", "real", "--node", "n1"])
             .args(["--address", &format!("127.0.0.1:{}", port(4748))])
             .args(["--api", &format!("127.0.0.1:{}", port(4747))])
@@ -72,10 +72,10 @@ impl Host {
         let log = std::fs::File::create(at("log")).unwrap();
         let mut command = if namespaces {
             let mut command = Command::new("unshare");
-            command.args(["--net", "--mount", "sh", "-c", PREPARE, "sh", PROGRAM]);
+            command.args(["--net", "--mount", "sh", "-c", PREPARE, "sh", program_path()]);
             command
         } else {
-            Command::new(PROGRAM)
+            Command::new(program_path())
         };
         command
             .args(["node", "--exit-with-stdin", "--config"])
@@ -323,7 +323,8 @@ fn primitive(agent: &Real) -> String {
 
 /// Start, promote, monitor, demote and stop, in a cluster, with agents that do real work.
 #[test]
-fn real_agents_run_full_cycles() {
+#[ignore = "for .ci/long-tests"]
+fn long_real_agents_run_full_cycles() {
     if !rustix::process::geteuid().is_root() {
         skip("real agents: only root may make namespaces and mounts");
         return;

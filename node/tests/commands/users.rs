@@ -4,7 +4,7 @@ use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
-use crate::harness::{PROGRAM, SHOP, TestCluster, skip};
+use crate::harness::{SHOP, TestCluster, program_path, skip};
 
 /// A copy of the program, because other users may not enter the build folder. `None` unless the tests run as root.
 fn program_for_other_users(cluster: &TestCluster) -> Option<PathBuf> {
@@ -12,7 +12,7 @@ fn program_for_other_users(cluster: &TestCluster) -> Option<PathBuf> {
         skip("only root can run commands as other users");
         return None;
     }
-    cluster.ok(&format!("chmod 755 . && install -m 755 '{PROGRAM}' copy"));
+    cluster.ok(&format!("chmod 755 . && install -m 755 '{}' copy", program_path()));
     Some(cluster.path("copy"))
 }
 

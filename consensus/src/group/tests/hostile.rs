@@ -206,8 +206,18 @@ fn twist_message(message: &mut Message, random: &mut Random) {
 /// Real traffic, twisted, at members in all kinds of states: no lie may bring one down.
 #[test]
 fn no_message_brings_a_member_down() {
+    twist_traffic(12);
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_no_message_brings_a_member_down() {
+    twist_traffic(120);
+}
+
+fn twist_traffic(seeds: u64) {
     let mut malformed = 0;
-    for seed in 0..120 {
+    for seed in 0..seeds {
         println!("seed {seed}");
         let mut random = Random::new(seed);
         let mut net = Net::new(3);
@@ -256,5 +266,5 @@ fn no_message_brings_a_member_down() {
         }
         malformed += net.seen.values().map(|seen| seen.malformed.len()).sum::<usize>();
     }
-    assert!(malformed > 1_000, "the test must test something: {malformed}");
+    assert!(malformed as u64 > 1_000 * seeds / 120, "the test must test something: {malformed}");
 }

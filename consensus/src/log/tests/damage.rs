@@ -60,9 +60,19 @@ fn a_folder_without_its_identity_is_known_by_any_file_with_a_salt() {
 
 #[test]
 fn no_damage_goes_unnoticed() {
+    notice_damage(13);
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_no_damage_goes_unnoticed() {
+    notice_damage(1);
+}
+
+fn notice_damage(stride: usize) {
     let (batches, mut counts) = (aged(), [0; 3]);
     let sound = reopen(&folder_with(&batches));
-    for (name, bytes) in all_damage(&folder_with(&batches)) {
+    for (name, bytes) in all_damage(&folder_with(&batches)).into_iter().step_by(stride) {
         let folder = folder_with(&batches);
         match &bytes {
             Some(bytes) => overwrite(&folder, &name, bytes),
@@ -82,7 +92,10 @@ fn no_damage_goes_unnoticed() {
             counts[1 + usize::from(damage.is_some())] += 1;
         }
     }
-    assert!(counts.iter().all(|count| *count > 100), "lost, harmless, repaired: {counts:?}");
+    assert!(
+        counts.iter().all(|count| *count > 100 / stride),
+        "lost, harmless, repaired: {counts:?}"
+    );
 }
 
 #[test]
@@ -98,9 +111,19 @@ fn damage_below_the_snapshot_costs_nothing() {
 
 #[test]
 fn a_running_member_repairs_any_damage_from_memory_wherever_it_crashes() {
+    repair_from_memory(200);
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_a_running_member_repairs_any_damage_from_memory_wherever_it_crashes() {
+    repair_from_memory(2_000);
+}
+
+fn repair_from_memory(seeds: u64) {
     let (batches, mut repairs) = (aged(), 0);
     let sound = reopen(&folder_with(&batches));
-    for seed in 0..2_000 {
+    for seed in 0..seeds {
         let (folder, mut random) = (folder_with(&batches), Random::new(seed));
         let (mut store, _) = open(&folder).expect("opens");
         let damage = folder.damage_any(&mut random).expect("there are files");
@@ -109,12 +132,12 @@ fn a_running_member_repairs_any_damage_from_memory_wherever_it_crashes() {
             folder.die_after(random.below(25));
         }
         let scrubbed = store.scrub();
-        repairs += usize::from(matches!(scrubbed, Ok(Some(_))));
+        repairs += u64::from(matches!(scrubbed, Ok(Some(_))));
         let (_, recovered, found) = mend(&folder.crash(&mut random));
         assert!(crashes || found.is_none(), "seed {seed}, {damage}: {found:?}");
         assert!(recovered == sound || recovered.hard_state.is_lost(), "seed {seed}, {damage}");
     }
-    assert!(repairs > 500, "{repairs}");
+    assert!(repairs > seeds / 4, "{repairs}");
 }
 
 #[test]

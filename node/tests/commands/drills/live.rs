@@ -104,7 +104,8 @@ fn a_node_whose_fence_device_fails_or_is_missing_is_not_said_to_be_spared() {
 }
 
 #[test]
-fn a_lost_reserve_is_announced_reported_and_on_request_refused() {
+#[ignore = "for .ci/long-tests"]
+fn long_a_lost_reserve_is_announced_reported_and_on_request_refused() {
     let cluster = start();
     cluster.until(&format!("lockstep status --check | grep '{SURVIVES}'"));
     has(&typed(&cluster, 0, "drill --check"), "if n2 dies\n    db is back on");

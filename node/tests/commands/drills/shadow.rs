@@ -10,7 +10,7 @@ use std::process::Stdio;
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::{ends, has, lockstep};
-use crate::harness::PROGRAM;
+use crate::harness::program_path;
 
 const SHADOW: &str = "shadow . --crm-simulate crm_simulate";
 
@@ -65,6 +65,6 @@ fn a_comparison_with_nothing_or_with_itself_is_refused() {
         &ends(66, lockstep(folder.path(), "shadow empty --crm-simulate crm_simulate")),
         "found no decisions",
     );
-    symlink(PROGRAM, folder.path().join("own")).unwrap();
+    symlink(program_path(), folder.path().join("own")).unwrap();
     has(&ends(5, lockstep(folder.path(), "shadow . --crm-simulate own")), "Lockstep's own tool");
 }

@@ -8,7 +8,7 @@ use lockstep_node::config::Timers;
 use lockstep_node::local_cluster::LocalCluster;
 use lockstep_node::local_cluster::cluster::LocalClusterConfig;
 
-use super::{PROGRAM, command, ensure, text, wait_for};
+use super::{command, ensure, program_path, text, wait_for};
 
 /// A fence device, and a group `shop` of `db` and `web` that prefers n1.
 pub(crate) const SHOP: &str = r#"<cib validate-with="pacemaker-4.0" admin_epoch="0" epoch="1" num_updates="0">
@@ -120,7 +120,7 @@ impl TestCluster {
     }
 
     pub(crate) fn start(config: LocalClusterConfig) -> Self {
-        let cluster = Self::launch(config, PROGRAM);
+        let cluster = Self::launch(config, program_path());
         for node in &cluster.local.nodes {
             cluster.until(&format!("lockstep node list | grep '^{node} *online'"));
         }
@@ -226,7 +226,7 @@ fn install_tools(folder: &Path) {
     std::fs::create_dir(folder).unwrap();
     let installed = command(&["tools", "install"]).arg(folder).output().unwrap();
     assert!(installed.status.success(), "{}", text(&installed));
-    symlink(PROGRAM, folder.join("lockstep")).unwrap();
+    symlink(program_path(), folder.join("lockstep")).unwrap();
     // No tool may reach other machines, or this machine's services.
     for program in ["ssh", "systemctl"] {
         symlink("/bin/false", folder.join(program)).unwrap();

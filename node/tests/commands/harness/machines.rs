@@ -15,7 +15,7 @@ use lockstep_node::config::Timers;
 use lockstep_node::http::types::{NodeStatus, Status};
 use lockstep_node::local_cluster::cluster::LocalClusterConfig;
 
-use super::{PROGRAM, TestCluster, ensure, text, wait_for};
+use super::{TestCluster, ensure, program_path, text, wait_for};
 
 /// The service of most tests.
 pub(crate) const DB: &str = r#"<primitive id="db" class="ocf" provider="test" type="service"/>"#;
@@ -158,7 +158,7 @@ impl Machines {
 
     pub(crate) fn start(&mut self, machine: &str) {
         let log = File::options().create(true).append(true).open(self.log_path(machine)).unwrap();
-        let mut words = self.wrapper.iter().map(String::as_str).chain([PROGRAM]);
+        let mut words = self.wrapper.iter().map(String::as_str).chain([program_path()]);
         let mut command = Command::new(words.next().unwrap());
         command.args(words).args([daemon_of(machine), "--exit-with-stdin", "--config"]);
         command.arg(self.path(machine).join("lockstep.toml"));

@@ -22,7 +22,8 @@ fn a_machine_whose_controller_answers_cannot_be_confirmed_down() {
 }
 
 #[test]
-fn a_confirmation_that_has_brought_no_quorum_expires() {
+#[ignore = "for .ci/long-tests"]
+fn long_a_confirmation_that_has_brought_no_quorum_expires() {
     let mut machines = Machines::running(&Setup::new(&["n1", "n2", "n3", "n4"], "n3"));
     for node in ["n3", "n4"] {
         machines.signal(node, "STOP");

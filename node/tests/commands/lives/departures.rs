@@ -118,7 +118,8 @@ fn a_worker_without_a_quorum_ends_with_an_error_if_its_service_stays() {
 }
 
 #[test]
-fn a_node_that_has_left_a_service_behind_is_fenced_before_that_is_recovered() {
+#[ignore = "for .ci/long-tests"]
+fn long_a_node_that_has_left_a_service_behind_is_fenced_before_that_is_recovered() {
     for (hold, release) in [
         ("lockstep node maintenance n2", "crm_attribute --node n2 --name maintenance --delete"),
         ("lockstep resource unmanage db", "lockstep resource manage db"),

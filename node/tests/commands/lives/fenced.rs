@@ -35,9 +35,19 @@ fn a_machine_that_is_fenced_without_its_executor_does_not_return_with_its_servic
 
 #[test]
 fn a_fenced_machine_stops_its_old_service_before_it_is_unfenced() {
+    fence_and_unfence(&[("w1", false)]);
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_a_fenced_machine_stops_its_old_service_before_it_is_unfenced() {
+    fence_and_unfence(&[("w1", false), ("n2", false), ("n3", true)]);
+}
+
+fn fence_and_unfence(cases: &[(&str, bool)]) {
     let mut machines = with_storage_fencing("n1");
-    // The controller of n3 is down during the fencing, and so misses it.
-    for (node, is_daemon_down) in [("w1", false), ("n2", false), ("n3", true)] {
+    // A controller that is down during the fencing misses it.
+    for &(node, is_daemon_down) in cases {
         machines.ok(&format!("lockstep resource move db {node}"));
         machines.until_db_runs_on(&[node]);
         machines.ok("lockstep resource update db --option resource-stickiness=100");

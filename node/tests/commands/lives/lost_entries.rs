@@ -43,7 +43,8 @@ fn assert_never_ran_twice(machines: &Machines) {
 }
 
 #[test]
-fn a_service_that_a_lost_plan_has_started_is_stopped_before_it_starts_elsewhere() {
+#[ignore = "for .ci/long-tests"]
+fn long_a_service_that_a_lost_plan_has_started_is_stopped_before_it_starts_elsewhere() {
     for has_left in [false, true] {
         let mut machines = Machines::running(&Setup::new(&["n1", "n2", "n3", "w1"], "n1"));
         machines.ok("lockstep constraint location db n2 --score 5");

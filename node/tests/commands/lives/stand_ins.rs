@@ -33,7 +33,8 @@ fn isolated(test: &str, setup: &Setup<'_>) -> Option<Machines> {
 }
 
 #[test]
-fn a_disarmed_watchdog_proves_nothing_about_a_service_that_was_left_behind() {
+#[ignore = "for .ci/long-tests"]
+fn long_a_disarmed_watchdog_proves_nothing_about_a_service_that_was_left_behind() {
     let nodes = ["n1", "n2", "n3"];
     let setup = Setup {
         options: &[("fencing-watchdog-timeout", "10s")],

@@ -132,7 +132,8 @@ fn a_controller_restores_each_key_file_at_its_start_and_while_it_runs() {
 }
 
 #[test]
-fn the_authority_is_replaced_without_a_lost_connection_and_the_old_key_is_worth_nothing() {
+#[ignore = "for .ci/long-tests"]
+fn long_the_authority_is_replaced_without_a_lost_connection_and_the_old_key_is_worth_nothing() {
     let home = tempfile::tempdir().unwrap();
     let ([mut one, mut two], mut worker) = cluster_with_worker(home.path(), ["n1", "n2"]);
     let (old, old_node_key) = (one.files().authority("c").unwrap(), one.key_file("node.key"));
@@ -169,7 +170,8 @@ fn the_authority_is_replaced_without_a_lost_connection_and_the_old_key_is_worth_
 }
 
 #[test]
-fn a_replacement_of_the_authority_waits_for_absent_machines_and_outlives_its_leader() {
+#[ignore = "for .ci/long-tests"]
+fn long_a_replacement_of_the_authority_waits_for_absent_machines_and_outlives_its_leader() {
     let home = tempfile::tempdir().unwrap();
     let ([mut one, two, mut three], mut worker) =
         cluster_with_worker(home.path(), ["n1", "n2", "n3"]);

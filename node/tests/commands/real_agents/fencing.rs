@@ -35,7 +35,7 @@ fn agents(folder: &Path) -> Agents {
         bundled_state_dir: folder.join("state"),
         witness: None,
         stand_in: false,
-        program: super::PROGRAM.into(),
+        program: super::program_path().into(),
         callbacks: None,
         services: Services::default(),
     })

@@ -196,11 +196,14 @@ fn themes_draw_from_edits_that_there_are() {
 #[test]
 fn every_feature_is_drawn() {
     let mut coverage = Coverage::default();
-    for index in 0..600 {
-        coverage.add(&case(12, index).cib);
-    }
     // Features that only clusters have that were edited from others.
     let rare = ["bundle in history", "remote node fenced"];
+    for index in 0..600 {
+        coverage.add(&case(12, index).cib);
+        if coverage.missing().all(|name| rare.contains(&name)) {
+            break;
+        }
+    }
     let missing: Vec<&str> = coverage.missing().filter(|name| !rare.contains(name)).collect();
     assert_eq!(missing, [""; 0], "in 600 clusters of seed 12");
 }

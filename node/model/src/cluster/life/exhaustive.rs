@@ -58,7 +58,13 @@ fn check_all_states(bounds: [Bound; 2]) {
 }
 
 #[test]
-fn no_service_runs_twice_after_a_few_incidents() {
+fn no_service_runs_twice_after_one_or_two_incidents() {
+    check_all_states([Bound { incidents: 1, nodes: 3 }, Bound { incidents: 2, nodes: 1 }]);
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_no_service_runs_twice_after_a_few_incidents() {
     check_all_states([Bound { incidents: 2, nodes: 3 }, Bound { incidents: 3, nodes: 1 }]);
 }
 
@@ -69,8 +75,18 @@ fn no_service_runs_twice_after_many_incidents() {
 }
 
 #[test]
-fn each_planted_flaw_lets_the_service_run_twice() {
-    for flaw in Flaw::ALL {
+fn simple_planted_flaws_let_the_service_run_twice() {
+    find_flaws(&[Flaw::TrustsHistoryOfStoppedNode, Flaw::NamesakeJoins, Flaw::RestartIsBoot]);
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_each_planted_flaw_lets_the_service_run_twice() {
+    find_flaws(&Flaw::ALL);
+}
+
+fn find_flaws(flaws: &[Flaw]) {
+    for &flaw in flaws {
         let find = |incidents| {
             let checker = Runs { bound: Bound { incidents, nodes: 1 }, flaw: Some(flaw) }.checker();
             let checker = checker.finish_when(HasDiscoveries::AllOf([NEVER_TWICE].into()));

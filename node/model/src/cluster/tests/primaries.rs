@@ -4,6 +4,7 @@ use crate::cluster::command::{Cleanup, Command};
 use crate::cluster::nodes::unsteady::{STALLED, UNSTEADY};
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::runs_on;
+use crate::sample::Sample;
 
 const INSTANCE: &str = r#"<primitive id="db" class="ocf" provider="lockstep" type="Stateful"/>"#;
 
@@ -121,9 +122,19 @@ const QUESTIONS: [fn(&mut Sim); 3] = [
 
 #[test]
 fn a_probe_that_fails_in_maintenance_changes_nothing_elsewhere() {
+    fail_probes_in_maintenance(Sample::one_in(7));
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_a_probe_that_fails_in_maintenance_changes_nothing_elsewhere() {
+    fail_probes_in_maintenance(Sample::ALL);
+}
+
+fn fail_probes_in_maintenance(mut sample: Sample) {
     let cases = (1..=5).flat_map(|code| ["n1", "n3"].map(|primary| (code, primary)));
     for (code, primary) in cases {
-        for (way, ask) in QUESTIONS.iter().enumerate() {
+        for (way, ask) in sample.of(QUESTIONS.iter().enumerate()) {
             let mut sim = Sim::machines(3);
             for maintenance in [false, true] {
                 sim.configure_as(&with_web(maintenance, primary, ""));

@@ -4,6 +4,7 @@ use crate::cluster::command::{Cleanup, Command};
 use crate::cluster::status;
 use crate::controller::testing::loops::runs_on;
 use crate::controller::testing::{ROUND_MS, Sim};
+use crate::sample::Sample;
 
 /// Each allows for one instance of `db` and of `web`.
 const SHAPES: [&str; 6] = [
@@ -99,9 +100,19 @@ fn run_and_watch(sim: &mut Sim, milliseconds: u64, case: &str) {
 
 #[test]
 fn no_new_shape_doubles_a_service_that_cannot_be_stopped() {
+    reshape_held_services(Sample::one_in(7));
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_no_new_shape_doubles_a_service_that_cannot_be_stopped() {
+    reshape_held_services(Sample::ALL);
+}
+
+fn reshape_held_services(mut sample: Sample) {
     use Hold::{FailedFencing, FailedStop, Maintenance, Parked, Unmanaged};
     for hold in [Maintenance, Parked, Unmanaged, FailedStop, FailedFencing] {
-        for shape in SHAPES {
+        for shape in sample.of(SHAPES) {
             let (mut sim, case) = (held(hold), format!("{hold:?} {shape}"));
             sim.configure_as(&cib(shape, Some(hold), ""));
             run_and_watch(&mut sim, 5_000, &case);

@@ -12,6 +12,7 @@ use setting::{Host, Peculiarity, Service, Setting, Switch};
 use stage::{Ending, Fate, Stage, Step};
 
 use crate::controller::testing::loops::runs_on;
+use crate::sample::Sample;
 
 /// The times between two steps: none, within the plan that follows, and after it.
 const PAUSES_MS: [u64; 6] = [0, 200, 600, 1_400, 5_000, 5_000];
@@ -69,7 +70,13 @@ fn assert_all_hold(stories: impl Iterator<Item = Story>) {
 
 #[test]
 fn a_few_random_stories_hold() {
-    assert_all_hold((0..40).map(Story::of));
+    assert_all_hold((0..3).map(Story::of));
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_more_random_stories_hold() {
+    assert_all_hold((3..40).map(Story::of));
 }
 
 #[test]
@@ -85,6 +92,16 @@ fn the_stories_hold_that_once_found_a_fault() {
 
 #[test]
 fn no_service_notices_a_refresh_or_a_restart_in_maintenance() {
+    refresh_and_restart_in_maintenance(Sample::one_in(7));
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_no_service_notices_a_refresh_or_a_restart_in_maintenance() {
+    refresh_and_restart_in_maintenance(Sample::ALL);
+}
+
+fn refresh_and_restart_in_maintenance(mut sample: Sample) {
     use Step::{Flip, Holder, Refresh};
     let (leave, come_back) = (Holder(Fate::Leave), Holder(Fate::Return));
     let (holder, cluster) = (Flip(Switch::HolderMaintenance), Flip(Switch::MaintenanceMode));
@@ -98,7 +115,9 @@ fn no_service_notices_a_refresh_or_a_restart_in_maintenance() {
         &[cluster, leave, come_back, cluster],
     ] {
         for host in [Host::Remote, Host::Guest] {
-            for service in [Service::Primitive, Service::UniqueClone, Service::Promotable] {
+            for service in
+                sample.of([Service::Primitive, Service::UniqueClone, Service::Promotable])
+            {
                 let mut stage = Stage::new(Setting(service, host, Peculiarity::Plain));
                 stage.play(&Vec::from_iter(steps.iter().map(|step| (*step, 4_000)))).unwrap();
                 assert_eq!(stage.changes(), [""; 0], "{service:?} {host:?} {steps:?}");

@@ -20,6 +20,7 @@ use crate::executor::Record;
 use crate::operation::{Impossible, Operation};
 use crate::orders::Outcome;
 use crate::policy::Engine;
+use crate::sample::Sample;
 
 /// A service that prefers `n4`, and how `n4` is reached.
 fn cib(n4: &str, options: &str) -> String {
@@ -182,13 +183,25 @@ fn take(steps: &[Step], is_hasty: bool) -> Sim {
 
 #[test]
 fn no_order_of_everyday_steps_makes_the_cluster_forget_a_service_on_a_remote_node() {
+    take_everyday_steps(Sample::one_in(13));
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_no_order_of_everyday_steps_makes_the_cluster_forget_a_service_on_a_remote_node() {
+    take_everyday_steps(Sample::ALL);
+}
+
+fn take_everyday_steps(mut sample: Sample) {
     const ORDERS: [[usize; 3]; 6] =
         [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]];
     for hold in [None, Some(Hold::Service), Some(Hold::Cluster)] {
         for (resource, is_cut) in
             [(None, false), (None, true), (Some("db"), false), (Some("db"), true)]
         {
-            for (order, is_hasty) in ORDERS.iter().flat_map(|it| [(it, false), (it, true)]) {
+            for (order, is_hasty) in
+                sample.of(ORDERS.iter().flat_map(|it| [(it, false), (it, true)]))
+            {
                 let middle =
                     order.map(|at| [Step::Disable, Step::Refresh(resource), Step::CutOff][at]);
                 let middle = middle.into_iter().filter(|step| is_cut || *step != Step::CutOff);

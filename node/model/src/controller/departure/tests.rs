@@ -5,6 +5,7 @@ use lockstep_engine::time::Timestamp;
 use super::*;
 use crate::cluster::view;
 use crate::controller::testing::Sim;
+use crate::sample::Sample;
 
 const POLICIES: [&str; 5] = ["stop", "freeze", "ignore", "demote", "fence"];
 
@@ -109,10 +110,20 @@ fn every_decision_keeps_the_rules_of_a_departure() {
 
 #[test]
 fn a_whole_cluster_stops_in_every_order_under_every_policy() {
+    stop_whole_clusters(Sample::one_in(11));
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_a_whole_cluster_stops_in_every_order_under_every_policy() {
+    stop_whole_clusters(Sample::ALL);
+}
+
+fn stop_whole_clusters(mut sample: Sample) {
     let orders: [&[usize]; 5] = [&[0, 1], &[1, 0], &[0, 1, 2], &[1, 2, 0], &[2, 0, 1]];
     for (order, policy) in orders.iter().flat_map(|order| POLICIES.map(|policy| (order, policy))) {
         // At once, nearly at once, and one by one: before and after the last node has applied the policy.
-        for gap_ms in [0, 1_000, 7_000, 20_000] {
+        for gap_ms in sample.of([0, 1_000, 7_000, 20_000]) {
             let case = format!("{order:?} {policy} {gap_ms}");
             let mut sim = running(order.len(), policy);
             for at in *order {

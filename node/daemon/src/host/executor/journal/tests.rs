@@ -274,7 +274,17 @@ fn live(
 
 #[test]
 fn whatever_moment_it_ends_at_what_was_durable_is_there() {
-    for seed in 0..300 {
+    end_at_random_moments(30);
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_whatever_moment_it_ends_at_what_was_durable_is_there() {
+    end_at_random_moments(300);
+}
+
+fn end_at_random_moments(seeds: u64) {
+    for seed in 0..seeds {
         let mut random = Random::new(seed);
         let mut folder = MemoryFolder::new();
         let mut files = vec![Written::just(Vec::new())];

@@ -60,12 +60,22 @@ fn every_file_is_restored_after_a_flipped_bit_a_cut_or_its_deletion() {
 
 #[test]
 fn a_flipped_bit_is_noticed_at_every_place() {
+    flip_bits(71);
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_a_flipped_bit_is_noticed_at_every_place() {
+    flip_bits(7);
+}
+
+fn flip_bits(stride: usize) {
     let (_home, files, _) = controller();
     let sound = files.keyring().unwrap();
     for part in Part::ALL {
         let content = sound.get(part).unwrap().as_bytes();
         // Every place would take long. The stride has no divisor in common with the lines, nor with the 8 bits.
-        for place in (0..content.len()).step_by(7) {
+        for place in (0..content.len()).step_by(stride) {
             let mut flipped = content.to_vec();
             flipped[place] ^= 1 << (place % 8);
             let mut damaged = sound.clone();

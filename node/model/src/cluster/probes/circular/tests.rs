@@ -3,6 +3,7 @@
 use crate::cluster::command::{Cleanup, Command};
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::{runs_on, upgraded};
+use crate::sample::Sample;
 
 /// The services run on the remote node n4, whose connection n1 holds. Changes replace the comments.
 const CIB: &str = r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config><cluster_property_set id="o">
@@ -118,9 +119,19 @@ fn after<'c>(changes: impl Iterator<Item = &'c Change>) -> Sim {
 
 #[test]
 fn no_two_changes_make_actions_wait_for_each_other() {
+    combine_changes(Sample::one_in(13));
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_no_two_changes_make_actions_wait_for_each_other() {
+    combine_changes(Sample::ALL);
+}
+
+fn combine_changes(mut sample: Sample) {
     let mut stuck = Vec::new();
     for of_node in OF_NODE {
-        for of_services in OF_SERVICES {
+        for of_services in sample.of(OF_SERVICES) {
             let sim = after([&of_node].into_iter().chain(of_services));
             let plan = sim.leading().cluster().transition().expect("a plan");
             let open = Vec::from_iter(plan.open_actions().map(|(_, action)| &action.key));

@@ -5,6 +5,7 @@ use crate::cluster::attributes::SHUTDOWN;
 use crate::cluster::command::{Cleanup, Command, Lifetime};
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::{is_online, runs_on, upgraded};
+use crate::sample::Sample;
 
 /// A cluster that has begun to migrate `db` to a node, with the order for that, and a configuration that prefers another.
 fn migrating(n4: &str, [source, target, next]: [&str; 3]) -> (Sim, String, String) {
@@ -61,10 +62,22 @@ fn a_migration_that_is_given_up_halfway_starts_no_second_copy() {
 
 #[test]
 fn a_migration_that_loses_one_of_its_ends_leaves_one_copy() {
+    lose_ends_of_migrations(Sample::one_in(9));
+}
+
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_a_migration_that_loses_one_of_its_ends_leaves_one_copy() {
+    lose_ends_of_migrations(Sample::ALL);
+}
+
+fn lose_ends_of_migrations(mut sample: Sample) {
     let guest = &format!("{POWER}{GUEST}");
     let ways = [["n2", "n3", "n1"], ["n2", "n4", "n3"], ["n4", "n2", "n3"]];
     for (n4, way) in [REMOTE, guest].into_iter().flat_map(|n4| ways.map(|way| (n4, way))) {
-        for (lost, has_arrived, is_abandoned) in (0..8).map(|it| (it % 2, it & 2 > 0, it & 4 > 0)) {
+        for (lost, has_arrived, is_abandoned) in
+            sample.of((0..8).map(|it| (it % 2, it & 2 > 0, it & 4 > 0)))
+        {
             let (mut sim, order, elsewhere) = migrating(n4, way);
             if has_arrived {
                 sim.services.remove(&(way[0].into(), "db".into()));
