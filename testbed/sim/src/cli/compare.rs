@@ -44,8 +44,11 @@ pub(super) fn run(
         }
         if failure.is_some() || different >= enough.max(1) { Break(()) } else { Continue(()) }
     });
+    if let Some(error) = failure {
+        return Err(error);
+    }
     say!("of {} seeds, {same} do the same in both builds, and {different} differ", runs.len());
-    failure.map_or(Ok(different == 0), Err)
+    Ok(different == 0)
 }
 
 fn own_behaviour(run: &Simulation) -> Behaviour {
