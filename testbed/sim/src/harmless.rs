@@ -39,7 +39,7 @@ pub(super) enum Cable {
     Second,
 }
 
-#[derive(Clone, Copy, Serialize, Deserialize)]
+#[derive(Clone, Copy)]
 enum Disturbance {
     Cuts,
     Pauses { longest_us: u64 },
@@ -73,16 +73,21 @@ impl Harmless {
     ) -> Self {
         let mut random = Random::new(simulation.seed ^ 0x2_11c5);
         let platform_ms = PLATFORMS_MS[random.below(PLATFORMS_MS.len() as u64) as usize];
-        let pauses = Disturbance::Pauses { longest_us: platform_ms * 1_000 - RETURN_US };
-        let (disturbance, timers) = match simulation.bug {
-            Some(Bug::FirstLinkOnly) => (Disturbance::Cuts, Timers::default()),
-            Some(Bug::ShortTimers) => (pauses, Timers::default()),
+        let has_pauses = match simulation.bug {
+            Some(Bug::FirstLinkOnly) => false,
+            Some(Bug::ShortTimers) => true,
             // A watchdog resets a machine that pauses.
-            _ if simulation.seed & 1 == 0 || fencing != Fencing::Devices => {
-                (Disturbance::Cuts, Timers::default())
-            }
-            _ => (pauses, Timers::with_node_lost_ms(platform_ms)),
+            _ => simulation.seed & 1 == 1 && fencing == Fencing::Devices,
         };
+        let (mut disturbance, mut timers) = (Disturbance::Cuts, Timers::default());
+        if choices.setting("pauses", has_pauses) {
+            let platform_ms =
+                choices.setting_if("platform_ms", platform_ms, |it| PLATFORMS_MS.contains(it));
+            disturbance = Disturbance::Pauses { longest_us: platform_ms * 1_000 - RETURN_US };
+            if simulation.bug != Some(Bug::ShortTimers) {
+                timers = Timers::with_node_lost_ms(platform_ms);
+            }
+        }
         let Scenario { voters, controllers, .. } = *scenario;
         while scenario.profile != Profile::Calm {
             *scenario = Scenario { voters, controllers, ..Scenario::of(&mut random.fork()) };
@@ -94,7 +99,6 @@ impl Harmless {
         scenario.node_lost_ms = timers.node_lost_ms;
         scenario.without_quorum.lost_ms = timers.quorum_lost_ms;
         scenario.trouble_us += timers.node_lost_ms * 1_000;
-        let disturbance = choices.setting("disturbance", disturbance);
         let (outage, used) = Default::default();
         Self { random, disturbance, next_us: FIRST_FAULT_US, outage, used }
     }

@@ -5,7 +5,7 @@ use lockstep_consensus::random::Random;
 use lockstep_model::controller::Patience;
 
 use super::faults::FAULTS;
-use super::mode::{Fencing, Operator, Setup, Size};
+use super::mode::{Faults, Fencing, Operator, Setup, Size};
 use super::operations::OPERATIONS;
 use super::script::Choices;
 
@@ -107,7 +107,7 @@ impl Scenario {
     }
 
     /// Records the scenario, or takes that of a script.
-    pub(super) fn choose(&mut self, choices: &mut Choices) {
+    pub(super) fn choose(&mut self, setup: Setup, choices: &mut Choices) {
         let profiles = [Profile::Mixed, Profile::Calm, Profile::ControlPlane, Profile::Large];
         self.profile = choices.variant("profile", self.profile, &profiles);
         let spares = choices.feature("spares", self.controllers - self.voters);
@@ -123,13 +123,13 @@ impl Scenario {
         ] {
             *value = choices.feature(name, *value);
         }
-        for (name, value) in [
-            ("snapshot_entries", &mut self.snapshot_entries),
-            ("node_lost_ms", &mut self.node_lost_ms),
-            ("quorum_lost_ms", &mut self.without_quorum.lost_ms),
-            ("quorum_stop_ms", &mut self.without_quorum.stop_ms),
-        ] {
-            *value = choices.setting(name, *value);
+        self.snapshot_entries = choices.setting("snapshot_entries", self.snapshot_entries);
+        let Patience { lost_ms, stop_ms } = &mut self.without_quorum;
+        *stop_ms = choices.setting("quorum_stop_ms", *stop_ms);
+        // Harmless faults test the product's own timers, so a script must not keep those.
+        if setup.faults != Faults::Harmless {
+            *lost_ms = choices.setting("quorum_lost_ms", *lost_ms);
+            self.node_lost_ms = choices.setting("node_lost_ms", self.node_lost_ms);
         }
         if choices.is_scripted() {
             let has = |name| choices.mentions("what", name);

@@ -116,14 +116,16 @@ impl Script {
         if let Some(report) = reports.find(|report| report.finding.is_some()) {
             return Err(Failure::Finding(Box::new(report)));
         }
-        if let Some(bug) = self.plant {
-            let mut findings = seeds.filter_map(|seed| play(seed, Some(bug)).finding);
-            if !findings.any(|finding| finding.rule == self.rule) {
-                return Err(Failure::Misses(bug));
-            }
-        }
+        let missed = self.plant.filter(|bug| {
+            let mut findings = seeds.filter_map(|seed| play(seed, Some(*bug)).finding);
+            !findings.any(|finding| finding.rule == self.rule)
+        });
+        // An unused part is the likelier cause of a missed bug.
         let unused = self.unused_parts(&used);
-        if unused.is_empty() { Ok(()) } else { Err(Failure::Unused(unused)) }
+        if !unused.is_empty() {
+            return Err(Failure::Unused(unused));
+        }
+        missed.map_or(Ok(()), |bug| Err(Failure::Misses(bug)))
     }
 
     /// One of its runs, without a planted bug.

@@ -69,7 +69,8 @@ impl Variant {
         match fits.then_some(variant)? {
             Self::Unfenced => spare_running_machines(scenario),
             Self::UnguardedWorkers => {
-                scenario.workers = choices.setting("workers", 1 + random.below(2) as usize)
+                scenario.workers =
+                    choices.setting("unguarded_workers", 1 + random.below(2) as usize)
             }
             Self::Twins => scenario.workers = scenario.workers.max(1),
             Self::Remote | Self::Levels | Self::Witness => {}

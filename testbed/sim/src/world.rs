@@ -173,7 +173,7 @@ impl World {
             .then(|| SharedDisks::new(seed, &mut scenario, &mut choices));
         let harmless = (setup.faults == Faults::Harmless)
             .then(|| Harmless::new(simulation, setup.fencing, &mut scenario, &mut choices));
-        scenario.choose(&mut choices);
+        scenario.choose(setup, &mut choices);
         // A watchdog resets a machine whose controller is too old to start.
         let may_upgrade = setup.faults != Faults::Harmless || setup.fencing == Fencing::Devices;
         let upgrade = may_upgrade.then(|| Upgrade::of(seed, &mut choices)).flatten();

@@ -56,7 +56,7 @@ fn a_script_fails_if_the_simulator_ignores_a_part() {
             "`resources` in [with]",
         ),
     ] {
-        let script = Script { plant: None, runs: 1, ..changed(from, to).unwrap() };
+        let script = Script { runs: 1, ..changed(from, to).unwrap() };
         let Err(Failure::Unused(parts)) = script.check() else { panic!("'{to}' is accepted") };
         assert!(parts.iter().any(|it| it.contains(part)), "{parts:?}");
     }

@@ -16,7 +16,8 @@ pub(super) const MAX_RUNS: u64 = 200;
 const HOUR_US: i64 = 3_600_000_000;
 /// Upper bound on each kind of machine, and on the members or instances of a resource.
 const MAX_COUNT: i64 = 250;
-const COUNTS: [&str; 6] = ["voters", "spares", "workers", "Group", "Clone", "Promotable"];
+const COUNTS: [&str; 7] =
+    ["voters", "spares", "workers", "unguarded_workers", "Group", "Clone", "Promotable"];
 
 /// The reason for which a text is not a script.
 #[derive(Debug, thiserror::Error)]
