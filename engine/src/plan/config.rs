@@ -50,7 +50,9 @@ pub use catalog::{
 pub use evaluation::Evaluation;
 pub use from_history::{add_instance, removed};
 pub use locate::meta_attribute;
-pub use nodes::{NodeSets, Overwrite, add_attributes, by_name, implicit_node};
+pub use nodes::{
+    NodeSets, Overwrite, add_attributes, by_name, implicit_node, may_have_connections,
+};
 pub use operation_meta::{OperationContext, OperationMeta, is_probe, operation_meta};
 pub use primitive::{AgentTraits, traits_of};
 pub use types::*;
@@ -87,6 +89,11 @@ pub const FEATURE_SET: &str = "3.20.5";
 pub fn resolve(document: &Document, now: Timestamp) -> Result<(Config, Roster), ResolveError> {
     check_feature_set(document)?;
     let (config, roster, _) = resolve_with(Evaluation::new(document, now));
+    debug_assert!(
+        roster.resources.iter().all(|it| it.connection_to.is_none())
+            || may_have_connections(document),
+        "the quick test misses a kind of connection"
+    );
     Ok((config, roster))
 }
 

@@ -17,7 +17,7 @@ pub mod strategy;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
-use lockstep_engine::config::{ResolveError, Variant, resolve};
+use lockstep_engine::config::{ResolveError, Variant, may_have_connections, resolve};
 use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::{Document, names};
 use lockstep_engine::record::{OperationResult, record_fencing, record_operation};
@@ -86,12 +86,7 @@ impl Policy for Engine {
     }
 
     fn remote_nodes(&self, cib: &Document) -> BTreeMap<String, Reached> {
-        let may_connect = |one| {
-            cib.is(one, names::BUNDLE)
-                || cib.attr_by(one, names::TYPE).is_some_and(|it| it.eq_ignore_ascii_case("remote"))
-                || cib.attr_by(one, names::NAME) == Some("remote-node")
-        };
-        if !cib.subtree(cib.root()).any(may_connect) {
+        if !may_have_connections(cib) {
             return BTreeMap::new();
         }
         // The list of nodes does not depend on the time, so the controllers may ask at different

@@ -22,7 +22,6 @@ use serde::{Deserialize, Serialize};
 use super::bugs::Bug;
 use super::cib::STATEFUL;
 use super::moments::{Moment, Target};
-use super::runbooks::Unit;
 use super::script::Source;
 use super::situations::Ending as SituationEnding;
 use super::world::{Event, MachineId, Part, ServiceRole, World, note};
@@ -140,7 +139,6 @@ impl World {
             self.agent_is_half_done(machine, &operation);
         }
         self.summary.runs += 1;
-        self.machines[machine].unannounced.remove(&service(&operation));
         let sends_pill = self.shared_disks.is_some() && operation.task == FENCE;
         let (effects, ends, ended) = match fencing {
             _ if sends_pill => (Vec::new(), 0, Ending::Honest),
@@ -495,19 +493,6 @@ impl World {
         if let Some(target) = target.filter(|target| self.machines[*target].on) {
             self.deactivate(machine, &service(operation), "migrated away");
             self.activate(target, &service(operation), role);
-            // Only the older version migrates a service without the consent of its target.
-            let executor = self.machines[target].executor.as_ref();
-            if self.upgrade.is_none()
-                || self.has_life_cycle() && executor.is_some_and(|it| it.core.tenancy().is_some())
-            {
-                return;
-            }
-            let state = &mut self.machines[target];
-            state.unannounced.insert(service(operation));
-            let is_alone = state.controller.as_ref().is_some_and(|one| one.role.leader.is_none());
-            if is_alone && state.unit != Unit::Running {
-                state.pushed_in.insert(service(operation));
-            }
         }
     }
 
@@ -515,13 +500,11 @@ impl World {
     pub(super) fn activate(&mut self, machine: MachineId, resource: &str, role: ServiceRole) {
         note!(self, "{resource} is {role:?} on n{}", machine + 1);
         self.machines[machine].services.insert(resource.to_owned(), role);
-        self.machines[machine].ended_unrecorded.remove(resource);
         self.check_active_once(resource);
     }
 
     /// A service ends.
     pub(super) fn deactivate(&mut self, machine: MachineId, resource: &str, why: &str) {
-        self.machines[machine].pushed_in.remove(resource);
         if self.machines[machine].services.remove(resource).is_some() {
             note!(self, "{resource} is no more on n{}: {why}", machine + 1);
             self.check_left_alone(machine, resource, why);

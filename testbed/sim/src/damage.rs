@@ -87,8 +87,8 @@ impl World {
 
     /// A machine loses its power, and its executor's journal is damaged while it is off.
     pub(super) fn damage_journal(&mut self, victim: MachineId) {
-        // Only an executor that knows tenures can tell that the machine has booted.
-        if self.machines[victim].tenancy.is_none() || !self.knows_tenures(victim) {
+        // Only an executor that has stored its tenure can tell that the machine has booted.
+        if self.machines[victim].tenancy.is_none() {
             return;
         }
         self.lose_power(victim, false);

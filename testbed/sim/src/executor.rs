@@ -109,9 +109,7 @@ impl World {
         if std::mem::take(&mut self.machines[machine].booted) {
             core.after_boot();
         }
-        if self.knows_tenures(machine) {
-            core.take_up(self.machines[machine].tenancy.clone(), host);
-        }
+        core.take_up(self.machines[machine].tenancy.clone(), host);
         for orphan in orphans {
             self.kill_run(machine, orphan.process);
         }

@@ -64,10 +64,8 @@ pub(super) const FAULTS: &[Fault] = &[
     }),
     fault("an idle executor is started again", 1, true, |w| {
         let victim = w.some_machine();
-        // At the older level, its node loses its promotion scores. The older program cannot show that it is not a copy.
-        let may_move = w.is_quiet_profile() && !(w.has_life_cycle() && w.knows_tenures(victim));
         // One that waits for a result cannot know what became of it.
-        if !w.is_busy(victim) && w.is_settled_enough() && !may_move {
+        if !w.is_busy(victim) && w.is_settled_enough() {
             w.restart_executor(victim);
         }
     }),

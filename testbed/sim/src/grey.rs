@@ -349,9 +349,8 @@ impl World {
         }
         let lines =
             self.machines[machine].controller.iter().flat_map(|it| it.lines.keys().copied());
-        let arrives =
-            |to: &MachineId| self.knows_tenures(*to) && self.network.can_call(machine, *to, true);
-        for to in Vec::from_iter(lines.filter(|_| self.knows_tenures(machine)).filter(arrives)) {
+        let arrives = |to: &MachineId| self.network.can_call(machine, *to, true);
+        for to in Vec::from_iter(lines.filter(arrives)) {
             let event = Event::Health(self.process(to, Part::Controller), Box::new(report.clone()));
             self.after(REPORT_US, event);
         }

@@ -22,8 +22,7 @@ impl World {
         let is_possible = (is_worker || self.has_named_machine(machine))
             && state.executor.is_some()
             && state.on_predecessor.is_empty()
-            && self.configuration.is_fenced()
-            && self.has_life_cycle();
+            && self.configuration.is_fenced();
         if !is_possible {
             return;
         }
@@ -129,20 +128,16 @@ impl World {
         };
         note!(self, "OPERATOR: confirms that the earlier {node} is off");
         if !self.machines[machine].services.is_empty() {
-            // A namesake runs nothing. This is the first machine, which only the older program may make look like a copy.
-            if self.upgrade.is_none() {
-                return self
-                    .violate("6 (it converges)", format!("{node} is taken for its own namesake"));
-            }
-            self.power_off(machine);
-            self.after_about(1_000_000, Event::PowerOn(machine));
+            // A namesake runs nothing, so this is the first machine.
+            return self
+                .violate("6 (it converges)", format!("{node} is taken for its own namesake"));
         }
         self.machines[machine].on_predecessor.clear();
         self.machines[machine].died_with.clear();
         self.submit(leader, Command::ConfirmFenced { node });
     }
 
-    /// Whether the log knows the identity of a node's machine. The older program does not tell it.
+    /// Whether the log knows the identity of a node's machine.
     pub(super) fn has_named_machine(&self, machine: MachineId) -> bool {
         let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
         let life = leader.and_then(|it| it.core.cluster().life(&self.machines[machine].name));

@@ -161,10 +161,7 @@ impl World {
     /// its own.
     fn has_connection(&self, sender: MachineId, receiver: MachineId) -> bool {
         self.network.closed.get(&receiver).is_none_or(|since_us| {
-            self.now - since_us >= WAY_BACK_US
-                && self.network.admits(receiver, sender)
-                && self.knows_tenures(sender)
-                && self.knows_tenures(receiver)
+            self.now - since_us >= WAY_BACK_US && self.network.admits(receiver, sender)
         })
     }
 

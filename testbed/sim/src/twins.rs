@@ -53,7 +53,7 @@ impl World {
             return;
         };
         self.plan_twin();
-        if tenant == copy || !self.has_life_cycle() {
+        if tenant == copy {
             return;
         }
         note!(self, "FAULT: n{} is a copy of n{}, which runs on", copy + 1, original + 1);

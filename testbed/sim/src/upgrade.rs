@@ -64,8 +64,6 @@ pub(super) struct Upgrade {
     put_back: Vec<MachineId>,
     /// The latest voters that any controller knows, with their index in the log.
     voters: (u64, BTreeSet<NodeId>),
-    /// The services of which the log knew nothing when it reached the new level.
-    pub(super) lost_services: Option<BTreeSet<(MachineId, String)>>,
 }
 
 impl Upgrade {
@@ -76,7 +74,6 @@ impl Upgrade {
             random,
             put_back: Vec::new(),
             voters: Default::default(),
-            lost_services: None,
         })
     }
 }
@@ -131,22 +128,10 @@ impl World {
         }
     }
 
-    /// Whether the group has the life cycle of nodes. The older level is known to lose track of what runs on a node.
-    pub(super) fn has_life_cycle(&self) -> bool {
-        let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
-        self.upgrade.is_none()
-            || leader.is_some_and(|leader| leader.core.cluster().versions().level() == VERSION)
-    }
-
-    /// Whether the program that is installed on a machine knows of tenures.
-    pub(super) fn knows_tenures(&self, machine: MachineId) -> bool {
-        self.machines[machine].program == Program::Newer
-    }
-
-    /// Whether services may be unmanaged now. At the older level or without fencing, only if no node leaves in this run.
+    /// Whether services may be unmanaged now. Without fencing, only if no node leaves in this run.
     pub(super) fn may_leave_services_behind(&self) -> bool {
         let leaves = |at: &usize| OPERATIONS[*at].name == "leave";
-        self.has_life_cycle() && self.configuration.is_fenced()
+        self.configuration.is_fenced()
             || self.runbooks.is_none() && !self.scenario.operations.iter().any(leaves)
     }
 

@@ -303,6 +303,19 @@ pub(super) fn add_implied(
     connections
 }
 
+/// Whether a CIB may define a remote node, a guest or a bundle. This is much quicker than resolving it.
+#[doc(hidden)]
+#[must_use]
+pub fn may_have_connections(document: &Document) -> bool {
+    // A template may have the type, and its resource the class.
+    let is_remote = |kind: &str| kind.eq_ignore_ascii_case("remote");
+    document.subtree(document.root()).any(|element| {
+        document.is(element, names::BUNDLE)
+            || document.attr_by(element, names::TYPE).is_some_and(is_remote)
+            || document.attr_by(element, names::NAME) == Some("remote-node")
+    })
+}
+
 /// Whether the element's agent is `ocf:pacemaker:remote`.
 pub(super) fn is_remote_connection(document: &Document, element: ElementId) -> bool {
     let is = |name, wanted: &str| {

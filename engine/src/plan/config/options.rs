@@ -6,7 +6,7 @@ use super::evaluation::Evaluation;
 use super::value_names::{HEALTH_STRATEGIES, NO_QUORUM_POLICIES, PLACEMENT_STRATEGIES};
 use super::{
     Attributes, FenceAction, HealthStrategy, NoQuorumPolicy, OPTIONS, OptionSpec, Options,
-    PlacementStrategy, locate,
+    PlacementStrategy, locate, option_spec,
 };
 use crate::base::value::{self, HealthScores, Score};
 use crate::cib::diagnostic::Diagnostic;
@@ -99,7 +99,7 @@ impl EffectiveOptions {
             OPTIONS.iter().any(|spec| spec.name == name && spec.default.is_some()),
             "{name} is read, so the table has it with a default",
         );
-        let default = || OPTIONS.iter().find(|spec| spec.name == name)?.default;
+        let default = || option_spec(name)?.default;
         self.set.get(name).map(AsRef::as_ref).or_else(default).unwrap_or("")
     }
 

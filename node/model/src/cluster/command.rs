@@ -22,7 +22,7 @@ mod tests;
 /// what every controller understands ([`super::levels::versions`]): a group whose controllers are upgraded one
 /// after the other works all the time. What else a version does otherwise, as the layout of a snapshot
 /// or what the engine decides, has to wait for that level as well.
-pub const VERSION: u16 = 6;
+pub const VERSION: u16 = 7;
 
 /// Id of a controller in its group.
 pub type ControllerId = u64;

@@ -9,7 +9,6 @@ use lockstep_model::cluster::event::What;
 use lockstep_model::cluster::{Cluster, attributes, status, view};
 use lockstep_model::controller::Effect;
 
-use super::super::agents::is_described_by;
 use super::super::world::{MachineId, Part, World};
 
 pub(crate) const RULE: &str = "10 (what is acknowledged has happened)";
@@ -118,16 +117,11 @@ impl World {
     pub(crate) fn check_departed(&mut self, machine: MachineId) {
         let state = &self.machines[machine];
         let cib = state.controller.as_ref().map(|controller| controller.core.cluster().cib());
-        let is_beyond_reach = |service: &String| {
-            state.pushed_in.contains(service)
-                || state.unannounced.contains(service)
-                    && cib.is_some_and(|cib| !is_described_by(cib, service))
-        };
         let may_stay = |service: &String| {
             self.checks.commands.unmanaged.get(&machine).is_some_and(|all| all.contains(service))
                 || cib.is_some_and(|cib| is_unmanaged(cib, &state.name, service))
         };
-        let left = state.services.keys().find(|it| !is_beyond_reach(it) && !may_stay(it));
+        let left = state.services.keys().find(|it| !may_stay(it));
         if let Some(service) = left {
             let what = format!("{} has left in order, and {service} still runs there", state.name);
             self.violate(RULE, what);

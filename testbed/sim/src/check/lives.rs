@@ -74,7 +74,7 @@ impl World {
             let id = |name: &str| name.split(':').next().map(str::to_owned);
             matches!(phase, Phase::Parked(services) if services.keys().any(|name| id(name) == id(service)))
         };
-        let own = state.services.keys().filter(|it| !state.unannounced.contains(*it));
+        let own = state.services.keys();
         let unknown = own
             .chain(state.on_predecessor.keys())
             .find(|service| state.has_storage && !is_listed(service));
@@ -124,7 +124,6 @@ impl World {
                 record.journal,
                 *incarnation,
             ))
-            && self.has_life_cycle()
         {
             let what =
                 format!("controller {} calls {node} lost, which has left in order", machine + 1);
@@ -162,9 +161,7 @@ impl World {
             };
             resource.is_some_and(|it| {
                 let is_held = precedes_unmanaged(it, &resources, is_here) && is_named(&it.id);
-                !it.unmanaged
-                    && !is_held
-                    && (is_known(it) || is_alone && !state.unannounced.contains(*service))
+                !it.unmanaged && !is_held && (is_known(it) || is_alone)
             })
         };
         // The policy `demote` lets the unpromoted instances of a promotable clone run.

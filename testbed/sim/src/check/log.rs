@@ -131,7 +131,6 @@ impl World {
         self.check_lives(machine, index);
         self.check_fence_requests(machine, effects);
         self.check_node_states(machine, effects);
-        self.note_lost_services(machine);
     }
 
     /// The engine finds the state of a node by its id, and the cluster by its name.

@@ -10,7 +10,7 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
 use lockstep_model::edit;
 
-use super::super::agents::{RunNumber, service};
+use super::super::agents::RunNumber;
 use super::super::world::{MachineId, World};
 
 const RULE: &str = "12 (orders and exclusions hold across plans)";
@@ -84,19 +84,11 @@ impl World {
                     .map(|it| format!("{} of {} on n{}", it.task, it.resource, it.machine + 1));
                 format!("the {later} ({order}) begins while the {earlier} is running")
             });
-        if action < UNPLANNED || !self.has_forgotten_boot(machine, operation) {
-            checks.plans.insert(run, plan);
-        }
+        checks.plans.insert(run, plan);
         self.checks.overlaps = checks;
         if let Some(what) = what {
             self.violate(RULE, what);
         }
-    }
-
-    /// Whether an executor stops a service that has ended with a boot, of which the older program has kept no record.
-    fn has_forgotten_boot(&self, machine: MachineId, operation: &Operation) -> bool {
-        operation.task == "stop"
-            && self.machines[machine].ended_unrecorded.contains(&service(operation))
     }
 
     fn input_of(&self, plan: u64) -> Option<Document> {

@@ -61,7 +61,7 @@ pub(crate) struct ProgressChecks {
 impl World {
     /// While the cluster is idle, the engine finds nothing to do in its state.
     pub(super) fn check_idle(&mut self) {
-        let Some(leader) = self.idle_leader().filter(|_| self.has_life_cycle()) else { return };
+        let Some(leader) = self.idle_leader() else { return };
         let Some(cluster) = self.machines[leader].controller.as_ref().map(|own| own.core.cluster())
         else {
             return;

@@ -60,7 +60,6 @@ impl World {
                 self.confirm_predecessors();
                 self.vouch_for_copies();
                 self.repeat_failed_join();
-                self.upgrade_forgotten_remote();
                 if self.unsettled().is_some() {
                     if self.is_overdue() {
                         self.not_settled();
@@ -135,43 +134,6 @@ impl World {
                 _ => continue,
             };
             self.submit_soon(Command::Cleanup { what });
-        }
-    }
-
-    /// Notes which services the older level has lost, when the first controller leaves that level.
-    pub(super) fn note_lost_services(&mut self, machine: MachineId) {
-        let (Some(upgrade), Some(controller)) =
-            (&mut self.upgrade, &self.machines[machine].controller)
-        else {
-            return;
-        };
-        let cluster = controller.core.cluster();
-        if upgrade.lost_services.is_none() && cluster.versions().level() == VERSION {
-            let lost = self.machines.iter().enumerate().flat_map(|(at, machine)| {
-                let names = machine.services.keys();
-                let unknown = names.filter(|name| !is_known(cluster.cib(), &machine.name, name));
-                unknown.map(move |name| (at, name.clone()))
-            });
-            upgrade.lost_services = Some(lost.collect());
-            note!(self, "the group has reached level {VERSION}");
-        }
-    }
-
-    /// An older executor cannot name a service that the older level has lost. Its upgrade has to repair that.
-    fn upgrade_forgotten_remote(&mut self) {
-        let lost = self.upgrade.iter().flat_map(|upgrade| &upgrade.lost_services).flatten();
-        let mut left = lost.filter(|(at, name)| {
-            let machine = &self.machines[*at];
-            self.configuration.remote.as_ref() == Some(&machine.name)
-                && machine.services.contains_key(name)
-                && machine.executor.as_ref().is_some_and(|it| it.core.tenancy().is_none())
-        });
-        if let Some(&(remote, _)) = left.next()
-            && self.is_settled_enough()
-            && !self.is_busy(remote)
-        {
-            note!(self, "OPERATOR: upgrades the executor of n{}", remote + 1);
-            self.restart_executor(remote);
         }
     }
 

@@ -225,7 +225,7 @@ impl World {
         tenure: Option<Tenure>,
     ) {
         let connection = ConnectionId(link);
-        let input = match tenure.filter(|_| self.knows_tenures(machine)) {
+        let input = match tenure {
             Some(tenure) => Input::JoinedInTenure { connection, executor, tenure },
             None => Input::Joined { connection, executor },
         };
@@ -238,11 +238,7 @@ impl World {
         link: LinkId,
         message: FromExecutor,
     ) {
-        let message =
-            if self.knows_tenures(machine) { Some(message) } else { message.without_tenure() };
-        if let Some(message) = message {
-            self.core_hears(machine, Input::Heard { connection: ConnectionId(link), message });
-        }
+        self.core_hears(machine, Input::Heard { connection: ConnectionId(link), message });
     }
 
     pub(in super::super) fn executor_gone(&mut self, machine: MachineId, link: LinkId) {

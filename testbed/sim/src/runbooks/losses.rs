@@ -65,7 +65,7 @@ impl World {
     fn choose_survivor(&mut self) -> Option<MachineId> {
         let is_forced = self.runbooks.as_ref().is_some_and(|runbooks| runbooks.is_forced);
         let members = self.members();
-        if is_forced || members.len() < 2 || !self.has_life_cycle() {
+        if is_forced || members.len() < 2 {
             return None;
         }
         let survivor = members[self.operator_draws("survivor", members.len() as u64) as usize];
@@ -129,9 +129,7 @@ impl World {
                 own.is_some_and(|own| own.group.members().voters.contains(&(survivor as u64 + 1)));
             let is_removed =
                 own.is_some_and(|own| own.core.cluster().is_removed(&self.machines[survivor].name));
-            // An older executor does not tell how far its journal has got.
-            let may_lose_entries = self.upgrade.is_none();
-            if !(knows_all || may_lose_entries) || !is_member || is_removed {
+            if !is_member || is_removed {
                 return;
             }
             runbooks.is_forced = true;

@@ -62,8 +62,6 @@ pub(crate) struct Machine {
     pub(crate) died_with: BTreeMap<String, ServiceRole>,
     /// The incarnations of the executors that have started since then. The machine is back when one of them joins.
     pub(crate) executors_since_loss: Vec<u64>,
-    /// Services that have ended with the power while the executor kept no record of boots.
-    pub(crate) ended_unrecorded: BTreeSet<String>,
     /// Services on an earlier machine of this name, which is cut off and has not been switched off.
     pub(crate) on_predecessor: BTreeMap<String, ServiceRole>,
     /// Number of earlier machines of this name.
@@ -74,10 +72,6 @@ pub(crate) struct Machine {
     pub(crate) has_storage: bool,
     /// The executor process that ran when the storage was taken, unless another machine has given it back.
     pub(crate) cut_off_process: Option<u64>,
-    /// Services that the older version has migrated here since this machine began to stop without a leader.
-    pub(crate) pushed_in: BTreeSet<String>,
-    /// Services that the older version has migrated here, and for which no agent has been called here since.
-    pub(crate) unannounced: BTreeSet<String>,
     /// Whether the machine was started since an executor last was.
     pub(crate) booted: bool,
     /// Number of times that it was switched on.
@@ -132,14 +126,11 @@ impl Machine {
             services: BTreeMap::new(),
             died_with: BTreeMap::new(),
             executors_since_loss: Vec::new(),
-            ended_unrecorded: BTreeSet::new(),
             on_predecessor: BTreeMap::new(),
             hardware: 0,
             last_hardware: 0,
             has_storage: true,
             cut_off_process: None,
-            pushed_in: BTreeSet::new(),
-            unannounced: BTreeSet::new(),
             booted: false,
             boots: 0,
             has_damaged_journal: false,
@@ -237,14 +228,10 @@ impl World {
         state.unit = Unit::Running;
         state.executors_since_boot.clear();
         let died = std::mem::take(&mut state.services);
-        if state.tenancy.is_none() {
-            state.ended_unrecorded.extend(died.keys().cloned());
-        }
         if !died.is_empty() {
             state.executors_since_loss.clear();
         }
         state.died_with.extend(died.into_iter().filter(|_| state.has_storage));
-        state.pushed_in.clear();
     }
 
     /// Drops both processes of a machine. With `said`, their connections are closed; else the other

@@ -98,12 +98,9 @@ impl Outline<'_> {
             let member = self.draws(0x3e3b_e400, SINGLE_MEMBERS).then_some((seed % 6) as usize);
             configuration.unmanaged_member = self.choices.feature("unmanaged_member", member);
         }
-        // The older level would unfence a node that still runs its services, and relies on probes after any restart.
-        if !self.has_upgrade {
-            configuration.fences_storage =
-                configuration.is_fenced() && storage_fencing::is_used(seed, setup, self.choices);
-            configuration.skips_probes = self.has("skipped_probes", 0xd15c, SKIPS_PROBES);
-        }
+        configuration.fences_storage =
+            configuration.is_fenced() && storage_fencing::is_used(seed, setup, self.choices);
+        configuration.skips_probes = self.has("skipped_probes", 0xd15c, SKIPS_PROBES);
         configuration
     }
 
