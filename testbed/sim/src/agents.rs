@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use super::bugs::Bug;
 use super::cib::STATEFUL;
 use super::moments::{Moment, Target};
+use super::runbooks::Unit;
 use super::script::Source;
 use super::situations::Ending as SituationEnding;
 use super::world::{Event, MachineId, Part, ServiceRole, World, note};
