@@ -23,7 +23,7 @@
 //! gets a single term, which begins before it tells the others, so that they wait long enough.
 //!
 //! An election has to fit into a term several times, or each would reset all machines: so there is a shortest timeout.
-//! A term also outlasts a network outage for which no node would count as lost.
+//! A term and the timer after it, 9/5 T, also outlast a network outage for which no node would count as lost.
 
 use super::Controller;
 use crate::cluster::Cluster;
@@ -115,7 +115,7 @@ impl Guard {
         &self.node
     }
 
-    /// Sets the time after which a silent node counts as lost. A term of trust lasts at least that long.
+    /// Sets the time after which a silent node counts as lost. A shorter outage resets no machine.
     pub fn set_node_lost_ms(&mut self, node_lost_ms: u64) {
         self.node_lost_ms = node_lost_ms;
     }
@@ -123,7 +123,7 @@ impl Guard {
     /// The timeout for a cluster that waits at least `wait_ms` for a reset.
     fn wanted_ms(&self, wait_ms: u64) -> u64 {
         let asked_ms = self.configured_ms.unwrap_or(wait_ms / 2) / SECOND_MS * SECOND_MS;
-        let for_outage_ms = self.node_lost_ms.saturating_mul(5).div_ceil(4 * SECOND_MS) * SECOND_MS;
+        let for_outage_ms = self.node_lost_ms.saturating_mul(3).div_ceil(5 * SECOND_MS) * SECOND_MS;
         asked_ms.max(self.shortest_ms).max(for_outage_ms)
     }
 

@@ -18,7 +18,7 @@ use crate::host::fabric::address_book::MAX_LINKS;
 pub struct NetworkSettings {
     /// The addresses of this controller on further networks.
     pub links: Vec<SocketAddr>,
-    /// Corosync's `token`. It replaces `timers.node_lost_ms` and `timers.quorum_lost_ms`.
+    /// The sum of Corosync's `token` and `consensus`. It replaces `timers.node_lost_ms` and `timers.quorum_lost_ms`.
     pub(crate) token_ms: Option<NonZeroU64>,
 }
 

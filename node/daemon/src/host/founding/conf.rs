@@ -29,7 +29,7 @@ pub struct CorosyncConf {
     pub cluster: String,
     /// All nodes, in the order of the file.
     pub nodes: Vec<ListedNode>,
-    /// Time without a sign of life after which a node counts as lost.
+    /// `totem.token`, with the `token_coefficient` of each node beyond the second.
     pub token_ms: u64,
     /// The quorum device, if there is one.
     pub device: Option<QuorumDevice>,
@@ -63,6 +63,8 @@ pub struct ListedNode {
 #[derive(Clone)]
 pub struct Parsed {
     pub conf: CorosyncConf,
+    /// `totem.consensus`: the time for which Corosync still waits for a silent node after its token is lost.
+    pub consensus_ms: u64,
     /// `totem.cluster_uuid`
     pub(crate) uuid: Option<String>,
     pub ip_version: IpVersion,
@@ -92,8 +94,18 @@ impl CorosyncConf {
     }
 }
 
+/// Corosync's default for `totem.consensus`.
+pub fn default_consensus_ms(token_ms: u64) -> u64 {
+    token_ms.saturating_add(token_ms / 5)
+}
+
 impl Parsed {
-    pub(crate) fn new(text: &str) -> Result<Self, ConfError> {
+    /// The silence after which Corosync would give a node up.
+    pub fn node_lost_ms(&self) -> u64 {
+        self.conf.token_ms.saturating_add(self.consensus_ms)
+    }
+
+    pub fn new(text: &str) -> Result<Self, ConfError> {
         let Sections { entries, nodes: sections, end } = syntax::sections(text)?;
         let (mut nodes, mut link_numbers) = (Vec::new(), BTreeMap::new());
         for (line, entries) in &sections {
@@ -119,6 +131,7 @@ impl Parsed {
         let unused = ignored.iter().filter_map(Ignored::reason).collect();
         Ok(Self {
             conf: CorosyncConf { cluster, nodes, token_ms, device, unused },
+            consensus_ms: values.consensus_ms(token_ms)?,
             uuid: values.text("totem.cluster_uuid"),
             ip_version: values.ip_version()?,
             device_ip_version: values.device_ip_version()?,
@@ -165,6 +178,11 @@ impl Values<'_> {
         let beyond_two = nodes.saturating_sub(2) as u64;
         let token_ms = token.map_or(TOKEN_MS, |token| token.get().into());
         Ok(token_ms + added.map_or(TOKEN_COEFFICIENT_MS, u64::from) * beyond_two)
+    }
+
+    fn consensus_ms(&self, token_ms: u64) -> Result<u64, ConfError> {
+        let given = self.number::<u32>("totem.consensus", "milliseconds")?;
+        Ok(given.filter(|ms| *ms > 0).map_or_else(|| default_consensus_ms(token_ms), u64::from))
     }
 
     fn device(&self) -> Result<Option<QuorumDevice>, ConfError> {

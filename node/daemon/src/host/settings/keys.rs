@@ -113,8 +113,8 @@ pub(crate) const COROSYNC: &[Group] = &[
     group("totem", "cluster_uuid", Followed("tells a new cluster from a destroyed one")),
     group(
         "totem",
-        "token token_coefficient",
-        Followed("the time after which a silent node counts as lost"),
+        "token token_coefficient consensus",
+        Followed("together, the time after which a silent node counts as lost"),
     ),
     group("totem", "keyfile key", Followed("the secret of the cluster, instead of `authkey`")),
     group("totem", "ip_version", Followed("chooses among the addresses of a host name")),
@@ -136,7 +136,7 @@ pub(crate) const COROSYNC: &[Group] = &[
     ),
     group(
         "totem",
-        "token_warning token_retransmit token_retransmits_before_loss_const hold join send_join consensus \
+        "token_warning token_retransmit token_retransmits_before_loss_const hold join send_join \
          merge downcheck fail_recv_const seqno_unchanged_const heartbeat_failures_allowed max_network_delay \
          window_size max_messages miss_count_const cancel_token_hold_on_retransmit netmtu threads vsftype \
          knet_mtu knet_pmtud_interval knet_compression_model knet_compression_threshold \

@@ -126,7 +126,7 @@ impl Follower {
         let described = Described::read(&origin.conf)?;
         let links = described.own_links(self.address)?;
         check_links(&links.further)?;
-        let token_ms = NonZeroU64::new(described.parsed.conf.token_ms);
+        let token_ms = NonZeroU64::new(described.parsed.node_lost_ms());
         let settings = NetworkSettings { links: links.further.clone(), token_ms };
         settings.write(&self.config).map_err(|error| error.to_string())?;
         // Without a cib.xml, another name or UUID means that the cluster was destroyed.
@@ -231,7 +231,7 @@ mod tests {
         ] {
             let (remarks, settings) = give(totem, "ring0_addr: 127.0.0.1", members);
             assert_eq!(remarks, [headline]);
-            assert_eq!(settings.token_ms, NonZeroU64::new(3_000));
+            assert_eq!(settings.token_ms, NonZeroU64::new(6_600));
         }
     }
 }

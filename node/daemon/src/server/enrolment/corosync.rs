@@ -304,7 +304,7 @@ fn found(
     let authority = authority.map_err(|error| EnrolError::Description(error.to_string()))?;
     offer_cib(machine, Source::Founder)?;
     record(machine, origin)?;
-    let timers = Timers::with_node_lost_ms(described.parsed.conf.token_ms);
+    let timers = Timers::with_node_lost_ms(described.parsed.node_lost_ms());
     machine.found_with(&first.cluster, &authority, controllers, timers)?;
     let (node, cluster) = (&machine.node, &first.cluster);
     tracing::info!(node, cluster, "a first member of the cluster of corosync.conf");

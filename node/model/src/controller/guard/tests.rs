@@ -135,12 +135,13 @@ fn nothing_is_armed_where_nobody_counts_on_it() {
 }
 
 #[test]
-fn the_timeout_follows_the_settings_of_sbd_and_outlasts_the_token() {
+fn the_timeout_follows_the_settings_of_sbd_and_a_short_outage_resets_no_machine() {
     for (option, sbd_ms, node_lost_ms, timeout_ms) in [
         ("-1", Some(60_000), 30_000, 60_000),
         ("120s", Some(15_000), 1_000, 15_000),
-        ("10s", None, 30_000, 38_000),
-        ("-1", Some(5_000), 30_000, 38_000),
+        ("10s", None, 8_030, 5_000),
+        ("10s", None, 30_000, 18_000),
+        ("-1", Some(5_000), 30_000, 18_000),
         ("-1", Some(1_000), 1_000, 5_000),
     ] {
         let mut rig = rig(option);
@@ -148,7 +149,11 @@ fn the_timeout_follows_the_settings_of_sbd_and_outlasts_the_token() {
         guard.set_node_lost_ms(node_lost_ms);
         assert_eq!(touch(&mut guard, &mut rig, 0), Some(GuardAct::Arm { timeout_ms }));
         touch(&mut guard, &mut rig, 0);
-        assert!(guard.lets_run(node_lost_ms), "{option} {sbd_ms:?}");
+        let last_fed_ms = node_lost_ms.saturating_sub(timeout_ms);
+        assert!(guard.lets_run(last_fed_ms), "{option} {sbd_ms:?}");
+        assert!(!guard.lets_run(timeout_ms));
+        touch(&mut guard, &mut rig, node_lost_ms);
+        assert!(guard.lets_run(node_lost_ms), "the watchdog is fed again after the outage");
         assert_eq!(rig.cluster().off_within_ms("n2"), Some(3 * timeout_ms));
     }
 }

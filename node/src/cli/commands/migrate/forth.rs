@@ -35,13 +35,13 @@ pub(super) fn begin(force: bool, dry_run: DryRun) -> Outcome {
     )?;
     step("Pacemaker leaves all services as they are")?;
     pacemaker.maintain(true)?;
-    let Here { cluster, node, address, links, token_ms } = pacemaker.here()?;
+    let Here { cluster, node, address, links, node_lost_ms } = pacemaker.here()?;
     if !is_ours() {
         step(&format!("cluster '{cluster}' is founded, with node '{node}' at {address}"))?;
-        let timers = match token_ms {
-            Some(token_ms) => {
-                step(&format!("a node counts as lost after {token_ms} ms, Corosync's token"))?;
-                Timers::with_node_lost_ms(token_ms)
+        let timers = match node_lost_ms {
+            Some(ms) => {
+                step(&format!("a node counts as lost after {ms} ms, as under Corosync"))?;
+                Timers::with_node_lost_ms(ms)
             }
             None => Platform::detect().timers(),
         };

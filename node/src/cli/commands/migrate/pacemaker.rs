@@ -10,6 +10,7 @@ use std::process::Command;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::host::address;
 use lockstep_daemon::host::fabric::address_book::MAX_LINKS;
+use lockstep_daemon::host::founding::conf::default_consensus_ms;
 use lockstep_daemon::server::daemon::copies::{CIBS, TOOLS_FOLDER, is_link_to_lockstep};
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::schema;
@@ -29,8 +30,8 @@ pub(super) struct Here {
     pub(super) address: SocketAddr,
     /// Its addresses on further links.
     pub(super) links: Vec<SocketAddr>,
-    /// Time without the token after which Corosync takes a node for lost.
-    pub(super) token_ms: Option<u64>,
+    /// The silence after which Corosync gives a node up.
+    pub(super) node_lost_ms: Option<u64>,
 }
 
 impl Pacemaker {
@@ -81,7 +82,7 @@ impl Pacemaker {
             node: self.ask("crm_node", &["--name"])?.trim().to_owned(),
             address: *address,
             links: links.to_vec(),
-            token_ms: token_ms(&known),
+            node_lost_ms: node_lost_ms(&known),
         })
     }
 
@@ -178,16 +179,20 @@ fn addresses(known: &str, at: &str) -> Result<Vec<SocketAddr>, String> {
     (0..MAX_LINKS).filter_map(on_link).collect()
 }
 
-/// The token that is in force: Corosync adds to the configured one for each node.
-fn token_ms(known: &str) -> Option<u64> {
-    let keys = ["runtime.config.totem.token", "totem.token"];
-    let token = keys.iter().find_map(|key| value(known, key)?.parse().ok());
-    token.filter(|ms| *ms > 0)
+/// The sum of the token and the consensus that are in force: Corosync adds to the configured token for each node.
+fn node_lost_ms(known: &str) -> Option<u64> {
+    let in_force = |name: &str| {
+        let keys = [format!("runtime.config.totem.{name}"), format!("totem.{name}")];
+        keys.iter().find_map(|key| value(known, key)?.parse::<u64>().ok()).filter(|ms| *ms > 0)
+    };
+    let token_ms = in_force("token")?;
+    let consensus_ms = in_force("consensus").unwrap_or_else(|| default_consensus_ms(token_ms));
+    Some(token_ms.saturating_add(consensus_ms))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{addresses, token_ms, value};
+    use super::{addresses, node_lost_ms, value};
 
     #[test]
     fn all_links_of_this_machine_are_taken_over() {
@@ -197,12 +202,14 @@ mod tests {
     }
 
     #[test]
-    fn the_token_in_force_counts() {
+    fn the_token_and_the_consensus_in_force_count() {
         let configured = "totem.token (u32) = 30000\n";
-        assert_eq!(token_ms(configured), Some(30_000));
+        assert_eq!(node_lost_ms(configured), Some(66_000));
         let in_force = format!("runtime.config.totem.token (u32) = 30650\n{configured}");
-        assert_eq!(token_ms(&in_force), Some(30_650));
-        assert_eq!(token_ms("totem.version (u32) = 2\n"), None);
+        assert_eq!(node_lost_ms(&in_force), Some(67_430));
+        let with_consensus = format!("runtime.config.totem.consensus (u32) = 40000\n{in_force}");
+        assert_eq!(node_lost_ms(&with_consensus), Some(70_650));
+        assert_eq!(node_lost_ms("totem.version (u32) = 2\n"), None);
     }
 
     #[test]

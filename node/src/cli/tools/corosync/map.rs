@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use clap::Parser;
 use lockstep_base::exit::Exit;
+use lockstep_daemon::host::founding::conf::Parsed;
 use lockstep_daemon::host::settings::syntax::{self, Entry};
 use lockstep_daemon::server::daemon::copies::{self, Voter};
 
@@ -58,7 +59,9 @@ pub(in crate::cli::tools) fn run(arguments: &Args) -> Outcome {
     }
     let membership = Membership::ask(&place.cluster()?)?;
     let mut keys = Keys::default();
-    keys.add_settings(&std::fs::read_to_string(copies::COROSYNC).unwrap_or_default());
+    let conf = std::fs::read_to_string(copies::COROSYNC).unwrap_or_default();
+    keys.add_settings(&conf);
+    keys.add_timers(&conf, membership.network.node_lost_ms);
     keys.add_cluster(&membership);
     keys.add_nodes(&membership);
     let is_wanted = |key: &str| {
@@ -110,15 +113,26 @@ impl Keys {
         }
     }
 
+    /// Adds the time after which a node is lost: as its two parts if it comes from `conf`, and otherwise as the token.
+    fn add_timers(&mut self, conf: &str, node_lost_ms: u64) {
+        let token_ms = match Parsed::new(conf) {
+            Ok(parsed) if parsed.node_lost_ms() == node_lost_ms => {
+                self.add("runtime.config.totem.consensus", "u32", parsed.consensus_ms);
+                parsed.conf.token_ms
+            }
+            _ => node_lost_ms,
+        };
+        if token_ms > 0 {
+            self.add("runtime.config.totem.token", "u32", token_ms);
+            self.0.entry("totem.token".into()).or_insert(("u32", token_ms.to_string()));
+        }
+    }
+
     /// Adds what is in force, instead of what the file says about it.
     fn add_cluster(&mut self, membership: &Membership) {
         self.add("totem.cluster_name", "str", &membership.cluster);
         self.add("totem.transport", "str", "knet");
         self.add("quorum.provider", "str", "corosync_votequorum");
-        if let token @ 1.. = membership.network.node_lost_ms {
-            self.add("runtime.config.totem.token", "u32", token);
-            self.0.entry("totem.token".into()).or_insert(("u32", token.to_string()));
-        }
         for key in ["quorum.two_node", "runtime.votequorum.two_node"] {
             self.add(key, "u8", u8::from(membership.is_pair));
         }
@@ -158,6 +172,16 @@ impl Keys {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_token_in_force_is_shown_without_the_consensus() {
+        let conf = "totem {\n token: 5000\n}\nnodelist {\n node {\n ring0_addr: 10.0.0.1\n }\n}\n";
+        for (node_lost_ms, token) in [(11_000, "5000"), (30_000, "30000")] {
+            let mut keys = Keys::default();
+            keys.add_timers(conf, node_lost_ms);
+            assert_eq!(keys.0["runtime.config.totem.token"].1, token);
+        }
+    }
 
     #[test]
     fn the_settings_of_the_file_are_keys_and_its_secret_is_not() {

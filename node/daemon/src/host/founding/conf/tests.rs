@@ -40,6 +40,19 @@ fn further_links_and_a_quorum_device_are_read() {
 }
 
 #[test]
+fn a_node_is_lost_after_the_token_and_the_consensus() {
+    for (totem, node_lost_ms) in [
+        ("version: 2", 6_600),
+        ("token: 10000", 22_000),
+        ("token: 10000\nconsensus: 0", 22_000),
+        ("token: 10000\nconsensus: 36000", 46_000),
+    ] {
+        let parsed = Parsed::new(&PCS.replace("version: 2", totem)).expect("a valid file");
+        assert_eq!((parsed.node_lost_ms(), parsed.ignored), (node_lost_ms, vec![]), "{totem}");
+    }
+}
+
+#[test]
 fn each_node_beyond_the_second_adds_to_the_token() {
     let node = |id| format!("node {{\nring0_addr: 10.0.0.{id}\n}}\n");
     let text = format!(
