@@ -33,6 +33,19 @@ say "$rounds reloads and connections; $count monitors, with the regular ones"
 ((count > 0 && count <= seconds)) || fail "there should be at most one a second"
 ! says n1 fail-count lockstep config show status || fail "$(on n1 lockstep status)"
 
+say "the primary is restarted by hand, each time at another moment of its monitor's interval"
+# The server stays down for 7 s, as after a long checkpoint.
+on "$database" install /dev/stdin /etc/db/slow <<'END'
+#!/bin/sh
+sleep 7
+exec /usr/lib/postgresql/15/bin/postgres "$@"
+END
+for _ in {1..5}; do
+    await has_two_replicas
+    quietly on "$database" runuser -u postgres -- env -C / /etc/db/bin/pg_ctl restart --pgdata /srv/db --log /dev/null -p /etc/db/slow
+done
+! says n1 fail-count lockstep config show status || fail "$(on n1 lockstep status)"
+
 for fault in starve_processor starve_memory; do
     say "$fault on $host"
     $fault "$host" 60
