@@ -12,7 +12,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [pacemaker, runbooks, guests, released, release, oldest_rust, size, scenarios, seeds, coverage]
+        part: [pacemaker, judge, runbooks, guests, released, release, oldest_rust, size, scenarios, seeds, coverage]
     steps:
       # With the history, for the last release.
       - uses: actions/checkout@v4

@@ -35,6 +35,7 @@ furnish_system() {
 }
 
 # furnish_power ROOT: management boards that answer after 0.3 s. This script is behind them: see `serve_power`.
+# A file 2.slow or 2.unreachable in a machine's /var/lib/power makes the board of n2 so, for that machine.
 furnish_power() {
     mkdir "$1/var/lib/power"
     cat >"$1/usr/sbin/fence_ipmilan" <<'X'
@@ -42,6 +43,8 @@ furnish_power() {
 declare -A given=()
 while IFS='=' read -r name value; do given[$name]=$value; done
 board=${given[ip]##*.}
+[ ! -e "/var/lib/power/$board.slow" ] || sleep 8
+[ ! -e "/var/lib/power/$board.unreachable" ] || { sleep 2; echo "Connection timed out" >&2; exit 1; }
 case ${given[action]:-$1} in
 metadata | -o)
     echo '<resource-agent name="fence_ipmilan"><parameters><parameter name="action"/><parameter name="ip" required="1"/>

@@ -1,0 +1,97 @@
+"""All that the judge knows about each manager: its units, its processes and its status."""
+
+import json
+import re
+from abc import ABC, abstractmethod
+from xml.etree import ElementTree
+
+from machines import Machine, wait_for
+
+
+def crm_mon(machine: Machine) -> ElementTree.Element:
+    """The status, or an empty element if the machine has none."""
+    try:
+        return ElementTree.fromstring(machine.run("crm_mon --output-as=xml --inactive 2>/dev/null", 5).output)
+    except ElementTree.ParseError:
+        return ElementTree.Element("none")
+
+
+def online_count(status: ElementTree.Element) -> int:
+    return len(status.findall("nodes/node[@online='true'][@unclean='false'][@pending='false'][@shutdown='false']"))
+
+
+class Manager(ABC):
+    unit: str
+    all_units: str
+    status_command: str
+
+    @abstractmethod
+    def choose_leader(self, machine: Machine) -> None: ...
+
+    @abstractmethod
+    def process_pattern(self, process: str) -> str:
+        """Matches the command line of the process that has the job of this one of Pacemaker's."""
+
+    @abstractmethod
+    def says_all_is_well(self, machine: Machine) -> bool: ...
+
+    @abstractmethod
+    def remedies(self, machine: Machine) -> list[str]:
+        """The commands that an operator would type after a look at the status."""
+
+
+class Pacemaker(Manager):
+    unit = "pacemaker"
+    all_units = "corosync pacemaker"
+    status_command = "crm_mon -1 --inactive --failcounts"
+
+    def choose_leader(self, machine: Machine) -> None:
+        """Pacemaker's leader cannot be chosen."""
+
+    def process_pattern(self, process: str) -> str:
+        return f"^/usr/.*/(pacemaker-)?{process}( |$)"
+
+    def says_all_is_well(self, machine: Machine) -> bool:
+        status = crm_mon(machine)
+        return (
+            status.find("summary/current_dc[@with_quorum='true']") is not None
+            and online_count(status) == len(status.findall("nodes/node"))
+            and status.find("failures/failure") is None
+            and status.find(".//*[@role='Promoted']") is not None
+            and all(
+                resource.get("active") == resource.get("managed") == "true"
+                and resource.get("failed") == "false"
+                and not resource.get("pending")
+                for resource in status.iterfind("resources//resource")
+            )
+        )
+
+    def remedies(self, machine: Machine) -> list[str]:
+        return ["crm_resource --cleanup"] if crm_mon(machine).find("failures/failure") is not None else []
+
+
+class Lockstep(Manager):
+    unit = all_units = "lockstep"
+    status_command = "lockstep status"
+
+    def choose_leader(self, machine: Machine) -> None:
+        machine.run(f"lockstep cluster transfer {machine.name}")
+        wait_for(lambda: self.says_all_is_well(machine), 10)
+
+    def process_pattern(self, process: str) -> str:
+        role = "executor" if process in ("execd", "fenced", "attrd", "pacemakerd") else "node"
+        return f"^[^ ]*(lockstep|exe) {role}( |$)"
+
+    def says_all_is_well(self, machine: Machine) -> bool:
+        return machine.run("lockstep status --check", 5).output.startswith("OK: All is well")
+
+    def remedies(self, machine: Machine) -> list[str]:
+        try:
+            status = json.loads(machine.run("curl --silent 'http://127.0.0.1:4747/v1/status?amiss=true'").output)
+        except ValueError:
+            return []
+        commands = [problem.get("command") for problem in status.get("amiss", []) if problem["severity"] == "error"]
+        return [command for command in commands if command and not re.search("--force|confirm", command)]
+
+
+MANAGERS: dict[str, Manager] = {"lockstep": Lockstep(), "pacemaker": Pacemaker()}
