@@ -183,6 +183,8 @@ struct Repeat {
     operation: Operation,
     /// The result that was last reported.
     last: Outcome,
+    /// Whether it still waits for its first run. Until then, `last` is only assumed.
+    is_delayed: bool,
     /// While it is busy, only a symptom sets this.
     next_at_ms: u64,
     /// The earliest time to which a symptom can bring it forward.
@@ -430,6 +432,11 @@ impl Executor {
         self.holdings.expect_arrival(&order);
         self.preempt(&order.work, out);
         let delay_ms = match &order.work {
+            Work::Operate(operation)
+                if operation.interval_ms > 0 && operation.start_delay_ms > 0 =>
+            {
+                return self.delay_first_run(now_ms, &order, operation, out);
+            }
             Work::Operate(operation) => operation.start_delay_ms,
             _ => 0,
         };

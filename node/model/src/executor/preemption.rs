@@ -8,7 +8,7 @@
 use std::collections::VecDeque;
 
 use super::{Cut, Effects, Executor, Job, JobKind};
-use crate::orders::{FENCE, Operation, Order, Outcome, ResultCode, Status, Work};
+use crate::orders::{FENCE, Operation, Order, Outcome, Status, Work};
 
 impl Executor {
     /// Cancels everything that a new order pre-empts, and kills its agent if that is running.
@@ -110,7 +110,5 @@ fn preempts(order: &Work, job: &JobKind) -> bool {
 
 /// The outcome of a cancelled operation. It has the expected exit code, because the resource did not fail.
 fn cancelled(operation: &Operation) -> Outcome {
-    let expected = operation.parameter("CRM_meta_op_target_rc").and_then(|code| code.parse().ok());
-    let code = ResultCode(expected.unwrap_or(0));
-    Outcome::new(code, Status::Cancelled, "cancelled by a later order")
+    Outcome::new(operation.expected_code(), Status::Cancelled, "cancelled by a later order")
 }

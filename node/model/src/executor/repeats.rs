@@ -9,6 +9,28 @@ const HASTENED_EVERY_MS: u64 = 1_000;
 /// Time that a service gets to return after it has ended in order, in milliseconds.
 const GRACE_MS: u64 = 5_000;
 
+impl Repeat {
+    /// An operation that has just had its first result.
+    fn new(now_ms: u64, key: OrderKey, operation: &Operation, last: Outcome) -> Self {
+        Self {
+            key,
+            operation: operation.clone(),
+            last,
+            is_delayed: false,
+            next_at_ms: now_ms.saturating_add(operation.interval_ms),
+            earliest_ms: now_ms,
+            spared_until_ms: 0,
+            objection: None,
+            busy: false,
+        }
+    }
+
+    /// Whether symptoms and health checks may use it. They must not cut a delay short.
+    fn is_watching(&self) -> bool {
+        self.operation.task == "monitor" && !self.is_delayed
+    }
+}
+
 impl Executor {
     /// Gives a service that has ended in order some time to return. Its most frequent monitor runs after that.
     #[doc(hidden)]
@@ -29,8 +51,8 @@ impl Executor {
     #[doc(hidden)]
     pub fn running_services(&self) -> impl Iterator<Item = (&str, OrderKey)> {
         let mut previous = None;
-        let first = self.repeats.iter().filter(move |((resource, task, _), _)| {
-            task == "monitor" && previous.replace(resource) != Some(resource)
+        let first = self.repeats.iter().filter(move |((resource, ..), repeat)| {
+            repeat.is_watching() && previous.replace(resource) != Some(resource)
         });
         let running = first.filter(|(_, it)| it.last.is_running() || it.objection.is_some());
         running.map(|((resource, ..), repeat)| (resource.as_str(), repeat.key))
@@ -54,10 +76,10 @@ impl Executor {
         }
     }
 
-    /// The monitors of a resource, the most frequent first.
+    /// The monitors that watch a resource, the most frequent first.
     fn monitors_of(&mut self, resource: &str) -> impl Iterator<Item = (&RepeatKey, &mut Repeat)> {
         let key = |interval_ms| (resource.to_owned(), "monitor".to_owned(), interval_ms);
-        self.repeats.range_mut(key(0)..=key(u64::MAX))
+        self.repeats.range_mut(key(0)..=key(u64::MAX)).filter(|(_, repeat)| repeat.is_watching())
     }
 
     /// Brings the most frequent monitor of each suspect resource forward. A monitor that is running may have looked too
@@ -65,8 +87,8 @@ impl Executor {
     pub fn hasten_monitors(&mut self, now_ms: u64, is_suspect: impl Fn(&Operation) -> bool) {
         let mut previous = None;
         // The keys are sorted by resource, and then by interval.
-        for ((resource, task, _), repeat) in &mut self.repeats {
-            let is_first = task == "monitor" && previous.replace(resource) != Some(resource);
+        for ((resource, ..), repeat) in &mut self.repeats {
+            let is_first = repeat.is_watching() && previous.replace(resource) != Some(resource);
             let due_ms = now_ms.max(repeat.earliest_ms);
             if is_first && due_ms < repeat.next_at_ms && is_suspect(&repeat.operation) {
                 repeat.next_at_ms = due_ms;
@@ -94,24 +116,42 @@ impl Executor {
 
     /// Repeats the operation of an order from now on, if it recurs.
     pub(super) fn repeat(&mut self, now_ms: u64, order: &Order, outcome: &Outcome) {
-        let Work::Operate(operation) = &order.work else {
-            return;
-        };
-        if operation.interval_ms == 0 {
-            return;
+        if let Work::Operate(operation) = &order.work
+            && operation.interval_ms > 0
+        {
+            self.add_repeat(Repeat::new(now_ms, order.key, operation, outcome.clone()));
         }
-        let name = (operation.resource.clone(), operation.task.clone(), operation.interval_ms);
-        let repeat = Repeat {
-            key: order.key,
-            operation: operation.clone(),
-            last: outcome.clone(),
-            next_at_ms: now_ms.saturating_add(operation.interval_ms),
-            earliest_ms: now_ms,
-            spared_until_ms: 0,
-            objection: None,
-            busy: false,
-        };
-        self.repeats.insert(name, repeat);
+    }
+
+    /// Confirms a recurring operation at once, and runs it after its delay. That may be a day, for which neither a plan
+    /// nor another job of the resource can wait. A first result that is not the expected one is reported like any change.
+    pub(super) fn delay_first_run(
+        &mut self,
+        now_ms: u64,
+        order: &Order,
+        operation: &Operation,
+        out: &mut Effects,
+    ) {
+        // The plan did not know of that report. In the history, an assumed result must not come after it.
+        if self.outbox.values().any(|it| it.repeated && it.resource == operation.resource) {
+            return self.finish(
+                order,
+                Outcome::unknown("the state of its resource has changed"),
+                out,
+            );
+        }
+        let assumed = Outcome::new(operation.expected_code(), Status::Done, "");
+        self.add_repeat(Repeat {
+            is_delayed: true,
+            next_at_ms: now_ms.saturating_add(operation.start_delay_ms),
+            ..Repeat::new(now_ms, order.key, operation, assumed.clone())
+        });
+        self.finish(order, assumed, out);
+    }
+
+    fn add_repeat(&mut self, repeat: Repeat) {
+        let Operation { resource, task, interval_ms, .. } = &repeat.operation;
+        self.repeats.insert((resource.clone(), task.clone(), *interval_ms), repeat);
     }
 
     pub(super) fn end_repeat(
@@ -124,7 +164,7 @@ impl Executor {
         let Some(repeat) = self.repeats.get_mut(key) else {
             return;
         };
-        repeat.busy = false;
+        (repeat.busy, repeat.is_delayed) = (false, false);
         repeat.next_at_ms = repeat.next_at_ms.min(now_ms.saturating_add(key.2));
         let outcome = repeat.objection.clone().filter(|_| outcome.is_running()).unwrap_or(outcome);
         self.report_change(now_ms, key, outcome, out);

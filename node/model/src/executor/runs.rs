@@ -56,15 +56,18 @@ impl Executor {
             if lane.running.is_some() {
                 return self.make_way(now_ms, resource, out);
             }
-            match lane.waiting.front() {
+            let next = match lane.waiting.front() {
                 None => {
                     self.lanes.remove(resource);
                     return;
                 }
-                Some(job) if job.not_before_ms > now_ms => return,
-                Some(_) => {}
-            }
-            let Some(job) = lane.waiting.pop_front() else {
+                // Orders keep their sequence, but monitors go on during a delay.
+                Some(job) if job.not_before_ms > now_ms => {
+                    lane.waiting.iter().position(|job| matches!(job.what, JobKind::Repeat(_)))
+                }
+                Some(_) => Some(0),
+            };
+            let Some(job) = next.and_then(|at| lane.waiting.remove(at)) else {
                 return;
             };
             self.waiting -= 1;

@@ -5,6 +5,7 @@ use lockstep_base::process::KillScope;
 use super::*;
 use crate::orders::{AgentName, Inventory, ResultCode, Status, Stock};
 
+mod delays;
 mod holdings;
 mod notifications;
 mod symptoms;

@@ -4,7 +4,7 @@ use bincode::{Decode, Encode};
 use lockstep_base::process::KillScope;
 use serde::{Deserialize, Serialize};
 
-use super::FENCE;
+use super::{FENCE, ResultCode};
 
 /// The value of a parameter that each machine reads from a secret file.
 pub const SECRET: &str = "lrm://";
@@ -112,6 +112,12 @@ impl Operation {
         } else {
             KillScope::Group
         }
+    }
+
+    /// The exit code that the plan expects.
+    pub(crate) fn expected_code(&self) -> ResultCode {
+        let expected = self.parameter("CRM_meta_op_target_rc").and_then(|code| code.parse().ok());
+        expected.map_or(ResultCode::OK, ResultCode)
     }
 
     /// The value of a parameter.

@@ -29,14 +29,15 @@ const HOPELESS_FROM: u32 = 3;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PendingAction {
     pub key: OrderKey,
-    /// Time limit of its agent; `None` if it has none.
+    /// Time limit of its agent, with its delay; `None` if it has none.
     pub timeout_ms: Option<u64>,
 }
 
 impl PendingAction {
     pub(crate) fn of(key: OrderKey, action: &GraphAction) -> Self {
-        let timeout_ms = meta(action, "timeout").and_then(|text| text.parse().ok());
-        Self { key, timeout_ms: timeout_ms.filter(|ms| *ms > 0) }
+        let ms = |name| meta(action, name).and_then(|text| text.parse().ok()).unwrap_or(0_u64);
+        let with_delay = |timeout_ms: u64| timeout_ms.saturating_add(ms("start_delay"));
+        Self { key, timeout_ms: Some(ms("timeout")).filter(|ms| *ms > 0).map(with_delay) }
     }
 }
 
