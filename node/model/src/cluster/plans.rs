@@ -6,6 +6,7 @@ pub(super) mod carried;
 mod deletions;
 pub(super) mod dependence;
 pub(crate) mod follow_up;
+pub(crate) mod former_relatives;
 pub mod history;
 pub(crate) mod kind;
 pub(crate) mod obstacles;

@@ -94,6 +94,9 @@ pub enum Wait {
     /// This node may still run the resource, and has yet to stop it, or to be probed or fenced.
     #[doc(hidden)]
     Unseen { node: String, resource: String },
+    /// An earlier plan is still changing this resource, which was related in an earlier configuration.
+    #[doc(hidden)]
+    FormerRelative { resource: String },
 }
 
 impl std::fmt::Display for Wait {
@@ -119,6 +122,9 @@ impl std::fmt::Display for Wait {
             Self::Quorum { node, .. } => write!(f, "the cluster has no quorum without {node}"),
             Self::Migration { node, .. } => write!(f, "{node} may still complete a migration"),
             Self::Unseen { node, resource } => write!(f, "{node} may still run {resource}"),
+            Self::FormerRelative { resource } => {
+                write!(f, "an action of {resource}, to which it was related, has to end first")
+            }
             Self::News { node } => {
                 write!(f, "{node} has yet to report what it did without a leader")
             }
@@ -159,6 +165,10 @@ impl Dispatch<'_> {
         }
         if waits_for_probes(action) && transition.is_probing_for(synapse) {
             return Next::Wait(Wait::Probes);
+        }
+        if let Some(running) = leading.former_relatives.awaited_by(transition, synapse) {
+            let resource = resource(transition.action(running)).unwrap_or_default().to_owned();
+            return Next::Wait(Wait::FormerRelative { resource });
         }
         let builds_on_others =
             matches!(action.to_task(), Task::Start | Task::Promote | Task::MigrateTo);
@@ -315,6 +325,7 @@ impl Controller {
         if leading.is_overtaking() {
             return;
         }
+        leading.former_relatives.update(&self.cluster, transition);
         let mut candidates =
             ended.map_or_else(|| transition.candidates(), |key| round.after(key, transition));
         let limits = Limits { transition, capacities: &self.capacities, bounds: &round.bounds };

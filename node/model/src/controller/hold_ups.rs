@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::Controller;
 use super::repeats::recoveries_after;
 use crate::cluster::plans::action::{is_probe, resource};
+use crate::cluster::plans::former_relatives::FormerRelatives;
 use crate::cluster::plans::transition::Transition;
 use crate::orders::OrderKey;
 
@@ -39,7 +40,7 @@ impl Controller {
         let mut spans: Vec<_> = leading.spans(self.patience_ms()).collect();
         spans.retain(|(_, span)| now.monotonic_ms.saturating_sub(span.since_ms) >= NOTICEABLE_MS);
         spans.sort_by_key(|(_, span)| span.since_ms);
-        let mut dependents = Dependents::of(plan);
+        let mut dependents = Dependents::of(plan, &leading.former_relatives);
         let hold_ups = spans.into_iter().filter_map(|(key, span)| {
             let left_s = span.left_s(now);
             let synapse = plan.find(key);
@@ -79,9 +80,9 @@ struct Dependents<'t> {
 }
 
 impl<'t> Dependents<'t> {
-    fn of(plan: &'t Transition) -> Self {
+    fn of(plan: &'t Transition, former_relatives: &FormerRelatives) -> Self {
         let mut withheld: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
-        for (synapse, cause) in plan.withheld() {
+        for (synapse, cause) in plan.withheld().iter().chain(former_relatives.all(plan)) {
             withheld.entry(*cause).or_default().push(*synapse);
         }
         Self { plan, withheld, found: BTreeSet::new() }

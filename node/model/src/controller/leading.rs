@@ -24,6 +24,7 @@ use super::repeats::Repeats;
 use super::round::{Cause, Round};
 use super::{Controller, Effect, Joined, Peer, Settings, propose, tell};
 use crate::cluster::command::{Command, ControllerId, NodeNews};
+use crate::cluster::plans::former_relatives::FormerRelatives;
 use crate::cluster::probes::migrations::{Origins, origins};
 use crate::cluster::{Cluster, NodeRecord, status};
 use crate::orders::tenure::{Progress, Services};
@@ -117,7 +118,10 @@ pub(super) struct Leading {
     pub(super) planned_at_ms: u64,
     /// When something last happened that may affect the plan.
     pub(super) changed_at_ms: u64,
+    /// When a failure expires after the plan with this number.
+    expiry: (u64, Option<i64>),
     pub(super) repeats: Repeats,
+    pub(super) former_relatives: FormerRelatives,
     pub(super) cures: Cures,
     pub(super) arrivals: Arrivals,
     /// Since when the next plan has been waiting for a node that is about to join.
@@ -189,7 +193,9 @@ impl Leading {
             origins: None,
             planned_at_ms: now_ms,
             changed_at_ms: now_ms,
+            expiry: (0, None),
             repeats: Repeats::default(),
+            former_relatives: FormerRelatives::default(),
             cures: Cures::default(),
             arrivals: Arrivals::default(),
             awaits_return_ms: None,

@@ -1,7 +1,7 @@
 //! Checks that no action overtakes one of an earlier plan that it depends on.
 //!
-//! This goes by the agents that really run, and by the constraints in the input of the later plan. It knows nothing of
-//! what the controllers withhold.
+//! This goes by the agents that really run, and by the constraints in the inputs of both plans. For a resource that was
+//! deleted before either, it goes by the last input that had it. It knows nothing of what the controllers withhold.
 
 use std::collections::BTreeMap;
 
@@ -18,12 +18,15 @@ const RULE: &str = "12 (orders and exclusions hold across plans)";
 /// The first action number of orders that belong to no plan.
 const UNPLANNED: u32 = 1 << 31;
 
+/// Upper bound on the inputs that are searched for a deleted resource, and on those that are kept.
+const MAX_INPUTS: usize = 16;
+
 /// The plan of each run that may still be going on.
 #[derive(Debug, Default)]
 pub(crate) struct OverlapChecks {
     plans: BTreeMap<RunNumber, u64>,
-    /// The input of the plan that was last looked at.
-    input: Option<(u64, Document)>,
+    /// The inputs of the plans that were last looked at.
+    inputs: BTreeMap<u64, Option<Document>>,
 }
 
 /// An agent at work.
@@ -70,20 +73,27 @@ impl World {
         let mut checks = std::mem::take(&mut self.checks.overlaps);
         checks.plans.retain(|run, _| self.runs.contains_key(run));
         let earlier = checks.plans.iter().filter(|(_, other)| **other < plan && UNPLANNED > action);
-        let earlier = earlier.map(|(run, _)| &self.runs[run]);
-        let earlier = earlier.filter(|run| !run.over && self.machines[run.machine].has_storage);
-        let earlier: Vec<_> =
-            earlier.filter_map(|run| Work::of(run.machine, &run.operation)).collect();
-        if !earlier.is_empty() && checks.input.as_ref().is_none_or(|(known, _)| *known != plan) {
-            checks.input = self.input_of(plan).map(|cib| (plan, cib));
+        let earlier = earlier.map(|(run, plan)| (&self.runs[run], *plan));
+        let earlier =
+            earlier.filter(|(run, _)| !run.over && self.machines[run.machine].has_storage);
+        let mut earlier =
+            earlier.filter_map(|(run, plan)| Some((Work::of(run.machine, &run.operation)?, plan)));
+        let inputs = &mut checks.inputs;
+        let overtaken = earlier.find(|(earlier, own_plan)| {
+            let has_it = |cib: &Document| edit::resource(cib, earlier.resource).is_some();
+            let mut before = (1..=*own_plan).rev().take(MAX_INPUTS);
+            let configured = before.find(|it| self.input_of(*it, inputs).is_some_and(has_it));
+            let mut plans = configured.into_iter().chain([plan]);
+            plans.any(|it| must_wait(later, *earlier, self.input_of(it, inputs)))
+        });
+        let what = overtaken.map(|(earlier, _)| {
+            let [later, earlier] = [later, earlier]
+                .map(|it| format!("{} of {} on n{}", it.task, it.resource, it.machine + 1));
+            format!("the {later} ({order}) begins while the {earlier} is running")
+        });
+        while checks.inputs.len() > MAX_INPUTS {
+            checks.inputs.pop_first();
         }
-        let cib = checks.input.as_ref().map(|(_, cib)| cib);
-        let what =
-            earlier.into_iter().find(|earlier| must_wait(later, *earlier, cib)).map(|earlier| {
-                let [later, earlier] = [later, earlier]
-                    .map(|it| format!("{} of {} on n{}", it.task, it.resource, it.machine + 1));
-                format!("the {later} ({order}) begins while the {earlier} is running")
-            });
         checks.plans.insert(run, plan);
         self.checks.overlaps = checks;
         if let Some(what) = what {
@@ -91,11 +101,18 @@ impl World {
         }
     }
 
-    fn input_of(&self, plan: u64) -> Option<Document> {
-        let mut controllers =
-            self.machines.iter().filter_map(|machine| machine.controller.as_ref());
-        let record = controllers.find_map(|it| it.core.cluster().history().record(plan))?;
-        Document::parse(record.input.joined().as_bytes(), &Limits::default()).ok()
+    fn input_of<'a>(
+        &self,
+        plan: u64,
+        known: &'a mut BTreeMap<u64, Option<Document>>,
+    ) -> Option<&'a Document> {
+        let read = || {
+            let mut controllers =
+                self.machines.iter().filter_map(|machine| machine.controller.as_ref());
+            let record = controllers.find_map(|it| it.core.cluster().history().record(plan))?;
+            Document::parse(record.input.joined().as_bytes(), &Limits::default()).ok()
+        };
+        known.entry(plan).or_insert_with(read).as_ref()
     }
 }
 

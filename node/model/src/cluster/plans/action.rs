@@ -65,6 +65,12 @@ pub fn ends_service(action: &GraphAction) -> bool {
     action.kind == GraphActionKind::Resource && does_less
 }
 
+/// Whether it starts, stops, moves, promotes or demotes a service.
+pub(in crate::cluster) fn changes_role(action: &GraphAction) -> bool {
+    let does_more = matches!(action.to_task(), Task::Start | Task::Promote);
+    ends_service(action) || action.kind == GraphActionKind::Resource && does_more
+}
+
 /// Whether probes may show that an action is unnecessary, or that another instance is promoted: in a new tenure, a node
 /// counts as empty until it is probed.
 pub(crate) fn waits_for_probes(action: &GraphAction) -> bool {

@@ -4,7 +4,7 @@
 //! rules, and says why they are enough. They are part of level 6: all controllers have to withhold the same actions.
 
 pub(super) mod notifications;
-mod relations;
+pub(super) mod relations;
 #[cfg(test)]
 mod tests;
 

@@ -7,9 +7,9 @@
 use std::collections::BTreeSet;
 
 use lockstep_engine::action::Task;
-use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
+use lockstep_engine::graph::{Graph, GraphAction};
 
-use super::action::is_probe;
+use super::action::{changes_role, is_probe};
 use crate::cluster::Cluster;
 use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::levels::feature::Feature;
@@ -24,13 +24,7 @@ pub(super) const EARLIER_ENDED: &str = "actions of an earlier plan have ended";
 
 /// Whether a graph starts, stops, moves, promotes or demotes a service.
 pub(crate) fn changes_placement(graph: &Graph) -> bool {
-    graph.synapses.iter().map(|synapse| &synapse.action).any(|action| {
-        action.kind == GraphActionKind::Resource
-            && matches!(
-                action.to_task(),
-                Task::Start | Task::Stop | Task::Promote | Task::Demote | Task::MigrateTo
-            )
-    })
+    graph.synapses.iter().any(|synapse| changes_role(&synapse.action))
 }
 
 /// Whether only the next graph has the monitor of an instance that was promoted. With `on-fail=demote`, the engine counts

@@ -232,6 +232,14 @@ impl Endings {
         around.all(|(_, ending)| ending.progress.is_empty())
     }
 
+    /// The latest plan before this one that has left nothing undone.
+    pub(in crate::cluster) fn completed_before(&self, transition: u64) -> Option<u64> {
+        let is_complete = |ending: &Ending| {
+            ending.aborted.is_none() && ending.progress.iter().all(|it| *it == Progress::Done)
+        };
+        self.all.range(..transition).rfind(|(_, ending)| is_complete(ending)).map(|(plan, _)| *plan)
+    }
+
     /// How a transition ended, unless it is the latest one or no longer saved.
     pub fn find(&self, transition: u64) -> Option<&Ending> {
         self.all.get(&transition)

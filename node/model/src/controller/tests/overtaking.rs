@@ -104,6 +104,60 @@ fn a_related_service_waits_but_the_fencing_does_not() {
 }
 
 #[test]
+fn a_running_action_keeps_relations_that_are_no_longer_configured() {
+    let [db, app] = ["db", "app"].map(|id| {
+        format!(r#"<primitive id="{id}" class="ocf" provider="lockstep" type="Dummy"/>"#)
+    });
+    let stopped = app.replace(
+        "/>",
+        &format!(r#"><meta_attributes id="m">{STOPPED}</meta_attributes></primitive>"#),
+    );
+    let with = |resources: &str, constraints: &str| {
+        let plain = cib(constraints, "");
+        let own = plain.find(r#"<primitive id="db""#).unwrap()
+            ..plain.find(r#"<primitive id="web""#).unwrap();
+        plain.replace(&plain[own], resources)
+    };
+    let group = |members: &str| format!(r#"<group id="g">{db}{members}</group>"#);
+    let order = r#"<rsc_order id="o" first="db" then="app"/>"#;
+    let (both, app_off) = (format!("{db}{app}"), format!("{db}{stopped}"));
+    let stories = [
+        vec![with(&group(&app), ""), with(&group(""), "")],
+        vec![with(&group(&app), ""), with(&(group("") + &stopped), "")],
+        vec![with(&both, order), with(&db, "")],
+        vec![with(&both, order), with(&app_off, order), with(&app_off, "")],
+    ];
+    for (story, is_leader_new) in stories.iter().flat_map(|it| [(it, false), (it, true)]) {
+        let mut sim = started(&story[0]);
+        sim.play();
+        for cib in &story[1..] {
+            sim.configure_as(cib);
+            sim.play_but("stop app");
+        }
+        if is_leader_new {
+            sim.elect(1);
+        }
+        standby(&mut sim, "n1");
+        standby(&mut sim, "n3");
+        sim.play_but("stop app");
+        assert_eq!([runs_on(&sim, "db"), runs_on(&sim, "web")], [["n1"], ["n2"]], "{story:?}");
+        assert_eq!(sim.leading().hold_ups(sim.now())[0].waiting, ["db"]);
+        assert_at_rest(&mut sim);
+        assert_eq!(runs_on(&sim, "db"), ["n2"]);
+    }
+}
+
+#[test]
+fn a_daily_monitor_holds_up_no_recovery() {
+    let daily = r#"</meta_attributes><operations><op id="d" name="monitor" interval="24h" start-delay="6h"/></operations>"#;
+    let mut sim = started(&cib("", "").replace("</meta_attributes>", daily));
+    sim.play();
+    standby(&mut sim, "n1");
+    assert_at_rest(&mut sim);
+    assert_eq!(runs_on(&sim, "db"), ["n2"]);
+}
+
+#[test]
 fn a_service_that_is_enabled_during_its_stop_is_started_after_it() {
     let mut sim = stopping("");
     sim.configure_as(&cib("", ""));

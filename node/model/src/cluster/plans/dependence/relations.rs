@@ -15,7 +15,7 @@ use super::nodes;
 use crate::cluster::plans::action::{is_on_connection, is_probe, meta, resource};
 
 /// The id of a top-level resource.
-pub(super) type Service<'a> = &'a str;
+pub(in crate::cluster::plans) type Service<'a> = &'a str;
 
 /// Stands for all resources that are no longer configured. Their constraints are gone, too.
 pub(super) const REMOVED: Service<'static> = "";
@@ -30,7 +30,7 @@ struct Side<'a> {
 
 /// The relations of a configuration. Two sides with a thousand members each take no more room than their members.
 #[derive(Default)]
-pub(super) struct Relations<'a> {
+pub(in crate::cluster::plans) struct Relations<'a> {
     /// The service of each configured resource.
     services: BTreeMap<&'a str, Service<'a>>,
     bundles: BTreeSet<Service<'a>>,
@@ -45,11 +45,14 @@ pub(super) struct Relations<'a> {
 
 /// The sides whose members a search has already found.
 #[derive(Default)]
-pub(super) struct Visited(BTreeSet<usize>);
+pub(in crate::cluster::plans) struct Visited(BTreeSet<usize>);
 
 impl<'a> Relations<'a> {
     /// The relations in a configuration, and those that only its actions show.
-    pub(super) fn new(cib: &'a Document, actions: impl Iterator<Item = &'a GraphAction>) -> Self {
+    pub(in crate::cluster::plans) fn new(
+        cib: &'a Document,
+        actions: impl Iterator<Item = &'a GraphAction>,
+    ) -> Self {
         let mut relations = Self::default();
         let section = |name| {
             let section = places::section(cib, &["configuration", name]);
@@ -97,7 +100,11 @@ impl<'a> Relations<'a> {
     }
 
     /// The services that are related to this one, without those that the same search has found through the same side.
-    pub(super) fn neighbours(&self, of: Service<'_>, visited: &mut Visited) -> Vec<Service<'a>> {
+    pub(in crate::cluster::plans) fn neighbours(
+        &self,
+        of: Service<'_>,
+        visited: &mut Visited,
+    ) -> Vec<Service<'a>> {
         let sides = self.sides_of.get(of).into_iter().flatten();
         let faced = sides.flat_map(|side| &self.sides[*side].faces);
         let new = faced.filter(|side| visited.0.insert(**side));
@@ -105,7 +112,7 @@ impl<'a> Relations<'a> {
     }
 
     /// The resources of a bundle are not in the configuration. Their ids begin with that of the bundle.
-    fn configured(&self, id: &str) -> Option<Service<'a>> {
+    pub(in crate::cluster::plans) fn configured(&self, id: &str) -> Option<Service<'a>> {
         let mut prefixes = id.rmatch_indices('-').map(|(at, _)| &id[..at]);
         let service = self.services.get(id);
         service.or_else(|| prefixes.find_map(|prefix| self.bundles.get(prefix))).copied()

@@ -101,6 +101,11 @@ impl Transition {
         self.carried_as(synapse)?.running
     }
 
+    /// The number of the plan that first had a synapse.
+    pub(in crate::cluster) fn plan_of(&self, synapse: u32) -> u64 {
+        self.carried_as(synapse).map_or(self.number, |carried| carried.origin.transition)
+    }
+
     /// The orders of earlier plans that have no result yet.
     pub(crate) fn open_inherited(&self) -> impl Iterator<Item = OrderKey> {
         let inherited = self.overtaking.inherited.iter();
