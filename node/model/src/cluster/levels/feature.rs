@@ -131,6 +131,12 @@ pub enum Feature {
     /// The option `placement-strategy` can be `fit`.
     #[doc(hidden)]
     PlacesToFit,
+    /// A failed probe leaves the role of its instance open. No plan carries a promotion that waits for it.
+    #[doc(hidden)]
+    DoubtsFailedProbes,
+    /// An inquiry only counts a failed probe on an uninvolved node if `strict-inquiries` asks for that.
+    #[doc(hidden)]
+    SparesBystanders,
 }
 
 impl Feature {
@@ -192,6 +198,7 @@ impl Feature {
             | Self::UnfencesAfterChanges
             | Self::PlacesToFit
             | Self::PresetsThreshold => 6,
+            Self::DoubtsFailedProbes | Self::SparesBystanders => 7,
         }
     }
 

@@ -3,6 +3,8 @@
 use lockstep_engine::graph::GraphAction;
 
 use crate::cluster::Cluster;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::probes::rivals::FailedProbes;
 
 /// Each names its node.
 #[derive(Clone, Copy, Debug)]
@@ -15,15 +17,30 @@ pub(crate) enum Obstacle<'c> {
 
 impl Cluster {
     pub(crate) fn obstacle_to(&self, action: &GraphAction) -> Option<Obstacle<'_>> {
+        self.obstacle_if(FailedProbes::ProveNothing, action)
+    }
+
+    fn obstacle_if(
+        &self,
+        failed_probes: FailedProbes,
+        action: &GraphAction,
+    ) -> Option<Obstacle<'_>> {
         let fenced_end = self.sender_against(action).or_else(|| self.receiver_against(action));
-        fenced_end.map(Obstacle::Migration).or_else(|| self.rival_of(action).map(Obstacle::Rival))
+        fenced_end
+            .map(Obstacle::Migration)
+            .or_else(|| self.rival_of(action, failed_probes).map(Obstacle::Rival))
     }
 
     /// Whether an action waits for a node. That has no time limit, and a plan that carried the action would withhold all
     /// related work meanwhile.
     pub(super) fn waits_for_node(&self, action: &GraphAction) -> bool {
+        let failed_probes = if Feature::DoubtsFailedProbes.is_in(self.versions.level()) {
+            FailedProbes::ProveNothing
+        } else {
+            FailedProbes::LowerRoles
+        };
         self.connects_in_vain(action)
             || self.abandons_services(action)
-            || self.obstacle_to(action).is_some()
+            || self.obstacle_if(failed_probes, action).is_some()
     }
 }

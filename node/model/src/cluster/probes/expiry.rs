@@ -4,8 +4,13 @@
 //! engine ignores the failure. It would then trust the results before it, although the failed operation may have
 //! started or stopped the service, and has ended its monitors. So the resource is probed.
 //!
+//! The engine probes again by itself after a failed probe has expired. But that failure has no count, so only the leader
+//! foresees the time.
+//!
 //! A failure does not expire while its stop only waits for other actions. Otherwise the instances of a clone could take
 //! turns at being probed and failing, and none of them would ever be stopped.
+
+use std::collections::BTreeMap;
 
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
@@ -16,6 +21,7 @@ use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::action::{self, is_probe};
 use crate::cluster::plans::carried::Carried;
+use crate::cluster::plans::policy::guarded;
 use crate::cluster::plans::transition::{Progress, Transition};
 use crate::cluster::{Cluster, base_name, status};
 
@@ -27,6 +33,30 @@ struct Place<'a> {
 }
 
 impl Cluster {
+    /// The first time after `now` at which a failed probe has expired, if its history ends with it.
+    pub(crate) fn next_expiry(&self, now: Timestamp) -> Option<i64> {
+        let cib = &self.cib;
+        let mut failures: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
+        for (node, state) in status::states(cib) {
+            for (resource, history) in status::histories(cib, state) {
+                if status::final_failure(cib, history).is_some_and(|it| it.is_of("monitor", 0)) {
+                    let times = failures.entry(base_name(resource)).or_default();
+                    times.extend(status::failed_at(cib, node, resource));
+                }
+            }
+        }
+        if failures.is_empty() {
+            return None;
+        }
+        let state = guarded(|| lockstep_engine::Cluster::read(cib, now).ok())??.state;
+        let expiries = state.resources.enumerate().flat_map(|(id, resource)| {
+            let timeout_s = state.resource_states[id].failure_timeout_ms / 1_000;
+            let times = failures.get(base_name(&resource.id)).filter(|_| timeout_s > 0);
+            times.into_iter().flatten().map(move |at| at.saturating_add(timeout_s + 1))
+        });
+        expiries.filter(|at| *at > now.seconds).min()
+    }
+
     /// Before a plan: renews the failures whose stops have not begun, and which the engine would now leave alone.
     pub(in crate::cluster) fn renew_unhandled(&mut self, now: Timestamp, carried: &[Carried]) {
         let Some(plan) = &self.transition else { return };

@@ -1,11 +1,12 @@
 //! Holds back a start or a promotion while the instances that may have its role already reach their limit.
 //!
-//! The engine plans such an action in three cases:
+//! The engine plans such an action in four cases:
 //!
 //! - It does not see an instance. After a refresh, or in a new tenure, only a mark is left of one. The engine lets starts
 //!   wait for probes on members, but not promotions, and nothing waits for a node without a connection. It also takes
 //!   the services of such a guest for stopped, even if it may not stop the guest's machine.
 //! - It takes a primary for a replica, because a failed stop has replaced the entries that tell the role.
+//! - It takes a primary for a replica, because a failed probe has replaced that mark.
 //! - The members of a cloned group run on different nodes, and one of them cannot be stopped.
 
 use std::collections::BTreeSet;
@@ -15,7 +16,7 @@ use lockstep_engine::config::Role;
 use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::ElementId;
 
-use super::unasked::is_unknown;
+use super::unasked::{is_unknown, says_absent};
 use crate::cluster::plans::action::{is_on, is_probe, meta, resource};
 use crate::cluster::{Cluster, base_name, status};
 
@@ -25,16 +26,29 @@ const MAY_BE_PROMOTED: &str = "lockstep-may-be-promoted";
 /// The attribute of a history whose latest failed stop has `on-fail=ignore`.
 const IS_IGNORED: &str = "lockstep-stop-is-ignored";
 
+/// What a failed probe on a member says about the role of its instance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::cluster) enum FailedProbes {
+    /// The instance is not promoted. Up to level 6, the replicated state assumes that.
+    LowerRoles,
+    /// Nothing.
+    ProveNothing,
+}
+
 impl Cluster {
     /// A node with an instance beside which a start or a promotion could be one too many. A stop, a probe or a fencing
     /// ends that.
-    pub(in crate::cluster) fn rival_of(&self, action: &GraphAction) -> Option<&str> {
+    pub(in crate::cluster) fn rival_of(
+        &self,
+        action: &GraphAction,
+        failed_probes: FailedProbes,
+    ) -> Option<&str> {
         let is_start = action.to_task() == Task::Start;
         // A node has one instance of a name at most.
         let limit = limit_of(action).filter(|limit| !is_start || *limit < self.lives.len())?;
         // The search reads all histories of a node. On members, the engine orders single resources strictly.
         let is_single = is_start && meta(action, "clone").is_none();
-        let rivals_on = |node| self.rivals_on(node, action).map(move |_| node);
+        let rivals_on = |node| self.rivals_on(node, action, failed_probes).map(move |_| node);
         let nodes = self.lives.keys().map(String::as_str);
         let nodes = nodes.filter(|node| !is_single || self.is_remote(node));
         let rivals = Vec::from_iter(nodes.flat_map(rivals_on));
@@ -58,6 +72,13 @@ impl Cluster {
         status::is_trace(&self.cib, history)
             || is_misread && !self.can_answer(node)
             || self.is_stuck_primary(history)
+    }
+
+    /// Whether only probes and monitors tell the role of an instance, and the latest one has failed to find it out.
+    fn has_failed_to_look(&self, history: ElementId) -> bool {
+        let failure = status::final_failure(&self.cib, history);
+        failure.is_some_and(|it| it.task() == "monitor" && !says_absent(it))
+            && status::role_in(&self.cib, history, self.versions.level()) == Role::Stopped
     }
 
     fn is_stuck_primary(&self, history: ElementId) -> bool {
@@ -110,7 +131,12 @@ impl Cluster {
     }
 
     /// The histories of the instances on a node that may already have the role that an action gives.
-    fn rivals_on(&self, node: &str, action: &GraphAction) -> impl Iterator<Item = ElementId> {
+    fn rivals_on(
+        &self,
+        node: &str,
+        action: &GraphAction,
+        failed_probes: FailedProbes,
+    ) -> impl Iterator<Item = ElementId> {
         let (cib, is_start) = (&self.cib, action.to_task() == Task::Start);
         // Without fencing, a node that is silent counts as empty.
         let counts = self.may_run_services(node)
@@ -119,7 +145,10 @@ impl Cluster {
         let state = status::find_state(cib, node).filter(|_| counts).into_iter();
         let histories = state.flat_map(|state| status::histories(cib, state));
         histories.filter(|(name, _)| competes(name, action)).map(|(_, it)| it).filter(move |it| {
-            let is_unseen = self.is_unseen(node, *it);
+            let is_unseen = self.is_unseen(node, *it)
+                || failed_probes == FailedProbes::ProveNothing
+                    && !is_start
+                    && self.has_failed_to_look(*it);
             let has_unknown_role = || {
                 status::role_in(cib, *it, self.versions.level()) == Role::Stopped
                     && self.may_be_active(*it)

@@ -56,9 +56,13 @@ pub(in crate::cluster) fn may_run(cib: &Document, history: ElementId, level: u16
 pub(in crate::cluster) fn is_doubtful(cib: &Document, history: ElementId) -> bool {
     status::final_failure(cib, history).is_some_and(|entry| {
         // A recurring monitor asks with the configured parameters. An unmanaged service keeps its earlier ones.
-        entry.interval_ms() != Some(0)
-            || entry.code().is_some_and(|code| !ABSENT.contains(&ResultCode(code)))
+        entry.interval_ms() != Some(0) || !says_absent(entry)
     })
+}
+
+/// Whether the engine takes a service for stopped after this failure.
+pub(super) fn says_absent(failure: status::Entry<'_>) -> bool {
+    failure.code().is_none_or(|code| ABSENT.contains(&ResultCode(code)))
 }
 
 /// Whether a resource may run, in any role, although no result says so.

@@ -155,6 +155,47 @@ fn fail_probes_in_maintenance(mut sample: Sample) {
 }
 
 #[test]
+fn nothing_is_promoted_beside_a_blocked_instance_whose_probe_has_failed() {
+    let blocks = r#"<op_defaults><meta_attributes id="d"><nvpair id="b" name="on-fail" value="block"/>
+        </meta_attributes></op_defaults></configuration>"#;
+    for code in [1, 4, 9] {
+        let mut sim = Sim::machines(3);
+        sim.configure_as(&cib(INSTANCE, false, 3, "n3", "").replace("</configuration>", blocks));
+        sim.run(5_000);
+        sim.forget_operations();
+        sim.codes.insert("probe db on n3", code);
+        QUESTIONS[0](&mut sim);
+        sim.run(10_000);
+        assert_eq!(promotions(&sim), [0; 0], "code {code}");
+
+        sim.codes.clear();
+        sim.commit(Command::Cleanup { what: Cleanup::default() });
+        sim.run(10_000);
+        assert_eq!(sim.promoted, [("n3".to_owned(), "db".to_owned())].into(), "code {code}");
+    }
+}
+
+#[test]
+fn a_failed_probe_is_repeated_when_it_expires() {
+    let expires = r#"<rsc_defaults><meta_attributes id="d"><nvpair id="e" name="failure-timeout" value="15s"/>
+        </meta_attributes></rsc_defaults></configuration>"#;
+    let mut sim = Sim::machines(3);
+    for maintenance in [false, true] {
+        sim.configure_as(&with_web(maintenance, "n3", "").replace("</configuration>", expires));
+        sim.run(5_000);
+    }
+    let before = (sim.services.clone(), sim.promoted.clone());
+    sim.codes.extend([("probe db on n3", 1), ("probe web on n3", 1)]);
+    QUESTIONS[1](&mut sim);
+    sim.run(5_000);
+    sim.codes.clear();
+    sim.forget_operations();
+    sim.run(20_000);
+    assert_eq!(sim.operations(2), ["probe web", "probe db"]);
+    assert_eq!((sim.services, sim.promoted), before);
+}
+
+#[test]
 fn nothing_is_promoted_while_the_probe_of_the_primary_waits_for_an_unfencing() {
     let disk = r#"type="fence_scsi"><meta_attributes id="f"><nvpair id="fp" name="provides" value="unfencing"/>
         </meta_attributes></primitive>"#;

@@ -24,6 +24,21 @@ const SYNAPSES_PER_MS: u64 = 10;
 /// Time for which a plan waits until a node has joined, in milliseconds.
 pub(super) const JOINS_WITHIN_MS: u64 = 1_000;
 
+/// The latest plan has to be this old before the leader looks for failures that will expire, or names a node that keeps it
+/// from planning, in milliseconds.
+const SETTLED_MS: u64 = 2_000;
+
+/// Why the leader makes no plan, although the executor of a node is connected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Unready {
+    /// The executor has followed a leader of a later term.
+    LaterTerm,
+    /// It has carried out plans that the log lacks, and has yet to name or stop its services.
+    LostPlans,
+    /// The log lacks its orders under way, or some of its reports.
+    Reports,
+}
+
 /// The kinds of proposed plans.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Proposed {
@@ -47,6 +62,15 @@ impl Leading {
         self.last_in_circle == Some(plan.number)
     }
 
+    /// Looks for the next failure that expires, once for each plan that has stayed for a while.
+    fn foresee_expiry(&mut self, cluster: &Cluster, now: Moment) {
+        if let Some(plan) = cluster.transition().filter(|plan| plan.number != self.expiry.0)
+            && now.monotonic_ms.saturating_sub(self.planned_at_ms) >= SETTLED_MS
+        {
+            self.expiry = (plan.number, cluster.next_expiry(plan.now));
+        }
+    }
+
     /// Whether an order that the plan has taken along is not under way after all.
     fn misses_order_of(&self, plan: &Transition) -> bool {
         let is_known = |key| self.open_orders.contains_key(&key) || self.resets.contains_key(&key);
@@ -59,6 +83,9 @@ impl Controller {
     pub(super) fn plan_if_due(&mut self, now: Moment, out: &mut Vec<Effect>) {
         if self.awaits_return(now) {
             return;
+        }
+        if let Some(leading) = &mut self.leading {
+            leading.foresee_expiry(&self.cluster, now);
         }
         let leading = self.leading.as_ref().filter(|leading| self.is_plan_due(leading, now));
         let command = leading.and_then(|leading| self.next_plan(leading, now));
@@ -133,14 +160,15 @@ impl Controller {
         Feature::Overtakes.is_in(self.cluster.versions().level()) && self.cluster.can_carry(order)
     }
 
-    /// Whether it is time for a new plan without an event: at the time given by the engine, or
-    /// after the recheck interval. The interval covers what the engine does not foresee, for
-    /// example an expired failure without a failed operation. A plan also sets the cluster's time right.
+    /// Whether it is time for a new plan without an event: at the time given by the engine, when a failure expires, or
+    /// after the recheck interval. The interval covers what neither foresees, for example an expired count without a
+    /// failed operation. A plan also sets the cluster's time right.
     fn is_recheck_due(&self, now: Moment) -> bool {
         let transition = self.cluster.transition();
         let foreseen = transition.and_then(|t| {
             let by = t.graph.attributes.recheck_by;
-            by.filter(|by| *by > t.now.seconds)
+            let expiry = self.leading.as_ref().map(|it| it.expiry).filter(|it| it.0 == t.number);
+            by.into_iter().chain(expiry.and_then(|it| it.1)).filter(|by| *by > t.now.seconds).min()
         });
         let is_ahead = self.cluster.corrects_time() && self.cluster.time_ahead(now.at).is_some();
         if is_ahead || foreseen.is_some_and(|by| now.at >= by) {
