@@ -20,11 +20,13 @@ use lockstep_engine::action::Task;
 use lockstep_engine::config::Role;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::time::Timestamp;
+use lockstep_engine::value::boolean;
 
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::action::{is_on, is_probe, meta, resource};
 use crate::cluster::plans::carried::Carried;
 use crate::cluster::plans::kind::{Effect, Kind};
+use crate::cluster::plans::policy::guarded;
 use crate::cluster::{Cluster, attributes, status};
 use crate::orders::{OrderKey, Outcome, ResultCode, Status};
 
@@ -275,13 +277,16 @@ impl Cluster {
         });
         let mut missing = Vec::new();
         for (name, probes) in self.possible_probes(now) {
+            let has_to_insist = self.inquiries.get(&name).is_some_and(|inquiry| {
+                inquiry.can_only_be_overlooked(&probes) && self.may_insist(inquiry, now)
+            });
             let Some(inquiry) = self.inquiries.get_mut(&name) else { continue };
             let under_way = carried.iter().map(Carried::action);
             let under_way = Vec::from_iter(under_way.filter(|it| resource(it) == Some(&name)));
             if inquiry.is_worth_another_round(&probes) && under_way.is_empty() {
                 (inquiry.round, inquiry.after) = (inquiry.round + 1, self.planned - 1);
                 inquiry.answers.clear();
-            } else if inquiry.has_to_insist(&probes) && under_way.is_empty() {
+            } else if has_to_insist && under_way.is_empty() {
                 (inquiry.insists, inquiry.after) = (true, self.planned - 1);
                 inquiry.answers.retain(|_, answer| *answer == Answer::Absent);
             }
@@ -299,6 +304,21 @@ impl Cluster {
             }
         }
         missing
+    }
+
+    /// Whether failed probes may count on nodes that had no part in the doubt. That guards against a migration by hand, and
+    /// costs the recovery from an ordinary crash. A node in maintenance would never stop the resource.
+    fn may_insist(&self, inquiry: &Inquiry, now: Timestamp) -> bool {
+        if !Feature::SparesBystanders.is_in(self.versions.level()) {
+            return true;
+        }
+        let is_managed = || {
+            let state = lockstep_engine::Cluster::read(&self.cib, now).ok()?.state;
+            let mut unclear = state.nodes.enumerate().filter(|(_, it)| inquiry.overlooks(&it.name));
+            Some(unclear.all(|(id, _)| !state.node_states[id].maintenance))
+        };
+        status::option(&self.cib, "strict-inquiries").and_then(boolean) == Some(true)
+            && guarded(is_managed).flatten() == Some(true)
     }
 
     /// For each inquiry, the probe on each node that can be asked. The engine knows their parameters, and where the
@@ -363,7 +383,7 @@ impl Inquiry {
     }
 
     /// Whether the resource has gone, and can only be on a node whose probe has failed.
-    fn has_to_insist(&self, probes: &Probes) -> bool {
+    fn can_only_be_overlooked(&self, probes: &Probes) -> bool {
         let others = self.answers.iter().filter(|(_, answer)| **answer != Answer::Absent);
         let mut others = others.map(|(node, _)| node).peekable();
         self.doubt != Doubt::Stopped

@@ -32,6 +32,8 @@ struct Hosts {
     /// Each guest with each of its hosts.
     guests: BTreeSet<(String, String)>,
     migration: Migration,
+    /// The option `strict-inquiries` of the next configuration.
+    is_strict: bool,
     /// The hosts on which a probe fails, each as often as it is listed.
     deaf: Vec<&'static str>,
     /// The calls that change a guest, like `start db n1`.
@@ -47,6 +49,7 @@ impl Hosts {
             sequences: BTreeMap::new(),
             guests: ["db", "app"].map(|guest| (guest.to_owned(), "n1".to_owned())).into(),
             migration: Migration::Works,
+            is_strict: false,
             deaf: Vec::new(),
             calls: Vec::new(),
             monitors: BTreeMap::new(),
@@ -78,8 +81,10 @@ impl Hosts {
         let location =
             format!(r#"<rsc_location id="l" rsc="db" node="{preferred}" score="INFINITY"/>"#);
         let location = if preferred.is_empty() { "" } else { &location };
+        let is_strict = self.is_strict;
         let cib = format!(
             r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config><cluster_property_set id="o">
+            <nvpair id="i" name="strict-inquiries" value="{is_strict}"/>
             <nvpair id="f" name="fencing-enabled" value="false"/></cluster_property_set></crm_config><nodes>{nodes}</nodes>
             <resources>{guests}</resources><constraints><rsc_order id="c" first="db" then="app" {order}/>{location}</constraints>
             <rsc_defaults><meta_attributes id="d"><nvpair id="m" name="allow-migrate" value="true"/>
@@ -394,6 +399,9 @@ fn a_guest_that_was_migrated_by_hand_is_found_after_a_stop_or_a_refresh_on_its_o
 fn a_failed_probe_on_another_host_only_counts_if_the_guest_has_gone_and_is_found_nowhere() {
     let on_n3 = |event: fn(&mut Hosts)| {
         let mut hosts = Hosts::new();
+        hosts.is_strict = true;
+        hosts.configure("");
+        hosts.settle();
         hosts.deaf = vec!["n3"; 9];
         event(&mut hosts);
         let calls = hosts.settle();
@@ -415,6 +423,24 @@ fn a_failed_probe_on_another_host_only_counts_if_the_guest_has_gone_and_is_found
         hosts.miss_db();
     };
     assert_eq!(on_n3(hidden), (1, true));
+}
+
+#[test]
+fn a_host_that_never_had_a_guest_does_not_keep_it_down_unless_asked_to() {
+    for (is_strict, maintenance) in [(false, false), (false, true), (true, true)] {
+        let mut hosts = Hosts::new();
+        hosts.is_strict = is_strict;
+        hosts.configure("");
+        let (node, name) = ("n3".to_owned(), "maintenance".to_owned());
+        let (value, lifetime) = (Some(maintenance.to_string()), Lifetime::Permanent);
+        hosts.apply(Command::SetAttribute { node, name, value, lifetime });
+        hosts.settle();
+        hosts.deaf = vec!["n3"; 9];
+        hosts.take_away(&[]);
+        hosts.miss_db();
+        let calls = hosts.settle();
+        assert!(hosts.places("db") == ["n1"] && !calls.contains(&"stop db n3".into()), "{calls:?}");
+    }
 }
 
 #[test]
