@@ -243,6 +243,19 @@ impl Group {
         std::mem::take(&mut self.prepared)
     }
 
+    /// Makes a leader step down, so that the next one has a higher term than `term`. This is for an application whose
+    /// clients remember a term that all members have lost. The next [`step`](Self::step) has the effects.
+    pub fn skip_term(&mut self, term: u64) {
+        let raft = &mut self.node.raft;
+        // The other members have to accept the leap.
+        let is_possible =
+            (1..validate::MAX_TERM_LEAP / 2).contains(&term.saturating_sub(raft.term));
+        if raft.state == StateRole::Leader && is_possible {
+            raft.become_follower(term, raft::INVALID_ID);
+            self.watch_timer();
+        }
+    }
+
     fn take(&mut self, input: Input) {
         match input {
             Input::Tick => self.tick(),

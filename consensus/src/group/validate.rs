@@ -18,7 +18,7 @@ pub(super) struct View {
 
 /// No election raises the term by more than one, and no take-over by more than a few hundred, so no
 /// honest leap comes near this; and a liar cannot use up the numbers.
-const MAX_TERM_LEAP: u64 = 1 << 32;
+pub(super) const MAX_TERM_LEAP: u64 = 1 << 32;
 const MAX_MEMBERS: usize = 1_000;
 const MAX_ADDRESS_BYTES: usize = 300;
 

@@ -360,6 +360,7 @@ impl Driver {
                 self.inputs.push(Input::Witness(is_witness));
                 return;
             }
+            Request::SkipTerm(term) => return self.group.skip_term(term),
             Request::Shutdown { reply } => {
                 self.ended = Some(End::Asked(reply));
                 return;

@@ -222,6 +222,7 @@ pub(super) enum Request {
     },
     Eligible(bool),
     Witness(bool),
+    SkipTerm(u64),
     Shutdown {
         reply: oneshot::Sender<()>,
     },
@@ -325,6 +326,13 @@ impl Handle {
     pub async fn set_witness(&self, is_witness: bool) {
         // One that has stopped does not lead anyway.
         let _ = self.requests.send(Request::Witness(is_witness)).await;
+    }
+
+    /// Makes a leader step down, so that the next one has a higher term than `term`. See
+    /// [`Group::skip_term`](crate::group::Group::skip_term).
+    pub async fn skip_term(&self, term: u64) {
+        // A member that has stopped does not lead anyway.
+        let _ = self.requests.send(Request::SkipTerm(term)).await;
     }
 
     /// The member's status after its latest step.

@@ -92,6 +92,8 @@ pub use hold_ups::HoldUp;
 #[doc(hidden)]
 pub use leading::arrivals::Exclusion;
 #[doc(hidden)]
+pub use leading::planning::Unready;
+#[doc(hidden)]
 pub use own_tenure::Halt;
 use quorum_lost::QuorumLost;
 pub use quorum_lost::{Changed, Patience, WithoutQuorum};
@@ -292,6 +294,9 @@ pub enum Effect {
     /// End this machine's executor, so that one of this version is started. Services keep running.
     #[doc(hidden)]
     ReplaceExecutor,
+    /// Have a leader elected with a higher term than this one, which the executor of that node remembers.
+    #[doc(hidden)]
+    SkipTerm { term: u64, node: String },
 }
 
 /// Why a controller has to stop.

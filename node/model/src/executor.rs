@@ -43,6 +43,10 @@ const TRANSITIONS_KEPT: u64 = 8;
 /// be configured any more.
 const LOOK_AFTER_MS: u64 = 5_000;
 
+/// Time without a leader after which the term of the last one may be lost, in milliseconds. A leader that is still at
+/// work has connected again by then.
+const ORPHANED_AFTER_MS: u64 = 10_000;
+
 /// One run of an agent, numbered by the core.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RunId(pub u64);
@@ -205,6 +209,8 @@ pub struct Executor {
     clearing: Option<Clearing>,
     term: u64,
     leader: Option<ConnectionId>,
+    /// The time of the latest input while there was a leader, or else of the first input.
+    led_at_ms: Option<u64>,
     /// The open connections to controllers.
     connections: BTreeSet<ConnectionId>,
     newest_transition: u64,
@@ -270,6 +276,9 @@ impl Executor {
     /// Takes one input. `now_ms` is a clock that never goes back.
     pub fn step(&mut self, now_ms: u64, input: Input) -> Effects {
         let mut effects = Effects::default();
+        if self.leader.is_some() || self.led_at_ms.is_none() {
+            self.led_at_ms = Some(now_ms);
+        }
         match input {
             Input::Message { from, message } => self.hear(now_ms, from, message, &mut effects),
             Input::Closed(connection) => {
@@ -383,6 +392,12 @@ impl Executor {
             self.plan_looks(now_ms);
             self.send_services(from, out);
             reports = self.unacknowledged();
+        } else if self
+            .led_at_ms
+            .is_some_and(|at_ms| now_ms.saturating_sub(at_ms) >= ORPHANED_AFTER_MS)
+        {
+            let refusal = OrderRefusal::LowerTerm { followed: self.term };
+            out.messages.push((from, FromExecutor::Refused { key: OrderKey::NONE, refusal }));
         }
         let under_way = self.ledger.iter().filter(|(_, e)| matches!(e, KnownOrder::UnderWay));
         let under_way = under_way.map(|(key, _)| *key).collect();

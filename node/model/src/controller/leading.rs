@@ -6,7 +6,7 @@
 pub(super) mod arrivals;
 mod lost_entries;
 mod migrations;
-mod planning;
+pub(super) mod planning;
 
 use std::collections::BTreeMap;
 
@@ -70,6 +70,8 @@ struct Following {
     progress: Progress,
     /// Whether its journal was ahead of the log, which now has its account.
     is_caught_up_with: bool,
+    /// Whether it has followed a leader of a later term.
+    has_later_term: bool,
     expectation: Expectation,
     is_dismissed: bool,
     /// Whether its arrival or loss has been proposed but not applied.
@@ -403,9 +405,14 @@ impl Controller {
             }
             FromExecutor::Expecting(services) => following.expectation.confirm(services),
             _ if leading.arrivals.intercepts(&node, &message) => {}
-            // It follows a later leader, which Raft will report. Or the answer is for an earlier term of this
-            // controller, and lacks the orders that were sent in that term afterwards.
-            FromExecutor::Standing { term, .. } if term != self.term => {}
+            // It follows a later leader, which Raft will report. Or the log has lost that term.
+            FromExecutor::Standing { term, .. } if term > self.term => {
+                following.has_later_term = true;
+                following.request_reports_again(now.monotonic_ms);
+            }
+            // The answer is for an earlier term of this controller, and lacks the orders that were sent in that term
+            // afterwards.
+            FromExecutor::Standing { term, .. } if term < self.term => {}
             // An acknowledgement would hide the gap in its journal.
             FromExecutor::Standing { .. }
                 if following.has_forgotten && !knows(&self.cluster, &peer.executor) =>
@@ -437,6 +444,12 @@ impl Controller {
             }
             FromExecutor::Report(report) => self.pass_on(now, &node, report, out),
             FromExecutor::Refused { key, refusal } => match refusal {
+                // Without this word of the executor, two groups with different logs could take it from each other.
+                OrderRefusal::LowerTerm { followed }
+                    if key == OrderKey::NONE && followed > self.term =>
+                {
+                    out.push(Effect::SkipTerm { term: followed, node });
+                }
                 OrderRefusal::LowerTerm { .. } | OrderRefusal::NotAlone => {}
                 OrderRefusal::NotFollowed => {
                     following.standing = false;

@@ -98,6 +98,8 @@ pub struct Sim {
     /// Sent orders, each with the controller that sent it.
     pub dispatched: Vec<(usize, OrderKey)>,
     pub eligible: BTreeMap<usize, bool>,
+    /// The terms that leaders wanted to skip.
+    pub skipped_terms: BTreeSet<u64>,
     /// Nodes claimed by two machines.
     pub seen_twice: Vec<String>,
     /// The reasons for which nodes without quorum wanted to fence themselves or others.

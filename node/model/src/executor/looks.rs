@@ -134,8 +134,7 @@ impl Executor {
     /// Notes that nothing runs any more of what was held: an executor that is started next must know.
     pub(super) fn report_gone(&mut self, resource: &str, out: &mut Effects) {
         let what = (resource.to_owned(), REMAINS.to_owned(), 0);
-        let key = OrderKey { transition: 0, action: 0 };
-        self.report(key, true, what, gone(), out);
+        self.report(OrderKey::NONE, true, what, gone(), out);
     }
 }
 

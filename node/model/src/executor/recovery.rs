@@ -26,6 +26,7 @@ impl Executor {
             clearing: None,
             term: 0,
             leader: None,
+            led_at_ms: None,
             connections: BTreeSet::new(),
             newest_transition: 0,
             ledger: BTreeMap::new(),

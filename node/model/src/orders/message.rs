@@ -88,7 +88,8 @@ impl FromExecutor {
 /// Why an order is not carried out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum OrderRefusal {
-    /// The sender was deposed.
+    /// The sender was deposed. As the answer to [`ToExecutor::Lead`], with the key 0:0, it says that the executor has long
+    /// been without the leader of that term.
     LowerTerm {
         /// The term that the executor follows.
         followed: u64,

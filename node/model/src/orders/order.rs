@@ -21,6 +21,9 @@ pub struct OrderKey {
 const FIRST_UNPLANNED: u32 = 1 << 31;
 
 impl OrderKey {
+    /// The key in a message that answers no order.
+    pub(crate) const NONE: Self = Self { transition: 0, action: 0 };
+
     /// The key of an order that belongs to no plan. Its id distinguishes it from others of this time.
     pub(crate) fn unplanned(transition: u64, id: [u8; 4]) -> Self {
         Self { transition, action: FIRST_UNPLANNED | u32::from_le_bytes(id) }

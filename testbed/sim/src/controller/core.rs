@@ -130,6 +130,12 @@ impl World {
             Effect::AskPower(query) => self.ask_for_power(machine, query),
             Effect::TellHealth(report) => self.tell_health(machine, &report),
             Effect::HandOver { to, why } => self.hand_over(machine, &to, why),
+            Effect::SkipTerm { term, node } => {
+                note!(self, "controller {} skips term {term} of {node}", machine + 1);
+                if let Some(controller) = self.controller(machine) {
+                    controller.group.skip_term(term);
+                }
+            }
             Effect::ReplaceExecutor => self.restart_executor(machine),
             Effect::Close(connection) => self.after(1, Event::HangUp(connection.0)),
             Effect::Tell { connection, message: ToExecutor::Alone { order } }

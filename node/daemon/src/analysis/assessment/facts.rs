@@ -8,7 +8,7 @@ use lockstep_base::moment::Moment;
 use lockstep_consensus::log::Damage;
 use lockstep_engine::explain::quoted;
 use lockstep_model::checks::LITTLE_SPACE;
-use lockstep_model::controller::{Controller, Exclusion, HoldUp, Repeated, Wait};
+use lockstep_model::controller::{Controller, Exclusion, HoldUp, Repeated, Unready, Wait};
 use serde::{Deserialize, Serialize};
 
 use crate::api::types::ControllerLinks;
@@ -51,6 +51,9 @@ pub struct OwnFacts {
     /// The resources that wait, each with a node whose instance leaves no room for another one.
     #[doc(hidden)]
     pub rivals: BTreeMap<String, String>,
+    /// The connected nodes that keep it from planning as the leader.
+    #[doc(hidden)]
+    pub unready: BTreeMap<String, Unready>,
     /// The state of its links to the other controllers.
     pub links: Vec<ControllerLinks>,
     pub link_numbers: LinkNumbers,
@@ -84,6 +87,7 @@ impl OwnFacts {
             migrations: migrations.collect(),
             behind_migrations: behind_migrations.collect(),
             awaited: controller.awaited_nodes(now),
+            unready: controller.unready_nodes(now),
             unconnected: controller.unconnected_nodes(now),
             hold_ups: controller.hold_ups(now),
             spared: spared.collect(),

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
 use lockstep_engine::explain::quoted;
-use lockstep_model::controller::HoldUp;
+use lockstep_model::controller::{HoldUp, Unready};
 
 use super::{Knowledge, OwnFacts, Voters};
 use crate::analysis::problems::{Problem, repeated};
@@ -25,8 +25,10 @@ pub(super) fn problems(known: &Knowledge, starting: &[String]) -> Vec<Problem> {
     let mut hold_ups: Vec<_> = known.facts.iter().flat_map(|facts| &facts.hold_ups).collect();
     hold_ups.sort_by_key(|hold_up| !hold_up.delays_recovery);
     let hold_ups = hold_ups.into_iter().take(SHOWN).map(held_up);
+    let unready = known.facts.iter().flat_map(|facts| &facts.unready);
     spared
         .map(|(node, left_s)| postponed_fencing(node, *left_s, &known.voters))
+        .chain(unready.map(|(node, why)| unready_node(node, *why, starting)))
         .chain(migrations)
         .chain(hold_ups)
         .collect()
@@ -99,6 +101,32 @@ fn postponed_fencing(node: &str, left_s: Option<u64>, voters: &Voters) -> Proble
         .at(node)
         .advised(format!("start Lockstep on {missing}; or, to accept that all services stop until {node} is back:"))
         .helped_by(format!("lockstep node fence {}", quoted(node)))
+}
+
+fn unready_node(node: &str, why: Unready, starting: &[String]) -> Problem {
+    let (cause, advice) = match why {
+        Unready::LaterTerm => (
+            "it has followed a later leader, so the controllers may be from a backup",
+            format!(
+                "if controllers with another log still run, stop them. The cluster continues 10 s later, unless the executor of {node} has to be upgraded first"
+            ),
+        ),
+        Unready::LostPlans => (
+            "it has carried out plans that the log lacks, and has yet to report or stop their services",
+            format!(
+                "if that does not end, read the log of the executor on {node}, or switch that machine off"
+            ),
+        ),
+        Unready::Reports => (
+            "its latest reports have not reached the log",
+            format!("if that does not end, restart the executor on {node}"),
+        ),
+    };
+    let problem = Problem::new(Severity::Error, format!("The cluster waits for {node}"))
+        .because(&format!("{cause}. Nothing is started meanwhile"))
+        .at(node)
+        .advised(advice);
+    Problem { affects: starting.to_vec(), ..problem }
 }
 
 fn unfinished_migration(resource: &str, node: &str) -> Problem {

@@ -439,6 +439,9 @@ impl Core {
             Effect::HandOver { to, why } => {
                 hand_over::to_node(&to, why, &self.group, &self.runtime)
             }
+            Effect::SkipTerm { term, node } => {
+                hand_over::beyond_term(term, &node, &self.group, &self.runtime)
+            }
             Effect::ReplaceExecutor => {
                 tracing::warn!(
                     "the executor is of an older version, and cannot join: replacing it"

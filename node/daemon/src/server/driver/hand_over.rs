@@ -47,6 +47,13 @@ pub(super) fn to_node(node: &str, why: &str, group: &Handle, runtime: &tokio::ru
     }
 }
 
+/// Starts an election in a higher term than the one that the executor of a node remembers.
+pub(super) fn beyond_term(term: u64, node: &str, group: &Handle, runtime: &tokio::runtime::Handle) {
+    tracing::warn!(node, term, "an executor remembers a term that the log has lost: skipping it");
+    let group = group.clone();
+    runtime.spawn(async move { group.skip_term(term).await });
+}
+
 /// The node that an order fences. Unfencing switches a node on, and has no target in this sense.
 fn target(order: &Order) -> Option<&str> {
     let operation = match &order.work {

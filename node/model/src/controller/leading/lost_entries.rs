@@ -1,7 +1,8 @@
 //! Catches up with executors whose journals are ahead of the log.
 //!
 //! Such an executor may run any service. So nothing is planned or started until the log has its account, or until it
-//! has stopped its services because the log calls it fenced.
+//! has stopped its services because the log calls it fenced. If it remembers a later term than the log has, the group
+//! has to skip that term first.
 
 use lockstep_base::moment::Moment;
 
@@ -51,9 +52,9 @@ impl Controller {
         let is_new = now.monotonic_ms < leading.since_ms.saturating_add(JOINS_WITHIN_MS);
         let is_awaited = |peer: &&Peer| {
             let node = &peer.executor.node;
-            match leading.nodes.get(node).filter(|it| it.services.is_some()) {
+            match leading.nodes.get(node).filter(|it| it.services.is_some() || it.has_later_term) {
                 Some(following) => {
-                    following.is_ahead(&self.cluster, &peer.executor)
+                    (following.has_later_term || following.is_ahead(&self.cluster, &peer.executor))
                         && !self.cluster.is_removed(node)
                         && (following.is_dismissed || !leading.arrivals.is_kept_out(node))
                 }

@@ -1,14 +1,17 @@
 //! Decides when the next plan is made.
 
+use std::collections::BTreeMap;
+
 use lockstep_base::moment::Moment;
 use lockstep_engine::config::FEATURE_SET;
+use serde::{Deserialize, Serialize};
 
 use super::Leading;
 use crate::cluster::command::{Command, Running};
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Phase;
 use crate::cluster::plans::transition::Transition;
-use crate::cluster::{Cluster, status};
+use crate::cluster::{Cluster, NodeRecord, status};
 use crate::controller::open_orders::Span;
 use crate::controller::{Controller, Effect, Peer, propose};
 use crate::orders::OrderKey;
@@ -188,12 +191,40 @@ impl Controller {
             return false;
         }
         let mut online = self.cluster.nodes().iter().filter(|(_, record)| record.online);
-        online.all(|(node, record)| {
-            let peer = self.peers.get(node);
-            let following = leading.nodes.get(node);
-            peer.is_some_and(|peer| peer.executor.incarnation == record.incarnation)
-                && following.is_some_and(|f| f.standing && f.seen <= record.applied)
-        })
+        online.all(|(node, record)| self.knows_orders_of(leading, node, record))
+    }
+
+    fn knows_orders_of(&self, leading: &Leading, node: &str, record: &NodeRecord) -> bool {
+        self.peers.get(node).is_some_and(|peer| peer.executor.incarnation == record.incarnation)
+            && leading.nodes.get(node).is_some_and(|it| it.standing && it.seen <= record.applied)
+    }
+
+    /// The connected nodes that have been keeping this leader from planning for a while.
+    #[doc(hidden)]
+    pub fn unready_nodes(&self, now: Moment) -> BTreeMap<String, Unready> {
+        let is_settled = |it: &&Leading| {
+            it.in_charge && now.monotonic_ms.saturating_sub(it.since_ms) >= SETTLED_MS
+        };
+        let Some(leading) = self.leading.as_ref().filter(is_settled) else {
+            return BTreeMap::new();
+        };
+        let ahead = self.node_ahead(leading, now);
+        let has_waited = self.cluster.wanted().is_some()
+            && now.monotonic_ms.saturating_sub(leading.changed_at_ms) >= SETTLED_MS;
+        let why = |node: &str| {
+            let following = leading.nodes.get(node)?;
+            let record = self.cluster.nodes().get(node).filter(|it| it.online);
+            let lacks_reports = record.is_some_and(|it| !self.knows_orders_of(leading, node, it))
+                && !leading.arrivals.is_waiting(node);
+            if ahead == Some(node) && following.has_later_term {
+                Some(Unready::LaterTerm)
+            } else if ahead == Some(node) {
+                has_waited.then_some(Unready::LostPlans)
+            } else {
+                (has_waited && lacks_reports).then_some(Unready::Reports)
+            }
+        };
+        self.peers.keys().filter_map(|node| Some((node.clone(), why(node)?))).collect()
     }
 
     /// Whether a new cluster is still waiting for its nodes before the first plan.

@@ -106,6 +106,7 @@ impl Sim {
                     self.connect(from, &node);
                 }
             }
+            Effect::SkipTerm { term, .. } => drop(self.skipped_terms.insert(term)),
             Effect::TwoMachines { node } => self.seen_twice.push(node),
             Effect::WithoutQuorum(WithoutQuorum::FenceSelf(why)) => self.fence_reasons.push(why),
             Effect::PrepareTakeOver { .. } if self.has_machines() => self.prepare_take_over(from),

@@ -203,3 +203,27 @@ fn a_diverged_leader_stops_dispatching() {
     sim.elect(1);
     assert_eq!(sim.running_orders(), ["1:5"]);
 }
+
+/// The controllers are from a backup, or have taken over by force.
+#[test]
+fn a_term_that_only_an_executor_remembers_is_skipped_once_its_leader_is_gone() {
+    let mut sim = Sim::running(&[&[], &[]]);
+    let earlier = sim.term;
+    sim.term = 40;
+    sim.usurp(1);
+    sim.disconnect(|controller, node| controller == 1 && node != "n3");
+    sim.wipe("n1");
+    sim.wipe("n2");
+    sim.term = earlier;
+    sim.usurp(0);
+    ["n1", "n2"].into_iter().for_each(|node| sim.boot(node, 2));
+    sim.disconnect(|controller, node| controller == 1 && node != "n3");
+    let skips = |sim: &mut Sim| {
+        (0..150).for_each(|_| drop(sim.pass_time(100)));
+        std::mem::take(&mut sim.skipped_terms)
+    };
+    assert_eq!(skips(&mut sim), [].into(), "its leader may have another log");
+    assert_eq!(sim.leading().unready_nodes(sim.now()), [("n3".into(), Unready::LaterTerm)].into());
+    sim.disconnect(|controller, _| controller == 1);
+    assert_eq!(skips(&mut sim), [41].into());
+}
