@@ -72,6 +72,7 @@ use fencing::last_vote::Postponed;
 use fencing::late_effects::LateEffects;
 use fencing::resets::Countdowns;
 use fencing::retry::Retries;
+use fencing::succession::Succession;
 use health::{Health, Measured, Observations};
 use leading::Leading;
 use namesakes::Namesake;
@@ -389,10 +390,11 @@ pub struct Controller {
     /// The nodes whose controllers vote, if the shell has named them.
     voting_nodes: BTreeSet<String>,
     observations: Observations,
-    /// This and the next three are the waits before fencings. They outlast terms, or elections could prolong them for ever.
+    /// This and the next four are the waits before fencings. They outlast terms, or elections could prolong them for ever.
     late_effects: LateEffects,
     retries: Retries,
     postponed: Postponed,
+    succession: Succession,
     countdowns: Countdowns,
     inspections: u64,
 }
@@ -436,6 +438,7 @@ impl Controller {
             late_effects: LateEffects::default(),
             retries: Retries::default(),
             postponed: Postponed::default(),
+            succession: Succession::default(),
             countdowns: Countdowns::default(),
             inspections: 0,
         }

@@ -19,13 +19,13 @@ use super::limits::{Bounds, Jobs, Limits};
 use super::open_orders::OpenOrder;
 use super::round::Round;
 use super::{Controller, Effect, Peer, connections, propose, tell};
-use crate::cluster::Cluster;
 use crate::cluster::command::Command;
 use crate::cluster::fencing::records::POSTPONED;
-use crate::cluster::fencing::self_fencing::is_unfencing;
-use crate::cluster::plans::action::{is_own, migration_target, resource, waits_for_probes};
+use crate::cluster::fencing::self_fencing::{is_switching_off, is_unfencing};
+use crate::cluster::plans::action::{is_on, is_own, migration_target, resource, waits_for_probes};
 use crate::cluster::plans::obstacles::Obstacle;
 use crate::cluster::plans::transition::Transition;
+use crate::cluster::{Cluster, attributes};
 use crate::orders::{ConnectionId, Order, OrderKey, ToExecutor, Work};
 
 /// Time for which a fencing waits until its target has lost its vote, in milliseconds.
@@ -97,6 +97,9 @@ pub enum Wait {
     /// An earlier plan is still changing this resource, which was related in an earlier configuration.
     #[doc(hidden)]
     FormerRelative { resource: String },
+    /// The target of a fencing leads, and hands over to the controller of this node.
+    #[doc(hidden)]
+    Successor { node: String },
 }
 
 impl std::fmt::Display for Wait {
@@ -125,6 +128,7 @@ impl std::fmt::Display for Wait {
             Self::FormerRelative { resource } => {
                 write!(f, "an action of {resource}, to which it was related, has to end first")
             }
+            Self::Successor { node } => write!(f, "the controller of {node} takes the lead first"),
             Self::News { node } => {
                 write!(f, "{node} has yet to report what it did without a leader")
             }
@@ -144,6 +148,8 @@ struct Dispatch<'a> {
     late_effects: &'a LateEffects,
     retries: &'a Retries,
     postponed: &'a Postponed,
+    /// This controller's node, unless it has just failed to hand over.
+    hands_over: Option<&'a str>,
     awaited: Option<&'a str>,
     limits: Limits<'a>,
 }
@@ -213,39 +219,50 @@ impl Dispatch<'_> {
         if is_pausing && !transition.is_abandoned(synapse) {
             return Next::Wait(Wait::Repeated);
         }
-        if let Some(node) = action.node.as_ref().filter(|_| action.to_task() == Task::Fence) {
-            if let Some(wait) = self.wait_for_target(&node.name, leading, now) {
-                return Next::Wait(wait);
-            }
-            if self.peers.contains_key(&node.name)
-                && last_vote::is_spared(action, cluster, self.voting_nodes, self.answering)
-                && let left_s @ (None | Some(1..)) = self.postponed.left_s(action, now)
-            {
-                return Next::Wait(Wait::Quorum { node: node.name.clone(), left_s });
-            }
-            if !self.may_fence(action, leading, now) {
-                return Next::Wait(Wait::FenceDevice);
-            }
-            match self.late_effects.left_ms(action, cluster, now) {
-                // After a failed unfencing, the plans go on without its node.
-                Some(left_ms @ UNFENCING_WAITS_MS..) if is_unfencing(action) => {
-                    let left_s = left_ms.div_ceil(1_000);
-                    return Next::GiveUp(format!("{POSTPONED}, for {left_s} s more"));
-                }
-                Some(_) => return Next::Wait(Wait::LateEffect { node: node.name.clone() }),
-                None => {}
-            }
-            let lacks_device = self.retries.lacks_device(&node.name);
-            if let Some(wait_ms) = resets::wait_ms(action, cluster, lacks_device) {
-                return Next::AwaitReset { node: node.name.clone(), wait_ms };
-            }
+        self.before_fencing(action, leading, now).unwrap_or_else(|| self.assign(synapse, leading))
+    }
+
+    /// What has to happen instead, if an action is a fencing that cannot be ordered now.
+    fn before_fencing(&self, action: &GraphAction, leading: &Leading, now: Moment) -> Option<Next> {
+        let cluster = self.cluster;
+        let node = &action.node.as_ref().filter(|_| action.to_task() == Task::Fence)?.name;
+        if let Some(wait) = self.wait_for_target(node, leading, now) {
+            return Some(Next::Wait(wait));
         }
+        if self.peers.contains_key(node)
+            && last_vote::is_spared(action, cluster, self.voting_nodes, self.answering)
+            && let left_s @ (None | Some(1..)) = self.postponed.left_s(action, now)
+        {
+            return Some(Next::Wait(Wait::Quorum { node: node.clone(), left_s }));
+        }
+        if !self.may_fence(action, leading, now) {
+            return Some(Next::Wait(Wait::FenceDevice));
+        }
+        match self.late_effects.left_ms(action, cluster, now) {
+            // After a failed unfencing, the plans go on without its node.
+            Some(left_ms @ UNFENCING_WAITS_MS..) if is_unfencing(action) => {
+                let left_s = left_ms.div_ceil(1_000);
+                return Some(Next::GiveUp(format!("{POSTPONED}, for {left_s} s more")));
+            }
+            Some(_) => return Some(Next::Wait(Wait::LateEffect { node: node.clone() })),
+            None => {}
+        }
+        let wait_ms = resets::wait_ms(action, cluster, self.retries.lacks_device(node))?;
+        Some(Next::AwaitReset { node: node.clone(), wait_ms })
+    }
+
+    /// Chooses the executor for an action that may begin.
+    fn assign(&self, synapse: u32, leading: &Leading) -> Next {
+        let Self { cluster, limits: Limits { transition, .. }, .. } = *self;
+        let action = transition.action(synapse);
         let is_allowed = |node: &str| self.retries.allow(action, node);
         // A silent executor may have an unfencing already. If another one did it, services would start, and the first
         // could give them their storage back after their node was fenced.
         let is_bound = is_unfencing(action);
-        let available =
-            |node: &str| (is_bound || self.peers.contains_key(node)) && is_allowed(node);
+        let is_staying = |node: &str| !self.is_at(Task::Shutdown, node, leading);
+        let available = |node: &str| {
+            (is_bound || self.peers.contains_key(node) && is_staying(node)) && is_allowed(node)
+        };
         let assignment = match assignment::of(action, cluster, available) {
             // A node that is online may not have connected to a new leader yet. It may even be carrying this out.
             Assignment::Impossible(_) => assignment::of(action, cluster, is_allowed),
@@ -255,11 +272,15 @@ impl Dispatch<'_> {
             Assignment::Impossible(reason) => Next::GiveUp(reason),
             // For example, a pending probe may find a reason for the node to stay.
             Assignment::Executor { node, work: Work::Leave }
-                if has_more_to_do(transition, synapse, &node) =>
+                if has_more_to_do(transition, synapse, &node)
+                    || self.is_at(Task::Fence, &node, leading) =>
             {
                 Next::Wait(Wait::NodeIsBusy { node })
             }
             Assignment::Executor { node, work } => {
+                if let Some(node) = self.successor(action).cloned() {
+                    return Next::Wait(Wait::Successor { node });
+                }
                 // A disconnected node is asked when it returns, or it is lost. A restarted one is
                 // reported first.
                 let record = cluster.nodes().get(&node);
@@ -272,6 +293,28 @@ impl Dispatch<'_> {
                 }
             }
         }
+    }
+
+    /// Whether the executor of a node has an order with this task under way.
+    fn is_at(&self, task: Task, node: &str, leading: &Leading) -> bool {
+        let mut orders = leading.open_orders.iter().filter(|(_, order)| order.node == node);
+        orders.any(|(key, _)| {
+            self.limits.transition.action_of(*key).is_some_and(|it| it.to_task() == task)
+        })
+    }
+
+    /// The node whose controller should lead, if an action fences the node of this one. One of two voters loses its vote
+    /// instead.
+    fn successor(&self, action: &GraphAction) -> Option<&String> {
+        let own = self.hands_over.filter(|own| is_switching_off(action) && is_on(action, own))?;
+        let mut voters = self.voting_nodes.intersection(self.answering);
+        let is_fit = |node: &&String| {
+            *node != own
+                && self.peers.contains_key(*node)
+                && !self.cluster.is_to_be_fenced(node)
+                && attributes::shutdown_asked(self.cluster.cib(), node).is_none()
+        };
+        voters.find(is_fit).filter(|_| self.voting_nodes.len() > 2)
     }
 
     /// Waits that keep one incident from leading to two fencings.
@@ -337,6 +380,7 @@ impl Controller {
             late_effects: &self.late_effects,
             retries: &self.retries,
             postponed: &self.postponed,
+            hands_over: self.own.node.as_deref().filter(|_| !self.succession.has_failed(now)),
             awaited: round.awaited.as_deref(),
             limits,
         };
@@ -354,6 +398,9 @@ impl Controller {
             let key = transition.order_of(synapse);
             match dispatch.decide(synapse, leading, &round.jobs, now) {
                 Next::Wait(Wait::Quorum { node, .. }) => spared.push(node),
+                Next::Wait(Wait::Successor { node: to }) if self.succession.begins(now) => {
+                    out.push(Effect::HandOver { to, why: "its node is to be fenced" });
+                }
                 Next::Nothing | Next::Wait(_) => {}
                 Next::AwaitReset { node, wait_ms } => {
                     leading.resets.insert(key, self.countdowns.reset(key, wait_ms, now));
@@ -404,6 +451,7 @@ impl Controller {
             late_effects: &self.late_effects,
             retries: &self.retries,
             postponed: &self.postponed,
+            hands_over: self.own.node.as_deref().filter(|_| !self.succession.has_failed(now)),
             awaited: awaited.as_deref(),
             limits,
         };

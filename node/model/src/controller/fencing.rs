@@ -13,6 +13,7 @@ pub(super) mod late_effects;
 mod levels;
 pub(super) mod resets;
 pub(super) mod retry;
+pub(super) mod succession;
 mod switches;
 #[cfg(test)]
 mod tests;

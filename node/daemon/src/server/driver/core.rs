@@ -21,7 +21,7 @@ use super::board::Board;
 use super::drills::DrillBoard;
 use super::event_log::EventLog;
 use super::freshness::{Freshness, Leadership};
-use super::hand_over::{self, HandOver};
+use super::hand_over;
 use super::handle::{CoreHandle, Message, Reply, SubmitError};
 use super::log_lines::{log, warn_of_watchdog, without_quorum};
 use super::metrics::Metrics;
@@ -138,7 +138,6 @@ pub(crate) fn start(
         cached: Cached::default(),
         snapshots: Schedule::default(),
         offered_first_cib: false,
-        hand_over: HandOver::default(),
         plans: Plans::Deferred(None),
         alerts,
         inbox: inbox.downgrade(),
@@ -194,7 +193,6 @@ pub(super) struct Core {
     pub(super) cached: Cached,
     snapshots: Schedule,
     offered_first_cib: bool,
-    hand_over: HandOver,
     plans: Plans,
     watchdog: Option<SelfFencing>,
     touch: Touch,
@@ -383,7 +381,6 @@ impl Core {
         match effect {
             Effect::Propose(entry) => self.propose(entry),
             Effect::Tell { connection, message } => {
-                self.hand_over.before(&message, &self.about.me.node, &self.group, &self.runtime);
                 let message = FromController::Executor(message);
                 let sent =
                     self.connections.get(&connection).map(|send| send.try_send(message).is_ok());

@@ -357,3 +357,42 @@ fn a_fenced_node_is_not_a_member() {
     let members = crate::cluster::status::members(sim.leading().cluster().cib());
     assert_eq!(Vec::from_iter(members), ["n1", "n3"]);
 }
+
+#[test]
+fn a_leader_leaves_its_own_fencing_to_its_successor_but_not_for_long() {
+    for is_succeeded in [true, false] {
+        let mut sim = Sim::machines(3);
+        sim.configure_as(CIB);
+        sim.run(2_000);
+        let leader = sim.leader.unwrap();
+        let own = format!("n{}", leader + 1);
+        let nodes = BTreeSet::from(["n1", "n2", "n3"].map(str::to_owned));
+        sim.deliver(leader, Input::Answering { nodes });
+        let (name, value) = ("terminate".to_owned(), Some("true".to_owned()));
+        sim.propose(Command::SetAttribute {
+            node: own.clone(),
+            name,
+            value,
+            lifetime: Lifetime::Transient,
+        });
+        assert_eq!(sim.fencing_of(&own), None);
+        if is_succeeded {
+            sim.elect((leader + 1) % 3);
+        } else {
+            sim.pass_time(1_000);
+        }
+        assert!(sim.fencing_of(&own).is_some());
+    }
+}
+
+#[test]
+fn a_node_completes_a_fencing_before_it_leaves() {
+    let mut sim = fencing_with(&[
+        &[],
+        &[cluster_step("stonith", "n3", &[]), cluster_step("do_shutdown", "n1", &[])],
+        &[],
+    ]);
+    assert_eq!(Vec::from_iter(sim.reasons_to_wait()), ["n1 has other actions to carry out first"]);
+    sim.end("n1", "2:1", 0);
+    assert!(sim.dispatched.iter().any(|(_, order)| order.to_string() == "2:2"));
+}
