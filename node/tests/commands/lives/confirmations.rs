@@ -69,7 +69,8 @@ fn the_confirmation_of_one_stopped_machine_does_not_get_the_other_one_fenced() {
     }
     machines.until("lockstep status | grep 'if n3 and n4 are certainly off'");
     machines.ok("lockstep node confirm-down n3 --force 2>&1 | grep 'holds for 60 s'");
-    machines.until("lockstep node confirm-down n4 --force");
+    // Whichever of the two takes over has both confirmations.
+    machines.until(&machines.at(1, "lockstep node confirm-down n4 --force"));
     machines.until_db_runs_on(&["n1"]);
     assert!(!machines.is_fenced("n4"));
 }

@@ -30,6 +30,7 @@ const REPORT_CHECKS: Route = (true, "/v1/checks/report");
 const ROLLOUT: Route = (true, "/v1/checks/rollout");
 const OWN_FACTS: Route = (false, "/v1/own-facts");
 const CIB_OFFER: Route = (false, "/v1/cib-offer");
+const IS_DOWN: Route = (true, "/v1/is-down");
 const HEALTH: Route = (true, "/v1/health");
 const PADDING: Route = (false, "/v1/padding");
 const LIST_WATCHING: Route = (true, "/v1/checks/watching");
@@ -71,6 +72,8 @@ pub(crate) enum PeerRequest {
     CibOffer,
     /// From a controller: ignore a forwarded command, unless it has arrived.
     Withdrawal(Withdrawal),
+    /// From a controller without a quorum: an operator has confirmed that this node is down.
+    IsDown(String),
 }
 
 /// How much work a machine can take.
@@ -136,6 +139,7 @@ impl PeerRequest {
             Self::Health(report) => (HEALTH, json(report)),
             Self::Padding(bytes) => (PADDING, vec![0; *bytes]),
             Self::OwnFacts => (OWN_FACTS, Vec::new()),
+            Self::IsDown(node) => (IS_DOWN, json(node)),
             Self::CibOffer => (CIB_OFFER, Vec::new()),
             Self::Withdrawal(withdrawal) => (WITHDRAWAL, codec::encode(withdrawal)),
         };
@@ -165,6 +169,7 @@ impl PeerRequest {
             HEALTH => Self::Health(from_slice(body)?),
             PADDING => Self::Padding(body.len()),
             OWN_FACTS => Self::OwnFacts,
+            IS_DOWN => Self::IsDown(from_slice(body)?),
             CIB_OFFER => Self::CibOffer,
             WITHDRAWAL => Self::Withdrawal(codec::decode(body).map_err(BodyError::Withdrawal)?),
             _ => return Ok(None),

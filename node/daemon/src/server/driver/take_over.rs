@@ -15,6 +15,7 @@ use lockstep_model::controller::{ByHand, Input, Outlook, TakeOverAnswer};
 use super::core::Core;
 use super::handle::{CoreHandle, Message};
 use super::membership::Membership;
+use crate::host::fabric::peer_request::PeerRequest;
 
 /// Time limit for a controller to take over. After that, it cannot.
 const BY_HAND_TIME: Duration = Duration::from_secs(5);
@@ -71,8 +72,20 @@ impl CoreHandle {
             return Ok(false);
         }
         let node = node.to_owned();
+        // The group chooses which of the remaining controllers takes over.
+        let (request, silent) = (PeerRequest::IsDown(node.clone()), self.silent());
+        let ids = self.group().members.ids().into_iter().filter(|id| !silent.contains(id));
+        let _answers =
+            Vec::from_iter(ids.filter_map(|id| self.others.get()?.question(id, request.clone())));
         self.go_on(ByHand::IsDown { node }).await?;
         Ok(self.ask(|view| view.leads()).await == Some(true))
+    }
+
+    /// Accepts a confirmation that another controller has got. It has no effect while there is a quorum.
+    pub(crate) async fn hear_from_another_that_it_is_down(&self, node: String) {
+        if self.keeps_answering(&node).await.is_none() {
+            self.send(Message::Input(Input::ByHand(ByHand::IsDown { node }))).await;
+        }
     }
 
     async fn go_on(&self, said: ByHand) -> Result<(), String> {

@@ -206,7 +206,7 @@ pub(super) async fn confirm_fenced(guarded: Guarded, body: Bytes) -> Handled {
                 "the confirmation for {node} holds for {} s, but there is still no quorum: {why}",
                 CONFIRMATION_MS / 1_000
             );
-            let hint = "If half of the controllers are left, confirm each missing machine on each remaining node. \
+            let hint = "If half of the controllers are left, confirm each missing machine. \
                         `lockstep cluster take-over` continues without all missing controllers.";
             Err(problem(StatusCode::SERVICE_UNAVAILABLE, text, Some(hint)).into())
         }

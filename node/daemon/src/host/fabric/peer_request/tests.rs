@@ -71,6 +71,7 @@ fn the_requests_of_controllers_keep_their_bytes() {
     assert_bytes(PeerRequest::OwnFacts, get("/v1/own-facts"));
     let key = Asked { body: br#""pem""#.into(), ..get("/v1/authority/key") };
     assert_bytes(PeerRequest::AuthorityKey("pem".into()), key);
+    assert_bytes(PeerRequest::IsDown("n3".into()), post("/v1/is-down", r#""n3""#));
     assert_bytes(PeerRequest::CibOffer, get("/v1/cib-offer"));
     let request = RequestId { controller: 2, number: 300 };
     assert_bytes(

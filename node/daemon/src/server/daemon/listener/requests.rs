@@ -31,6 +31,7 @@ pub(super) async fn answer_executor(node: &str, request: Decoded, about: &About)
         | PeerRequest::Padding(_)
         | PeerRequest::OwnFacts
         | PeerRequest::CibOffer
+        | PeerRequest::IsDown(_)
         | PeerRequest::Withdrawal(_) => Some(unknown()),
     };
     answer.unwrap_or_else(|| Answer::problem(400, "this cannot be answered now"))
@@ -44,6 +45,10 @@ pub(super) async fn answer_controller(request: Decoded, about: &About) -> Answer
             about.core.answer_health(report).await.unwrap_or_else(received)
         }
         PeerRequest::Padding(_) => received(),
+        PeerRequest::IsDown(node) => {
+            about.core.hear_from_another_that_it_is_down(node).await;
+            received()
+        }
         PeerRequest::OwnFacts => about.core.answer_with_facts().await,
         PeerRequest::CibOffer => about.core.answer_with_offer(),
         PeerRequest::AuthorityKey(authority) => {
