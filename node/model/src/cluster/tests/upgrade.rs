@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::cluster::command::{Command, NodeNews, VERSION};
 use crate::cluster::event::What;
+use crate::cluster::levels::feature::Feature;
 use crate::cluster::levels::versions::Versions;
 use crate::cluster::plans::policy::Digest;
 use crate::cluster::testing::{Rig, Scripted, cluster_step, graph, step};
@@ -12,6 +13,7 @@ use crate::orders::tenure::{Services, Tenant, Tenure};
 use crate::orders::{AgentName, Remains};
 
 const OLD: u16 = VERSION - 1;
+const BEFORE_LIVES: u16 = Feature::HasLives.since() - 1;
 
 /// A group that the version before this one's founded. Both programs decide alike up to its level;
 /// from this one's on, the engine starts `db` elsewhere.
@@ -107,7 +109,7 @@ fn a_snapshot_is_in_the_layout_that_the_last_controller_to_be_upgraded_can_read(
 #[test]
 fn a_node_whose_shutdown_spans_the_upgrade_is_expected_until_it_signs_off() {
     let shutdown = graph(&[cluster_step("do_shutdown", "n1", &[])]);
-    let mut rig = Rig::ready_at(OLD, &Scripted::new(vec![shutdown]));
+    let mut rig = Rig::ready_at(BEFORE_LIVES, &Scripted::new(vec![shutdown]));
     rig.index += 1;
     for replica in &mut rig.replicas {
         replica.set_voters(rig.index, (1..=3).collect());
@@ -131,8 +133,10 @@ fn a_node_without_a_tenure_keeps_its_name_unless_it_is_idle_or_the_newcomer_hold
         ("n1", 10, held, true),
         ("n2", 20, Services::new(), true),
     ] {
-        let mut rig =
-            Rig::ready_at(OLD, &Scripted::new(vec![graph(&[step("db_start_0", "n1", &[])])]));
+        let mut rig = Rig::ready_at(
+            BEFORE_LIVES,
+            &Scripted::new(vec![graph(&[step("db_start_0", "n1", &[])])]),
+        );
         rig.index += 1;
         for replica in &mut rig.replicas {
             replica.set_voters(rig.index, (1..=3).collect());
