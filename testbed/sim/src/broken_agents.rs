@@ -16,6 +16,7 @@ use super::mode::{Faults, Setup};
 use super::scenario::{Profile, Scenario};
 use super::script::Choices;
 use super::world::{Phase, World, note};
+pub(super) use defects::Course;
 use defects::Defect;
 use steps::Step;
 use survivors::Survivor;

@@ -72,6 +72,9 @@ pub struct Args {
     /// As --mixed, with half-broken machines in every seed that has fencing
     #[arg(long, conflicts_with_all = ["mixed", "worn", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding"])]
     grey: bool,
+    /// Play each seed with the improvements that act by themselves, and without: they must do no harm
+    #[arg(long, conflicts_with_all = ["mixed", "worn", "grey", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "until", "cib", "from", "select", "shrink", "script", "compare", "plant", "plants"])]
+    with_and_without: bool,
     /// Run the seeds in FILE
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "replay", "plants"])]
     from: Option<PathBuf>,
@@ -130,6 +133,11 @@ pub fn run(args: Args) -> io::Result<ExitCode> {
             io::Error::new(io::ErrorKind::InvalidInput, text)
         })?),
     };
+    if args.with_and_without {
+        let replayed = args.replay.map(|seed| vec![args.traced(args.simulation(seed, None))]);
+        let runs = replayed.unwrap_or_else(|| args.simulations(None));
+        return Ok(exit_code(crate::harm::run(&runs, jobs, args.findings)));
+    }
     if args.plants {
         return Ok(plant_all(&args, jobs));
     }

@@ -154,6 +154,7 @@ impl World {
         };
         let clock = SharedClock::default();
         let policy = super::policy::of(self.bug, machine, &clock, self.plans.clone());
+        let policy = self.with_switches(policy);
         let name = &self.machines[machine].name;
         let core = Controller::new(settings, self.with_decisions(machine, policy));
         let is_witness = self.is_witness(machine);

@@ -35,6 +35,7 @@ mod faults;
 mod founding;
 mod grey;
 mod half_open;
+mod harm;
 mod harmless;
 mod members;
 pub mod mode;

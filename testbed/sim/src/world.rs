@@ -22,6 +22,7 @@ use super::damage::Decay;
 use super::failed_syncs::FailedSyncs;
 use super::grey::Greys;
 use super::half_open::HalfOpen;
+use super::harm::Conditions;
 use super::harmless::Harmless;
 use super::mode::{Faults, Fencing, Operator, Setup, Size};
 use super::moments::Aim;
@@ -119,6 +120,8 @@ pub(super) struct World {
     pub(super) greys: Greys,
     pub(super) damage: Decay,
     pub(super) harmless: Option<Harmless>,
+    /// The troubles of a run with or without the improvements.
+    pub(super) conditions: Option<Conditions>,
     pub(super) next_number: u64,
     pub(super) runs: BTreeMap<RunNumber, AgentRun>,
     /// The time until which no fence device can be reached.
@@ -208,6 +211,7 @@ impl World {
             greys: Greys::of(simulation, setup, &scenario, &mut choices),
             damage: Decay::default(),
             harmless,
+            conditions: None,
             next_number: 1,
             runs: BTreeMap::new(),
             no_fencing_until: 0,

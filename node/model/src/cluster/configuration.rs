@@ -113,9 +113,7 @@ impl Cluster {
         }
         edit::defaults::set(&mut self.cib, "resource-stickiness", "1");
         if Feature::PresetsThreshold.is_in(self.versions.level()) {
-            // A service that keeps failing moves. Its failures expire, so that it does not run out of nodes.
-            edit::defaults::set(&mut self.cib, "migration-threshold", "3");
-            edit::defaults::set(&mut self.cib, "failure-timeout", "5min");
+            edit::defaults::preset_failures(&mut self.cib);
         }
         Ok(())
     }

@@ -1,5 +1,7 @@
 //! Nodes that come and go, and their attributes.
 
+#[doc(hidden)]
+pub mod cure_policy;
 pub mod hidden_attributes;
 pub(super) mod journals;
 pub(super) mod lives;

@@ -15,6 +15,7 @@ use super::Controller;
 use crate::cluster::attributes::{SHUTDOWN, TERMINATE};
 use crate::cluster::command::Command;
 use crate::cluster::event::{Event, What, describe};
+use crate::cluster::nodes::cure_policy::CurePolicy;
 use crate::cluster::plans::action::{interval_ms, is_probe, resource};
 use crate::cluster::plans::transition::{Progress, Transition};
 use crate::cluster::{Cluster, base_name};
@@ -194,7 +195,9 @@ impl Repeats {
         now_ms: u64,
     ) {
         for event in events {
-            if let Some((resource, node, outcome)) = crash(&event.what, command, cluster) {
+            if let Some((resource, node, outcome)) = crash(&event.what, command, cluster)
+                && CurePolicy::of(cluster.cib()) == CurePolicy::Act
+            {
                 let failure = format!("soon ended with the result: {}", describe(outcome));
                 self.crashes.add_crash(resource, node, failure, now_ms);
             }

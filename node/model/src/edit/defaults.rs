@@ -8,6 +8,10 @@ use super::{section, section_or_new};
 
 const SECTION: &str = "rsc_defaults";
 
+/// The defaults with which a new cluster moves a service that keeps failing, and forgets its failures.
+const FAILURE_PRESETS: [(&str, &str); 2] =
+    [("migration-threshold", "3"), ("failure-timeout", "5min")];
+
 fn plain_sets(cib: &Document) -> impl Iterator<Item = ElementId> {
     let sets = section(cib, SECTION)
         .into_iter()
@@ -36,6 +40,14 @@ pub fn set(cib: &mut Document, name: &str, value: &str) {
         } else {
             cib.set_attr(pair, "value", value);
         }
+    }
+}
+
+/// Sets the defaults that a new cluster has for failures.
+#[doc(hidden)]
+pub fn preset_failures(cib: &mut Document) {
+    for (name, value) in FAILURE_PRESETS {
+        set(cib, name, value);
     }
 }
 

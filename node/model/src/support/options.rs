@@ -40,6 +40,7 @@ pub(super) fn is_read_without_rules(name: &str) -> bool {
             "cluster-delay",
             "cluster-recheck-interval",
             "concurrent-fencing",
+            "cure-policy",
             "drill-policy",
             "enable-acl",
             "enable-startup-probes",

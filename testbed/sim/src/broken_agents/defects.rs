@@ -201,6 +201,9 @@ impl World {
         takes_us: u64,
         timeout_us: u64,
     ) -> Option<Course> {
+        if let Some(course) = self.play_ailing(machine, operation) {
+            return Some(course);
+        }
         let Some((wait_us, failure)) = self.wait_for_survivors(machine, operation) else {
             return self.play_defect(machine, operation, takes_us, timeout_us);
         };

@@ -266,6 +266,13 @@ pub const OPTIONS: &[OptionSpec] = &[
         "What to do about a change after which a failure is no longer survived",
     )
     .of(Other),
+    option(
+        "cure-policy",
+        OneOf(|| vec!["act", "warn"]),
+        "act",
+        "Whether half-broken nodes and failing services are cured, or only named",
+    )
+    .of(Other),
     option("hold-level", Boolean, "false", "Whether the cluster stays at its level after an upgrade, so that the upgrade can be taken back").of(Other),
     option("trust-haclient", Boolean, "false", "Whether members of the group haclient may do everything while ACLs are off").of(Other),
 ];

@@ -8,6 +8,7 @@ use lockstep_base::moment::Moment;
 use super::{CALM_MS, Disk, FRESH_MS, Health, MEMORY_MS, is_within};
 use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::levels::feature::Feature;
+use crate::cluster::nodes::cure_policy::CurePolicy;
 use crate::cluster::nodes::unsteady::{IMPAIRED, UNSTEADY, impaired, marked};
 use crate::controller::{Controller, Effect, is_report_due, propose};
 
@@ -33,6 +34,8 @@ pub(in crate::controller) struct Cures {
     compared_ms: u64,
     /// When each node was last seen with its mark. Reports from before the removal of a mark do not renew it.
     had_mark_ms: BTreeMap<String, u64>,
+    /// Whether plans wait for slow actions.
+    pub(in crate::controller) forgoes_overtaking: bool,
 }
 
 /// How badly a controller would lead. The fields are in the order of their weight.
@@ -88,8 +91,10 @@ impl Controller {
         if self.leading.as_ref().is_some_and(|leading| leading.has_read_log) {
             let unsteady = self.unsteady_nodes(now);
             out.extend(self.hand_over(now, &unsteady));
-            self.mark_unsteady(now, unsteady, out);
-            self.mark_impaired(now, out);
+            if CurePolicy::of(self.cluster.cib()) == CurePolicy::Act {
+                self.mark_unsteady(now, unsteady, out);
+                self.mark_impaired(now, out);
+            }
         }
     }
 

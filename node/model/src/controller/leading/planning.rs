@@ -160,7 +160,17 @@ impl Controller {
 
     /// Whether a plan can be made while this order is under way.
     pub(in crate::controller) fn can_overtake(&self, order: OrderKey) -> bool {
-        Feature::Overtakes.is_in(self.cluster.versions().level()) && self.cluster.can_carry(order)
+        Feature::Overtakes.is_in(self.cluster.versions().level())
+            && self.cluster.can_carry(order)
+            && !self.leading.as_ref().is_some_and(|leading| leading.cures.forgoes_overtaking)
+    }
+
+    /// Lets this leader's plans wait for all running actions, as Pacemaker's do. The simulator compares both ways.
+    #[doc(hidden)]
+    pub fn forgo_overtaking(&mut self) {
+        if let Some(leading) = &mut self.leading {
+            leading.cures.forgoes_overtaking = true;
+        }
     }
 
     /// Whether it is time for a new plan without an event: at the time given by the engine, when a failure expires, or

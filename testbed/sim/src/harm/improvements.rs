@@ -1,0 +1,249 @@
+//! Every improvement over Pacemaker that acts by itself. The manual shows this table.
+
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/improvements.md");
+const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+const HEADER: &str =
+    "| improvement | benefit | worst harm | switch | compared |\n|---|---|---|---|---|\n";
+
+struct Improvement {
+    name: &'static str,
+    /// The page that describes it, from the folder `docs`.
+    page: &'static str,
+    /// The file that decides about it, from the top folder.
+    source: &'static str,
+    benefit: &'static str,
+    harm: &'static str,
+    switch: &'static str,
+    is_compared: bool,
+}
+
+const WARN: &str = "`cure-policy=warn`";
+const NONE: &str = "none";
+
+const IMPROVEMENTS: &[Improvement] = &[
+    Improvement {
+        name: "overtaking",
+        page: "start/concepts.md#while-an-action-is-slow",
+        source: "node/model/src/cluster/plans/transition/overtaking.rs",
+        benefit: "a recovery does not wait for unrelated actions",
+        harm: "a service is placed before a slow action has ended, and moves again afterwards",
+        switch: NONE,
+        is_compared: true,
+    },
+    Improvement {
+        name: "follow-up plans",
+        page: "pacemaker/differences.md#differences-in-controllers",
+        source: "node/model/src/cluster/plans/follow_up.rs",
+        benefit: "the work that a plan leaves is done while the operator is watching",
+        harm: "a move that the next event would have made needless",
+        switch: NONE,
+        is_compared: true,
+    },
+    Improvement {
+        name: "inquiries",
+        page: "operate/virtual-machines.md#when-something-fails",
+        source: "node/model/src/cluster/probes/whereabouts.rs",
+        benefit: "a guest that runs elsewhere is not started again",
+        harm: "the recovery of a guest waits for its slowest probe",
+        switch: "`allow-migrate=false`",
+        is_compared: true,
+    },
+    Improvement {
+        name: "quick monitors",
+        page: "reference/agents.md",
+        source: "node/daemon/src/host/executor/symptoms.rs",
+        benefit: "a crash is noticed at once",
+        harm: "a short fault, which a monitor would have missed, causes a recovery",
+        switch: "`lockstep-watch=false`",
+        is_compared: true,
+    },
+    Improvement {
+        name: "health checks",
+        page: "operate/half-broken.md#ask-the-service",
+        source: "node/daemon/src/host/executor/symptoms/health_checks.rs",
+        benefit: "a service that hangs is recovered",
+        harm: "a service whose back end is away is restarted in vain, with the services that need it",
+        switch: "off without `lockstep-health-check`",
+        is_compared: true,
+    },
+    Improvement {
+        name: "early moves",
+        page: "operate/half-broken.md#ask-the-service",
+        source: "node/model/src/cluster/plans/unanswered.rs",
+        benefit: "a service that never answers on a node leaves it after one warm-up",
+        harm: "the services that run with it move, too",
+        switch: WARN,
+        is_compared: true,
+    },
+    Improvement {
+        name: "the default threshold",
+        page: "operate/half-broken.md#a-service-that-keeps-failing",
+        source: "node/model/src/cluster/plans/failing.rs",
+        benefit: "a service leaves a node on which it keeps failing",
+        harm: "if the cause is outside, it tries each node once, with the services that run with it",
+        switch: WARN,
+        is_compared: true,
+    },
+    Improvement {
+        name: "the default failure timeout",
+        page: "operate/half-broken.md#a-service-that-keeps-failing",
+        source: "node/model/src/cluster/plans/failing.rs",
+        benefit: "a service whose start has failed everywhere is tried again",
+        harm: "it also ends the effect of `on-fail=stop`",
+        switch: "`failure-timeout=0`",
+        is_compared: true,
+    },
+    Improvement {
+        name: "restart pauses",
+        page: "operate/half-broken.md#a-service-that-keeps-failing",
+        source: "node/model/src/controller/repeats.rs",
+        benefit: "a service that keeps crashing does not load its machine",
+        harm: "it returns late, by the interval of its monitor or by 10 s",
+        switch: WARN,
+        is_compared: true,
+    },
+    Improvement {
+        name: "the last choice",
+        page: "operate/half-broken.md#machines-and-paths",
+        source: "node/model/src/cluster/nodes/unsteady.rs",
+        benefit: "no service is started on a half-broken node",
+        harm: "a service that prefers that node moves there after its repair",
+        switch: WARN,
+        is_compared: true,
+    },
+    Improvement {
+        name: "the automatic standby",
+        page: "operate/half-broken.md#machines-and-paths",
+        source: "node/model/src/controller/health/cures.rs",
+        benefit: "services leave a node that keeps dropping out, before it is fenced",
+        harm: "they restart, although the trouble may be about to end, and again if they prefer that node",
+        switch: WARN,
+        is_compared: true,
+    },
+    Improvement {
+        name: "early fencing",
+        page: "operate/fencing.md",
+        source: "node/model/src/controller/absence.rs",
+        benefit: "a machine that is off is fenced without the wait of `node_lost_ms`",
+        harm: "if a device wrongly says \"off\", a machine is fenced for a short pause",
+        switch: "`lockstep-exact-status=false`",
+        is_compared: true,
+    },
+    Improvement {
+        name: "the default stickiness",
+        page: "operate/everyday.md",
+        source: "node/model/src/cluster/configuration.rs",
+        benefit: "a node that returns causes no second outage",
+        harm: "the load stays uneven",
+        switch: "`resource-stickiness=0`",
+        is_compared: false,
+    },
+    Improvement {
+        name: "pauses of repeated actions",
+        page: "operate/troubleshooting.md#symptoms",
+        source: "node/model/src/controller/repeats.rs",
+        benefit: "an action that keeps failing does not flood the log",
+        harm: "it succeeds up to a minute late",
+        switch: NONE,
+        is_compared: false,
+    },
+    Improvement {
+        name: "handing over the lead",
+        page: "operate/half-broken.md#machines-and-paths",
+        source: "node/model/src/controller/health/cures.rs",
+        benefit: "a broken path or a bad disk gets no node fenced",
+        harm: "nothing is decided during an attempt",
+        switch: NONE,
+        is_compared: false,
+    },
+    Improvement {
+        name: "waiting for disks",
+        page: "operate/half-broken.md#machines-and-paths",
+        source: "node/model/src/controller/absence.rs",
+        benefit: "a disk that pauses gets no node fenced, and stops no service",
+        harm: "a node that fails meanwhile is fenced up to 30 s later",
+        switch: NONE,
+        is_compared: false,
+    },
+    Improvement {
+        name: "sparing the last vote",
+        page: "operate/fencing.md#how-the-cluster-fences",
+        source: "node/model/src/controller/fencing/last_vote.rs",
+        benefit: "a failed stop does not cost the quorum",
+        harm: "its service stays down until that node is fenced",
+        switch: NONE,
+        is_compared: false,
+    },
+    Improvement {
+        name: "holding a node out",
+        page: "operate/fencing.md#a-node-that-is-fenced-again-and-again",
+        source: "node/model/src/cluster/fencing/loops.rs",
+        benefit: "a node is not fenced again and again",
+        harm: "it runs no service until an operator lets it in",
+        switch: NONE,
+        is_compared: false,
+    },
+    Improvement {
+        name: "staying after a failed migration",
+        page: "operate/virtual-machines.md#when-something-fails",
+        source: "node/model/src/cluster/probes/whereabouts/marks.rs",
+        benefit: "a guest keeps running",
+        harm: "its host is not emptied",
+        switch: "`allow-migrate=false`",
+        is_compared: false,
+    },
+    Improvement {
+        name: "packing",
+        page: "operate/virtual-machines.md#the-strategy-fit",
+        source: "engine/src/plan/assign/fit.rs",
+        benefit: "a large guest finds room",
+        harm: "healthy guests migrate",
+        switch: "off without `placement-strategy=fit`",
+        is_compared: false,
+    },
+    Improvement {
+        name: "killing what hangs",
+        page: "operate/half-broken.md#ask-the-service",
+        source: "node/model/src/watching.rs",
+        benefit: "the stop of a service that hangs does not fail",
+        harm: "the service loses what it has not written",
+        switch: "off without `lockstep-kill`",
+        is_compared: false,
+    },
+    Improvement {
+        name: "repairs of files",
+        page: "operate/restore.md#damaged-files",
+        source: "consensus/src/log.rs",
+        benefit: "a damaged log needs no operator",
+        harm: "its controller has no vote until the repair",
+        switch: NONE,
+        is_compared: false,
+    },
+];
+
+#[test]
+fn each_improvement_is_where_the_table_says() {
+    for Improvement { name, source, .. } in IMPROVEMENTS {
+        assert!(std::fs::exists(format!("{SOURCES}/{source}")).is_ok_and(|is| is), "{name}");
+    }
+}
+
+#[test]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the developer who runs the test wants the page written"
+)]
+fn the_manual_shows_the_table() {
+    let row = |Improvement { name, page, benefit, harm, switch, is_compared, .. }: &Improvement| {
+        let compared = if *is_compared { "yes" } else { "no" };
+        format!("| [{name}](../{page}) | {benefit} | {harm} | {switch} | {compared} |\n")
+    };
+    let rows: String = IMPROVEMENTS.iter().map(row).collect();
+    let page = std::fs::read_to_string(PAGE).expect("the page");
+    let (before, rest) = page.split_once(HEADER).expect("the table");
+    let (shown, after) = rest.split_at(rest.find("\n\n").expect("its end") + 1);
+    if std::env::var_os("LOCKSTEP_UPDATE").is_some() {
+        return std::fs::write(PAGE, format!("{before}{HEADER}{rows}{after}")).expect("the page");
+    }
+    assert_eq!(shown, rows, "LOCKSTEP_UPDATE=1 writes the table again");
+}

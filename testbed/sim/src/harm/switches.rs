@@ -1,0 +1,111 @@
+//! Switches the improvements on or off in a settled cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_engine::graph::GraphAction;
+use lockstep_engine::parse::{Document, Limits};
+use lockstep_engine::time::Timestamp;
+use lockstep_model::cluster::command::Command;
+use lockstep_model::cluster::nodes::cure_policy::CurePolicy;
+use lockstep_model::cluster::plans::policy::{ActionResult, Planned, Policy, Reached};
+use lockstep_model::cluster::plans::prospects::Prospects;
+use lockstep_model::edit;
+
+use super::story::Story;
+use crate::world::World;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Improvements {
+    With,
+    Without,
+}
+
+impl World {
+    /// Replaces the configuration by one with the product's timeouts, and with or without the improvements.
+    pub(super) fn switch(&mut self, improvements: Improvements, story: &Story) {
+        let xml = self.configuration.to_xml();
+        let mut cib = Document::parse(xml.as_bytes(), &Limits::default()).expect("it is XML");
+        edit::option::unset(&mut cib, "cluster-recheck-interval");
+        for element in Vec::from_iter(cib.descendants(cib.root())) {
+            match cib.attr(element, "name") {
+                Some("start" | "stop") => cib.set_attr(element, "timeout", "20s"),
+                Some("lockstep-exact-status") if improvements == Improvements::Without => {
+                    cib.set_attr(element, "value", "false");
+                }
+                _ => {}
+            }
+        }
+        match improvements {
+            Improvements::With => {
+                edit::defaults::preset_failures(&mut cib);
+                self.conditions().has_quick_monitors = true;
+                self.conditions().has_health_checks = story.has_health_checks;
+            }
+            Improvements::Without => edit::option::set(&mut cib, CurePolicy::OPTION, "warn"),
+        }
+        self.insist_on(Command::ReplaceConfig { expected: None, cib: cib.to_xml().into_bytes() });
+    }
+
+    /// Lets the plans of all present controllers wait for running actions.
+    pub(super) fn forgo_overtaking(&mut self) {
+        let controllers = self.machines.iter_mut().filter_map(|it| it.controller.as_mut());
+        controllers.for_each(|controller| controller.core.forgo_overtaking());
+    }
+
+    pub(crate) fn with_switches(&self, policy: Box<dyn Policy>) -> Box<dyn Policy> {
+        if self.conditions.is_some() { Box::new(Switched(policy)) } else { policy }
+    }
+}
+
+/// An engine that gives no reason for follow-ups and inquiries while the cures only warn. That switch is in the
+/// configuration, so a controller that reads its log again decides as before.
+struct Switched(Box<dyn Policy>);
+
+#[deny(clippy::missing_trait_methods)]
+impl Policy for Switched {
+    fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
+        CurePolicy::of(cib) == CurePolicy::Act && self.0.comes_to_rest(cib, now)
+    }
+
+    fn migratable(&self, cib: &Document) -> BTreeSet<String> {
+        match CurePolicy::of(cib) {
+            CurePolicy::Act => self.0.migratable(cib),
+            CurePolicy::Warn => BTreeSet::new(),
+        }
+    }
+
+    fn plan(
+        &self,
+        cib: &Document,
+        transition: u64,
+        now: Timestamp,
+        level: u16,
+    ) -> Result<Planned, String> {
+        self.0.plan(cib, transition, now, level)
+    }
+
+    fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {
+        self.0.record(cib, action, result);
+    }
+
+    fn record_fencing(&self, cib: &mut Document, node: &str, operation: &str) {
+        self.0.record_fencing(cib, node, operation);
+    }
+
+    fn remote_nodes(&self, cib: &Document) -> BTreeMap<String, Reached> {
+        self.0.remote_nodes(cib)
+    }
+
+    fn ample_nodes(
+        &self,
+        cib: &Document,
+        now: Timestamp,
+        arrivals: &BTreeSet<(&str, &str)>,
+    ) -> BTreeSet<String> {
+        self.0.ample_nodes(cib, now, arrivals)
+    }
+
+    fn prospects(&self, cib: &Document, now: Timestamp) -> Prospects {
+        self.0.prospects(cib, now)
+    }
+}
