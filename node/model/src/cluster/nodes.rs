@@ -2,6 +2,7 @@
 
 #[doc(hidden)]
 pub mod cure_policy;
+pub(super) mod failing;
 pub mod hidden_attributes;
 pub(super) mod journals;
 pub(super) mod lives;

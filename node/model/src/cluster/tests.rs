@@ -3,6 +3,7 @@
 mod agreement;
 mod configuration;
 mod expiry;
+mod failing;
 mod held;
 mod nodes;
 mod plans;

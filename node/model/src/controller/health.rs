@@ -6,6 +6,8 @@
 
 mod clocks;
 mod cures;
+#[doc(hidden)]
+pub mod gateways;
 mod losses;
 mod survey;
 #[cfg(test)]
@@ -40,6 +42,9 @@ const CONNECTED_AFTER_MS: u64 = 5_000;
 /// A node is unsteady after this many breaks of its connection within [`BREAKS_WITHIN_MS`].
 const BREAKS: usize = 3;
 const BREAKS_WITHIN_MS: u64 = 60_000;
+/// Number of long breaks in that time after which a node is the last choice, and after which it is emptied.
+const BREAKS_TO_AVOID: usize = 3;
+const BREAKS_TO_EMPTY: usize = 5;
 /// A gap of this length between two ticks is a pause of the controller itself, in milliseconds.
 const GAP_MS: u64 = 400;
 /// Time in which executors connect again after a controller has paused, had no quorum or lost a link, in
@@ -124,6 +129,9 @@ pub struct Health {
     failed_disks: BTreeMap<String, String>,
     /// The nodes whose connections keep breaking.
     unsteady: BTreeSet<String>,
+    /// Those of them with [`BREAKS_TO_AVOID`] long breaks, and with [`BREAKS_TO_EMPTY`].
+    doubtful: BTreeSet<String>,
+    failing: BTreeSet<String>,
     /// The nodes whose packets are lost, while those of the others arrive; or its own, if most are lost for long.
     lossy: BTreeSet<String>,
     /// The nodes whose packets are lost, if that concerns most of them. Then this controller can blame none.
@@ -160,6 +168,8 @@ pub(super) struct Observations {
 struct Breaks {
     /// When the latest ones ended, the last one first.
     ended_ms: VecDeque<u64>,
+    /// The same for those that lasted for half of `node_lost_ms`. The operator has chosen to sit shorter ones out.
+    long_ended_ms: VecDeque<u64>,
     /// The process of the executor, and the last two times that it had to connect again, the later one first.
     executor: Option<u64>,
     reconnected_ms: [Option<u64>; 2],
@@ -175,6 +185,15 @@ impl Breaks {
         let is_recent = |at_ms: &u64| is_within(BREAKS_WITHIN_MS, *at_ms, now);
         self.ended_ms.get(BREAKS - 1).is_some_and(is_recent)
             && self.reconnected_ms[1].as_ref().is_some_and(is_recent)
+    }
+
+    fn count_long(&self, now: Moment) -> usize {
+        self.long_ended_ms.iter().filter(|at_ms| is_within(BREAKS_WITHIN_MS, **at_ms, now)).count()
+    }
+
+    fn clear(&mut self) {
+        self.ended_ms.clear();
+        self.long_ended_ms.clear();
     }
 }
 
@@ -253,12 +272,18 @@ impl Observations {
     }
 
     /// Counts a break for each node that was missed, and whose controller and executor are both heard again.
-    fn count_breaks(&mut self, latest: &Health, now: Moment) {
+    fn count_breaks(&mut self, latest: &Health, node_lost_ms: u64, now: Moment) {
         for node in self.own.only_heard_by(latest) {
             let Some(breaks) = self.breaks.get_mut(node) else { continue };
-            if !std::mem::take(&mut breaks.is_restart) {
-                breaks.ended_ms.push_front(now.monotonic_ms);
-                breaks.ended_ms.truncate(BREAKS);
+            if std::mem::take(&mut breaks.is_restart) {
+                continue;
+            }
+            breaks.ended_ms.push_front(now.monotonic_ms);
+            breaks.ended_ms.truncate(BREAKS);
+            if self.own.silent.get(node).max(self.own.absent.get(node)) >= Some(&(node_lost_ms / 2))
+            {
+                breaks.long_ended_ms.push_front(now.monotonic_ms);
+                breaks.long_ended_ms.truncate(BREAKS_TO_EMPTY);
             }
         }
     }
@@ -270,7 +295,7 @@ impl Observations {
             let is_suspect = breaks.are_frequent(now) || self.own.lossy.contains(node);
             breaks.is_marked = is_suspect && attributes::transient(cib, node, UNSTEADY).is_some();
             if was_marked && !breaks.is_marked && is_suspect {
-                breaks.ended_ms.clear();
+                breaks.clear();
                 self.losses.forget(node);
             }
         }
@@ -279,7 +304,7 @@ impl Observations {
     /// Erases all breaks and losses, because this machine has caused them. Together with those that the next unsteady
     /// machine causes, they would blame a healthy one.
     fn take_blame(&mut self) {
-        self.breaks.values_mut().for_each(|breaks| breaks.ended_ms.clear());
+        self.breaks.values_mut().for_each(Breaks::clear);
         self.losses = Losses::default();
     }
 
@@ -307,8 +332,10 @@ impl Observations {
         failed.take(MAX_NAMED).collect()
     }
 
-    fn unsteady(&self, now: Moment) -> BTreeSet<String> {
-        let all = self.breaks.iter().filter(|(_, breaks)| breaks.are_frequent(now));
+    /// The nodes with frequent breaks, of which at least this many were long.
+    fn unsteady(&self, long: usize, now: Moment) -> BTreeSet<String> {
+        let all =
+            self.breaks.iter().filter(|(_, it)| it.are_frequent(now) && it.count_long(now) >= long);
         all.map(|(node, _)| node.clone()).take(MAX_NAMED).collect()
     }
 }
@@ -372,7 +399,9 @@ impl Controller {
             silent: missing_for(&mut seen.silent, self.voting_nodes.iter().filter(is_silent), now),
             absent: missing_for(&mut seen.absent, absent, now),
             failed_disks: seen.failed_disks(),
-            unsteady: seen.unsteady(now),
+            unsteady: seen.unsteady(0, now),
+            doubtful: seen.unsteady(BREAKS_TO_AVOID, now),
+            failing: seen.unsteady(BREAKS_TO_EMPTY, now),
             lossy: seen.losses.lossy(now),
             all_lossy: seen.losses.all_lossy(now),
             has_stopped: seen.stopped_ms.is_some_and(|at_ms| is_within(MEMORY_MS, at_ms, now)),
@@ -383,7 +412,7 @@ impl Controller {
         if own.misses_more_than(&seen.own) {
             seen.alert_until_ms = now.monotonic_ms.saturating_add(ALERT_FOR_MS);
         }
-        seen.count_breaks(&own, now);
+        seen.count_breaks(&own, self.settings.node_lost_ms, now);
         seen.own = own;
         let every_ms = if now.monotonic_ms < seen.alert_until_ms { ALERT_MS } else { CALM_MS };
         if seen.told_ms.is_none_or(|at_ms| !is_within(every_ms, at_ms, now)) {
@@ -407,7 +436,7 @@ impl Controller {
         if known.is_none_or(|known| known.process != report.process) {
             // It may have booted with a wrong date.
             seen.told_ms = None;
-            seen.breaks.get_mut(&report.node).into_iter().for_each(|it| it.ended_ms.clear());
+            seen.breaks.get_mut(&report.node).into_iter().for_each(Breaks::clear);
         }
         let is_apart = |third: &Health| {
             third.silent.contains_key(&report.node) || report.silent.contains_key(&third.node)

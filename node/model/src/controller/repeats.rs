@@ -19,7 +19,7 @@ use crate::cluster::nodes::cure_policy::CurePolicy;
 use crate::cluster::plans::action::{interval_ms, is_probe, resource};
 use crate::cluster::plans::transition::{Progress, Transition};
 use crate::cluster::{Cluster, base_name};
-use crate::orders::{Outcome, Status};
+use crate::orders::{Outcome, Report, Status};
 
 /// Number of failures of an action after which it waits.
 const FREE_FAILURES: u32 = 3;
@@ -29,6 +29,8 @@ const FREE_SUCCESSES: u32 = 10;
 const PAUSE_MS: u64 = 1_000;
 /// The longest pause.
 const PAUSE_MAX_MS: u64 = 60_000;
+/// The longest pause after a crash is the interval of its monitor, by which Pacemaker would be late, but this at least.
+const CRASH_PAUSE_MS: u64 = 10_000;
 /// A result later than this after the previous one, in milliseconds, is not a repetition.
 const FORGOTTEN_MS: u64 = 10 * PAUSE_MAX_MS;
 /// A service that has run for this long, in milliseconds, is started again without a pause.
@@ -57,6 +59,7 @@ struct Series {
     interval_ms: u64,
     count: u32,
     latest_ms: u64,
+    longest_pause_ms: u64,
     /// The latest result in words, if it was a failure.
     failure: Option<String>,
     /// What waited for it in the latest plan that had it.
@@ -105,7 +108,7 @@ impl Series {
     fn pause_ms(&self) -> Option<u64> {
         let free = if self.failure.is_some() { FREE_FAILURES } else { FREE_SUCCESSES };
         let doublings = self.count.checked_sub(free)?;
-        Some(PAUSE_MS.saturating_mul(2_u64.saturating_pow(doublings)).min(PAUSE_MAX_MS))
+        Some(PAUSE_MS.saturating_mul(2_u64.saturating_pow(doublings)).min(self.longest_pause_ms))
     }
 }
 
@@ -149,8 +152,8 @@ impl ByResource {
     }
 
     /// Counts a failure of a service that was running.
-    fn add_crash(&mut self, resource: &str, node: &str, failure: String, now_ms: u64) {
-        let all = self.0.entry(resource.to_owned()).or_default();
+    fn add_crash(&mut self, node: &str, report: &Report, now_ms: u64) {
+        let all = self.0.entry(report.resource.clone()).or_default();
         all.retain(|series| series.is_unsteady(now_ms));
         let before =
             all.iter().position(|series| series.node == node).map(|at| all.swap_remove(at));
@@ -160,7 +163,8 @@ impl ByResource {
             interval_ms: 0,
             count: before.as_ref().map_or(1, |series| series.count.saturating_add(1)),
             latest_ms: now_ms,
-            failure: Some(failure),
+            longest_pause_ms: report.interval_ms.clamp(CRASH_PAUSE_MS, PAUSE_MAX_MS),
+            failure: Some(format!("soon ended with the result: {}", describe(&report.outcome))),
             waiting: before.map(|series| series.waiting).unwrap_or_default(),
             is_waived: false,
         });
@@ -178,6 +182,7 @@ impl ByResource {
             interval_ms: interval_ms(action),
             count: before.as_ref().map_or(1, |series| series.count.saturating_add(1)),
             latest_ms: now_ms,
+            longest_pause_ms: PAUSE_MAX_MS,
             failure,
             waiting: before.map(|series| series.waiting).unwrap_or_default(),
             is_waived: false,
@@ -195,11 +200,10 @@ impl Repeats {
         now_ms: u64,
     ) {
         for event in events {
-            if let Some((resource, node, outcome)) = crash(&event.what, command, cluster)
+            if let Some((node, report)) = crash(&event.what, command, cluster)
                 && CurePolicy::of(cluster.cib()) == CurePolicy::Act
             {
-                let failure = format!("soon ended with the result: {}", describe(outcome));
-                self.crashes.add_crash(resource, node, failure, now_ms);
+                self.crashes.add_crash(node, report, now_ms);
             }
             if let What::Done { order, outcome, expected, .. } = &event.what
                 && let Some(action) = cluster.transition().and_then(|plan| plan.action_of(*order))
@@ -317,12 +321,12 @@ pub(super) fn recoveries_after(plan: &Transition, synapse: u32) -> BTreeSet<Reco
     described.collect()
 }
 
-/// The resource, the node and the result, if an event is the failure of a recurring operation.
+/// The node and its report, if an event is the failure of a recurring operation.
 fn crash<'c>(
     what: &'c What,
     command: &'c Command,
     cluster: &Cluster,
-) -> Option<(&'c str, &'c str, &'c Outcome)> {
+) -> Option<(&'c str, &'c Report)> {
     let Command::Report { node, report, .. } = command else { return None };
     let has_failed = match what {
         What::Observed { outcome, .. } => !outcome.is_running(),
@@ -330,7 +334,7 @@ fn crash<'c>(
         _ => false,
     };
     let is_recovered = has_failed && report.interval_ms > 0 && cluster.wanted().is_some();
-    is_recovered.then_some((&report.resource, node, &report.outcome))
+    is_recovered.then_some((node, report))
 }
 
 /// Whether a result counts towards a pause. Stops and promotions wait for probes, so only those count that give no answer.

@@ -1,5 +1,6 @@
 //! Finds and sets the defaults of resource options. Sets with rules apply only to some resources, and are left alone.
 
+use lockstep_engine::config::meta_attribute;
 use lockstep_engine::parse::{Document, ElementId};
 
 use super::id::new_id;
@@ -11,6 +12,12 @@ const SECTION: &str = "rsc_defaults";
 /// The defaults with which a new cluster moves a service that keeps failing, and forgets its failures.
 const FAILURE_PRESETS: [(&str, &str); 2] =
     [("migration-threshold", "3"), ("failure-timeout", "5min")];
+/// Their values as numbers.
+pub(crate) const THRESHOLD: u64 = 3;
+pub(crate) const FAILURE_TIMEOUT_S: i64 = 300;
+
+/// The id of the set that crmsh writes to.
+const SET: &str = "rsc-options";
 
 fn plain_sets(cib: &Document) -> impl Iterator<Item = ElementId> {
     let sets = section(cib, SECTION)
@@ -51,9 +58,22 @@ pub fn preset_failures(cib: &mut Document) {
     }
 }
 
-/// Adds a set with the id that crmsh writes to.
+/// Whether both of them stand as a new cluster has them. Otherwise an operator has chosen the values.
+pub(crate) fn has_failure_presets(cib: &Document) -> bool {
+    let own = plain_sets(cib).filter(|set| cib.id(*set) == Some(SET));
+    let pairs = own.flat_map(|set| nvpairs::in_set(cib, set));
+    let found = Vec::from_iter(pairs.filter_map(|pair| nvpairs::name_and_value(cib, pair)));
+    FAILURE_PRESETS.iter().all(|preset| found.contains(preset))
+}
+
+/// Whether a resource gets an option from those defaults, and not from a setting of its own.
+pub(crate) fn is_preset(cib: &Document, resource: Option<ElementId>, name: &str) -> bool {
+    let set = meta_attribute(cib, resource, name).and_then(|pair| cib.parent(pair));
+    set.is_some_and(|set| cib.id(set) == Some(SET)) && has_failure_presets(cib)
+}
+
 fn new_set(cib: &mut Document) -> ElementId {
-    let (id, section) = (new_id(cib, "rsc-options"), section_or_new(cib, SECTION));
+    let (id, section) = (new_id(cib, SET), section_or_new(cib, SECTION));
     let set = cib.append(section, "meta_attributes");
     cib.set_attr(set, "id", &id);
     set

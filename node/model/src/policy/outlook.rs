@@ -37,8 +37,9 @@ pub(super) fn prospects(cib: &Document, now: Timestamp) -> Option<Prospects> {
         let is_service = resource.agent().is_some() && !resource.fence_device;
         let Some(node) = draft.resource[id].node.filter(|_| is_service) else { continue };
         let present = if seen.active_on.contains(&node) { seen.role } else { Role::Stopped };
-        let is_hindered = hindered.contains(state.nodes[node].name.as_str());
-        prospects.add(resource.printable_id(), Instance { role, present, is_hindered });
+        let node = state.nodes[node].name.as_str();
+        let is_hindered = hindered.contains(node);
+        prospects.add(resource.printable_id(), Instance { node, role, present, is_hindered });
     }
     Some(prospects)
 }

@@ -12,7 +12,7 @@ use lockstep_model::orders::NEVER_ANSWERED;
 use super::story::{Ailment, SECOND_US, Trouble};
 use crate::broken_agents::Course;
 use crate::network::Cut;
-use crate::world::{Event, MachineId, ServiceRole, World, note};
+use crate::world::{Event, MachineId, Phase, ServiceRole, World, note};
 
 /// Time until a crashing process ends, in microseconds.
 const CRASH_US: u64 = 3 * SECOND_US;
@@ -95,6 +95,10 @@ impl Process {
 impl World {
     pub(super) fn conditions(&mut self) -> &mut Conditions {
         self.conditions.get_or_insert_default()
+    }
+
+    pub(crate) fn is_in_story(&self) -> bool {
+        self.conditions.is_some() && self.phase == Phase::Done
     }
 
     pub(super) fn begin_episode(&mut self, trouble: &Trouble) {

@@ -78,7 +78,7 @@ const IMPROVEMENTS: &[Improvement] = &[
     Improvement {
         name: "the default threshold",
         page: "operate/half-broken.md#a-service-that-keeps-failing",
-        source: "node/model/src/cluster/plans/failing.rs",
+        source: "node/model/src/cluster/nodes/failing.rs",
         benefit: "a service leaves a node on which it keeps failing",
         harm: "if the cause is outside, it tries each node once, with the services that run with it",
         switch: WARN,
@@ -87,7 +87,7 @@ const IMPROVEMENTS: &[Improvement] = &[
     Improvement {
         name: "the default failure timeout",
         page: "operate/half-broken.md#a-service-that-keeps-failing",
-        source: "node/model/src/cluster/plans/failing.rs",
+        source: "node/model/src/cluster/nodes/failing.rs",
         benefit: "a service whose start has failed everywhere is tried again",
         harm: "it also ends the effect of `on-fail=stop`",
         switch: "`failure-timeout=0`",

@@ -172,7 +172,8 @@ impl World {
             Event::Heal => self.heal(),
             Event::Look => {
                 self.after(LOOK_US, Event::Look);
-                self.look();
+                // Stories have long calm stretches, in which comparing the status would take most of the time.
+                if self.is_in_story() { self.report_journals() } else { self.look() }
             }
         }
     }

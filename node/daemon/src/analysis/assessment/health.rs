@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
 use lockstep_engine::explain::quoted;
+use lockstep_model::cluster::nodes::cure_policy::CurePolicy;
 use lockstep_model::cluster::nodes::unsteady;
 use lockstep_model::cluster::status;
 use lockstep_model::controller::health::{Disk, Path, STALL_MS, Survey};
@@ -162,10 +163,14 @@ fn dropping_out(known: &Knowledge, node: &str) -> Problem {
         "is in standby"
     } else if unsteady::is_relieved(cib, node) {
         "only keeps its instances of clones and what cannot move, and is promoted last,"
+    } else if CurePolicy::of(cib) == CurePolicy::Warn {
+        return problem.continued("; it stays in use, because of cure-policy=warn");
     } else if unsteady::marked_and_away(cib).any(|away| away == node) {
         "will be avoided after its return,"
     } else if !status::has_connection(cib, node) {
         return problem;
+    } else if unsteady::marked(cib).all(|marked| marked != node) {
+        return problem.continued("; it keeps its services for now");
     } else {
         return problem
             .continued("; it stays in use, because of maintenance, or a service that is unmanaged or cannot move");

@@ -6,6 +6,7 @@ use lockstep_engine::Severity;
 use lockstep_engine::config::Role;
 use lockstep_engine::explain::Failure;
 use lockstep_engine::id::ResourceId;
+use lockstep_model::cluster::nodes::cure_policy::CurePolicy;
 use lockstep_model::cluster::{attributes, base_name, failures, status};
 
 use super::primaries::Vacancy;
@@ -196,7 +197,13 @@ fn left(seen: &Seen<'_>, of: ResourceId, name: &str, node: &str) -> String {
         return "; it is restarted there each time, because migration-threshold sets no limit"
             .to_owned();
     }
+    let correction = format!("fail-count-{name}#{}", failures::CORRECTION);
+    let is_corrected = attributes::transient(seen.cib, node, &correction).is_some();
     match threshold.saturating_sub(counted_on(seen, name, node)) {
+        _ if CurePolicy::of(seen.cib) == CurePolicy::Warn && is_corrected => {
+            "; it is restarted there, because of cure-policy=warn".to_owned()
+        }
+        _ if is_corrected => "; it has found no better node".to_owned(),
         0 => format!("; it has reached migration-threshold={threshold}"),
         _ if fail_count(seen, name, node, |_| true) >= threshold => format!("; it avoids {node}"),
         1 => format!("; after 1 more failure it leaves {node} (migration-threshold={threshold})"),

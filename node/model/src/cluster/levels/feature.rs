@@ -137,6 +137,9 @@ pub enum Feature {
     /// An inquiry only counts a failed probe on an uninvolved node if `strict-inquiries` asks for that.
     #[doc(hidden)]
     SparesBystanders,
+    /// The defaults for failures ban no node that a service needs, and move no running service. Cures can be switched off.
+    #[doc(hidden)]
+    CuresWithCare,
 }
 
 impl Feature {
@@ -198,7 +201,7 @@ impl Feature {
             | Self::UnfencesAfterChanges
             | Self::PlacesToFit
             | Self::PresetsThreshold => 6,
-            Self::DoubtsFailedProbes | Self::SparesBystanders => 7,
+            Self::DoubtsFailedProbes | Self::SparesBystanders | Self::CuresWithCare => 7,
         }
     }
 

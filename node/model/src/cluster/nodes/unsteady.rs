@@ -20,7 +20,7 @@ use crate::orders::UNRECORDED;
 /// The transient attribute with the leader's mark.
 pub const UNSTEADY: &str = "#unsteady";
 
-/// The leader's mark for a node whose disk pauses, or whose large packets are lost.
+/// The leader's mark for a node whose disk pauses, whose large packets are lost, or which has begun to drop out.
 #[doc(hidden)]
 pub const IMPAIRED: &str = "#impaired";
 
@@ -141,10 +141,10 @@ fn mark_returned_nodes(cib: &mut Document) {
 }
 
 impl Cluster {
-    /// Decides for the next plan how each marked node is restricted.
-    pub(in crate::cluster) fn avoid_marked_nodes(&mut self, now: Timestamp) {
+    /// Ends the restrictions of the last plan. Returns the nodes that it had emptied.
+    pub(in crate::cluster) fn lift_restrictions(&mut self) -> Vec<String> {
         if !Feature::AvoidsUnsteadyNodes.is_in(self.versions.level()) {
-            return;
+            return Vec::new();
         }
         let emptied = owned(with_attribute(&self.cib, EMPTIED));
         for (name, earlier) in
@@ -155,6 +155,14 @@ impl Cluster {
             }
         }
         mark_returned_nodes(&mut self.cib);
+        emptied
+    }
+
+    /// Decides for the next plan how each marked node is restricted.
+    pub(in crate::cluster) fn avoid_marked_nodes(&mut self, emptied: &[String], now: Timestamp) {
+        if !Feature::AvoidsUnsteadyNodes.is_in(self.versions.level()) {
+            return;
+        }
         // A bad disk does no harm to running services. Such nodes come first, so that no other one is emptied onto them.
         let idle = with_attribute(&self.cib, UNWRITABLE)
             .filter(|it| self.is_idle(it) && self.may_empty(it));

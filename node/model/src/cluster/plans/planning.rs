@@ -22,6 +22,7 @@ use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::fencing::shut_out;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::{Life, Phase};
+use crate::cluster::nodes::cure_policy::CurePolicy;
 use crate::cluster::nodes::journals::MAX_SKIP;
 use crate::cluster::probes::duplicates;
 use crate::cluster::{Cluster, Refusal, status};
@@ -214,8 +215,18 @@ impl Cluster {
     /// Keeps services off the nodes that are bad for them, as far as they can do without these.
     pub(in crate::cluster) fn avoid_sick_nodes(&mut self, now: Timestamp) {
         let unanswered = if self.has_lives() { self.forgive_unanswered() } else { Vec::new() };
-        self.avoid_marked_nodes(now);
-        self.avoid_unanswered(&unanswered, now);
+        let emptied = self.lift_restrictions();
+        if !Feature::CuresWithCare.is_in(self.versions.level()) {
+            self.avoid_marked_nodes(&emptied, now);
+            return self.avoid_unanswered(&unanswered, now);
+        }
+        self.forget_answered(&unanswered);
+        // Failures come first, so that no node is emptied onto one on which its services keep failing.
+        let expiries = self.avoid_failures(now);
+        if CurePolicy::of(&self.cib) == CurePolicy::Act {
+            self.avoid_marked_nodes(&emptied, now);
+        }
+        self.expire_failures(&expiries, now);
     }
 
     /// The actions that have to come before a graph, although the engine does not order them so.

@@ -1,6 +1,6 @@
 //! How well a plan provides for the services. A cure that the cluster chooses by itself must not make that worse.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::config::Role;
 
@@ -8,6 +8,8 @@ use lockstep_engine::config::Role;
 #[derive(Debug, Default)]
 pub struct Prospects {
     services: BTreeMap<String, Prospect>,
+    /// The service, the node and the role of each instance.
+    places: BTreeSet<(String, String, Role)>,
     /// The number of instances that stay where they are.
     pub(crate) kept: usize,
     /// The number of primaries that stay where they are.
@@ -30,7 +32,8 @@ struct Instances {
 }
 
 /// An instance that a plan lets run.
-pub(crate) struct Instance {
+pub(crate) struct Instance<'n> {
+    pub(crate) node: &'n str,
     pub(crate) role: Role,
     /// Its present role on its next node.
     pub(crate) present: Role,
@@ -39,10 +42,12 @@ pub(crate) struct Instance {
 }
 
 impl Prospects {
-    pub(crate) fn add(&mut self, service: &str, Instance { role, present, is_hindered }: Instance) {
+    pub(crate) fn add(&mut self, service: &str, instance: Instance<'_>) {
+        let Instance { node, role, present, is_hindered } = instance;
         if role <= Role::Stopped {
             return;
         }
+        self.places.insert((service.to_owned(), node.to_owned(), role));
         self.kept += usize::from(present > Role::Stopped);
         self.kept_primaries += usize::from(role.min(present) == Role::Promoted);
         let known = self.services.entry(service.to_owned()).or_default();
@@ -51,6 +56,24 @@ impl Prospects {
         if role >= Role::Unpromoted && present > Role::Stopped {
             known.with_data.add(role);
         }
+    }
+
+    /// Whether each instance gets the same node as before, and no lower role.
+    pub(crate) fn keep_the_places_of(&self, before: &Self) -> bool {
+        before.places.difference(&self.places).all(|(service, node, _)| {
+            self.places.contains(&(service.clone(), node.clone(), Role::Promoted))
+        })
+    }
+
+    /// Whether each service keeps its roles, and half of its instances. So a failing primary leaves a pair, too.
+    pub(crate) fn keep_the_services_of(&self, before: &Self) -> bool {
+        before.services.iter().all(|(service, before)| {
+            self.services.get(service).is_some_and(|now| {
+                now.best_role >= before.best_role
+                    && now.sure.best_role >= before.sure.best_role
+                    && now.sure.count * 2 >= before.sure.count
+            })
+        })
     }
 
     /// Whether each service keeps its roles, and most of its instances. A primary needs a replica, and other replicated

@@ -4,13 +4,12 @@
 //! service avoids that node: a second fail count tops the real one up to `migration-threshold`. The cause may be the same
 //! on every node, so each plan takes that back where a service could otherwise run nowhere. It ends with the real count.
 
-use lockstep_engine::config::Variant;
 use lockstep_engine::parse::Document;
 use lockstep_engine::places;
 use lockstep_engine::time::Timestamp;
-use lockstep_engine::value::Score;
 
 use super::policy::guarded;
+use crate::cluster::nodes::failing::threshold_for_moves;
 use crate::cluster::status::failures::{self, TOP_UP};
 use crate::cluster::{Cluster, attributes, status};
 use crate::orders::Outcome;
@@ -46,7 +45,16 @@ impl Cluster {
         places
     }
 
-    /// Keeps the resources off as many of these places as all services can do without.
+    /// Removes the second fail counts that have outlived the real ones.
+    pub(super) fn forget_answered(&mut self, places: &[Unanswered]) {
+        for place in places {
+            if failures::total(&self.cib, &place.node, &place.resource) == 0 {
+                place.top_up(&mut self.cib, None);
+            }
+        }
+    }
+
+    /// At level 6: keeps the resources off as many of these places as all services can do without.
     pub(super) fn avoid_unanswered(&mut self, places: &[Unanswered], now: Timestamp) {
         if places.is_empty() {
             return;
@@ -62,15 +70,9 @@ impl Cluster {
         }
     }
 
-    /// The `migration-threshold` of a resource, if it has one and can move. An instance of a clone would only stop.
     fn threshold(&self, name: &str, now: Timestamp) -> Option<u64> {
         let read = guarded(|| lockstep_engine::Cluster::read(&self.cib, now).ok()).flatten()?;
-        let resources = &read.state.resources;
-        let resource = resources.iter().find(|it| it.id == name)?;
-        let mut parents = std::iter::successors(resource.parent, |id| resources[*id].parent);
-        let can_move = parents.all(|id| matches!(resources[id].variant, Variant::Group(_)));
-        let threshold = resource.meta.migration_threshold;
-        u64::try_from(threshold).ok().filter(|_| can_move && threshold < Score::INFINITY.value())
+        threshold_for_moves(&read.state, read.state.resources.iter().find(|it| it.id == name)?)
     }
 }
 

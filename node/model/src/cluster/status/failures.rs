@@ -12,7 +12,7 @@ use super::history::entry_by_id;
 use super::{attributes, recurring, resource_history};
 
 /// With this count, a resource never returns to a node by itself.
-const INFINITY: u64 = 1_000_000;
+pub(in crate::cluster) const INFINITY: u64 = 1_000_000;
 
 /// The operation that fails if an operator has a resource treated as failed, by Pacemaker's name
 /// for it.
@@ -21,6 +21,10 @@ pub const PLAYED: &str = "asyncmon";
 /// The task and interval in the name of a fail count that stands for no failures, and only keeps a resource off a node.
 #[doc(hidden)]
 pub const TOP_UP: &str = "unanswered_0";
+
+/// The same for the attributes that keep failures from banning a node, or from expiring.
+#[doc(hidden)]
+pub const CORRECTION: &str = "correction_0";
 
 /// A failed operation.
 #[derive(Clone, Copy, Debug)]

@@ -1,15 +1,20 @@
 //! What a leader does before anything has to be fenced: it hands over to a healthier controller, and marks the nodes that
 //! are half broken.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::moment::Moment;
 
+use super::gateways::{NO_ANSWER, Ping, pings};
 use super::{CALM_MS, Disk, FRESH_MS, Health, MEMORY_MS, is_within};
+use crate::checks::{Finding, Subject, Verdict, findings};
 use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::nodes::cure_policy::CurePolicy;
 use crate::cluster::nodes::unsteady::{IMPAIRED, UNSTEADY, impaired, marked};
+use crate::cluster::status::attributes;
+use crate::cluster::{Cluster, base_name, view};
 use crate::controller::{Controller, Effect, is_report_due, propose};
 
 /// All controllers notice the loss of a machine within this time of each other, in milliseconds. Only a later report
@@ -29,6 +34,8 @@ pub(in crate::controller) struct Cures {
     surpassed_ms: Option<u64>,
     /// When each node was last found unsteady.
     unsteady_ms: BTreeMap<String, u64>,
+    /// The nodes that were failing when the marks were last compared with the reports, and that time.
+    failing: BTreeSet<String>,
     marked_ms: Option<u64>,
     /// When the marks of impaired nodes were last compared with the reports.
     compared_ms: u64,
@@ -91,10 +98,8 @@ impl Controller {
         if self.leading.as_ref().is_some_and(|leading| leading.has_read_log) {
             let unsteady = self.unsteady_nodes(now);
             out.extend(self.hand_over(now, &unsteady));
-            if CurePolicy::of(self.cluster.cib()) == CurePolicy::Act {
-                self.mark_unsteady(now, unsteady, out);
-                self.mark_impaired(now, out);
-            }
+            self.mark_unsteady(now, &unsteady, out);
+            self.mark_impaired(now, out);
         }
     }
 
@@ -120,8 +125,7 @@ impl Controller {
         *surpassed_ms = better.and(surpassed_ms.or(Some(now.monotonic_ms)));
         let ((best, to), since_ms) = better.zip(*surpassed_ms)?;
         // A machine that keeps restarting reaches now this controller first, and now another one.
-        let is_online = |node: &str| self.cluster.nodes().get(node).is_some_and(|it| it.online);
-        let is_urgent = seen.own.unheard().into_iter().any(is_online)
+        let is_urgent = seen.own.unheard().into_iter().any(|node| is_online(&self.cluster, node))
             || Handicap { unheard: own.unheard, ..best } < own;
         if !is_urgent && is_within(RECONNECTED_MS, since_ms, now) {
             return None;
@@ -137,32 +141,35 @@ impl Controller {
         Some(Effect::HandOver { to: to.clone(), why })
     }
 
-    /// Marks the nodes that keep dropping out, and removes each mark after some calm minutes.
-    fn mark_unsteady(&mut self, now: Moment, unsteady: BTreeSet<String>, out: &mut Vec<Effect>) {
+    /// Marks a node whose trouble goes on, and removes each mark after some calm minutes.
+    fn mark_unsteady(&mut self, now: Moment, unsteady: &BTreeSet<String>, out: &mut Vec<Effect>) {
         let avoids = Feature::AvoidsUnsteadyNodes.is_in(self.cluster.versions().level());
+        let failing = self.failing_nodes(now);
         let Some(leading) = self.leading.as_mut().filter(|_| avoids) else { return };
-        let (cures, cib) = (&mut leading.cures, self.cluster.cib());
+        let (cures, cluster) = (&mut leading.cures, &self.cluster);
         cures.unsteady_ms.retain(|_, at_ms| is_within(MEMORY_MS, *at_ms, now));
         cures.unsteady_ms.extend(unsteady.iter().map(|node| (node.clone(), now.monotonic_ms)));
-        // A new leader does not know when a mark was last confirmed.
-        let may_remove = !is_within(MEMORY_MS, leading.since_ms, now);
-        if unsteady.is_empty() && !may_remove || !is_report_due(&mut cures.marked_ms, now) {
+        if !is_report_due(&mut cures.marked_ms, now) && failing == cures.failing {
             return;
         }
-        let marked: BTreeSet<&str> = marked(cib).collect();
-        let is_online = |node: &&str| self.cluster.nodes().get(*node).is_some_and(|it| it.online);
+        cures.failing = failing;
         cures.had_mark_ms.retain(|_, at_ms| is_within(FRESH_MS, *at_ms, now));
-        cures.had_mark_ms.extend(marked.iter().map(|node| ((*node).to_owned(), now.monotonic_ms)));
-        let is_new = |node: &&str| !cures.had_mark_ms.contains_key(*node);
-        let new = unsteady.iter().map(String::as_str).filter(is_online).filter(is_new);
-        let calm =
-            marked.iter().copied().filter(|it| may_remove && !cures.unsteady_ms.contains_key(*it));
-        for (node, value) in new.map(|it| (it, Some("true"))).chain(calm.map(|it| (it, None))) {
-            out.push(propose(now, mark(node, UNSTEADY, value)));
+        // A new leader does not know when a mark was last confirmed.
+        let may_be_calm = !is_within(MEMORY_MS, leading.since_ms, now);
+        for node in marked(cluster.cib()) {
+            cures.had_mark_ms.insert(node.to_owned(), now.monotonic_ms);
+            if may_be_calm && !cures.unsteady_ms.contains_key(node) || !may_avoid(cluster, node) {
+                out.push(propose(now, mark(node, UNSTEADY, None)));
+            }
+        }
+        // Trouble that follows the services to a second node has another cause, for example clients that fill the ports.
+        let mut due = cures.failing.iter().filter(|_| cures.had_mark_ms.is_empty());
+        if let Some(node) = due.find(|node| may_empty(cluster, node)) {
+            out.push(propose(now, mark(node, UNSTEADY, Some("true"))));
         }
     }
 
-    /// Marks the nodes whose disks pause or whose large packets are lost, for as long as that lasts.
+    /// Marks the nodes that should get no further services, for as long as that lasts.
     fn mark_impaired(&mut self, now: Moment, out: &mut Vec<Effect>) {
         // A mark that waits for the own disk would be out of date when it arrives.
         let can_mark = Feature::AvoidsUnsteadyNodes.is_in(self.cluster.versions().level())
@@ -172,10 +179,11 @@ impl Controller {
             return;
         }
         cures.compared_ms = now.monotonic_ms;
-        let found = self.impaired_nodes(now);
+        let mut found = &self.impaired_nodes(now) | &self.doubtful_nodes(now);
+        found.retain(|node| may_avoid(&self.cluster, node));
         let marked = impaired(self.cluster.cib()).map(str::to_owned).collect();
         for node in found.symmetric_difference(&marked) {
-            if self.cluster.nodes().get(node).is_some_and(|record| record.online) {
+            if is_online(&self.cluster, node) {
                 out.push(propose(
                     now,
                     mark(node, IMPAIRED, found.contains(node).then_some("true")),
@@ -183,6 +191,38 @@ impl Controller {
             }
         }
     }
+}
+
+fn is_online(cluster: &Cluster, node: &str) -> bool {
+    cluster.nodes().get(node).is_some_and(|record| record.online)
+}
+
+/// Whether services may be kept off a node. A mark outweighs preferences, so it could send them to a node that the
+/// clients do not reach.
+fn may_avoid(cluster: &Cluster, node: &str) -> bool {
+    let cib = cluster.cib();
+    let is_better_than_another = |Ping { attribute, .. }| {
+        let is_cut_off =
+            |node: &str| attributes::transient(cib, node, attribute) == Some(NO_ANSWER);
+        !is_cut_off(node)
+            && cluster.nodes().keys().any(|it| is_online(cluster, it) && is_cut_off(it))
+    };
+    CurePolicy::of(cib) == CurePolicy::Act && !pings(cib).any(is_better_than_another)
+}
+
+/// Whether the services of a node may be stopped. No check must have found that one of them would fail elsewhere.
+fn may_empty(cluster: &Cluster, node: &str) -> bool {
+    let resources = LazyCell::new(|| view::resources(cluster.cib()));
+    let runs_here = |id: &str| {
+        let mut named = resources.iter().filter(|it| it.id == base_name(id));
+        named.any(|it| it.active.iter().any(|active| active.node == node))
+    };
+    let would_fail = |(other, Finding { subject, verdict }): (&str, Finding)| {
+        other != node
+            && matches!(verdict, Verdict::Fails { .. } | Verdict::NoAgent { .. })
+            && matches!(subject, Subject::Service { resource } if runs_here(&resource))
+    };
+    is_online(cluster, node) && may_avoid(cluster, node) && !findings(cluster.cib()).any(would_fail)
 }
 
 fn mark(node: &str, name: &str, value: Option<&str>) -> Command {

@@ -136,8 +136,21 @@ impl Controller {
 
     /// The nodes whose connections keep breaking, or lose many packets.
     pub(super) fn unsteady_nodes(&self, now: Moment) -> BTreeSet<String> {
-        let mut nodes = &self.accused(now, |report| &report.unsteady)
-            | &self.accused(now, |report| &report.lossy);
+        &self.accused(now, |report| &report.unsteady) | &self.lossy_nodes(now)
+    }
+
+    /// Those of them whose clients are better off after a restart elsewhere.
+    pub(super) fn failing_nodes(&self, now: Moment) -> BTreeSet<String> {
+        &self.accused(now, |report| &report.failing) | &self.lossy_nodes(now)
+    }
+
+    /// Those of them that should get no further services.
+    pub(super) fn doubtful_nodes(&self, now: Moment) -> BTreeSet<String> {
+        &self.accused(now, |report| &report.doubtful) | &self.lossy_nodes(now)
+    }
+
+    fn lossy_nodes(&self, now: Moment) -> BTreeSet<String> {
+        let mut nodes = self.accused(now, |report| &report.lossy);
         nodes.extend(self.lossy_sender(now));
         nodes
     }

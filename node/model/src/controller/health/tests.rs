@@ -199,6 +199,67 @@ fn a_node_is_only_blamed_for_breaks_that_most_others_see() {
 }
 
 #[test]
+fn only_long_breaks_make_a_node_the_last_choice_and_only_further_ones_empty_it() {
+    for (seconds, breaks, expected) in
+        [(1, 8, [false, false]), (3, 4, [true, false]), (3, 5, [true, true])]
+    {
+        let mut all = Machines::new(3);
+        let connect = |all: &mut Machines| {
+            let now = all.now();
+            all.controllers.iter_mut().for_each(|it| it.observations.connected("n3", 1, now));
+        };
+        all.controllers.iter_mut().for_each(|it| it.settings.node_lost_ms = 5_000);
+        connect(&mut all);
+        for _ in 0..breaks {
+            all.run(3);
+            all.cuts = vec![[0, 2], [1, 2]];
+            all.run(seconds);
+            connect(&mut all);
+            all.cuts.clear();
+        }
+        all.run(3);
+        let (first, now) = (&all.controllers[0], all.now());
+        assert_eq!(first.survey(now).unsteady, [name(2)].into());
+        let found = [first.doubtful_nodes(now), first.failing_nodes(now)];
+        assert_eq!(found.map(|nodes| nodes.contains("n3")), expected, "{breaks} of {seconds} s");
+    }
+}
+
+#[test]
+fn a_failing_node_is_only_emptied_if_nothing_speaks_against_the_others() {
+    let ping =
+        r#"<primitive id="gateway" class="ocf" provider="pacemaker" type="ping"/></resources>"#;
+    let warn = r#"<nvpair id="c" name="cure-policy" value="warn"/></cluster_property_set>"#;
+    let defect = r#"{"request":null,"checked":1,"left_out":0,"findings":[
+        {"subject":{"service":{"resource":"web"}},"verdict":{"no-agent":{"why":"it is missing"}}}]}"#;
+    let with_ping = CIB.replace("</resources>", ping);
+    for (cib, attribute, is_due) in [
+        (with_ping.clone(), ("pingd", "1000"), true),
+        (with_ping.clone(), ("pingd", "0"), false),
+        (with_ping.clone(), (crate::checks::REPORT, defect), false),
+        (with_ping.clone(), (UNSTEADY, "true"), false),
+        (with_ping.replace("</cluster_property_set>", warn), ("pingd", "1000"), false),
+    ] {
+        let mut sim = Sim::machines(3);
+        sim.configure_as(&cib);
+        sim.run(5_000);
+        let (node, (name, value)) = ("n2".to_owned(), attribute);
+        let (name, value) = (name.to_owned(), Some(value.to_owned()));
+        sim.propose(if name == crate::checks::REPORT {
+            Command::HoldAttribute { node, name, value, delay_ms: None }
+        } else {
+            Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient }
+        });
+        for node in ["n1", "n2"].map(str::to_owned) {
+            let report = Health { node, failing: ["n3".to_owned()].into(), ..Health::default() };
+            sim.deliver(2, Input::Health(Box::new(report)));
+        }
+        sim.run(1_000);
+        assert_eq!(is_emptied(sim.leading().cluster().cib(), "n3"), is_due, "{attribute:?}");
+    }
+}
+
+#[test]
 fn a_node_is_only_blamed_for_lasting_losses_that_others_do_not_have() {
     let of_third = [[0, 2], [1, 2], [2, 0], [2, 1]];
     let everywhere = [&of_third[..], &[[0, 1], [1, 0]]].concat();

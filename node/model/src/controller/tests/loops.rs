@@ -191,7 +191,7 @@ fn one_of_two_voters_is_fenced_when_it_has_lost_its_vote_or_that_takes_too_long(
 
 #[test]
 fn a_service_that_fails_after_each_start_is_restarted_with_growing_pauses() {
-    let monitor = r#"type="Dummy"><operations><op id="m" name="monitor" interval="1s"/></operations></primitive>"#;
+    let monitor = r#"type="Dummy"><operations><op id="m" name="monitor" interval="60s"/></operations></primitive>"#;
     let mut sim = started(&CIB.replacen(r#"type="Dummy"/>"#, monitor, 1));
     let mut seconds = Vec::new();
     for second in 0..40 {
@@ -205,10 +205,25 @@ fn a_service_that_fails_after_each_start_is_restarted_with_growing_pauses() {
 }
 
 #[test]
+fn a_restart_pauses_no_longer_than_a_monitor_would_take_to_notice_the_crash() {
+    for (interval, pause_s) in [("1s", 10), ("20s", 20)] {
+        let monitor = format!(
+            r#"type="Dummy"><operations><op id="m" name="monitor" interval="{interval}"/></operations></primitive>"#
+        );
+        let mut sim = started(&CIB.replacen(r#"type="Dummy"/>"#, &monitor, 1));
+        for _ in 0..40 {
+            sim.pass_time(1_000);
+            sim.play_failing(|_, operation| operation.interval_ms > 0);
+        }
+        assert_eq!(sim.leading().repeated()[0].pause_s, pause_s);
+    }
+}
+
+#[test]
 fn a_pause_only_holds_up_what_fails_together_with_its_service() {
     let monitor = |id| {
         format!(
-            r#"type="Dummy"><operations><op id="{id}" name="monitor" interval="1s"/></operations></primitive>"#
+            r#"type="Dummy"><operations><op id="{id}" name="monitor" interval="60s"/></operations></primitive>"#
         )
     };
     let monitored = ["m1", "m2"]
@@ -234,7 +249,7 @@ fn a_pause_only_holds_up_what_fails_together_with_its_service() {
 
 #[test]
 fn a_node_that_joins_ends_one_pause_of_a_crashing_service() {
-    let monitor = r#"type="Dummy"><operations><op id="m" name="monitor" interval="1s"/></operations></primitive>"#;
+    let monitor = r#"type="Dummy"><operations><op id="m" name="monitor" interval="60s"/></operations></primitive>"#;
     let mut sim = started(&CIB.replacen(r#"type="Dummy"/>"#, monitor, 1));
     let crashes_in = |sim: &mut Sim, seconds| {
         let mut second = |_| {

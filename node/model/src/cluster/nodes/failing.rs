@@ -1,0 +1,226 @@
+//! Keeps a service off the nodes on which it keeps failing, as far as that does no harm.
+//!
+//! The defaults of a new cluster are its own choice, and not an operator's. So their threshold bans no node that a service
+//! needs or runs well on: a failure on every node has its cause outside. Their timeout lets no failure expire if a
+//! service would move because of that. A service that has never answered its health check gets the same care.
+//!
+//! Each plan decides this again. It leaves the real failures alone, and adds attributes that the engine counts with them.
+
+use std::collections::BTreeSet;
+
+use lockstep_engine::config::{Resource, Variant};
+use lockstep_engine::parse::Document;
+use lockstep_engine::places;
+use lockstep_engine::state::State;
+use lockstep_engine::time::Timestamp;
+use lockstep_engine::value::Score;
+
+use super::cure_policy::CurePolicy;
+use crate::cluster::plans::policy::guarded;
+use crate::cluster::plans::prospects::Prospects;
+use crate::cluster::status::failures::{self, CORRECTION, INFINITY, TOP_UP};
+use crate::cluster::{Cluster, attributes, base_name, status};
+use crate::edit::defaults::{self, FAILURE_TIMEOUT_S, THRESHOLD};
+
+/// Upper bound on the engine's runs for one list of changes. The changes that are left over are not made.
+const TRIALS: usize = 32;
+
+/// The failures of a resource on a node.
+struct Failures {
+    node: String,
+    resource: String,
+    count: u64,
+    latest: i64,
+    is_unanswered: bool,
+}
+
+/// A change of a transient attribute, which is only made if it does no harm.
+pub(in crate::cluster) struct Change {
+    node: String,
+    name: String,
+    from: Option<String>,
+    to: Option<String>,
+}
+
+impl Cluster {
+    /// Bans services from the nodes that they can do without, and keeps failures from expiring. Returns the changes that
+    /// let them expire.
+    pub(in crate::cluster) fn avoid_failures(&mut self, now: Timestamp) -> Vec<Change> {
+        remove_corrections(&mut self.cib);
+        let all = notable_failures(&self.cib, now);
+        let read = || lockstep_engine::Cluster::read(&self.cib, now).ok();
+        let Some(read) = all.first().and_then(|_| guarded(read).flatten()) else {
+            return Vec::new();
+        };
+        let (mut bans, mut expiries) = (Vec::new(), Vec::new());
+        for failures in &all {
+            let Some(resource) = failures.resource_in(&read.state) else { continue };
+            let is_preset = |name| is_preset(&self.cib, &read.state, resource, name);
+            let (is_soft, is_held) =
+                (is_preset("migration-threshold"), is_preset("failure-timeout"));
+            let ban = match threshold_for_moves(&read.state, resource) {
+                _ if is_soft && (THRESHOLD..INFINITY).contains(&failures.count) => {
+                    Some(failures.ban())
+                }
+                Some(threshold) if failures.is_unanswered => Some(failures.early_ban(threshold)),
+                _ => None,
+            };
+            let expiry = (is_held && failures.has_expired(now)).then(|| failures.expiry(now));
+            ban.iter().chain(&expiry).for_each(|change| change.undo(&mut self.cib));
+            bans.extend(ban.filter(|_| !failures.are_over(&read.state)));
+            expiries.extend(expiry);
+        }
+        if CurePolicy::of(&self.cib) == CurePolicy::Act {
+            self.make_harmless(&bans, now, Prospects::keep_the_services_of);
+        }
+        expiries
+    }
+
+    /// Lets the failures expire whose end moves no service.
+    pub(in crate::cluster) fn expire_failures(&mut self, expiries: &[Change], now: Timestamp) {
+        self.make_harmless(expiries, now, Prospects::keep_the_places_of);
+    }
+
+    /// Makes as many changes as the services allow, and prefers the first ones.
+    fn make_harmless(
+        &mut self,
+        changes: &[Change],
+        now: Timestamp,
+        is_harmless: fn(&Prospects, &Prospects) -> bool,
+    ) {
+        if changes.is_empty() {
+            return;
+        }
+        let before = self.policy.prospects(&self.cib, now);
+        let mut open = vec![changes];
+        for _ in 0..TRIALS {
+            let Some(part) = open.pop() else { return };
+            part.iter().for_each(|change| change.make(&mut self.cib));
+            if is_harmless(&self.policy.prospects(&self.cib, now), &before) {
+                continue;
+            }
+            part.iter().for_each(|change| change.undo(&mut self.cib));
+            if part.len() > 1 {
+                let (first, second) = part.split_at(part.len() / 2);
+                open.extend([second, first]);
+            }
+        }
+    }
+}
+
+/// The attributes that count or date failures, each with its node.
+fn failure_attributes(cib: &Document) -> impl Iterator<Item = (&str, &str)> {
+    status::states(cib).flat_map(|(node, state)| {
+        let lists = cib.child(state, "transient_attributes").into_iter();
+        let names =
+            lists.flat_map(|list| cib.descendants(list)).filter_map(|it| cib.attr(it, "name"));
+        names.filter(|name| failures::resource_of(name).is_some()).map(move |name| (node, name))
+    })
+}
+
+fn remove_corrections(cib: &mut Document) {
+    let is_correction = |name| {
+        places::failures_of(name).is_some_and(|(_, operation)| operation == Some(CORRECTION))
+    };
+    let found = failure_attributes(cib).filter(|(_, name)| is_correction(name));
+    for (node, name) in Vec::from_iter(found.map(|(node, name)| (node.to_owned(), name.to_owned())))
+    {
+        attributes::set_transient(cib, &node, &name, None);
+    }
+}
+
+/// The failures that may ban a node or expire, the oldest first.
+fn notable_failures(cib: &Document, now: Timestamp) -> Vec<Failures> {
+    let has_presets = defaults::has_failure_presets(cib);
+    let places = failure_attributes(cib).filter(|(_, name)| has_presets || name.ends_with(TOP_UP));
+    let places = places.filter_map(|(node, name)| Some((node, failures::resource_of(name)?)));
+    let described = BTreeSet::from_iter(places).into_iter().map(|(node, resource)| Failures {
+        count: failures::total(cib, node, resource),
+        latest: failures::latest(cib, node, resource).unwrap_or(now.seconds),
+        is_unanswered: attributes::transient(cib, node, &format!("fail-count-{resource}#{TOP_UP}"))
+            .is_some(),
+        node: node.to_owned(),
+        resource: resource.to_owned(),
+    });
+    let is_notable = |it: &Failures| {
+        it.is_unanswered || has_presets && (it.count >= THRESHOLD || it.has_expired(now))
+    };
+    let mut all = Vec::from_iter(described.filter(|it| it.count > 0 && is_notable(it)));
+    all.sort_by_key(|it| it.latest);
+    all
+}
+
+/// Whether a resource has an option from the defaults of a new cluster. A connection's failures also decide about the
+/// fencing of its node, so they are left as they are.
+fn is_preset(cib: &Document, state: &State, resource: &Resource, name: &str) -> bool {
+    let mut around = std::iter::successors(Some(resource), |it| Some(&state.resources[it.parent?]));
+    !resource.remote_connection && defaults::is_preset(cib, around.find_map(|it| it.element), name)
+}
+
+/// The `migration-threshold` of a resource, if it has one and can move. An instance of a clone would only stop.
+pub(in crate::cluster) fn threshold_for_moves(state: &State, resource: &Resource) -> Option<u64> {
+    let resources = &state.resources;
+    let mut parents = std::iter::successors(resource.parent, |id| resources[*id].parent);
+    let can_move = parents.all(|id| matches!(resources[id].variant, Variant::Group(_)));
+    let threshold = resource.meta.migration_threshold;
+    u64::try_from(threshold).ok().filter(|_| can_move && threshold < Score::INFINITY.value())
+}
+
+impl Failures {
+    fn concern(&self, resource: &Resource) -> bool {
+        resource.id == self.resource || !resource.unique && base_name(&resource.id) == self.resource
+    }
+
+    fn resource_in<'s>(&self, state: &'s State) -> Option<&'s Resource> {
+        state.resources.iter().find(|it| self.concern(it))
+    }
+
+    /// Whether the resource has been started there again, and works.
+    fn are_over(&self, state: &State) -> bool {
+        let instances = state.resources.enumerate().filter(|(_, it)| self.concern(it));
+        instances.map(|(id, _)| &state.resource_states[id]).any(|seen| {
+            !seen.failed && seen.active_on.iter().any(|on| state.nodes[*on].name == self.node)
+        })
+    }
+
+    fn has_expired(&self, now: Timestamp) -> bool {
+        now.seconds > self.latest.saturating_add(FAILURE_TIMEOUT_S)
+    }
+
+    /// Without the ban, a negative count keeps the sum below the threshold.
+    fn ban(&self) -> Change {
+        let excess = self.count - (THRESHOLD - 1);
+        self.change("fail-count", CORRECTION, Some(format!("-{excess}")), None)
+    }
+
+    fn early_ban(&self, threshold: u64) -> Change {
+        let missing = threshold.saturating_sub(self.count);
+        self.change("fail-count", TOP_UP, Some("0".to_owned()), Some(missing.to_string()))
+    }
+
+    /// Without the expiry, the failures count as if the latest one had just happened.
+    fn expiry(&self, now: Timestamp) -> Change {
+        self.change("last-failure", CORRECTION, Some(now.seconds.to_string()), None)
+    }
+
+    fn change(
+        &self,
+        kind: &str,
+        operation: &str,
+        from: Option<String>,
+        to: Option<String>,
+    ) -> Change {
+        let name = format!("{kind}-{}#{operation}", self.resource);
+        Change { node: self.node.clone(), name, from, to }
+    }
+}
+
+impl Change {
+    fn make(&self, cib: &mut Document) {
+        attributes::set_transient(cib, &self.node, &self.name, self.to.as_deref());
+    }
+
+    fn undo(&self, cib: &mut Document) {
+        attributes::set_transient(cib, &self.node, &self.name, self.from.as_deref());
+    }
+}
