@@ -50,6 +50,7 @@ pub(super) fn is_read_without_rules(name: &str) -> bool {
             "node-action-limit",
             "placement-strategy",
             "shutdown-escalation",
+            "strict-inquiries",
             "transition-delay",
             "trust-haclient",
         ]

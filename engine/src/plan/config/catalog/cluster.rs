@@ -274,5 +274,6 @@ pub const OPTIONS: &[OptionSpec] = &[
     )
     .of(Other),
     option("hold-level", Boolean, "false", "Whether the cluster stays at its level after an upgrade, so that the upgrade can be taken back").of(Other),
+    option("strict-inquiries", Boolean, "false", "Whether a failed probe on any node keeps a vanished guest from being recovered").of(Other),
     option("trust-haclient", Boolean, "false", "Whether members of the group haclient may do everything while ACLs are off").of(Other),
 ];
