@@ -7,6 +7,7 @@ pub(super) mod arrivals;
 mod lost_entries;
 mod migrations;
 pub(super) mod planning;
+mod promotions;
 
 use std::collections::BTreeMap;
 
@@ -74,6 +75,8 @@ struct Following {
     has_later_term: bool,
     expectation: Expectation,
     is_dismissed: bool,
+    /// Since when it has been waiting to join, because another node is being promoted.
+    awaits_promotion_ms: Option<u64>,
     /// Whether its arrival or loss has been proposed but not applied.
     proposed_change: bool,
 }
@@ -569,6 +572,7 @@ impl Controller {
                 out.push(tell(*connection, ToExecutor::Lead { term: self.term }));
             }
             if !following.proposed_change
+                && !following.awaits_promotion(&self.cluster, executor, now.monotonic_ms)
                 && let Some(command) = arrival(&self.cluster, peer, following)
                     .or_else(|| following.account(&self.cluster, peer))
             {

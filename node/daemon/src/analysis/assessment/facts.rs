@@ -186,7 +186,15 @@ impl Remark {
                 "check the network between them",
             )
         });
-        excluded.chain(threatened).collect()
+        let returning = controller.nodes_awaiting_promotion().map(|returning| Self {
+            weight: Weight::Notice,
+            ..Self::warning(
+                format!("{returning} is back, and waits for a promotion on another node"),
+                "its old promotion score could take the role back",
+                "it joins by itself within a minute",
+            )
+        });
+        excluded.chain(threatened).chain(returning).collect()
     }
 
     fn of_exclusion(node: &str, why: Exclusion) -> Self {

@@ -13,7 +13,7 @@ use crate::cluster::command::{Command, NodeNews};
 use crate::controller::{Controller, Joined, Peer};
 
 impl Following {
-    fn is_ahead(&self, cluster: &Cluster, executor: &Joined) -> bool {
+    pub(super) fn is_ahead(&self, cluster: &Cluster, executor: &Joined) -> bool {
         !self.is_caught_up_with
             && cluster.is_behind(&executor.node, executor.journal, self.progress)
     }
