@@ -199,6 +199,30 @@ async fn a_disk_is_given_back_to_the_machine_that_asks_for_it() {
 }
 
 #[test]
+fn a_board_does_not_wait_without_end_for_a_machine_that_stays_off() {
+    let text = r#"<resource-agent name="a"><parameters><parameter name="disable_timeout"/></parameters></resource-agent>"#;
+    let metadata = crate::host::agent::metadata::Metadata::parse(text.as_bytes()).unwrap();
+    let slow = ("pcmk_reboot_timeout", "300s");
+    for (agent, action, own, expected) in [
+        ("fence_ipmilan", "reboot", &[][..], "disable_timeout=false"),
+        ("fence_ipmilan", "reboot", &[slow], "disable_timeout=false power_timeout=100"),
+        (
+            "fence_ipmilan",
+            "reboot",
+            &[slow, ("power_timeout", "9")],
+            "power_timeout=9 disable_timeout=false",
+        ),
+        ("fence_ipmilan", "reboot", &[("disable_timeout", "true")], "disable_timeout=true"),
+        ("fence_ipmilan", "off", &[], ""),
+        ("fence_aws", "reboot", &[], ""),
+    ] {
+        let input = standard_input(&fence(agent, action, own), action, Some(&metadata));
+        let limits = Vec::from_iter(input.lines().filter(|line| line.contains("_timeout")));
+        assert_eq!(limits.join(" "), expected, "{agent} {action} {own:?}");
+    }
+}
+
+#[test]
 fn each_node_has_a_key_for_shared_disks() {
     let key = |target: &str, own: &[(&str, &str)]| {
         let mut operation = fence("fence_scsi", "off", own);
