@@ -18,6 +18,8 @@ pub const HEALTH_CHECK: &str = "lockstep-health-check";
 /// The shortest interval and timeout of a health check, in milliseconds.
 const LEAST_MS: u64 = 100;
 
+const MYSQL_PORT: u16 = 3306;
+
 /// The settings of one resource.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Watching {
@@ -82,6 +84,11 @@ pub(crate) fn pitfall(cib: &Document, owner: ElementId, name: &str, value: &str)
                 "fails each member while the one that answers is stopped: set it on that member"
                     .into(),
             ),
+            Ok(target) if is_mysql(cib, owner, &target) => Some(
+                "makes MySQL and MariaDB block this machine, because it connects without a login (max_connect_errors): \
+                 use a monitor of the agent with OCF_CHECK_LEVEL=10 instead"
+                    .into(),
+            ),
             Ok(_) if edit::is_promotable(cib, owner) && !has_template() => {
                 let lack = "does not check the primary: add a monitor with role=Promoted";
                 (!cib.subtree(owner).any(watches_primary)).then(|| lack.to_owned())
@@ -96,6 +103,14 @@ pub(crate) fn pitfall(cib: &Document, owner: ElementId, name: &str, value: &str)
         }
         _ => None,
     }
+}
+
+/// Whether the health check of this element connects to MySQL or MariaDB.
+fn is_mysql(cib: &Document, owner: ElementId, target: &Target) -> bool {
+    let is_server =
+        |kind: &str| ["mysql", "mariadb", "galera"].iter().any(|it| kind.starts_with(it));
+    let mut kinds = cib.subtree(owner).filter_map(|it| cib.attr(it, "type"));
+    target.port == MYSQL_PORT || target.path.is_none() && kinds.any(is_server)
 }
 
 /// The settings of all resources that do not have the defaults, by their configured ids.

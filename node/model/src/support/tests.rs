@@ -147,12 +147,16 @@ fn a_health_check_that_would_surprise_is_named() {
     let promotable = "<nvpair id='p' name='promotable' value='true'/>";
     let monitor =
         "<operations><op id='o' name='monitor' interval='1' role='Promoted'/></operations>";
+    let mariadb = "<primitive id='a' class='systemd' type='mariadb'/>";
     let watched = format!("<primitive id='a'>{monitor}</primitive>");
     for (kind, option, members, name, value, expected) in [
         ("group", "", "<primitive id='a'/>", check, url, None),
         ("group", "", "<primitive id='a'/><primitive id='b'/>", check, url, Some("each member")),
         ("clone", promotable, "<primitive id='a'/>", check, url, Some("role=Promoted")),
         ("clone", promotable, &watched, check, url, None),
+        ("primitive", "", "", check, "tcp://10.0.0.1:3306", Some("max_connect_errors")),
+        ("group", "", mariadb, check, "tcp://10.0.0.1:3307", Some("max_connect_errors")),
+        ("group", "", mariadb, check, "http://10.0.0.1:9200/", None),
         ("primitive", "", "", check, "localhost", Some("has no effect")),
         ("primitive", "", "", "lockstep-health-timeout", "0", Some("counts as 100ms")),
         ("primitive", "", "", "lockstep-health-failures", "0", Some("counts as 1")),
