@@ -1,14 +1,17 @@
 //! Keeps executors waiting whose nodes must not join yet.
 //!
 //! An executor waits while its node's [life](crate::cluster::life) refuses it, and is told what it can do about that. A
-//! node waits while it is [held](crate::cluster::Cluster::is_held). A restarted node also waits while its fencing is
-//! under way: otherwise it would join, lose its power, and be fenced again as a lost node. Waiting is always
-//! safe, because the rest of the cluster cannot tell it from a slow connection.
+//! node waits while it is [held](crate::cluster::Cluster::is_held), or its executor keeps ending. A restarted node also waits
+//! while its fencing is under way: otherwise it would join, lose its power, and be fenced again as a lost node. Waiting is
+//! always safe, because the rest of the cluster cannot tell it from a slow connection.
+
+mod restarts;
 
 use std::collections::BTreeMap;
 
 use lockstep_base::moment::Moment;
 
+use self::restarts::Restarts;
 use super::{Leading, knows};
 use crate::cluster::Cluster;
 use crate::cluster::fencing::self_fencing::is_switching_off;
@@ -18,9 +21,12 @@ use crate::controller::{Controller, Effect, Joined, Peer, own_tenure, tell};
 use crate::orders::tenure::Dismissal;
 use crate::orders::{FromExecutor, OrderKey, ToExecutor};
 
-/// The executors that wait, by node. The leader ignores their reports.
 #[derive(Debug, Default)]
-pub(in crate::controller) struct Arrivals(BTreeMap<String, Stage>);
+pub(in crate::controller) struct Arrivals {
+    /// The executors that wait, by node. The leader ignores their reports.
+    stages: BTreeMap<String, Stage>,
+    restarts: Restarts,
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
@@ -37,17 +43,17 @@ enum Stage {
 
 impl Arrivals {
     pub(in crate::controller) fn is_waiting(&self, node: &str) -> bool {
-        self.0.contains_key(node)
+        self.stages.contains_key(node)
     }
 
     /// Whether an executor waits for more than its own answer.
     pub(super) fn is_kept_out(&self, node: &str) -> bool {
-        matches!(self.0.get(node), Some(Stage::Barred | Stage::Refused { .. }))
+        matches!(self.stages.get(node), Some(Stage::Barred | Stage::Refused { .. }))
     }
 
     /// The time at which an online node counts as lost, if its connected executor may not join.
     pub(super) fn lost_at_ms(&self, node: &str, node_lost_ms: u64) -> Option<u64> {
-        match self.0.get(node)? {
+        match self.stages.get(node)? {
             Stage::Barred => Some(0),
             Stage::Refused { since_ms } => Some(since_ms.saturating_add(node_lost_ms)),
             Stage::Asked | Stage::Answered => None,
@@ -56,12 +62,12 @@ impl Arrivals {
 
     /// Forgets an executor whose connection began or ended.
     pub(super) fn forget(&mut self, node: &str) {
-        self.0.remove(node);
+        self.stages.remove(node);
     }
 
     /// Takes a message of an executor. Returns whether that executor waits.
     pub(super) fn intercepts(&mut self, node: &str, message: &FromExecutor) -> bool {
-        let Some(stage) = self.0.get_mut(node) else {
+        let Some(stage) = self.stages.get_mut(node) else {
             return false;
         };
         if *stage == Stage::Asked && matches!(message, FromExecutor::Standing { .. }) {
@@ -74,7 +80,7 @@ impl Arrivals {
 impl Leading {
     /// Ignores an executor from now on. So no result of its orders arrives, and it names them again before it joins.
     fn keep_waiting(&mut self, node: &str, stage: Stage) {
-        self.arrivals.0.insert(node.to_owned(), stage);
+        self.arrivals.stages.insert(node.to_owned(), stage);
         self.open_orders.retain(|_, order| order.node != node);
     }
 }
@@ -86,8 +92,9 @@ impl Controller {
             return;
         };
         for (node, peer) in &self.peers {
+            leading.arrivals.restarts.note(peer, now);
             let has_joined = knows(&self.cluster, &peer.executor);
-            let stage = leading.arrivals.0.get(node).copied();
+            let stage = leading.arrivals.stages.get(node).copied();
             let has_services = leading.services_of(node).is_some_and(|all| !all.is_empty());
             // Only its own journal tells a fenced machine which services it has to stop.
             let is_unfit = has_outlived_fencing(&self.cluster, peer)
@@ -111,8 +118,15 @@ impl Controller {
             }
             let mut fencers = self.late_effects.fencers(node, now);
             let has_fencer = fencers.any(|it| self.nodes_by_connection.contains_key(&it));
+            // Without a fencing, the services of a lost node would be started a second time.
+            let keeps_ending = || {
+                leading.arrivals.restarts.count_as_loss(node, self.settings.node_lost_ms, now)
+                    && self.cluster.is_guarded(node)
+            };
             if is_unfit
-                || !has_joined && must_wait(&self.cluster, leading, &peer.executor, has_fencer)
+                || !has_joined
+                    && (keeps_ending()
+                        || must_wait(&self.cluster, leading, &peer.executor, has_fencer))
             {
                 if stage != Some(Stage::Barred) {
                     leading.keep_waiting(node, Stage::Barred);
@@ -122,7 +136,7 @@ impl Controller {
             match stage {
                 None => continue,
                 Some(Stage::Barred | Stage::Refused { .. }) if !has_joined => {
-                    leading.arrivals.0.insert(node.clone(), Stage::Asked);
+                    leading.arrivals.stages.insert(node.clone(), Stage::Asked);
                 }
                 Some(Stage::Asked) if !has_joined => continue,
                 Some(_) => {

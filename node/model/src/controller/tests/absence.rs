@@ -230,3 +230,24 @@ fn no_device_is_believed_in_doubt() {
         r#"<constraints><rsc_location id="x" rsc="a" node="n1" score="-INFINITY"/></constraints>"#;
     assert!(!is_asked(&cib.replace("<constraints/>", ban)), "a level that the leader cannot ask");
 }
+
+#[test]
+fn an_executor_that_keeps_ending_counts_as_lost_unless_nothing_would_fence_it() {
+    let unfenced = r#"<crm_config><cluster_property_set id="o">
+        <nvpair id="f" name="fencing-enabled" value="false"/></cluster_property_set></crm_config>"#;
+    let unfenced = fencing::CIB.replace("<crm_config/>", unfenced);
+    for (cib, every_ms, lost_at) in [
+        (fencing::CIB, 8_000, Some(4)),
+        (fencing::CIB, 2_000, Some(9)),
+        (fencing::CIB, 20_000, None),
+        (&unfenced, 8_000, None),
+    ] {
+        let mut sim = silent_with(cib, 5_000);
+        let lost = (1..=10).find(|restart| {
+            sim.boot("n3", 1 + restart);
+            is_lost_after(&mut sim, every_ms)
+        });
+        assert_eq!(lost, lost_at, "a restart every {every_ms} ms");
+        assert!(!is_lost_after(&mut sim, 20_000), "a process that stays may join");
+    }
+}
