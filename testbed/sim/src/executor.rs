@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use lockstep_daemon::host::agent::{Operation, Outcome};
 use lockstep_daemon::host::executor::journal::{Header, Journal, JournalError};
-use lockstep_daemon::host::executor::tenancy::Tenancy;
+use lockstep_daemon::host::executor::tenancy::{HeldConfirmation, Tenancy};
 use lockstep_daemon::host::executor::{
     ConnectionId, Effects, Executor, Identity, Input, Record, StartRun, ToExecutor, Work,
 };
@@ -43,6 +43,7 @@ pub(super) struct ExecutorProcess {
     pub(super) inbox: VecDeque<Input>,
     /// Effects whose records are being written into the journal.
     writing: Option<Effects>,
+    confirmation: HeldConfirmation,
     /// Number of failed attempts in a row to write them.
     failures: u32,
     /// When the write has begun that a frozen disk holds.
@@ -137,6 +138,7 @@ impl World {
             journal,
             inbox: VecDeque::new(),
             writing: None,
+            confirmation: HeldConfirmation::default(),
             failures: 0,
             hangs_since_us: None,
             links: BTreeMap::new(),
@@ -332,11 +334,12 @@ impl World {
     fn sleep_executor(&mut self, machine: MachineId) {
         let process = self.process(machine, Part::Executor);
         let now_ms = self.monotonic_us(machine) / 1_000;
-        let Some(executor) = self.executor(machine) else {
+        let Machine { executor: Some(executor), tenancy, .. } = &mut self.machines[machine] else {
             return;
         };
-        let catch_up_ms =
-            executor.journal.is_behind().then(|| (now_ms + 1).next_multiple_of(1_000));
+        let is_behind = executor.journal.is_behind()
+            || executor.core.tenancy().is_some_and(|own| Some(own) != tenancy.as_ref());
+        let catch_up_ms = is_behind.then(|| (now_ms + 1).next_multiple_of(1_000));
         let Some(at) = executor.core.next_wake_ms().into_iter().chain(catch_up_ms).min() else {
             return;
         };
@@ -452,7 +455,12 @@ impl World {
         self.after(wait, Event::StartExecutor(machine));
     }
 
-    fn executor_does(&mut self, machine: MachineId, effects: Effects) {
+    fn executor_does(&mut self, machine: MachineId, mut effects: Effects) {
+        if let Machine { executor: Some(executor), tenancy, .. } = &mut self.machines[machine]
+            && let own @ Some(_) = executor.core.tenancy()
+        {
+            executor.confirmation.screen(&mut effects.messages, own, tenancy.as_ref());
+        }
         for run in effects.kills {
             self.cancel_run(machine, run);
         }

@@ -30,6 +30,28 @@ pub struct Tenancy {
     expected: Services,
 }
 
+/// Keeps an executor from confirming a migration that its disk has not recorded. The source does not begin without that
+/// confirmation, so the service stays there until a plan finds another node, or the disk works again.
+#[derive(Debug, Default)]
+pub struct HeldConfirmation(Option<(ConnectionId, FromExecutor)>);
+
+impl HeldConfirmation {
+    /// Takes confirmations out of the messages of a step while the disk lacks them, and adds the latest one afterwards.
+    pub fn screen(
+        &mut self,
+        messages: &mut Vec<(ConnectionId, FromExecutor)>,
+        own: Option<&Tenancy>,
+        stored: Option<&Tenancy>,
+    ) {
+        if own.map(|it| &it.expected) == stored.map(|it| &it.expected) {
+            messages.splice(..0, self.0.take());
+        } else {
+            let held = messages.extract_if(.., |(_, it)| matches!(it, FromExecutor::Expecting(_)));
+            self.0 = held.last().or(self.0.take());
+        }
+    }
+}
+
 /// The state of an executor that stops the services of a dismissed tenure.
 #[derive(Debug, Default)]
 pub(super) struct Clearing {
@@ -66,10 +88,10 @@ impl Tenancy {
     }
 
     /// Whether an executor may go on although its disk only has `stored`. It must not start services then: after a restart,
-    /// they could count as ended by the boot.
+    /// they could count as ended by the boot. Nor may it [confirm](HeldConfirmation) a migration.
     pub fn may_wait_for_disk(&self, stored: Option<&Self>) -> bool {
         stored.is_some_and(|stored| {
-            Self { before_boot: stored.before_boot.clone(), ..self.clone() } == *stored
+            (self.journal, self.tenure, &self.end) == (stored.journal, stored.tenure, &stored.end)
         })
     }
 

@@ -1,7 +1,7 @@
 //! Writes an executor's journal and tenancy, and gives up waiting for a disk that hangs.
 //!
 //! Such a disk counts as one that refuses: the journal falls behind, services are still watched and stopped, and none is
-//! started. The write that hangs keeps the files to itself, so it cannot undo a later one.
+//! started or migrated here. The write that hangs keeps the files to itself, so it cannot undo a later one.
 
 use std::io;
 use std::path::PathBuf;
@@ -9,7 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lockstep_model::executor::Executor;
-use lockstep_model::executor::tenancy::Tenancy;
+use lockstep_model::executor::tenancy::{HeldConfirmation, Tenancy};
+use lockstep_model::orders::{ConnectionId, FromExecutor};
 use tokio::sync::{Mutex, OwnedMutexGuard};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -43,20 +44,41 @@ pub(super) struct Store {
     began: Instant,
     /// Whether the latest write has failed or timed out. The journal cannot be asked while a write hangs.
     is_behind: bool,
-    /// The tenancy that is known to be on the disk.
+    /// The tenancy that was last written.
     tenancy: Option<Tenancy>,
+    /// Whether a later write has failed or hangs. It may have reached the disk all the same.
+    is_tenancy_in_doubt: bool,
+    confirmation: HeldConfirmation,
 }
 
 impl Store {
     pub(super) fn new(folder: PathBuf, journal: Journal, file: TenancyFile) -> Self {
         let tenancy = file.stored.clone();
         let files = Arc::new(Mutex::new(Files { journal, tenancy: file }));
-        Self { folder, files, began: Instant::now(), is_behind: false, tenancy }
+        Self {
+            folder,
+            files,
+            began: Instant::now(),
+            is_behind: false,
+            tenancy,
+            is_tenancy_in_doubt: false,
+            confirmation: HeldConfirmation::default(),
+        }
     }
 
-    /// Whether the journal lacks records.
+    /// Whether the disk lacks something that the core has.
     pub(super) fn is_behind(&self) -> bool {
-        self.is_behind
+        self.is_behind || self.is_tenancy_in_doubt
+    }
+
+    /// Holds back the messages that must wait for the disk.
+    pub(super) fn screen(
+        &mut self,
+        messages: &mut Vec<(ConnectionId, FromExecutor)>,
+        core: &Executor,
+    ) {
+        let stored = self.tenancy.as_ref().filter(|_| !self.is_tenancy_in_doubt);
+        self.confirmation.screen(messages, core.tenancy(), stored);
     }
 
     /// Writes the records of a step, and whatever the disk has refused before. Returns why no service may start.
@@ -69,7 +91,9 @@ impl Store {
         core: &Executor,
         starts: bool,
     ) -> Result<Option<JournalError>, JournalError> {
-        let changed = core.tenancy().filter(|own| Some(*own) != self.tenancy.as_ref());
+        let changed = core
+            .tenancy()
+            .filter(|own| self.is_tenancy_in_doubt || Some(*own) != self.tenancy.as_ref());
         let is_vital = changed.is_some_and(|own| !own.may_wait_for_disk(self.tenancy.as_ref()));
         let patience = match (is_vital, starts) {
             (true, _) => WITHOUT_LIMIT,
@@ -154,9 +178,10 @@ impl Store {
         patience: Duration,
     ) -> Result<(), JournalError> {
         let until = Instant::now() + patience;
+        self.is_tenancy_in_doubt = true;
         let (mut files, copy) = (self.take_files(patience).await?, tenancy.clone());
         self.write(until, move || files.tenancy.store(Some(&copy))).await?;
-        self.tenancy = Some(tenancy.clone());
+        (self.tenancy, self.is_tenancy_in_doubt) = (Some(tenancy.clone()), false);
         Ok(())
     }
 

@@ -9,6 +9,9 @@ use lockstep_model::executor::tenancy::Tenancy;
 use super::journal::JournalError;
 
 const NAME: &str = "tenure.json";
+/// The file that keeps room for the end of a tenure, and its size in bytes.
+const RESERVE: &str = "tenure.reserve";
+const RESERVE_BYTES: usize = 64 << 10;
 
 /// The file, with what it contains.
 pub(crate) struct TenancyFile {
@@ -36,9 +39,29 @@ impl TenancyFile {
             return Ok(());
         };
         let write = || durable::replace(&self.path, &serde_json::to_vec(tenancy)?, Access::Private);
-        write().map_err(|error| JournalError::Io { path: self.path.clone(), error })?;
+        // Whatever the error is, the file may have been replaced.
+        self.stored = None;
+        let written = write().or_else(|error| {
+            if error.kind() != io::ErrorKind::StorageFull || tenancy.end.is_none() {
+                return Err(error);
+            }
+            // Another attempt may follow, so a missing reserve is not an error.
+            let _ = std::fs::remove_file(self.path.with_file_name(RESERVE));
+            write()
+        });
+        written.map_err(|error| JournalError::Io { path: self.path.clone(), error })?;
         self.stored = Some(tenancy.clone());
         Ok(())
+    }
+
+    /// Sets room aside, so that a node with a full disk can still sign off instead of being fenced.
+    pub(super) fn keep_room(&self) {
+        let path = self.path.with_file_name(RESERVE);
+        if !path.exists()
+            && let Err(error) = durable::replace(&path, &vec![b' '; RESERVE_BYTES], Access::Private)
+        {
+            tracing::warn!(path = %path.display(), %error, "cannot set room aside for a sign-off");
+        }
     }
 
     /// Writes the file again, if it has lost what it should contain.

@@ -24,7 +24,7 @@ fn stored_after(why: Option<Dismissal>) -> Tenancy {
 }
 
 #[test]
-fn only_the_list_of_services_from_before_the_boot_may_wait_for_the_disk() {
+fn only_the_lists_of_services_may_wait_for_the_disk() {
     let own = stored_after(None);
     let earlier = Tenancy { before_boot: ["db".to_owned()].into(), ..own.clone() };
     assert!(own.may_wait_for_disk(Some(&earlier)));
@@ -72,6 +72,25 @@ fn a_controller_acts_only_on_a_final_end_that_came_after_its_own_start() {
     assert_eq!(fenced.end_since(Some(&fenced)), None);
     assert_eq!(open.end_since(None), None);
     assert_eq!(stored_after(Some(Dismissal::StopServices)).end_since(None), None);
+}
+
+#[test]
+fn an_executor_goes_on_without_a_migration_that_its_disk_refuses_and_confirms_it_later() {
+    let (mut executor, from) = (start(1, None, HERE), ConnectionId(1));
+    let (earlier, mut held) = (executor.tenancy().cloned(), HeldConfirmation::default());
+    let agent = AgentName { class: "ocf".into(), provider: None, kind: "vm".into() };
+    let sent = Remains { task: "migrate_to".into(), agent, parameters: Vec::new() };
+    let services = Services::from([("vm".to_owned(), sent)]);
+    let expect = ToExecutor::Expect { term: 1, services: services.clone() };
+    for message in [ToExecutor::Lead { term: 1 }, expect, ToExecutor::Lead { term: 1 }] {
+        let mut messages = executor.step(0, Input::Message { from, message }).messages;
+        assert!(executor.tenancy().unwrap().may_wait_for_disk(earlier.as_ref()));
+        held.screen(&mut messages, executor.tenancy(), earlier.as_ref());
+        assert!(!messages.iter().any(|(_, it)| matches!(it, FromExecutor::Expecting(_))));
+    }
+    let mut messages = Vec::new();
+    held.screen(&mut messages, executor.tenancy(), executor.tenancy());
+    assert_eq!(messages, [(from, FromExecutor::Expecting(services))]);
 }
 
 #[test]
