@@ -34,6 +34,8 @@ pub mod durable;
 pub mod group;
 pub mod log;
 pub mod message;
+#[doc(hidden)]
+pub mod names;
 pub mod random;
 mod rejected_connections;
 pub mod routes;

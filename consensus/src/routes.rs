@@ -9,9 +9,11 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use socket2::SockRef;
-use tokio::net::{TcpSocket, TcpStream, lookup_host};
+use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
+
+use crate::names;
 
 /// Time by which an attempt to connect is ahead of that on the next route.
 pub const HEAD_START: Duration = Duration::from_millis(50);
@@ -99,7 +101,7 @@ impl Routes {
         let mut routes = self.to(member);
         if routes.is_empty() {
             let mut failure = io::ErrorKind::AddrNotAvailable.into();
-            for address in lookup_host(member).await? {
+            for address in names::resolve(member).await? {
                 match open(address, segment_bytes).await {
                     Ok(stream) => return Ok(stream),
                     Err(error) => failure = error,

@@ -129,7 +129,7 @@ fn epoch() -> String {
 }
 
 async fn from_afar(request: &[u8]) -> Answer {
-    let stream = tokio::net::TcpStream::connect(CONTROLLER.page).await.expect("it listens");
+    let stream = lockstep_consensus::names::connect(CONTROLLER.page).await.expect("it listens");
     let http = Protocol { name: "http/1.1", anonymous: true };
     let mut stream = connect_unverified(stream, http).await.expect("it speaks TLS");
     stream.write_all(request).await.expect("it reads");

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use arbitrary::Arbitrary;
 use libfuzzer_sys::fuzz_target;
+use lockstep_consensus::names;
 use lockstep_consensus::tls::port::{Connections, Port};
 use lockstep_consensus::tls::{ANY_MEMBER, Credentials, Protocol, connect_unverified};
 use lockstep_fuzz::controller::{CLUSTER, CONTROLLER};
@@ -28,7 +29,7 @@ use lockstep_node::security::{JOINS, NODES, join};
 use rcgen::{CertificateParams, DistinguishedName, DnType, KeyPair};
 use serde_json::json;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 
 const REPORTS: Protocol = Protocol { name: "lockstep-report", anonymous: false };
 const QDEVICE: Protocol = Protocol { name: "lockstep-qdevice", anonymous: false };
@@ -266,7 +267,7 @@ impl Bytes {
 }
 
 async fn anonymous(at: SocketAddr, protocol: Protocol) -> impl AsyncRead + AsyncWrite + Unpin {
-    let stream = TcpStream::connect(at).await.expect("it listens");
+    let stream = names::connect(at).await.expect("it listens");
     connect_unverified(stream, protocol).await.expect("it speaks TLS")
 }
 
@@ -274,7 +275,7 @@ async fn as_far(
     at: SocketAddr,
     protocol: Protocol,
 ) -> impl AsyncRead + AsyncWrite + Unpin + Send + 'static {
-    let stream = TcpStream::connect(at).await.expect("it listens");
+    let stream = names::connect(at).await.expect("it listens");
     FAR.connect(stream, ANY_MEMBER, protocol).await.expect("it is a node")
 }
 
@@ -334,7 +335,7 @@ async fn passes_for(name: &'static str, subject: DistinguishedName, is_foreign: 
     };
     let keys = [(); 2].map(|()| KeyPair::generate().expect("a key"));
     let (address, port, _connections) = open_with(credentials(&keys[0]), QDEVICE).await;
-    let stream = TcpStream::connect(address).await.expect("it listens");
+    let stream = names::connect(address).await.expect("it listens");
     let client = credentials(&keys[usize::from(is_foreign)]);
     let connected = client.connect_by_common_name(stream, name, QDEVICE).await;
     port.close().await;

@@ -5,7 +5,6 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::sync::mpsc::Receiver;
 use tokio::time::timeout;
 
@@ -15,6 +14,7 @@ use crate::group::takeover::NoTakeOver;
 use crate::log::StoreError;
 use crate::log::faulty::{FaultSwitch, FaultyStore};
 use crate::log::memory::MemoryFolder;
+use crate::names;
 use crate::tls::{Authority, PEERS, member_name, testing};
 use crate::transport::VERSIONS;
 use crate::types::{MemberStep, MembersChange, Role};
@@ -308,7 +308,7 @@ async fn garbage_at_the_peer_port_is_dropped_and_counted() {
         &[0; 4096],
     ];
     for bytes in hostile {
-        let mut stranger = TcpStream::connect(address).await.expect("it listens");
+        let mut stranger = names::connect(address).await.expect("it listens");
         // It may be cut off before it has said everything.
         let _ = stranger.write_all(bytes).await;
         let mut answer = Vec::new();
@@ -343,7 +343,7 @@ async fn a_node_of_another_cluster_is_refused_and_told_why() {
         (hello("test", 2, 1, (VERSIONS.1 + 1, 9)), Refusal::Version { versions: VERSIONS }),
     ];
     for (hello, expected) in cases {
-        let stream = TcpStream::connect(cluster.addresses[&1]).await;
+        let stream = names::connect(cluster.addresses[&1]).await;
         let credentials = testing::member(authority(), hello.from);
         let connected =
             credentials.connect(stream.expect("it listens"), &member_name(1), PEERS).await;

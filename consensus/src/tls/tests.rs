@@ -8,6 +8,7 @@ use tokio::net::TcpListener;
 use super::port::{Accepted, Port};
 use super::testing::*;
 use super::*;
+use crate::names;
 
 const JOINS: Protocol = Protocol { name: "test-join", anonymous: true };
 
@@ -19,7 +20,7 @@ async fn port(credentials: Arc<Credentials>) -> (Port, std::net::SocketAddr) {
 }
 
 async fn tcp(address: std::net::SocketAddr) -> TcpStream {
-    TcpStream::connect(address).await.expect("it listens")
+    names::connect(address).await.expect("it listens")
 }
 
 /// Says something over what looks like a connection, and reads all that comes.

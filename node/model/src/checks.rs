@@ -189,6 +189,18 @@ pub enum Verdict {
     /// A write to a worker's folder does not end. A controller measures the disk of its own machine.
     #[doc(hidden)]
     DiskPauses,
+    /// The host name of the service's health check has no address at present.
+    #[doc(hidden)]
+    Unresolved {
+        why: String,
+        /// Whether the check goes on with an earlier address.
+        is_checked: bool,
+    },
+    /// The service runs, and its address is on this link, which is down.
+    #[doc(hidden)]
+    LinkDown {
+        link: String,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

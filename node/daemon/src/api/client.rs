@@ -14,10 +14,11 @@ use hyper::body::Bytes;
 use hyper_util::rt::TokioIo;
 use lockstep_base::clock;
 use lockstep_base::exit::Exit;
+use lockstep_consensus::names;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpStream, UnixStream};
+use tokio::net::UnixStream;
 use tokio::time::Instant;
 
 use super::types::{BEHIND, BEHIND_SINCE, Problem, behalf};
@@ -68,7 +69,7 @@ impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 impl Address {
     async fn connect(&self) -> std::io::Result<Box<dyn Stream>> {
         Ok(match self {
-            Self::Tcp(address) => Box::new(TcpStream::connect(address).await?),
+            Self::Tcp(address) => Box::new(names::connect(*address).await?),
             Self::Unix(path) => Box::new(UnixStream::connect(path).await?),
         })
     }

@@ -1,7 +1,14 @@
 //! Resolves addresses that users type: host names, and addresses without a port.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::process::Command;
+use std::sync::mpsc;
+use std::thread;
+use std::time::Duration;
+
+use lockstep_base::clock::Clock;
+use lockstep_consensus::names;
 
 use crate::host::config::default_api;
 
@@ -41,6 +48,14 @@ pub fn of_cluster(text: &str) -> Result<SocketAddr, String> {
 
 /// Like [`of_cluster`], with a choice among the addresses of a name.
 pub fn resolve(text: &str, version: IpVersion) -> Result<SocketAddr, String> {
+    resolve_with(text, version, look_up)
+}
+
+fn resolve_with(
+    text: &str,
+    version: IpVersion,
+    look_up: impl FnOnce(&str) -> Result<Vec<IpAddr>, String>,
+) -> Result<SocketAddr, String> {
     if is_link_local(text) {
         return Err(link_local(text));
     }
@@ -105,18 +120,56 @@ pub fn split(text: &str, default: u16) -> Result<(&str, u16), String> {
     Ok((host, port.transpose()?.unwrap_or(default)))
 }
 
-/// Resolves a name with the system's `getent`: this program may be linked with another C library.
 fn look_up(host: &str) -> Result<Vec<IpAddr>, String> {
-    let is_letter = |c: char| c.is_alphanumeric() || matches!(c, '.' | '-' | '_');
-    if host.is_empty() || host.starts_with('-') || !host.chars().all(is_letter) {
-        return Err(format!("'{host}' is neither a host name nor an IP address"));
+    names::look_up(host).map_err(|error| error.to_string())
+}
+
+/// The answers about several hosts, which were all looked up at the same time.
+pub(crate) struct Answers(BTreeMap<String, Result<Vec<IpAddr>, String>>);
+
+impl Answers {
+    /// Looks up the names in these addresses. The look-ups that take longer than `limit` count as failed.
+    pub(crate) fn about<'a>(addresses: impl Iterator<Item = &'a str>, limit: Duration) -> Self {
+        let hosts = addresses.filter_map(|text| Some(split(text, CLUSTER).ok()?.0));
+        let names: BTreeSet<_> =
+            hosts.filter(|host| host.parse::<IpAddr>().is_err()).map(str::to_owned).collect();
+        let late =
+            |name: &String| (name.clone(), Err(format!("no name server answers for '{name}'")));
+        let mut all: BTreeMap<_, _> = names.iter().map(late).collect();
+        all.extend(answers_within(limit, names, |name| look_up(name)));
+        Self(all)
     }
-    let asked = Command::new("getent").args(["ahosts", host]).output();
-    let asked = asked.map_err(|error| format!("cannot look up '{host}': getent: {error}"))?;
-    let answer = String::from_utf8_lossy(&asked.stdout);
-    let words = answer.lines().filter_map(|l| l.split_whitespace().next());
-    let found: Vec<IpAddr> = words.filter_map(|word| word.parse().ok()).collect();
-    if found.is_empty() { Err(unknown(host)) } else { Ok(found) }
+
+    /// Like [`resolve`], without a look-up.
+    pub(crate) fn resolve(&self, text: &str, version: IpVersion) -> Result<SocketAddr, String> {
+        let answer = |host: &str| self.0.get(host).cloned().unwrap_or_else(|| Err(unknown(host)));
+        resolve_with(text, version, answer)
+    }
+
+    /// The error of the first name without an answer.
+    pub(crate) fn failure(&self) -> Option<&str> {
+        self.0.values().find_map(|answer| answer.as_ref().err()).map(String::as_str)
+    }
+}
+
+/// Asks all questions at the same time, and returns the answers that arrive within `limit`.
+pub(crate) fn answers_within<Question: Ord + Send + 'static, Answer: Send + 'static>(
+    limit: Duration,
+    questions: impl IntoIterator<Item = Question>,
+    ask: fn(&Question) -> Answer,
+) -> BTreeMap<Question, Answer> {
+    let (clock, (send, answers)) = (Clock::start(), mpsc::channel());
+    for question in questions {
+        let send = send.clone();
+        // Without a thread, the question has no answer.
+        let _ = thread::Builder::new().spawn(move || {
+            let answer = ask(&question);
+            let _ = send.send((question, answer));
+        });
+    }
+    drop(send);
+    let left = || limit.saturating_sub(Duration::from_millis(clock.monotonic_ms()));
+    std::iter::from_fn(|| answers.recv_timeout(left()).ok()).collect()
 }
 
 fn unknown(host: &str) -> String {
@@ -149,6 +202,16 @@ mod tests {
         assert_eq!(IpVersion::PreferV6.choose(&[v4, v6]), Some(v6));
         assert_eq!(IpVersion::PreferV4.choose(&[v6]), Some(v6));
         assert_eq!(IpVersion::V4.choose(&[v6]), None);
+    }
+
+    #[test]
+    fn a_look_up_that_hangs_is_not_waited_for() {
+        let hang = |_: &&str| loop {
+            thread::park();
+        };
+        assert!(answers_within::<_, ()>(Duration::from_millis(1), ["n1", "n2"], hang).is_empty());
+        let answers = answers_within(Duration::MAX, ["n1", "n10"], |name| name.len());
+        assert_eq!(answers, [("n1", 2), ("n10", 3)].into());
     }
 
     #[test]

@@ -6,6 +6,7 @@
 //! others. If they belong to a cluster already, it joins that one instead.
 //! [Decision 14](../../docs/internals/decisions/0014-founding-from-corosync-conf.md) has the reasons.
 
+pub(crate) mod addresses;
 pub mod admission;
 pub mod ask;
 pub(crate) mod cib_file;

@@ -50,12 +50,21 @@ impl Executor {
     /// order of its most frequent monitor.
     #[doc(hidden)]
     pub fn running_services(&self) -> impl Iterator<Item = (&str, OrderKey)> {
+        self.watching_running().map(|repeat| (repeat.operation.resource.as_str(), repeat.key))
+    }
+
+    /// The most frequent monitor of each of these resources.
+    #[doc(hidden)]
+    pub fn monitors_of_running(&self) -> impl Iterator<Item = &Operation> {
+        self.watching_running().map(|repeat| &repeat.operation)
+    }
+
+    fn watching_running(&self) -> impl Iterator<Item = &Repeat> {
         let mut previous = None;
         let first = self.repeats.iter().filter(move |((resource, ..), repeat)| {
             repeat.is_watching() && previous.replace(resource) != Some(resource)
         });
-        let running = first.filter(|(_, it)| it.last.is_running() || it.objection.is_some());
-        running.map(|((resource, ..), repeat)| (resource.as_str(), repeat.key))
+        first.map(|(_, repeat)| repeat).filter(|it| it.last.is_running() || it.objection.is_some())
     }
 
     /// A failed health check counts as a failure of the most frequent monitor. That is reported without asking the agent,

@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
+use lockstep_consensus::names;
 use lockstep_node::local_cluster::{LocalCluster, cluster};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufStream};
 use tokio::net::TcpStream;
@@ -85,7 +86,7 @@ async fn crowd(leader: SocketAddr) -> io::Result<f64> {
 
 /// Changes an attribute of its own, again and again; returns how often.
 async fn change(api: SocketAddr, client: usize, end: Instant) -> io::Result<u32> {
-    let stream = TcpStream::connect(api).await?;
+    let stream = names::connect(api).await?;
     stream.set_nodelay(true)?;
     let mut stream = BufStream::new(stream);
     let mut count = 0;

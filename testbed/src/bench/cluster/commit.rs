@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use lockstep_consensus::names;
 use lockstep_node::clock::Clock;
 use lockstep_node::security::files::{Files, found};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -133,7 +134,7 @@ struct Client {
 
 impl Client {
     async fn connect(address: SocketAddr) -> io::Result<Self> {
-        let stream = TcpStream::connect(address).await?;
+        let stream = names::connect(address).await?;
         stream.set_nodelay(true)?;
         let mut request = (COMMAND_BYTES as u32).to_le_bytes().to_vec();
         request.resize(4 + COMMAND_BYTES, 7);

@@ -8,8 +8,9 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use lockstep_consensus::names;
 use nix::sched::{CloneFlags, setns};
-use tokio::net::{TcpStream, UnixListener};
+use tokio::net::UnixListener;
 use tokio::sync::oneshot;
 
 /// The address of a controller's API, the same on every host.
@@ -65,7 +66,7 @@ async fn carry(listener: std::os::unix::net::UnixListener) -> io::Result<()> {
     loop {
         let (mut here, _) = listener.accept().await?;
         tokio::spawn(async move {
-            if let Ok(mut there) = TcpStream::connect(API).await {
+            if let Ok(mut there) = names::connect(API).await {
                 // One side gone is the end of both.
                 let _ = tokio::io::copy_bidirectional(&mut here, &mut there).await;
             }

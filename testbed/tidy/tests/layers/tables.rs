@@ -62,6 +62,7 @@ const CONSENSUS: Layers = &[
     ("message", "what members send each other"),
     ("durable", "replacing files whole"),
     ("sockets", "what the kernel knows of connections"),
+    ("names", "the addresses of host names"),
     ("routes", "the addresses of members on several networks"),
     ("rejected_connections", "who knocked and was not let in"),
     ("log", "what is on the disk"),

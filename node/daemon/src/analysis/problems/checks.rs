@@ -83,6 +83,12 @@ fn defect(
                 .of(id)
                 .advised("wait: that counts as a failure once lockstep-health-warm-up has passed")
         }
+        (Subject::Service { resource }, Verdict::Unresolved { why, is_checked }) => {
+            unresolved(base_name(resource), &on, why, *is_checked)
+        }
+        (Subject::Service { resource }, Verdict::LinkDown { link }) => {
+            link_down(base_name(resource), &on, link)
+        }
         (Subject::Service { resource }, Verdict::CannotMigrate { to, why }) => {
             let to = listed(to);
             let problem = warning(format!("Guests cannot migrate from {on} to {to}"));
@@ -130,6 +136,22 @@ fn defect(
         _ => return None,
     };
     Some(Problem { nodes, ..problem })
+}
+
+fn unresolved(id: &str, on: &str, why: &str, is_checked: bool) -> Problem {
+    let effect = if is_checked { "uses an earlier address" } else { "does not run" };
+    Problem::new(Severity::Warning, format!("The health check of {id} {effect} on {on}"))
+        .because(why)
+        .of(id)
+        .advised(format!("repair the name service of {on}, or give the check an IP address"))
+}
+
+fn link_down(id: &str, on: &str, link: &str) -> Problem {
+    Problem::new(Severity::Error, format!("The address of {id} cannot be reached on {on}"))
+        .because(&format!("its link {link} is down, and its monitor does not notice that"))
+        .of(id)
+        .advised(format!("bring {link} up on {on}, or move {id} away:"))
+        .helped_by(format!("lockstep resource move {}", quoted(id)))
 }
 
 /// The problem of executors whose disks refuse with this error, or do not answer.

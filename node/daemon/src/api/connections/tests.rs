@@ -1,4 +1,5 @@
 use axum::routing::post;
+use lockstep_consensus::names;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
@@ -14,7 +15,7 @@ async fn served(max_connections: usize) -> impl AsyncFn() -> TcpStream {
     tokio::spawn(serve(listener, max_connections, Handle::current(), routes, |stream, _| async {
         Some(Admitted::over_tcp(stream, ()))
     }));
-    async move || TcpStream::connect(address).await.expect("it listens")
+    async move || names::connect(address).await.expect("it listens")
 }
 
 async fn ask(connection: &mut TcpStream) -> Option<String> {

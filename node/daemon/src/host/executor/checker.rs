@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::relay::Relay;
 use super::runner::Runner;
-use super::symptoms::{Settings, WarmUps};
+use super::symptoms::{Settings, Warnings};
 use crate::api::types::MAX_VALUE;
 use crate::host::fabric::peer_request::PeerRequest;
 use crate::host::security::SecurityError;
@@ -51,7 +51,7 @@ const CLOCK_TOLERANCE_S: i64 = 5;
 
 pub(super) struct Checker {
     runner: Runner,
-    warm_ups: WarmUps,
+    warnings: Warnings,
     relay: Relay,
     /// The executor's folder.
     folder: PathBuf,
@@ -102,11 +102,11 @@ impl Checker {
         relay: Relay,
         folder: PathBuf,
         files: Files,
-        warm_ups: WarmUps,
+        warnings: Warnings,
     ) -> Self {
         Self {
             runner,
-            warm_ups,
+            warnings,
             relay,
             folder,
             keys: Some(files).filter(Files::is_worker),
@@ -136,13 +136,13 @@ impl Checker {
     async fn check_when_due(mut self, mut news: watch::Receiver<Demand>) {
         let mut schedule = Schedule::new(Instant::now());
         let mut leftovers = self.runner.leftovers.subscribe();
-        let mut warm_ups = self.warm_ups.subscribe();
+        let mut warnings = self.warnings.subscribe();
         let mut disk = self.disk.subscribe();
         loop {
             let is_due = tokio::select! {
                 changed = timeout_at(schedule.due, news.changed()) => changed.is_err(),
                 _ = leftovers.changed() => true,
-                _ = warm_ups.changed() => true,
+                _ = warnings.changed() => true,
                 () = watch_keys(self.keys.as_ref(), &mut self.lost_keys) => true,
                 _ = disk.changed() => true,
             };
@@ -220,14 +220,15 @@ impl Checker {
                 subject: Subject::Service { resource },
                 verdict: Verdict::Outlives { scope },
             });
-        let warm_ups = self.warm_ups.borrow().clone().into_iter().map(|(resource, why)| Finding {
-            subject: Subject::Service { resource },
-            verdict: printable(Verdict::WarmsUp { why }),
-        });
+        let warnings =
+            self.warnings.borrow().clone().into_iter().map(|((resource, _), verdict)| Finding {
+                subject: Subject::Service { resource },
+                verdict: printable(verdict),
+            });
         verdicts
             .map(|verdict| Finding { subject: Subject::Machine, verdict })
             .chain(leftovers)
-            .chain(warm_ups)
+            .chain(warnings)
             .collect()
     }
 }
@@ -290,6 +291,8 @@ fn printable(mut verdict: Verdict) -> Verdict {
     | Verdict::Invalid { why, .. }
     | Verdict::NoAgent { why }
     | Verdict::WarmsUp { why }
+    | Verdict::Unresolved { why, .. }
+    | Verdict::LinkDown { link: why }
     | Verdict::CannotMigrate { why, .. } = &mut verdict
     {
         *why = for_log(why).into_owned();

@@ -231,8 +231,8 @@ async fn run_tenure(
     tokio::pin!(departed);
     let folder = settings.folder.clone();
     let mut shell = Shell::new(settings, core, store, clock, relay.clone(), credentials, events);
-    let (files, warm_ups) = (shell.files.clone(), shell.watcher.warm_ups());
-    let checker = Checker::new(shell.runner.clone(), relay, folder.clone(), files, warm_ups);
+    let (files, warnings) = (shell.files.clone(), shell.watcher.warnings());
+    let checker = Checker::new(shell.runner.clone(), relay, folder.clone(), files, warnings);
     let checks = checker.run(shell.watching.clone());
     let mut scrub = Scrub::new(folder);
     let _checks = AbortOnDrop(tokio::spawn(checks).abort_handle());
@@ -337,6 +337,7 @@ fn recover(settings: &ExecutorSettings, clock: &Clock) -> Result<(Executor, Stor
     runner::kill_orphans(&orphans, &operations, &Survivors::open(&settings.folder));
     journal.append(&recovered.records, true)?;
     tenancy.store(core.tenancy())?;
+    tenancy.keep_room();
     if journal.size() > COMPACT_FROM
         && let Err(error) = journal.compact(&core.checkpoint())
     {
@@ -483,11 +484,12 @@ impl Shell {
             _ => {}
         }
         let effects = self.core.step(self.clock.monotonic_ms(), input);
-        let Effects { records, kills, runs, messages, leave } = effects;
+        let Effects { records, kills, runs, mut messages, leave } = effects;
         let starts = runs.iter().any(StartRun::needs_journal);
         let obstacle = self.store.record(&records, &self.core, starts).await.inspect_err(|error| {
             tracing::error!(%error, "cannot record the tenure: this executor ends, and its node is lost");
         })?;
+        self.store.screen(&mut messages, &self.core);
         for run in kills {
             if let Some(cancel) = self.running.remove(&run) {
                 cancel.now();

@@ -5,9 +5,12 @@
 
 mod health_checks;
 mod held_failures;
+mod host_addresses;
 mod kernel;
+mod local_faults;
 mod pid_files;
 mod processes;
+mod warnings;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -15,7 +18,7 @@ use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 
 use lockstep_base::process::Process;
-use lockstep_model::checks::is_libvirt;
+use lockstep_model::checks::{Verdict, is_libvirt};
 use lockstep_model::cluster::base_name;
 use lockstep_model::executor::{Executor, Input, RunId, StartRun};
 use lockstep_model::orders::OrderKey;
@@ -26,8 +29,11 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 
 use self::health_checks::HealthChecks;
-pub(super) use self::health_checks::WarmUps;
 use self::held_failures::HeldFailures;
+use self::kernel::DeadAddresses;
+use self::local_faults::LocalFaults;
+pub(super) use self::warnings::Warnings;
+use self::warnings::{Topic, Warning};
 use super::leftovers::Force;
 use crate::host::agent::{Agents, BUNDLED_PROVIDER, Ending, Operation};
 
@@ -52,10 +58,20 @@ pub(super) enum Symptom {
     },
     AddressGone(IpAddr),
     LinkDown(String),
+    /// An interface was deleted with these addresses. A restart of the network makes it again within seconds.
+    LinkRemoved {
+        link: String,
+        addresses: Vec<IpAddr>,
+    },
     Unmounted(PathBuf),
 }
 
 impl Symptom {
+    /// Whether the machine has lost something that its services need.
+    fn is_of_machine(&self) -> bool {
+        !matches!(self, Self::Ended(..) | Self::Lingers(_) | Self::Checked { .. })
+    }
+
     /// Whether it is about the resource of an operation. Any parameter may name an address, a link or a folder.
     fn concerns(&self, operation: &Operation) -> bool {
         let own = operation.parameters.iter().filter(|(name, _)| !name.starts_with("CRM_meta_"));
@@ -68,6 +84,10 @@ impl Symptom {
                 .filter_map(|value| value.split('/').next())
                 .any(|value| value.parse() == Ok(*address)),
             Self::LinkDown(link) => values.any(|value| value == link),
+            Self::LinkRemoved { link, addresses } => {
+                values.any(|value| value == link)
+                    || addresses.iter().any(|it| Self::AddressGone(*it).concerns(operation))
+            }
             Self::Unmounted(folder) => values.any(|value| Path::new(value) == folder),
         }
     }
@@ -91,6 +111,11 @@ pub(super) struct Watcher {
     settings: watch::Receiver<Settings>,
     health_checks: HealthChecks,
     held_failures: HeldFailures,
+    local_faults: LocalFaults,
+    warnings: Warnings,
+    dead_addresses: watch::Receiver<DeadAddresses>,
+    /// The warnings about such addresses, by resource.
+    unreachable: BTreeMap<String, Warning>,
     /// The resources whose health checks fail, until they are stopped.
     unresponsive: BTreeSet<String>,
     /// The runs that may leave processes behind, each with the agent's process once there is one.
@@ -105,14 +130,19 @@ impl Watcher {
     pub(super) fn start(agents: Agents, settings: watch::Receiver<Settings>) -> Self {
         let (send, symptoms) = mpsc::channel(MAX_WAITING);
         let reporter = Reporter(send);
+        let (dead, dead_addresses) = watch::channel(DeadAddresses::new());
         Self {
-            _of_kernel: kernel::watch(&reporter),
+            _of_kernel: kernel::watch(&reporter, dead),
             agents,
             reporter,
             symptoms,
             settings,
             health_checks: HealthChecks::default(),
             held_failures: HeldFailures::default(),
+            local_faults: LocalFaults::default(),
+            warnings: Warnings::default(),
+            dead_addresses,
+            unreachable: BTreeMap::new(),
             unresponsive: BTreeSet::new(),
             runs: BTreeMap::new(),
             of_processes: BTreeMap::new(),
@@ -120,15 +150,16 @@ impl Watcher {
         }
     }
 
-    pub(super) fn warm_ups(&self) -> WarmUps {
-        self.health_checks.warm_ups.clone()
+    pub(super) fn warnings(&self) -> Warnings {
+        self.warnings.clone()
     }
 
-    /// The next symptom; `None` when the settings have changed.
+    /// The next symptom; `None` when the settings or the state of a link have changed.
     pub(super) async fn next(&mut self) -> Option<Symptom> {
         tokio::select! {
             symptom = self.symptoms.recv() => symptom,
             Ok(()) = self.settings.changed() => None,
+            Ok(()) = self.dead_addresses.changed() => None,
         }
     }
 
@@ -148,6 +179,11 @@ impl Watcher {
             }
             _ => None,
         };
+        if let Some(loss) = symptom.as_ref().filter(|symptom| symptom.is_of_machine()) {
+            for monitor in core.monitors_of_running().filter(|monitor| loss.concerns(monitor)) {
+                self.local_faults.note(monitor, now_ms);
+            }
+        }
         match symptom {
             Some(Symptom::Checked { resource, order, .. })
                 if !self.health_checks.is_current(&resource, order) => {}
@@ -162,6 +198,14 @@ impl Watcher {
                 self.held_failures.alert(now_ms);
                 core.spare_monitors(now_ms, &resource);
             }
+            // A restart would fail until the interface is back, and the service could not return to this node.
+            Some(removal @ Symptom::LinkRemoved { .. }) => {
+                let concerned = core.monitors_of_running().filter(|it| removal.concerns(it));
+                let resources = Vec::from_iter(concerned.map(|it| it.resource.clone()));
+                for resource in resources.iter().filter(|resource| is_watched(resource)) {
+                    core.spare_monitors(now_ms, resource);
+                }
+            }
             Some(Symptom::Lingers(_)) | None => {}
             Some(symptom) => {
                 self.held_failures.alert(now_ms);
@@ -174,7 +218,10 @@ impl Watcher {
     }
 
     /// Returns an input, unless it is a failure that the end of a daemon may yet excuse.
-    pub(super) fn screen(&mut self, input: Input, now_ms: u64) -> Option<Input> {
+    pub(super) fn screen(&mut self, mut input: Input, now_ms: u64) -> Option<Input> {
+        if let Input::Ended { run, outcome } = &mut input {
+            self.local_faults.run_ended(*run, outcome, now_ms);
+        }
         let has_daemon = |resource: &str| {
             self.settings.borrow().get(base_name(resource)).is_none_or(|it| !it.is_off)
                 && self.of_processes.get_mut(resource).is_some_and(|tasks| {
@@ -187,7 +234,26 @@ impl Watcher {
 
     /// Begins and ends health checks, after a step of the core. Returns the inputs that it has to take.
     pub(super) fn follow(&mut self, core: &Executor) -> Vec<Input> {
-        self.health_checks.follow(core, &self.settings.borrow(), &self.reporter.0)
+        self.warn_of_dead_links(core);
+        self.health_checks.follow(core, &self.settings.borrow(), &self.reporter.0, &self.warnings)
+    }
+
+    /// Warns of each running service whose address is on a link that is down. Agents only look for the address.
+    fn warn_of_dead_links(&mut self, core: &Executor) {
+        let mut earlier = std::mem::take(&mut self.unreachable);
+        for (address, link) in &*self.dead_addresses.borrow() {
+            for monitor in
+                core.monitors_of_running().filter(|it| Symptom::AddressGone(*address).concerns(it))
+            {
+                let resource = &monitor.resource;
+                self.unreachable.entry(resource.clone()).or_insert_with(|| {
+                    let new = || Warning::new(&self.warnings, resource, Topic::Link);
+                    let warning = earlier.remove(resource).unwrap_or_else(new);
+                    warning.raise(Verdict::LinkDown { link: link.clone() });
+                    warning
+                });
+            }
+        }
     }
 
     /// Which processes of a resource may be killed in this run.
@@ -205,6 +271,7 @@ impl Watcher {
     pub(super) fn run_begins(&mut self, start: &StartRun) {
         let &StartRun { run, ref order, ref operation, .. } = start;
         let Operation { resource, agent, .. } = operation;
+        self.local_faults.run_begins(run, operation);
         if agent.class == "stonith" || agent.provider.as_deref() == Some(BUNDLED_PROVIDER) {
             return;
         }

@@ -1,5 +1,6 @@
 //! Tests greetings and messages over loopback sockets.
 
+use lockstep_consensus::names;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -11,7 +12,7 @@ const BEAT: Heartbeat =
 async fn pair() -> (TcpStream, TcpStream) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
-    let (near, far) = tokio::join!(TcpStream::connect(address), listener.accept());
+    let (near, far) = tokio::join!(names::connect(address), listener.accept());
     (near.unwrap(), far.unwrap().0)
 }
 

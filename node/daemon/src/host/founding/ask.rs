@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use bincode::{Decode, Encode};
 use lockstep_base::codec;
+use lockstep_consensus::names;
 use lockstep_consensus::tls::{Protocol, connect_unverified, sha256};
 use ring::hmac;
 use tokio::net::TcpStream;
@@ -126,7 +127,7 @@ pub async fn ask(
     question: &Question,
 ) -> Result<Answer, AskError> {
     let asked = async {
-        let stream = TcpStream::connect(address).await.map_err(AskError::Unreachable)?;
+        let stream = names::connect(address).await.map_err(AskError::Unreachable)?;
         let mut stream = connect_unverified(stream, ADMISSIONS).await.map_err(malformed)?;
         let mut channel = Channel::new(&mut stream, secret)?;
         channel.send(Side::Asking, question).await?;

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+use std::time::Duration;
 
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
@@ -15,12 +17,17 @@ use super::secret::SharedSecret;
 pub use crate::analysis::assessment::LinkNumbers;
 use lockstep_base::bounded;
 
-use crate::host::address;
+use crate::host::address::{self, Answers};
 use crate::host::config::Config;
 use crate::host::settings::{Remark, syntax};
 
 /// The names of other machines.
 const HOSTS: &str = "/etc/hosts";
+
+/// Time for name servers where earlier addresses can be used instead. They may be services of this very cluster.
+const BRIEF_LOOK_UP: Duration = Duration::from_secs(1);
+/// Time for name servers otherwise.
+const FULL_LOOK_UP: Duration = Duration::from_secs(60);
 
 /// A cluster as its `corosync.conf` describes it.
 pub struct Described {
@@ -29,6 +36,9 @@ pub struct Described {
     /// The nodes, with their names.
     pub members: FirstMembers,
     pub(crate) secret: SharedSecret,
+    look_up_limit: Duration,
+    /// The addresses of all host names in the file, once the first of them was needed.
+    answers: OnceLock<Answers>,
 }
 
 /// The addresses of this machine, in the order in which its controller has them.
@@ -58,12 +68,28 @@ impl OwnLinks {
 impl Described {
     /// Reads a file. An error names the file, the problem and its remedy.
     pub fn read(path: &Path) -> Result<Self, String> {
+        Self::read_within(path, FULL_LOOK_UP)
+    }
+
+    /// The same for a start or a status, which must not wait for name servers. A slow look-up counts as failed.
+    pub(crate) fn read_quickly(path: &Path) -> Result<Self, String> {
+        Self::read_within(path, BRIEF_LOOK_UP)
+    }
+
+    fn read_within(path: &Path, look_up_limit: Duration) -> Result<Self, String> {
         let text = syntax::read(path).map_err(|error| in_file(path, error))?;
         let parsed = Parsed::new(&text).map_err(|error| in_file(path, error))?;
-        let members = FirstMembers::of(&parsed.conf, &known_names(&parsed.conf));
+        let members = FirstMembers::of(&parsed.conf, &known_names(&parsed.conf, look_up_limit));
         let members = members.map_err(|error| in_file(path, error))?;
         let secret = read_secret(path, &parsed.key)?;
-        Ok(Self { path: path.to_owned(), parsed, members, secret })
+        Ok(Self {
+            path: path.to_owned(),
+            parsed,
+            members,
+            secret,
+            look_up_limit,
+            answers: OnceLock::new(),
+        })
     }
 
     /// The settings of the file that have no effect.
@@ -73,7 +99,20 @@ impl Described {
 
     /// The address of a host in the file.
     pub(crate) fn resolve(&self, host: &str) -> Result<SocketAddr, String> {
-        address::resolve(host, self.parsed.ip_version)
+        self.answers().resolve(host, self.parsed.ip_version)
+    }
+
+    /// Why a host name of the file has no address, if one has none.
+    pub(crate) fn failed_look_up(&self) -> Option<&str> {
+        self.answers().failure()
+    }
+
+    fn answers(&self) -> &Answers {
+        self.answers.get_or_init(|| {
+            let nodes = self.parsed.conf.nodes.iter();
+            let hosts = nodes.flat_map(|node| std::iter::once(&node.address).chain(&node.links));
+            Answers::about(hosts.map(String::as_str), self.look_up_limit)
+        })
     }
 
     /// This machine in the list: by its host name, or by its address.
@@ -159,7 +198,7 @@ impl LinkNumbers {
     pub fn read(config: &Path) -> Self {
         let read = || {
             let first = Config::read(config).ok()?.controller()?.address;
-            let described = Described::read(&Origin::read(config).ok()??.conf).ok()?;
+            let described = Described::read_quickly(&Origin::read(config).ok()??.conf).ok()?;
             Some(described.own_links(first).ok()?.numbers)
         };
         Self(read().unwrap_or_default())
@@ -196,19 +235,18 @@ fn unnamed_address(node: &ListedNode) -> Option<IpAddr> {
 }
 
 /// The names that this machine knows for nodes without one in the file.
-fn known_names(conf: &CorosyncConf) -> KnownNames {
+fn known_names(conf: &CorosyncConf, look_up_limit: Duration) -> KnownNames {
     if conf.nodes.iter().all(|node| node.name.is_some()) {
         return KnownNames::default();
     }
     let by_id = names_in_cib();
     let hosts = std::fs::read_to_string(HOSTS).unwrap_or_default();
-    let names = |ip| match names_of(&hosts, ip) {
-        names if names.is_empty() => names_of(&address::reverse_look_up(ip), ip),
-        names => names,
-    };
     let unnamed = conf.nodes.iter().filter(|node| !by_id.contains_key(&node.id));
-    let all: BTreeMap<_, _> =
-        unnamed.filter_map(unnamed_address).map(|ip| (ip, names(ip))).collect();
+    let mut all: BTreeMap<_, _> =
+        unnamed.filter_map(unnamed_address).map(|ip| (ip, names_of(&hosts, ip))).collect();
+    let unknown = all.iter().filter(|(_, names)| names.is_empty()).map(|(ip, _)| *ip);
+    let lines = address::answers_within(look_up_limit, unknown, |ip| address::reverse_look_up(*ip));
+    all.extend(lines.into_iter().map(|(ip, line)| (ip, names_of(&line, ip))));
     let own_names = all.iter().find(|(ip, _)| is_own(**ip)).map_or(&[][..], |(_, names)| names);
     let host = host_name();
     let by_address = all.iter().filter_map(|(ip, names)| {

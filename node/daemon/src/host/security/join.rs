@@ -21,6 +21,7 @@ use std::time::Duration;
 use bincode::{Decode, Encode};
 use lockstep_base::codec;
 use lockstep_base::exit::Exit;
+use lockstep_consensus::names;
 use lockstep_consensus::tls::{Authority, KeyPair, PublicKey, connect_pinned, sha256};
 use lockstep_consensus::types::NodeId;
 use ring::hmac;
@@ -164,7 +165,7 @@ pub async fn join(
     let key = KeyPair::generate().map_err(|error| JoinError::Here(error.to_string()))?;
     let at = token.address;
     let connect = async {
-        let stream = TcpStream::connect(at).await;
+        let stream = names::connect(at).await;
         let stream = stream.map_err(|error| JoinError::Unreachable { address: at, error })?;
         let connected = connect_pinned(stream, token.authority, JOINS).await;
         connected.map_err(|error| JoinError::Stranger { address: at, error })

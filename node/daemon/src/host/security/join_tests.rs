@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use lockstep_base::clock::Clock;
+use lockstep_consensus::names;
 use lockstep_consensus::tls::PEERS;
 use lockstep_consensus::tls::port::{Accepted, Port};
 use tokio::net::TcpListener;
@@ -102,7 +103,7 @@ async fn a_machine_with_a_token_becomes_a_controller_once() {
     // It can let others in, and is known by its names.
     files.authority("c").expect("it has the key");
     let credentials = files.credentials().expect("they fit");
-    let stream = TcpStream::connect(host.address).await.expect("it listens");
+    let stream = names::connect(host.address).await.expect("it listens");
     let name = lockstep_consensus::tls::member_name(1);
     let connected = credentials.connect(stream, &name, PEERS).await;
     connected.expect("both are members");

@@ -3,9 +3,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lockstep_base::clock::Clock;
+use lockstep_consensus::names;
 use lockstep_consensus::tls::port::Port;
 use lockstep_consensus::tls::{Authority, PEERS, is_distrust, member_name};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 
 use super::files::{Files, found};
 use super::token::{self, Admits, Token};
@@ -135,7 +136,7 @@ async fn a_node_whose_clock_is_days_behind_accepts_a_certificate_that_was_just_m
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let address = listener.local_addr().expect("it is bound");
     let _port = Port::open(listener, two, &[PEERS]);
-    let stream = TcpStream::connect(address).await.expect("it listens");
+    let stream = names::connect(address).await.expect("it listens");
     one.connect(stream, &member_name(2), PEERS).await.expect("it is accepted");
 }
 
@@ -199,7 +200,7 @@ async fn a_node_that_was_off_until_its_certificate_ran_out_renews_it_at_once() {
     let _port = Port::open(listener, credentials.clone(), &[PEERS]);
     let caller = one.credentials().expect("they are there");
     let call = async || {
-        let stream = TcpStream::connect(address).await.expect("it listens");
+        let stream = names::connect(address).await.expect("it listens");
         caller.connect(stream, &member_name(2), PEERS).await
     };
     assert!(is_distrust(&call().await.expect_err("out of date")));
@@ -238,7 +239,7 @@ async fn a_certificate_that_is_renewed_while_a_process_begins_is_shown() {
     let caller = one.credentials().expect("they are there");
     tokio::spawn(renew::keep_fresh(two, credentials, || std::future::ready(())));
     until_accepted(async || {
-        let stream = TcpStream::connect(address).await.expect("it listens");
+        let stream = names::connect(address).await.expect("it listens");
         caller.connect(stream, &member_name(2), PEERS).await
     })
     .await;

@@ -2,15 +2,19 @@
 //!
 //! pcs and crmsh write the files on all machines, but call `corosync-cfgtool -R` on only one. So each machine watches its own.
 
+mod late_names;
+
 use std::net::SocketAddr;
 use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use self::late_names::LateNames;
 use super::{CoreHandle, Membership, copies};
 use crate::host::config::Config;
 use crate::host::config::network::{NetworkSettings, check_links};
 use crate::host::founding::QDEVICE;
+use crate::host::founding::addresses;
 use crate::host::founding::cib_file::CibFile;
 use crate::host::founding::described::{Described, LinkNumbers, OwnLinks};
 use crate::host::founding::members::FirstMembers;
@@ -34,6 +38,9 @@ pub(super) struct Follower {
     pub(super) cluster_name: String,
     /// The last `corosync.conf` that was applied.
     applied: Option<Applied>,
+    late_names: LateNames,
+    /// The name of the cluster in the file that was last read.
+    listed_name: Option<String>,
 }
 
 struct Applied {
@@ -56,11 +63,12 @@ impl Follower {
             has_sysconfig: is_machine && config.executor,
             cluster_name: config.cluster.clone(),
             applied: None,
+            late_names: LateNames::default(),
+            listed_name: None,
         };
-        if let Ok(()) = follower.apply()
-            && let Some(applied) = &follower.applied
-        {
-            follower.cluster_name.clone_from(&applied.described.members.cluster);
+        let _ = follower.apply();
+        if let Some(name) = &follower.listed_name {
+            follower.cluster_name.clone_from(name);
         }
         follower
     }
@@ -102,6 +110,7 @@ impl Follower {
             }
             (Ok(()), None) => {}
         }
+        remarks.extend(self.late_names.remark());
         if self.has_sysconfig {
             remarks.extend(sysconfig::remarks());
         }
@@ -117,13 +126,19 @@ impl Follower {
         let text = syntax::read(&origin.conf)
             .map_err(|error| format!("{}: {error}", origin.conf.display()))?;
         if copies::is_kept(&text) {
-            self.applied = None;
+            (self.applied, self.late_names) = (None, LateNames::default());
             return Ok(());
         }
-        if self.applied.as_ref().is_some_and(|applied| applied.text == text) {
-            return Ok(());
-        }
-        let described = Described::read(&origin.conf)?;
+        let described = match self.late_names.poll(&origin.conf) {
+            Some((read, described)) if read == text => {
+                addresses::copy(&self.config, &described)?;
+                described
+            }
+            _ if self.applied.as_ref().is_some_and(|applied| applied.text == text) => return Ok(()),
+            _ => Described::read_quickly(&origin.conf)?,
+        };
+        self.late_names.note(&described);
+        self.listed_name = Some(described.members.cluster.clone());
         let links = described.own_links(self.address)?;
         check_links(&links.further)?;
         let token_ms = NonZeroU64::new(described.parsed.node_lost_ms());

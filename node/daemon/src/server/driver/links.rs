@@ -6,9 +6,9 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use lockstep_consensus::names;
 use lockstep_consensus::routes::Route;
 use lockstep_consensus::types::NodeId;
-use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -57,7 +57,7 @@ async fn watch_one(id: NodeId, controller: String, address: SocketAddr, dialling
     // Less patient than the connections in use, so that those can move before they end.
     let heartbeat = Heartbeat { silence: dialling.heartbeat.silence * 3 / 5, ..dialling.heartbeat };
     loop {
-        if let Ok(mut link) = connect(id, TcpStream::connect(address), heartbeat, &dialling).await {
+        if let Ok(mut link) = connect(id, names::connect(address), heartbeat, &dialling).await {
             tracing::info!(controller = id, %address, "a link is up");
             routes.report(&controller, Route { address, is_down: false });
             while link.receive.recv().await.is_some() {}

@@ -139,7 +139,7 @@ fn was_thrown_away(origin: &Origin, conf: &Path) -> Result<bool, EnrolError> {
     if Path::new(CIB).exists() {
         return Ok(false);
     }
-    let now = Described::read(conf).map_err(EnrolError::Description)?;
+    let now = Described::read_quickly(conf).map_err(EnrolError::Description)?;
     Ok(origin.differs_from(&now))
 }
 

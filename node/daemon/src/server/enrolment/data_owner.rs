@@ -39,7 +39,7 @@ fn check_on(host: &Host<'_>, path: &Path) -> Result<(), EnrolError> {
     if host.name == config.node || !has_data || !describes(&conf) {
         return Ok(());
     }
-    let Ok(described) = Described::read(&conf) else { return Ok(()) };
+    let Ok(described) = Described::read_quickly(&conf) else { return Ok(()) };
     let Some(listed) = other_node(host, &described, &config) else { return Ok(()) };
     let Config { node: owner, data_dir, .. } = config;
     Err(EnrolError::ForeignData { conf, node: listed.node.clone(), data_dir, owner })

@@ -279,7 +279,7 @@ mod tests {
             // The controller's own page.
             ("Host: localhost:81\r\nOrigin: http://localhost:81\r\n", "200"),
         ] {
-            let connection = tokio::net::TcpStream::connect(address).await;
+            let connection = lockstep_consensus::names::connect(address).await;
             let mut connection = connection.expect("it listens");
             let request = format!(
                 "POST / HTTP/1.1\r\n{header}Connection: close\r\nContent-Length: 0\r\n\r\n"

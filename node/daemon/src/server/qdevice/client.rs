@@ -6,8 +6,9 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
+use lockstep_consensus::names;
 use lockstep_consensus::tls::Credentials;
-use tokio::net::TcpStream;
+use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::certificates::{self, SERVER_NAME};
@@ -64,8 +65,9 @@ async fn ensure_witness(file: &Path, credentials: &Credentials) -> Result<String
     let Parsed { conf, device_ip_version, .. } =
         Parsed::new(&syntax::read(Path::new(COROSYNC_CONF))?)?;
     let device = conf.device.ok_or("corosync.conf has no quorum device")?;
-    let host =
-        SocketAddr::new(address::resolve(&device.host, device_ip_version)?.ip(), device.port);
+    // The status socket answers meanwhile.
+    let look_up = spawn_blocking(move || address::resolve(&device.host, device_ip_version));
+    let host = SocketAddr::new(look_up.await??.ip(), device.port);
     if let Some(witness) = witness {
         let (cluster, address) = (config.cluster.clone(), witness.address.clone());
         let find = || Ok(Request::Find { cluster, id: witness.id, address });
@@ -92,7 +94,7 @@ async fn ask(
     request: impl FnOnce() -> Result<Request, String>,
 ) -> Result<Reply, Box<dyn Error>> {
     let connect = async {
-        let stream = TcpStream::connect(host).await?;
+        let stream = names::connect(host).await?;
         credentials.connect_by_common_name(stream, SERVER_NAME, PROTOCOL).await
     };
     let connected = timeout(CONNECT_TIME, connect).await.unwrap_or_else(|late| Err(late.into()));

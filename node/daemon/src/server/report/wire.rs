@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lockstep_base::codec;
+use lockstep_consensus::names;
 use lockstep_consensus::tls::port::{Accepted, Connections};
 use lockstep_consensus::tls::{ANY_MEMBER, Credentials, Protocol, is_called};
 use lockstep_consensus::transport::RejectedConnections;
@@ -129,7 +130,7 @@ pub async fn fetch(
 ) -> Result<(), Missing> {
     let there = |error: io::Error| Missing::There(said(&error));
     let connect = async {
-        let stream = TcpStream::connect(address).await?;
+        let stream = names::connect(address).await?;
         credentials.connect(stream, &node_name(node), REPORTS).await
     };
     let mut stream = within(CONNECT_TIME, connect).await.map_err(there)?;

@@ -1,51 +1,35 @@
 //! Sends requests to the services that have a health check.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::io;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use http_body_util::Empty;
 use hyper::body::Bytes;
 use hyper::{Request, header};
 use hyper_util::rt::TokioIo;
+use lockstep_consensus::names;
+use lockstep_model::checks::Verdict;
 use lockstep_model::cluster::base_name;
 use lockstep_model::executor::{Executor, Input};
 use lockstep_model::orders::{NEVER_ANSWERED, OrderKey};
 use lockstep_model::watching::{HealthCheck, Target};
 use tokio::net::TcpStream;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
+use super::host_addresses::HostAddresses;
+use super::warnings::{Topic, Warning, Warnings};
 use super::{Settings, Symptom};
-
-/// The services that keep failing their checks during their warm-up, each with the reason.
-pub(in crate::host::executor) type WarmUps = watch::Sender<BTreeMap<String, String>>;
 
 #[derive(Default)]
 pub(super) struct HealthChecks {
     /// The checks that are under way, by resource. Each belongs to one order of a monitor.
     running: BTreeMap<String, (OrderKey, HealthCheck, JoinSet<()>)>,
-    pub(super) warm_ups: WarmUps,
-}
-
-/// The entry of a service among the warm-ups. It ends with this value.
-struct WarmUp {
-    resource: String,
-    until: Instant,
-    all: WarmUps,
-}
-
-impl WarmUp {
-    fn fails(&self, why: String) {
-        self.all.send_modify(|all| drop(all.insert(self.resource.clone(), why)));
-    }
-}
-
-impl Drop for WarmUp {
-    fn drop(&mut self) {
-        self.all.send_if_modified(|all| all.remove(&self.resource).is_some());
-    }
+    /// The addresses of the hosts that checks name. They outlast the restart of a service.
+    hosts: BTreeMap<String, HostAddresses>,
 }
 
 impl HealthChecks {
@@ -55,6 +39,7 @@ impl HealthChecks {
         core: &Executor,
         settings: &Settings,
         symptoms: &mpsc::Sender<Symptom>,
+        warnings: &Warnings,
     ) -> Vec<Input> {
         if self.running.is_empty() && settings.is_empty() {
             return Vec::new();
@@ -68,10 +53,21 @@ impl HealthChecks {
                 Some(entry) if (entry.0, &entry.1) == (order, check) => entry,
                 other => {
                     replaced.extend(other.map(|_| resource.to_owned()));
-                    let (symptoms, warm_ups) = (symptoms.clone(), self.warm_ups.clone());
-                    let task =
-                        repeat(resource.to_owned(), order, check.clone(), symptoms, warm_ups);
-                    (order, check.clone(), JoinSet::from_iter([task]))
+                    let host = self.addresses_of(&check.target.host, settings);
+                    let warning = |topic| Warning::new(warnings, resource, topic);
+                    let look_up = async |name: String| names::look_up_aside(&name).await;
+                    let mut tasks = JoinSet::new();
+                    tasks.spawn(host.clone().keep_current(look_up, warning(Topic::Name)));
+                    let (resource, warm_up) = (resource.to_owned(), warning(Topic::WarmUp));
+                    tasks.spawn(repeat(
+                        resource,
+                        order,
+                        check.clone(),
+                        host,
+                        symptoms.clone(),
+                        warm_up,
+                    ));
+                    (order, check.clone(), tasks)
                 }
             };
             self.running.insert(resource.to_owned(), entry);
@@ -80,33 +76,47 @@ impl HealthChecks {
         ended.map(|resource| Input::Checked { resource, failure: None }).collect()
     }
 
+    /// The addresses of a host. Those of hosts that no check names any more are forgotten.
+    fn addresses_of(&mut self, host: &str, settings: &Settings) -> HostAddresses {
+        if !self.hosts.contains_key(host) {
+            let checks = || settings.values().filter_map(|it| it.check.as_ref());
+            self.hosts.retain(|known, _| checks().any(|check| check.target.host == *known));
+        }
+        self.hosts.entry(host.to_owned()).or_insert_with(|| HostAddresses::new(host)).clone()
+    }
+
     /// Whether a result is about the present run of a service.
     pub(super) fn is_current(&self, resource: &str, order: OrderKey) -> bool {
         self.running.get(resource).is_some_and(|entry| entry.0 == order)
     }
 }
 
-/// Reports each change between passing and failing.
+/// Reports each change between passing and failing. Without an address, the service is not checked.
 async fn repeat(
     resource: String,
     order: OrderKey,
     check: HealthCheck,
+    host: HostAddresses,
     symptoms: mpsc::Sender<Symptom>,
-    warm_ups: WarmUps,
+    warm_up: Warning,
 ) {
-    let until = Instant::now() + Duration::from_millis(check.warm_up_ms);
-    let mut warm_up = Some(WarmUp { resource: resource.clone(), until, all: warm_ups });
+    host.get().await;
+    let warm_at = Instant::now() + Duration::from_millis(check.warm_up_ms);
+    let mut warm_up = Some(warm_up);
     let mut ticks = interval(Duration::from_millis(check.interval_ms.max(1)));
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (mut failures, mut excused) = (0_u32, 0_u32);
-    let mut address = None;
+    let mut working = None;
     loop {
         ticks.tick().await;
         let limit = Duration::from_millis(check.timeout_ms);
-        let answer = timeout(limit, ask(&check.target, &mut address)).await;
+        let answer = timeout(limit, ask(&check.target, host.get().await, &mut working)).await;
         let answer = answer.unwrap_or_else(|_| Err(format!("no answer within {limit:?}")));
         let answer =
             answer.map_err(|why| format!("its health check at {} fails: {why}", check.target));
+        if working.is_none() {
+            host.doubt();
+        }
         let failure = match (answer, &warm_up) {
             (Ok(()), _) => {
                 warm_up = None;
@@ -115,10 +125,10 @@ async fn repeat(
                 }
                 None
             }
-            (Err(why), Some(warm_up)) if Instant::now() < warm_up.until => {
+            (Err(why), Some(warm_up)) if Instant::now() < warm_at => {
                 excused = excused.saturating_add(1);
                 if excused == check.failures {
-                    warm_up.fails(why);
+                    warm_up.raise(Verdict::WarmsUp { why });
                 }
                 continue;
             }
@@ -141,23 +151,35 @@ async fn repeat(
     }
 }
 
-/// Connects to the address that has worked last, if it still does. A name server that fails must not fail the service.
-async fn connect(target: &Target, known: &mut Option<SocketAddr>) -> std::io::Result<TcpStream> {
-    let again = match known.take() {
-        Some(address) => TcpStream::connect(address).await.ok(),
-        None => None,
-    };
-    let stream = match again {
-        Some(stream) => stream,
-        None => TcpStream::connect((target.host.as_str(), target.port)).await?,
-    };
-    *known = stream.peer_addr().ok();
-    Ok(stream)
+/// Connects to the first address that accepts, beginning with the one that has worked last.
+async fn connect(
+    mut addresses: Vec<IpAddr>,
+    port: u16,
+    working: &mut Option<IpAddr>,
+) -> io::Result<TcpStream> {
+    let last = working.take();
+    addresses.sort_by_key(|address| Some(*address) != last);
+    let mut failure = None;
+    for address in addresses {
+        match names::connect(SocketAddr::new(address, port)).await {
+            Ok(stream) => {
+                *working = Some(address);
+                return Ok(stream);
+            }
+            Err(error) => failure = failure.or(Some(error)),
+        }
+    }
+    Err(failure.unwrap_or_else(|| io::ErrorKind::AddrNotAvailable.into()))
 }
 
 /// Connects, and for HTTP expects a success or a redirection.
-async fn ask(target: &Target, address: &mut Option<SocketAddr>) -> Result<(), String> {
-    let stream = TokioIo::new(connect(target, address).await.map_err(|error| error.to_string())?);
+async fn ask(
+    target: &Target,
+    addresses: Vec<IpAddr>,
+    working: &mut Option<IpAddr>,
+) -> Result<(), String> {
+    let stream = connect(addresses, target.port, working).await;
+    let stream = TokioIo::new(stream.map_err(|error| error.to_string())?);
     let Some(path) = &target.path else { return Ok(()) };
     let request = Request::get(path)
         .header(header::HOST, target.to_string())
@@ -201,12 +223,12 @@ mod tests {
         };
         let (send, mut symptoms) = mpsc::channel(8);
         let order = OrderKey { transition: 1, action: 1 };
-        let warm_ups = WarmUps::default();
-        let _task =
-            JoinSet::from_iter([repeat("web".into(), order, check, send, warm_ups.clone())]);
+        let (host, warnings) = (HostAddresses::new("localhost"), Warnings::default());
+        let warm_up = Warning::new(&warnings, "web", Topic::WarmUp);
+        let _task = JoinSet::from_iter([repeat("web".into(), order, check, host, send, warm_up)]);
         for (at, status) in [503, 503, 200, 500, 302, 500, 404, 200].into_iter().enumerate() {
             let (mut stream, _) = listener.accept().await.unwrap();
-            assert_eq!(warm_ups.borrow().contains_key("web"), at == 2, "before request {at}");
+            assert_eq!(warnings.borrow().is_empty(), at != 2, "before request {at}");
             let mut request = [0; 7];
             stream.read_exact(&mut request).await.unwrap();
             assert_eq!(&request, b"GET /up");

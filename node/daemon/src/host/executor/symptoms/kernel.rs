@@ -2,10 +2,11 @@
 //!
 //! An event of the kernel only says that a list has changed. Comparing the lists also copes with lost events.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io;
 use std::net::IpAddr;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use nix::ifaddrs::getifaddrs;
@@ -15,7 +16,9 @@ use rustix::io::Errno;
 use rustix::net::netlink::SocketAddrNetlink;
 use rustix::net::{AddressFamily, SocketFlags, SocketType};
 use tokio::io::Interest;
+use tokio::sync::watch;
 use tokio::task::{JoinSet, spawn_blocking};
+use tokio::time::sleep;
 
 use super::{Reporter, Symptom, pollable};
 
@@ -23,12 +26,21 @@ const MOUNTS: &str = "/proc/self/mounts";
 /// Pause after each reading of a list, for machines on which containers come and go.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// The symptoms that the present addresses, links or mounts would cause by disappearing.
-type Present = BTreeSet<Symptom>;
+/// The addresses whose links are down, each with its link.
+pub(super) type DeadAddresses = BTreeMap<IpAddr, String>;
 
-pub(super) fn watch(reporter: &Reporter) -> JoinSet<()> {
+/// The interfaces of this machine, by name.
+type Network = BTreeMap<String, Interface>;
+
+#[derive(Default)]
+struct Interface {
+    is_running: bool,
+    addresses: BTreeSet<IpAddr>,
+}
+
+pub(super) fn watch(reporter: &Reporter, dead: watch::Sender<DeadAddresses>) -> JoinSet<()> {
     let mut tasks = JoinSet::new();
-    tasks.spawn(logged("addresses and links", watch_network(reporter.clone())));
+    tasks.spawn(logged("addresses and links", watch_network(reporter.clone(), dead)));
     tasks.spawn(logged("mounts", watch_mounts(reporter.clone())));
     tasks
 }
@@ -39,15 +51,20 @@ async fn logged(what: &str, watch: impl Future<Output = io::Result<()>>) {
     }
 }
 
-async fn watch_network(reporter: Reporter) -> io::Result<()> {
+async fn watch_network(reporter: Reporter, dead: watch::Sender<DeadAddresses>) -> io::Result<()> {
     let flags = SocketFlags::CLOEXEC | SocketFlags::NONBLOCK;
     let socket = rustix::net::socket_with(AddressFamily::NETLINK, SocketType::RAW, flags, None)?;
     let groups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR;
     rustix::net::bind(&socket, &SocketAddrNetlink::new(0, groups.cast_unsigned()))?;
     let socket = pollable(socket, Interest::READABLE)?;
-    let mut present = Present::new();
+    let mut before = Network::new();
     loop {
-        present = compare(&present, network, &reporter).await?;
+        let now = spawn_blocking(network).await??;
+        losses(&before, &now).into_iter().for_each(|lost| reporter.report(lost));
+        let found = dead_addresses(&now);
+        dead.send_if_modified(|dead| std::mem::replace(dead, found) != *dead);
+        before = now;
+        sleep(PAUSE).await;
         socket.readable().await?.clear_ready();
         while let Ok(1..) | Err(Errno::NOBUFS) = rustix::io::read(&socket, &mut [0]) {}
     }
@@ -55,41 +72,80 @@ async fn watch_network(reporter: Reporter) -> io::Result<()> {
 
 async fn watch_mounts(reporter: Reporter) -> io::Result<()> {
     let list = pollable(File::open(MOUNTS)?.into(), Interest::PRIORITY)?;
-    let mut present = Present::new();
+    let mut before = BTreeSet::new();
     loop {
-        present = compare(&present, mounts, &reporter).await?;
+        let now = spawn_blocking(mounts).await??;
+        before.difference(&now).for_each(|lost| reporter.report(Symptom::Unmounted(lost.clone())));
+        before = now;
+        sleep(PAUSE).await;
         list.ready(Interest::PRIORITY).await?.clear_ready();
     }
 }
 
-/// Reads a list again, and reports what it has lost.
-async fn compare(
-    before: &Present,
-    read: fn() -> io::Result<Present>,
-    reporter: &Reporter,
-) -> io::Result<Present> {
-    let now = spawn_blocking(read).await??;
-    before.difference(&now).for_each(|lost| reporter.report(lost.clone()));
-    tokio::time::sleep(PAUSE).await;
-    Ok(now)
+/// The symptoms of a change of the interfaces.
+fn losses(before: &Network, now: &Network) -> Vec<Symptom> {
+    let present: BTreeSet<_> = now.values().flat_map(|it| &it.addresses).collect();
+    let mut losses = Vec::new();
+    for (link, earlier) in before {
+        let gone = earlier.addresses.iter().filter(|it| !present.contains(it)).copied();
+        let Some(later) = now.get(link) else {
+            losses.push(Symptom::LinkRemoved { link: link.clone(), addresses: gone.collect() });
+            continue;
+        };
+        losses.extend(gone.map(Symptom::AddressGone));
+        if earlier.is_running && !later.is_running {
+            losses.push(Symptom::LinkDown(link.clone()));
+        }
+    }
+    losses
 }
 
-fn network() -> io::Result<Present> {
-    let mut present = Present::new();
+fn dead_addresses(network: &Network) -> DeadAddresses {
+    let down = network.iter().filter(|(_, interface)| !interface.is_running);
+    down.flat_map(|(link, it)| it.addresses.iter().map(|address| (*address, link.clone())))
+        .collect()
+}
+
+fn network() -> io::Result<Network> {
+    let mut network = Network::new();
     for entry in getifaddrs()? {
         let v4 = entry.address.and_then(|any| Some(IpAddr::from(any.as_sockaddr_in()?.ip())));
         let v6 = entry.address.and_then(|any| Some(IpAddr::from(any.as_sockaddr_in6()?.ip())));
-        present.extend(v4.or(v6).map(Symptom::AddressGone));
-        if entry.flags.contains(InterfaceFlags::IFF_RUNNING) {
-            present.insert(Symptom::LinkDown(entry.interface_name));
-        }
+        // An address with a label is listed as `LINK:LABEL`.
+        let link = entry.interface_name.split(':').next().unwrap_or_default();
+        let interface = network.entry(link.to_owned()).or_default();
+        interface.addresses.extend(v4.or(v6));
+        interface.is_running |= entry.flags.contains(InterfaceFlags::IFF_RUNNING);
     }
-    Ok(present)
+    Ok(network)
 }
 
-fn mounts() -> io::Result<Present> {
+fn mounts() -> io::Result<BTreeSet<PathBuf>> {
     let list = std::fs::read(MOUNTS)?;
     let list = String::from_utf8_lossy(&list);
     let folders = list.lines().filter_map(|line| line.split(' ').nth(1));
-    Ok(folders.map(|folder| Symptom::Unmounted(folder.replace(r"\040", " ").into())).collect())
+    Ok(folders.map(|folder| folder.replace(r"\040", " ").into()).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_may_be_deleted_or_lose_its_link_or_its_interface() {
+        let address = IpAddr::from([10, 0, 0, 1]);
+        let front = |is_running, addresses: &[IpAddr]| {
+            let addresses = addresses.iter().copied().collect();
+            Network::from([("front".to_owned(), Interface { is_running, addresses })])
+        };
+        let removed = Symptom::LinkRemoved { link: "front".into(), addresses: vec![address] };
+        for (now, symptom, is_dead) in [
+            (front(true, &[]), Symptom::AddressGone(address), false),
+            (front(false, &[address]), Symptom::LinkDown("front".into()), true),
+            (Network::new(), removed, false),
+        ] {
+            assert_eq!(losses(&front(true, &[address]), &now), [symptom]);
+            assert_eq!(dead_addresses(&now).contains_key(&address), is_dead);
+        }
+    }
 }

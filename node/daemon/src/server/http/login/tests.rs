@@ -1,6 +1,7 @@
 //! Tests logins from other machines, over real connections.
 
 use axum::routing::get;
+use lockstep_consensus::names;
 use lockstep_consensus::tls::browsers::Shown;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -83,7 +84,7 @@ impl Host {
 
     /// A request of another machine, which has been sent.
     async fn send(&self, request: &str, headers: &str, body: &str) -> TlsStream<TcpStream> {
-        let stream = TcpStream::connect(self.far).await.expect("it listens");
+        let stream = names::connect(self.far).await.expect("it listens");
         let name = ServerName::from(self.far.ip());
         let connected = TlsConnector::from(self.trusts.clone()).connect(name, stream);
         let mut stream = connected.await.expect("its certificate is the right one");
