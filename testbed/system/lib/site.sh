@@ -21,7 +21,7 @@ furnish_system() {
     install "$LOCKSTEP_PROGRAMS/lockstep" "$1/usr/bin/lockstep"
     install -m 644 -t "$1/lib/systemd/system" node/systemd/*.service
     install -D -m 644 packaging/sbd.conf "$1/lib/systemd/system/sbd.service.d/lockstep.conf"
-    echo hacluster:secret | chpasswd --root "$1"
+    echo hacluster:secret | chroot "$1" chpasswd
     # Nothing of the cluster starts with a new machine, and no address changes by itself.
     mkdir -p "$1/etc/systemd/system-preset"
     printf 'disable %s\n' 'lockstep*' 'corosync*' 'booth*' 'postgresql*' 'mariadb*' 'redis*' 'libvirt*' \
@@ -92,8 +92,7 @@ found_shop() {
     for machine in "${machines[@]}"; do await on n1 ssh -q "$machine" true; done
     quietly on n1 lockstep cluster create --name shop "$@" "${machines[@]}"
     for machine in "${machines[@]}"; do
-        quietly on n1 lockstep fence create "board${machine#n}" fence_ipmilan "$machine" "ip=10.77.1.${machine#n}" \
-            disable_timeout=false
+        quietly on n1 lockstep fence create "board${machine#n}" fence_ipmilan "$machine" "ip=10.77.1.${machine#n}"
     done
 }
 
