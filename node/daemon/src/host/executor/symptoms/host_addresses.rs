@@ -36,7 +36,7 @@ impl HostAddresses {
         known.wait_for(|all| !all.is_empty()).await.map(|all| all.clone()).unwrap_or_default()
     }
 
-    /// Has the name looked up again: it may lead elsewhere by now.
+    /// Has the name looked up again: its addresses may have changed.
     pub(super) fn doubt(&self) {
         self.doubted.notify_waiters();
     }
