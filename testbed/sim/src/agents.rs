@@ -20,6 +20,7 @@ use lockstep_model::orders::{Attempt, TARGET};
 use serde::{Deserialize, Serialize};
 
 use super::bugs::Bug;
+use super::check::primitive_of;
 use super::cib::STATEFUL;
 use super::moments::{Moment, Target};
 use super::runbooks::Unit;
@@ -43,7 +44,8 @@ fn service_name(resource: &str, agent: &str, version: &str) -> String {
 pub(super) fn is_described_by(cib: &Document, service: &str) -> bool {
     let id = service.split(':').next().unwrap_or_default();
     edit::resource(cib, id).is_some_and(|resource| {
-        let agent = cib.attr(resource, "type").unwrap_or_default();
+        let definition = edit::update::template(cib, resource).unwrap_or(resource);
+        let agent = cib.attr(definition, "type").unwrap_or_default();
         let version = Pairs::parameters(resource).get(cib, "version").unwrap_or_default();
         service_name(id, agent, version) == service
     })
@@ -235,6 +237,7 @@ impl World {
             return (Some(takes / 2), takes, Ending::Honest);
         };
         let (task, resource) = (&operation.task, &operation.resource);
+        let kind = if wrong == Wrong::Lies && !self.is_watched(resource) { 1 } else { kind };
         let number = machine + 1;
         note!(self, "{task} of {resource} on n{number} {}", wrong.name());
         self.play_wrong(operation, wrong, kind, takes, timeout_us)
@@ -482,7 +485,10 @@ impl World {
             _ => return None,
         };
         let name = format!("master-{}", operation.resource);
-        let change = self.agent_says(machine, name.clone(), score);
+        let is_for_host =
+            operation.parameter("CRM_meta_container_attribute_target") == Some("host");
+        let node = self.host_of(machine).filter(|_| is_for_host).unwrap_or(machine);
+        let change = self.agent_says(node, name.clone(), score);
         self.keep_attribute(machine, name, change);
         Some(change)
     }
@@ -492,7 +498,7 @@ impl World {
         let target =
             operation.parameter("CRM_meta_migrate_target").and_then(|name| self.machine_of(name));
         if let Some(target) = target.filter(|target| self.machines[*target].on) {
-            self.deactivate(machine, &service(operation), "migrated away");
+            self.remove_service(machine, &service(operation), "migrated away");
             self.activate(target, &service(operation), role);
         }
     }
@@ -502,10 +508,21 @@ impl World {
         note!(self, "{resource} is {role:?} on n{}", machine + 1);
         self.machines[machine].services.insert(resource.to_owned(), role);
         self.check_active_once(resource);
+        self.boot_guest(resource);
+    }
+
+    /// Whether the cluster is to notice the end of a service. The connection to a guest does that for its machine.
+    pub(super) fn is_watched(&self, service: &str) -> bool {
+        self.configuration.is_watched(primitive_of(service)) || self.guest_in(service).is_some()
     }
 
     /// A service ends.
     pub(super) fn deactivate(&mut self, machine: MachineId, resource: &str, why: &str) {
+        self.remove_service(machine, resource, why);
+        self.end_guests();
+    }
+
+    fn remove_service(&mut self, machine: MachineId, resource: &str, why: &str) {
         if self.machines[machine].services.remove(resource).is_some() {
             note!(self, "{resource} is no more on n{}: {why}", machine + 1);
             self.check_left_alone(machine, resource, why);

@@ -53,13 +53,7 @@ pub fn run_simulations(
 ) -> Outcome {
     let mut outcome = Outcome::default();
     in_parallel(runs, jobs, Simulation::run, |_, report| {
-        outcome.seeds += 1;
-        outcome.total.add(&report.summary);
-        if report.finding.is_some() {
-            outcome.found.push(report);
-        } else {
-            outcome.candidates.push(Candidate::of(report));
-        }
+        outcome.add(report);
         tell(outcome.seeds, outcome.found.len());
         if outcome.found.len() < enough { Continue(()) } else { Break(()) }
     });
@@ -90,6 +84,18 @@ pub(crate) fn in_parallel<T: Sync, R>(
             scope.spawn(job);
         }
     });
+}
+
+impl Outcome {
+    pub(crate) fn add(&mut self, report: Report) {
+        self.seeds += 1;
+        self.total.add(&report.summary);
+        if report.finding.is_some() {
+            self.found.push(report);
+        } else {
+            self.candidates.push(Candidate::of(report));
+        }
+    }
 }
 
 impl Summary {

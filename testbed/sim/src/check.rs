@@ -35,6 +35,7 @@ pub(super) use lives::LifeChecks;
 pub(super) use log::LogChecks;
 pub(super) use orders::OrderChecks;
 pub(super) use progress::ProgressChecks;
+pub(super) use services::primitive_of;
 pub(super) use status::{RULE as STATUS_RULE, StatusChecks};
 pub(super) use time::LatePlan;
 

@@ -1,14 +1,17 @@
 //! The configuration of a simulated cluster: small and random, with what operators make of it later, and how often each
 //! resource may be active.
 
+mod case;
 mod xml;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
+use std::sync::Arc;
 
 use lockstep_consensus::random::Random;
 use serde::{Deserialize, Serialize};
 
+use super::cases::Case;
 use super::script::Choices;
 use super::variants::Variant;
 
@@ -48,6 +51,8 @@ pub(super) enum Shape {
     Clone(usize),
     /// A promotable clone with at most this many instances, of which one is promoted.
     Promotable(usize),
+    /// Any resource that a case has brought.
+    Given,
 }
 
 /// A top-level resource. Scripts have it as it was created.
@@ -110,6 +115,10 @@ pub(super) enum NewConstraint {
 /// A configuration, as operators think of it.
 #[derive(Clone, Debug)]
 pub(super) struct Configuration {
+    /// The CIB with which it began, unless it was drawn.
+    pub(super) case: Option<Arc<Case>>,
+    /// The resources of that case which operators have deleted.
+    deleted: BTreeSet<String>,
     pub(super) nodes: Vec<String>,
     /// The number of further machines, which join without being listed.
     pub(super) newcomers: usize,
@@ -164,6 +173,8 @@ pub(super) struct Configuration {
 impl Configuration {
     pub(super) fn new(random: &mut Random, nodes: Vec<String>, dated: bool) -> Self {
         let mut configuration = Self {
+            case: None,
+            deleted: BTreeSet::new(),
             nodes,
             newcomers: 0,
             removed: BTreeSet::new(),
@@ -213,7 +224,8 @@ impl Configuration {
         self.fence_devices =
             1 + usize::from(choices.feature("second_device", self.fence_devices > 1));
         self.fence_in_turn = choices.feature("devices_in_turn", self.fence_in_turn);
-        self.limits.clear();
+        let given = self.case.iter().flat_map(|case| &case.services);
+        self.limits = given.map(|(id, service)| (id.clone(), service.limit)).collect();
         let are_distinct = |all: &Vec<Resource>| {
             BTreeSet::from_iter(all.iter().map(|it| &it.id)).len() == all.len()
         };
@@ -283,6 +295,7 @@ impl Configuration {
             Shape::Promotable(max) => {
                 self.limits.insert(format!("{}i", resource.id), limit(max, 1));
             }
+            Shape::Given => {}
         }
         self.resources.push(Resource { is_managed: true, ..resource });
     }
@@ -300,23 +313,15 @@ impl Configuration {
                 self.constraints.push(Constraint::new(xml, vec![id.clone()]));
             }
             self.limits.insert(id.clone(), Limit { active: 1, promoted: 0 });
-            self.resources.push(Resource {
-                id,
-                shape: Shape::Primitive,
-                monitor_s: 20,
-                migration_threshold: None,
-                failure_timeout_s: None,
-                can_migrate: false,
-                stopped: false,
-                is_managed: true,
-                version: 0,
-                favourite: 0,
-                is_misspelt: false,
-            });
+            self.resources.push(Resource::plain(id, Shape::Primitive, 20));
         }
     }
 
     pub(super) fn remove_resource(&mut self, id: &str) {
+        if self.delete_last_member(id) {
+            return;
+        }
+        self.deleted.insert(id.to_owned());
         self.resources.retain(|resource| resource.id != id);
         self.constraints.retain(|one| !one.about.iter().any(|other| other == id));
         self.preferences.remove(id);
@@ -344,6 +349,9 @@ impl Configuration {
         let a = random.pick(&self.resources)?.id.clone();
         let b = random.pick(&self.resources)?.id.clone();
         let node = random.pick(&self.nodes).cloned().unwrap_or_default();
+        if self.would_nest(&a, &node) || self.would_nest(&b, &node) {
+            return None;
+        }
         let score = ["INFINITY", "-INFINITY", "100", "-100"][random.below(4) as usize];
         let position = |id: &str| self.resources.iter().position(|r| r.id == id);
         // Later ones depend on earlier ones, so that there are no circles.
@@ -405,6 +413,23 @@ fn policy_without_quorum(random: &mut Random, any: bool) -> &'static str {
 }
 
 impl Resource {
+    /// A resource without options.
+    fn plain(id: String, shape: Shape, monitor_s: u64) -> Self {
+        Self {
+            id,
+            shape,
+            monitor_s,
+            migration_threshold: None,
+            failure_timeout_s: None,
+            can_migrate: false,
+            stopped: false,
+            is_managed: true,
+            version: 0,
+            favourite: 0,
+            is_misspelt: false,
+        }
+    }
+
     /// Another value for one of its parameters: of a promotable by turns for one that it reloads.
     pub(super) fn change_parameter(&mut self) {
         let reloads = matches!(self.shape, Shape::Promotable(_));

@@ -155,7 +155,8 @@ pub(super) const FAULTS: &[Fault] = &[
     DAMAGED_JOURNAL,
     fault("a service dies", 3, false, |w| {
         let victim = w.some_machine();
-        let services: Vec<_> = w.machines[victim].services.keys().cloned().collect();
+        let all = w.machines[victim].services.keys();
+        let services = Vec::from_iter(all.filter(|it| w.is_watched(it)).cloned());
         if let Some(service) = w.detail_among("service", &services) {
             w.deactivate(victim, &service, "died");
         }
@@ -456,6 +457,7 @@ impl World {
         let until = self.now + self.scenario.settle_us;
         self.phase = Phase::Healed { until };
         self.damage.clocks_right_us = self.now;
+        self.restart_progress();
         self.end_all_greys();
         self.scrap_twin();
         self.network.heal();

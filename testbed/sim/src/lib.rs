@@ -19,6 +19,7 @@ mod ambushes;
 mod broken_agents;
 mod bugs;
 pub mod campaign;
+mod cases;
 mod check;
 mod cib;
 pub mod cli;
@@ -72,6 +73,7 @@ mod tests;
 
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
 
 pub use bugs::{BUGS, Bug};
 pub use moments::Moment;
@@ -80,6 +82,7 @@ pub use settings::{SimSettings, run};
 pub use situations::{Ending, Situation};
 pub use trace::Tracing;
 
+use cases::Case;
 use founding::Site;
 use mode::Mode;
 use script::Choices;
@@ -138,11 +141,22 @@ impl Simulation {
         };
         let finding =
             find(|| if mode == Mode::Previews { previews::run(&mut world) } else { world.run() });
+        self.report(world, finding)
+    }
+
+    /// Plays the run on a given configuration.
+    fn run_case(&self, case: &Arc<Case>) -> Report {
+        let mut world = World::of_case(&Self { mode: Mode::Mixed, ..self.clone() }, case);
+        let finding = find(|| world.run());
+        self.report(world, finding).0
+    }
+
+    fn report(&self, world: World, finding: Option<Finding>) -> (Report, Choices) {
         let cib = world.latest_cib();
         let (summary, situations, trace, choices) = world.into_parts();
         let situations = situations.into_reached();
         let (trace, fingerprint) = trace.into_parts();
-        (Report { seed, summary, situations, finding, trace, cib, fingerprint }, choices)
+        (Report { seed: self.seed, summary, situations, finding, trace, cib, fingerprint }, choices)
     }
 }
 

@@ -177,7 +177,7 @@ impl Setup {
     }
 
     /// Draws any combination whose faults may lose nodes.
-    fn harmful(seed: u64) -> Self {
+    pub(super) fn harmful(seed: u64) -> Self {
         let setup = Self::of_seed(seed);
         let faults = if setup.faults == Faults::Harmless { Faults::Random } else { setup.faults };
         Self { faults, ..setup }

@@ -20,6 +20,7 @@ impl World {
         let state = &self.machines[machine];
         let is_worker = machine >= self.scenario.controllers;
         let is_possible = (is_worker || self.has_named_machine(machine))
+            && !self.is_guest(machine)
             && state.executor.is_some()
             && state.on_predecessor.is_empty()
             && self.configuration.is_fenced();

@@ -87,7 +87,7 @@ pub(super) const OPERATIONS: &[Operation] = &[
     }),
     operation("move a resource", 3, |w| {
         let node = w.some_node();
-        if let Some(id) = w.some_resource() {
+        if let Some(id) = w.some_resource().filter(|id| !w.configuration.would_nest(id, &node)) {
             let score = w.choices.detail("score", w.random.below(2_000) as i64 - 500);
             w.configuration.preferences.insert(id, (node, score));
         }
@@ -124,7 +124,9 @@ pub(super) const OPERATIONS: &[Operation] = &[
         } else {
             TicketChange::Revoke
         };
-        let ticket = "t1".to_owned();
+        let tickets = Vec::from_iter(w.configuration.tickets().cloned());
+        let ticket = if tickets.is_empty() { None } else { w.random.pick(&tickets) };
+        let ticket = ticket.map_or("t1", String::as_str).to_owned();
         w.submit_soon(Command::Ticket { ticket, change });
     }),
     operation("a controller joins", 3, World::join_controller),
@@ -288,7 +290,9 @@ impl World {
         let change = self.client.changes.remove(&number);
         self.summary.acknowledged += 1;
         note!(self, "acknowledged: change {number}, {outcome:?}");
-        if matches!(outcome, Err(Refusal::MayBeRenamed { .. })) && self.is_over() {
+        if matches!(outcome, Err(Refusal::MayBeRenamed { .. } | Refusal::MayRunServices { .. }))
+            && self.is_over()
+        {
             self.manage_all();
         }
         if let (Some(change), Some(process), Ok(())) = (change, process, outcome) {

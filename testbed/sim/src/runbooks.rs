@@ -235,7 +235,8 @@ impl World {
     /// Removes a worker, or a controller that the group can spare. The machine keeps its data and its programs.
     fn remove_machine(&mut self, machine: MachineId) {
         let is_member = self.machines[machine].membership == Membership::Member;
-        if !self.configuration.removed.is_empty() || is_member && self.members().len() <= FEWEST {
+        let is_needed = self.is_guest(machine) || is_member && self.members().len() <= FEWEST;
+        if !self.configuration.removed.is_empty() || is_needed {
             return;
         }
         if self.operator_draws("stays_on", 2) == 0 {

@@ -24,6 +24,7 @@ impl World {
     /// Fences a machine. Its copy has the same key for the storage.
     pub(super) fn take_storage(&mut self, machine: MachineId) {
         self.with_twin(machine).into_iter().for_each(|machine| self.cut_off_storage(machine));
+        self.end_guests();
     }
 
     fn cut_off_storage(&mut self, machine: MachineId) {

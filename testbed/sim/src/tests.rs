@@ -3,7 +3,7 @@
 use super::*;
 
 #[track_caller]
-fn assert_clean(report: &Report) {
+pub(crate) fn assert_clean(report: &Report) {
     if let Some(finding) = &report.finding {
         let events = report.trace.join("\n");
         panic!("seed {}: rule {}: {}\n{events}", report.seed, finding.rule, finding.what);

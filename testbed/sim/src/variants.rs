@@ -80,7 +80,7 @@ impl Variant {
 }
 
 /// Without fencing, the operator accepts that a silent machine counts as off. So it has to be off.
-fn spare_running_machines(scenario: &mut Scenario) {
+pub(super) fn spare_running_machines(scenario: &mut Scenario) {
     let is_off = |at: usize| FAULTS[at].name.starts_with("a machine loses its power");
     scenario.faults.retain(|at| FAULTS[*at].spares_services || is_off(*at));
     scenario.agents = 0;

@@ -8,6 +8,7 @@ mod outline;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
+use std::sync::Arc;
 
 use lockstep_consensus::random::Random;
 
@@ -16,6 +17,7 @@ use super::agents::{AgentRun, RunNumber};
 use super::ambushes::Ambushes;
 use super::broken_agents::BrokenAgents;
 use super::bugs::Bug;
+use super::cases::Case;
 use super::check::Checks;
 use super::cib::Configuration;
 use super::damage::Decay;
@@ -162,13 +164,25 @@ macro_rules! note {
 }
 pub(super) use note;
 
-/// Number of workers that are not in the configuration: they join.
-fn newcomers(scenario: &Scenario) -> usize {
-    usize::from(scenario.workers > 1)
-}
-
 impl World {
-    pub(super) fn new(simulation: &Simulation, setup: Setup, mut choices: Choices) -> Self {
+    pub(super) fn new(simulation: &Simulation, setup: Setup, choices: Choices) -> Self {
+        Self::with(simulation, setup, choices, None)
+    }
+
+    pub(super) fn of_case(simulation: &Simulation, case: &Arc<Case>) -> Self {
+        let simulation = Simulation { profile: Some(Profile::Mixed), ..simulation.clone() };
+        let world =
+            Self::with(&simulation, case.setup(simulation.seed).0, Choices::default(), Some(case));
+        // These expect every service to run somewhere, which many configurations forbid.
+        Self { aftermath: None, broken_agents: None, ..world }
+    }
+
+    fn with(
+        simulation: &Simulation,
+        setup: Setup,
+        mut choices: Choices,
+        case: Option<&Arc<Case>>,
+    ) -> Self {
         let seed = simulation.seed;
         let mut random = Random::new(seed ^ 0x10c5_7e90);
         let mut scenario = Scenario::draw(&mut random, simulation.profile, setup);
@@ -180,7 +194,10 @@ impl World {
         // A watchdog resets a machine whose controller is too old to start.
         let may_upgrade = setup.faults != Faults::Harmless || setup.fencing == Fencing::Devices;
         let upgrade = may_upgrade.then(|| Upgrade::of(seed, &mut choices)).flatten();
-        let variant = Variant::of(simulation, setup, &mut scenario, &mut choices);
+        let variant = match case {
+            Some(case) => case.fit(seed, &mut scenario),
+            None => Variant::of(simulation, setup, &mut scenario, &mut choices),
+        };
         let has_runbooks = setup.operator == Operator::Runbooks;
         let runbooks = has_runbooks.then(|| Runbooks::new(seed, &mut scenario));
         scenario.trouble_us = choices.setting("trouble_us", scenario.trouble_us);
@@ -190,6 +207,7 @@ impl World {
             setup,
             scenario: &scenario,
             variant,
+            case,
             has_upgrade: upgrade.is_some(),
             choices: &mut choices,
         };
@@ -254,7 +272,7 @@ impl World {
         note!(self, "{:?}, {:?}, {:?}", self.setup, self.configuration.variant, self.scenario);
         self.plan_script();
         self.plan_grey_fault();
-        let (count, newcomers) = (self.scenario.machines(), newcomers(&self.scenario));
+        let (count, newcomers) = (self.scenario.machines(), self.configuration.newcomers);
         for machine in 0..count {
             let most = if machine < count - newcomers { 1_500_000 } else { 15_000_000 };
             let wait = self.random.below(most);
@@ -273,6 +291,7 @@ impl World {
         self.plan_disk_fault();
         self.plan_first_runbook();
         self.configure_first();
+        self.grant_tickets();
         while self.phase != Phase::Done {
             let Some(Reverse(Scheduled { at, event })) = self.queue.pop() else {
                 break;
@@ -385,7 +404,9 @@ impl World {
     }
 
     pub(super) fn machine_of(&self, name: &str) -> Option<MachineId> {
-        let number: usize = name.strip_prefix('n')?.parse().ok()?;
+        let Some(number) = name.strip_prefix('n').and_then(|it| it.parse::<usize>().ok()) else {
+            return self.machines.iter().position(|machine| machine.name == name);
+        };
         let machine = (1..=self.scenario.machines()).contains(&number).then(|| number - 1)?;
         Some(self.twins.map_or(machine, |twins| twins.tenant_for(machine)))
     }

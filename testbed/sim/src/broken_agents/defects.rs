@@ -165,7 +165,7 @@ impl Defect {
         resource.can_migrate |= calls.is_migration();
         let id = &resource.id;
         let primitive = match resource.shape {
-            Shape::Primitive => id.clone(),
+            Shape::Primitive | Shape::Given => id.clone(),
             Shape::Group(members) => {
                 let drawn = random.below(members as u64) as usize;
                 format!("{id}m{}", choices.setting_if("defect_member", drawn, |at| *at < members))

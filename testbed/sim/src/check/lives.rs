@@ -161,7 +161,10 @@ impl World {
             };
             resource.is_some_and(|it| {
                 let is_held = precedes_unmanaged(it, &resources, is_here) && is_named(&it.id);
-                !it.unmanaged && !is_held && (is_known(it) || is_alone)
+                !it.unmanaged
+                    && !is_held
+                    && self.configuration.needs_quorum(&it.id)
+                    && (is_known(it) || is_alone)
             })
         };
         // The policy `demote` lets the unpromoted instances of a promotable clone run.
@@ -189,11 +192,9 @@ fn precedes_unmanaged(
     all: &[view::Resource],
     is_here: impl Fn(&view::Resource) -> bool,
 ) -> bool {
-    let Some((group, place)) = resource.id.split_once('m') else { return false };
-    let mut staying = all.iter().filter(|it| it.unmanaged && is_here(it));
-    staying.any(|it| {
-        it.id.split_once('m').is_some_and(|(other, later)| other == group && later > place)
-    })
+    let group = resource.parents.last().filter(|parent| parent.kind == "group");
+    let mut later = all.iter().skip_while(|it| it.id != resource.id).skip(1);
+    group.is_some() && later.any(|it| it.parents.last() == group && it.unmanaged && is_here(it))
 }
 
 /// What `node shutdown` would say about an offline node now, if its life does not bear that out.

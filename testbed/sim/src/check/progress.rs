@@ -12,7 +12,7 @@ use lockstep_engine::Severity;
 use lockstep_engine::action::Task;
 
 use super::super::cib::{ACTION_TIMEOUT_S, FENCING_TIMEOUT_S, LONGEST_INTERVAL_S};
-use super::super::world::{MachineId, ServiceRole, World, note};
+use super::super::world::{MachineId, Phase, ServiceRole, World, note};
 use super::settled::{goes_round, left_to_do};
 use super::status::is_virtual;
 
@@ -88,6 +88,20 @@ impl World {
         }
     }
 
+    /// Once the cluster has settled, the status names a cause for each enabled service that does not run.
+    pub(super) fn check_causes(&mut self) {
+        let status = self.leader().and_then(|leader| self.quick_status(leader));
+        let Some((_, status)) = status.filter(|_| !self.has_no_rest()) else { return };
+        let missing = Vec::from_iter(self.missing_services(&status));
+        let mut down = status.placement.resources.iter().filter(|it| missing.contains(&it.id));
+        if let Some(service) = down.find(|it| !is_reported(&status, it)) {
+            for problem in &status.problems {
+                note!(self, "status: {:?}: {}", problem.severity, problem.text);
+            }
+            self.violate(RULE, format!("{} stays down, and no error says why", service.id));
+        }
+    }
+
     /// The leader, if it has completed its plan, and wants no other.
     fn idle_leader(&self) -> Option<MachineId> {
         let leader = self.leader()?;
@@ -126,9 +140,6 @@ impl World {
 
     /// Notes that an executor carries out an order.
     pub(crate) fn note_call(&mut self, operation: &Operation) {
-        if self.broken_agents.is_none() {
-            return;
-        }
         let (task, is_probe) =
             (operation.task.as_str(), operation.task == "monitor" && operation.interval_ms == 0);
         if matches!(task, "start" | "stop" | "promote" | "demote" | FENCE) {
@@ -164,7 +175,7 @@ impl World {
     }
 
     /// No sequence of plans is endless, unless it has pauses and tries to change something.
-    fn check_plans(&mut self) {
+    pub(super) fn check_plans(&mut self) {
         let (plans, machines) = (self.count_plans(), self.machines.len() as u64);
         // A fencing that no node can carry out is tried again with long pauses, and calls no agent.
         let has_paused = self.now - self.checks.progress.plans.1 > attempt_s(0) * SECOND_US;
@@ -176,13 +187,16 @@ impl World {
         let seconds = (self.now - checks.step.0) / SECOND_US;
         let further =
             (PLANS_PER_SECOND * seconds).max(PLANS_PER_ATTEMPT * self.attempts_asked_for(seconds));
-        if empty > EMPTY_PLANS_PER_MACHINE * machines {
-            self.violate(
-                RULE,
-                format!("{empty} plans in a row have asked no agent to change anything"),
-            );
+        let what = if empty > EMPTY_PLANS_PER_MACHINE * machines {
+            format!("{empty} plans in a row have asked no agent to change anything")
         } else if all > PLANS_PER_MACHINE * machines + further {
-            self.violate(RULE, format!("one change has led to {all} plans in {seconds} s"));
+            format!("one change has led to {all} plans in {seconds} s")
+        } else {
+            return;
+        };
+        // Agents only break in a cluster that has come to rest.
+        if self.phase == Phase::BrokenAgents || !self.has_no_rest() {
+            self.violate(RULE, what);
         }
     }
 

@@ -6,7 +6,7 @@ use super::super::cib::Limit;
 use super::super::world::{MachineId, Phase, ServiceRole, World};
 
 /// The primitive that an instance belongs to.
-fn primitive_of(resource: &str) -> &str {
+pub(crate) fn primitive_of(resource: &str) -> &str {
     resource.split_once(':').map_or(resource, |(id, _)| id)
 }
 
@@ -35,7 +35,12 @@ impl World {
                 promoted += usize::from(*role == ServiceRole::Promoted);
             }
         }
-        if active.len() > limit.active || promoted > limit.promoted {
+        // The instances of a unique clone have numbers, and each of them runs once.
+        let is_numbered = resource.matches(':').count() > 1 && limit.active < usize::MAX;
+        let copies =
+            self.machines.iter().filter(|it| it.has_storage && it.services.contains_key(resource));
+        let is_doubled = is_numbered && copies.count() > 1;
+        if is_doubled || active.len() > limit.active || promoted > limit.promoted {
             let what = format!(
                 "{id} is active on {} ({promoted} promoted), and may be on {} ({} promoted)",
                 active.join(", "),

@@ -54,6 +54,7 @@ impl World {
                 }
             }
             Phase::Healed { .. } => {
+                self.check_plans();
                 self.let_held_nodes_in();
                 self.end_late_maintenance();
                 self.clean_up_failed_stops();
@@ -222,7 +223,7 @@ impl World {
                 {
                     return Some(format!("n{number} was removed, and runs {service}"));
                 }
-            } else if !online {
+            } else if !online && !self.is_stopped_guest(number - 1) {
                 return Some(format!("n{number} is not online"));
             } else if online && !machine.has_storage && !machine.services.is_empty() {
                 return Some(format!("n{number} runs services without its storage"));
@@ -319,17 +320,16 @@ impl World {
         let core = &self.machines[leader].controller.as_ref()?.core;
         let now = self.time_at(leader);
         for resource in view::resources_at(core.cluster().cib(), now) {
-            if resource.agent.starts_with("stonith")
-                || self.configuration.remote.as_ref() == Some(&resource.id)
-            {
+            if resource.agent.starts_with("stonith") || self.configuration.is_remote(&resource.id) {
                 continue;
             }
             for (_, machine) in self.nodes() {
                 // On a node that is lost, what ran there counts as running until it is fenced.
                 let node = core.cluster().nodes().get(&machine.name);
                 let is_lost = node.is_some_and(|node| !node.online);
-                let mut active = resource.active.iter().filter(|_| !is_lost);
-                let believed = active.find(|activity| activity.node == machine.name);
+                let active =
+                    resource.active.iter().filter(|it| !is_lost && it.node == machine.name);
+                let believed = active.max_by_key(|activity| (activity.failed, activity.role));
                 if believed.is_some_and(|activity| activity.failed) {
                     continue;
                 }
@@ -371,6 +371,7 @@ impl World {
             }
         }
         self.check_promises();
+        self.check_causes();
         self.summary.restless += u64::from(self.has_no_rest());
         self.summary.entries = self.checks.log.last();
         let planned = self.leader().and_then(|leader| {
@@ -442,9 +443,8 @@ fn is_known(cib: &Document, node: &str, service: &str) -> bool {
     let Some((resource, agent)) = service.rsplit_once(':') else {
         return false;
     };
-    let kind = agent.trim_end_matches(|c: char| c.is_ascii_digit());
     let history = status::resource_history(cib, node, resource);
-    history.is_some_and(|history| cib.attr(history, "type") == Some(kind))
+    history.and_then(|history| cib.attr(history, "type")).is_some_and(|it| agent.starts_with(it))
 }
 
 fn pairs(cib: &Document, name: &str, value: &str) -> impl Iterator<Item = ElementId> {

@@ -18,6 +18,14 @@ const OTHER: &str = "Other";
 impl Configuration {
     /// The configuration as a CIB.
     pub(crate) fn to_xml(&self) -> String {
+        let drawn = self.drawn_parts();
+        match &self.case {
+            Some(case) => self.with_case(case, &drawn),
+            None => drawn,
+        }
+    }
+
+    fn drawn_parts(&self) -> String {
         let mut xml = String::from(
             r#"<cib crm_feature_set="3.20.5" validate-with="pacemaker-4.0" admin_epoch="0" epoch="1" num_updates="0"><configuration><crm_config><cluster_property_set id="o">"#,
         );
@@ -174,6 +182,7 @@ impl Resource {
             meta.push(("requires", "quorum".into()));
         }
         match self.shape {
+            Shape::Given => {}
             Shape::Primitive => self.primitive(xml, id, &meta, all),
             Shape::Group(members) => {
                 let _ = write!(xml, r#"<group id="{id}">"#);

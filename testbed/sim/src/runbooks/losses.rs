@@ -23,7 +23,7 @@ impl World {
 
     pub(super) fn replace_by_token(&mut self) {
         let machine = self.scenario.machines() - 1;
-        let is_remote = self.configuration.remote.as_ref() == Some(&self.machines[machine].name);
+        let is_remote = self.configuration.is_remote(&self.machines[machine].name);
         if machine >= self.scenario.controllers && !is_remote {
             self.remove_machine(machine);
             let wait = self.operator_draws("join_us", EVERY_US);

@@ -178,7 +178,7 @@ impl World {
     }
 
     pub(super) fn power_on(&mut self, machine: MachineId) {
-        if self.machines[machine].on {
+        if self.machines[machine].on || self.is_stopped_guest(machine) {
             return;
         }
         let unplugged = self.machines[machine].unplugged_until;
@@ -232,6 +232,7 @@ impl World {
             state.executors_since_loss.clear();
         }
         state.died_with.extend(died.into_iter().filter(|_| state.has_storage));
+        self.end_guests();
     }
 
     /// Drops both processes of a machine. With `said`, their connections are closed; else the other

@@ -1,9 +1,12 @@
 //! Draws the machines and the first configuration of a run.
 
+use std::sync::Arc;
+
 use lockstep_consensus::random::Random;
 
 use super::clocks::MachineClock;
-use super::{FOREVER_US, Machine, newcomers};
+use super::{FOREVER_US, Machine};
+use crate::cases::Case;
 use crate::cib::Configuration;
 use crate::members::Membership;
 use crate::mode::{Fencing, Setup, Size};
@@ -34,6 +37,7 @@ pub(super) struct Outline<'a> {
     pub(super) setup: Setup,
     pub(super) scenario: &'a Scenario,
     pub(super) variant: Option<Variant>,
+    pub(super) case: Option<&'a Arc<Case>>,
     pub(super) has_upgrade: bool,
     pub(super) choices: &'a mut Choices,
 }
@@ -42,7 +46,8 @@ impl Outline<'_> {
     pub(super) fn machines(&mut self, random: &mut Random, twins: Option<Twins>) -> Vec<Machine> {
         let (scenario, bug) = (self.scenario, self.simulation.bug);
         let draw = |number| {
-            let name = format!("n{number}");
+            let given = self.case.and_then(|case| case.name_of(number - 1, scenario));
+            let name = given.cloned().unwrap_or_else(|| format!("n{number}"));
             let clock = MachineClock {
                 drift_ppm: random.below(2 * scenario.drift_ppm + 1) as i64
                     - scenario.drift_ppm as i64,
@@ -73,10 +78,12 @@ impl Outline<'_> {
     ) -> Configuration {
         let Self { setup, scenario, variant, .. } = *self;
         let (seed, name) = (self.simulation.seed, |at: usize| machines[at].name.clone());
-        let nodes = (0..scenario.machines() - newcomers(scenario)).map(name).collect();
+        // A worker that is not in the configuration, and joins.
+        let newcomers = usize::from(scenario.workers > 1 && self.case.is_none());
+        let nodes = (0..scenario.machines() - newcomers).map(name).collect();
         let is_dated = scenario.profile != Profile::ControlPlane;
         let mut configuration = Configuration::new(&mut random.fork(), nodes, is_dated);
-        configuration.newcomers = newcomers(scenario);
+        configuration.newcomers = newcomers;
         if setup.size == Size::Huge {
             configuration.fill(&mut random.fork());
         }
@@ -86,6 +93,10 @@ impl Outline<'_> {
             (variant == Some(Variant::Remote)).then(|| name(scenario.controllers));
         configuration.witness =
             (variant == Some(Variant::Witness)).then(|| name(scenario.voters - 1));
+        if let Some(case) = self.case {
+            configuration.take_case(case);
+            return configuration;
+        }
         let has_levels = variant == Some(Variant::Levels);
         configuration.has_second_level =
             has_levels && self.has("second_level", 0x2e7e_1000, SECOND_LEVEL);
