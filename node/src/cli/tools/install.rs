@@ -100,7 +100,7 @@ fn install(folder: Option<PathBuf>, target: &Target) -> Outcome {
     if let Some(path) = foreign {
         let message = format!(
             "{} is there, and is not Lockstep's: it is left alone\n\
-             Remove the packages of Pacemaker and Corosync first (Debian: pacemaker, pacemaker-cli-utils, corosync).",
+             Install the package lockstep-tools instead: it replaces Pacemaker, and keeps the agents that depend on it.",
             path.display()
         );
         return Err(Failure::new(Exit::Exists, message));
