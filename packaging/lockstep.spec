@@ -32,6 +32,8 @@ Recommends:     pacemaker-schemas
 Recommends:     openssl
 # What needs Corosync's daemon, and not only its tools, would be installed in vain.
 Provides:       corosync = %{corosync}, pacemaker = %{pacemaker}, pacemaker-cli = %{pacemaker}, pacemaker-cli-utils = %{pacemaker}
+# pcs asks for this name. That of RHEL 9 also refuses Pacemaker 3.
+Provides:       pcmk-cluster-manager = %{pacemaker}, pcmk-cluster-manager = 2.1.9, pacemaker-cli = 2.1.9
 Conflicts:      corosync, dlm, pacemaker, pacemaker-cli, pacemaker-cli-utils
 Requires(pre):  /usr/sbin/groupadd, /usr/sbin/useradd
 
