@@ -298,6 +298,30 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "runbooks/losses.rs",
         "is_witness",
     ),
+    (
+        "In a given configuration, a service that no monitor watches does not end by itself.",
+        AskedFor,
+        "agents.rs",
+        "is_watched",
+    ),
+    (
+        "In a given configuration, `requires` below `fencing`, or an ignored failure of a stop, allows two instances.",
+        AskedFor,
+        "cases/services.rs",
+        "may_run_twice",
+    ),
+    (
+        "Runs with a given configuration have no aftermath and no broken agents.",
+        Gap,
+        "world.rs",
+        "of_case",
+    ),
+    (
+        "A guest is not removed, copied, or put into another guest. A container keeps its journal when it moves.",
+        Gap,
+        "cases/guests.rs",
+        "is_guest",
+    ),
     ("Only copies of workers run beside their originals.", Gap, "variants.rs", "Twins"),
     (
         "Nothing has to name a half-broken machine without a controller, nor the cause on a fenced one or a learner.",
