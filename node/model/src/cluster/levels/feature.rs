@@ -140,6 +140,9 @@ pub enum Feature {
     /// The defaults for failures ban no node that a service needs, and move no running service. Cures can be switched off.
     #[doc(hidden)]
     CuresWithCare,
+    /// A member keeps the connection to a guest whose machine runs on a remote node.
+    #[doc(hidden)]
+    KeepsNestedGuests,
 }
 
 impl Feature {
@@ -201,7 +204,10 @@ impl Feature {
             | Self::UnfencesAfterChanges
             | Self::PlacesToFit
             | Self::PresetsThreshold => 6,
-            Self::DoubtsFailedProbes | Self::SparesBystanders | Self::CuresWithCare => 7,
+            Self::DoubtsFailedProbes
+            | Self::SparesBystanders
+            | Self::CuresWithCare
+            | Self::KeepsNestedGuests => 7,
         }
     }
 

@@ -714,6 +714,20 @@ fn what_is_in_a_bundle_runs_on_the_nodes_in_its_containers() {
 }
 
 #[test]
+fn a_container_on_a_remote_node_is_connected_once() {
+    let bundle = format!(
+        r#"{REMOTE}<bundle id="web"><podman image="shop" replicas="1"/><network control-port="4749"/>{IN_BUNDLE}</bundle>"#
+    );
+    let on_n4 = r#"<rsc_location id="web-n4" rsc="web" node="n4" score="100"/></constraints>"#;
+    let mut sim = upgraded(&cib(&bundle, "").replace("</constraints>", on_n4));
+    for node in ["n4", "web-0"] {
+        sim.boot(node, 1);
+        assert!((0..200).any(|_| !sim.play_one()), "the plans do not end");
+    }
+    assert_eq!([hosts(&sim, "web-podman-0"), hosts(&sim, "srv")], [["n4"], ["web-0"]]);
+}
+
+#[test]
 fn a_bundle_may_be_containers_and_nothing_in_them() {
     let mut sim = bundle("");
     assert_eq!(let_in(&mut sim), BTreeSet::new(), "no container is a node");

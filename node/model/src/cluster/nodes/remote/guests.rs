@@ -8,6 +8,7 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::time::Timestamp;
 
 use super::Connection;
+use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Phase;
 use crate::cluster::plans::action::resource;
 use crate::cluster::plans::policy::{Reached, guarded};
@@ -133,9 +134,15 @@ impl Cluster {
                 (entry.task(), entry.code()) == ("monitor", Some(ResultCode::NOT_RUNNING.0))
                     && entry.interval_ms() == Some(0)
             });
-            is_absent.then(|| (guest.clone(), host))
+            (is_absent && !self.runs_on_remote_node(machine)).then(|| (guest.clone(), host))
         });
         stale.collect()
+    }
+
+    /// Whether a machine runs on a node that cannot hold its connection. A member then holds it.
+    fn runs_on_remote_node(&self, machine: &str) -> bool {
+        let has_it = |node: &String| self.role_on(&self.cib, node, machine) != Role::Stopped;
+        Feature::KeepsNestedGuests.is_in(self.versions.level()) && self.remote_names().any(has_it)
     }
 
     /// Before a plan: drops those connections. A machine may now run elsewhere, so its guest's services keep a mark.
