@@ -7,8 +7,7 @@ use std::collections::BTreeMap;
 
 use lockstep_daemon::host::agent::Operation;
 use lockstep_engine::parse::{Document, Limits};
-use lockstep_engine::places;
-use lockstep_model::edit;
+use lockstep_model::edit::{self, meta};
 
 use super::super::agents::RunNumber;
 use super::super::world::{MachineId, World};
@@ -35,6 +34,8 @@ struct Work<'a> {
     machine: MachineId,
     task: &'a str,
     resource: &'a str,
+    /// Whether it is an instance of a clone.
+    is_instance: bool,
 }
 
 impl<'a> Work<'a> {
@@ -42,16 +43,15 @@ impl<'a> Work<'a> {
         let task = operation.task.as_str();
         let resource = operation.resource.split(':').next()?;
         let changes = matches!(task, "start" | "stop" | "promote" | "demote" | "migrate_to");
-        (changes && operation.agent.class != "stonith").then_some(Self { machine, task, resource })
+        let is_instance = operation.parameter("CRM_meta_clone").is_some();
+        let work = Self { machine, task, resource, is_instance };
+        (changes && operation.agent.class != "stonith").then_some(work)
     }
 
-    /// The top-level resource: `r3` for the member `r3m1`, and for the instance `r3i`.
-    fn service(&self) -> &'a str {
-        self.resource.split(['m', 'i']).next().unwrap_or_default()
-    }
-
-    fn is_instance(&self) -> bool {
-        self.resource.ends_with('i')
+    /// Whether an id is that of its resource, or of a group or clone around that.
+    fn is_part_of(&self, cib: &Document, id: Option<&str>) -> bool {
+        let resource = edit::resource(cib, self.resource).into_iter();
+        resource.flat_map(|it| edit::with_parents(cib, it)).any(|it| cib.id(it) == id)
     }
 }
 
@@ -84,7 +84,9 @@ impl World {
             let mut before = (1..=*own_plan).rev().take(MAX_INPUTS);
             let configured = before.find(|it| self.input_of(*it, inputs).is_some_and(has_it));
             let mut plans = configured.into_iter().chain([plan]);
-            plans.any(|it| must_wait(later, *earlier, self.input_of(it, inputs)))
+            let is_ordered = |cib: &Document| must_wait(later, *earlier, cib);
+            self.is_exclusive(later, *earlier)
+                || plans.any(|it| self.input_of(it, inputs).is_some_and(is_ordered))
         });
         let what = overtaken.map(|(earlier, _)| {
             let [later, earlier] = [later, earlier]
@@ -99,6 +101,17 @@ impl World {
         if let Some(what) = what {
             self.violate(RULE, what);
         }
+    }
+
+    /// Whether the later action gives a resource a role that it may only have once, while the earlier one changes it.
+    fn is_exclusive(&self, later: Work<'_>, earlier: Work<'_>) -> bool {
+        let limit = self.configuration.limits.get(later.resource);
+        later.resource == earlier.resource
+            && match later.task {
+                "start" => !later.is_instance,
+                "promote" => earlier.task != "start" && limit.is_some_and(|it| it.promoted == 1),
+                _ => false,
+            }
     }
 
     fn input_of<'a>(
@@ -117,12 +130,8 @@ impl World {
 }
 
 /// Whether one plan with both actions would have to order them.
-fn must_wait(later: Work<'_>, earlier: Work<'_>, cib: Option<&Document>) -> bool {
-    if later.resource == earlier.resource {
-        let is_exclusive = if later.is_instance() { "promote" } else { "start" };
-        return later.task == is_exclusive && (earlier.task != "start" || !later.is_instance());
-    }
-    if !matches!(earlier.task, "start" | "stop") {
+fn must_wait(later: Work<'_>, earlier: Work<'_>, cib: &Document) -> bool {
+    if later.resource == earlier.resource || !matches!(earlier.task, "start" | "stop") {
         return false;
     }
     let (first, then) = match later.task {
@@ -130,23 +139,45 @@ fn must_wait(later: Work<'_>, earlier: Work<'_>, cib: Option<&Document>) -> bool
         "stop" => (later, earlier),
         _ => return false,
     };
-    // One instance may stop while a service that needs the clone starts.
-    let needs_first = later.task != earlier.task && !first.is_instance();
-    let constraints = cib.into_iter().flat_map(|cib| {
-        let section = places::section(cib, &["configuration", "constraints"]);
-        let all = section.into_iter().flat_map(|section| cib.children(section));
-        all.map(move |constraint| move |name| cib.attr(constraint, name).unwrap_or_default())
+    let is_together = later.machine == earlier.machine;
+    // Instances on different nodes need not wait for each other.
+    if first.is_instance && then.is_instance && !is_together {
+        return false;
+    }
+    let constraints = edit::section(cib, "constraints").into_iter().flat_map(|it| cib.children(it));
+    let mut attributes = constraints.map(|constraint| move |name| cib.attr(constraint, name));
+    let is_binding = attributes.any(|attr| {
+        let is_about_starts = ["first-action", "then-action"]
+            .iter()
+            .all(|it| attr(it).is_none_or(|it| it == "start"));
+        let is_symmetrical = attr("symmetrical").is_none_or(edit::is_true);
+        let is_mandatory = attr("kind").map_or(attr("score") != Some("0"), |it| it == "Mandatory");
+        // One instance may stop while a service that needs the clone starts.
+        let needs_first = is_mandatory && is_symmetrical && !first.is_instance;
+        let is_ordered = first.is_part_of(cib, attr("first"))
+            && then.is_part_of(cib, attr("then"))
+            && is_about_starts
+            && attr("kind") != Some("Serialize")
+            && (later.task == earlier.task && (later.task == "start" || is_symmetrical)
+                || needs_first);
+        let is_between =
+            |one, other| first.is_part_of(cib, attr(one)) && then.is_part_of(cib, attr(other));
+        let is_kept_apart = attr("score") == Some("-INFINITY")
+            && ["rsc-role", "with-rsc-role"]
+                .iter()
+                .all(|it| attr(it).is_none_or(|it| it == "Started"))
+            && (is_between("rsc", "with-rsc") || is_between("with-rsc", "rsc"));
+        is_ordered || is_kept_apart && later.task == "start" && is_together
     });
-    let mut binding = constraints.filter(|attr| {
-        let is_ordered = [attr("first"), attr("then")] == [first.service(), then.service()]
-            && (later.task == earlier.task || needs_first && attr("kind") == "Mandatory");
-        let apart = [attr("rsc"), attr("with-rsc")];
-        let is_kept_apart = attr("score") == "-INFINITY"
-            && (apart == [first.service(), then.service()]
-                || apart == [then.service(), first.service()]);
-        is_ordered || is_kept_apart && later.task == "start" && later.machine == earlier.machine
-    });
-    let is_member = cib.is_some_and(|cib| edit::resource(cib, first.resource).is_some());
-    is_member && first.service() == then.service() && first.resource < then.resource
-        || binding.next().is_some()
+    is_binding || precedes_in_group(cib, first.resource, then.resource)
+}
+
+fn precedes_in_group(cib: &Document, first: &str, then: &str) -> bool {
+    let group = edit::resource(cib, first).and_then(|it| edit::parent(cib, it));
+    group.filter(|it| cib.name(*it) == "group").is_some_and(|group| {
+        let mut members = cib.children_named(group, "primitive").filter_map(|it| cib.id(it));
+        meta::get(cib, group, "ordered").is_none_or(edit::is_true)
+            && members.any(|id| id == first)
+            && members.any(|id| id == then)
+    })
 }
