@@ -26,6 +26,10 @@ impl World {
         let xml = self.configuration.to_xml();
         let mut cib = Document::parse(xml.as_bytes(), &Limits::default()).expect("it is XML");
         edit::option::unset(&mut cib, "cluster-recheck-interval");
+        // The defaults only count as those of a new cluster in the set that it creates.
+        edit::section(&cib, "rsc_defaults").into_iter().for_each(|section| cib.remove(section));
+        let stickiness = self.configuration.stickiness.to_string();
+        edit::defaults::set(&mut cib, "resource-stickiness", &stickiness);
         for element in Vec::from_iter(cib.descendants(cib.root())) {
             match cib.attr(element, "name") {
                 Some("start" | "stop") => cib.set_attr(element, "timeout", "20s"),
