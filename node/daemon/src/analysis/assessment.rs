@@ -155,9 +155,15 @@ impl Knowledge {
         if self.no_quorum.is_none() {
             all.extend(placement.silent_remote_nodes().map(|it| missing_remote(it).at(it)));
         }
+        let ending: BTreeSet<_> = self.facts.iter().flat_map(|facts| &facts.ending).collect();
+        all.extend(ending.iter().map(|node| controllers::keeps_ending(node)));
         for (node, left_s) in self.facts.iter().flat_map(|facts| &facts.awaited) {
             placement.mark_unknown(node);
-            all.push(controllers::awaited(node, *left_s, &starting, &placement));
+            let mut problem = controllers::awaited(node, *left_s, &starting, &placement);
+            if ending.contains(node) {
+                problem.take_remedy_of(&controllers::keeps_ending(node));
+            }
+            all.push(problem);
         }
         for problem in problems {
             // A worker's check and a controller can report the same disk.

@@ -143,6 +143,13 @@ pub(super) fn awaited(
     Problem { affects, ..problem }
 }
 
+pub(super) fn keeps_ending(node: &str) -> Problem {
+    Problem::new(Severity::Error, format!("The executor of {node} keeps ending"))
+        .because("each end holds up all recovery. If that goes on, and fencing is enabled, the node counts as lost")
+        .at(node)
+        .advised(format!("repair the executor of {node}: its log is executor.log in the data folder"))
+}
+
 fn no_connection(node: &str, why: &str) -> Problem {
     let text = format!("no connection with the controller of {node}: {why}");
     Problem::new(Severity::Error, text).at(node).helped_by("lockstep cluster members")

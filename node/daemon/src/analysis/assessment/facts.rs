@@ -23,6 +23,9 @@ pub struct OwnFacts {
     pub free_space: Option<(String, u64)>,
     /// The nodes that it waits for as the leader, each with the seconds until it counts as lost.
     pub awaited: BTreeMap<String, u64>,
+    /// The nodes whose executors keep ending.
+    #[doc(hidden)]
+    pub ending: Vec<String>,
     /// The online nodes whose executors have not reached it for some time.
     pub unconnected: Vec<String>,
     /// The lifetime that is left to this node's certificate, in seconds.
@@ -88,6 +91,7 @@ impl OwnFacts {
             behind_migrations: behind_migrations.collect(),
             awaited: controller.awaited_nodes(now),
             unready: controller.unready_nodes(now),
+            ending: controller.ending_executors(now).map(str::to_owned).collect(),
             unconnected: controller.unconnected_nodes(now),
             hold_ups: controller.hold_ups(now),
             spared: spared.collect(),
