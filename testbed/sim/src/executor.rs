@@ -150,6 +150,7 @@ impl World {
             let wait = self.random.below(10_000);
             self.after(wait, Event::Dial(process, controller));
         }
+        self.doom_executor(process);
     }
 
     fn store_tenancy(&mut self, machine: MachineId, tenancy: Option<Tenancy>) {
@@ -220,6 +221,11 @@ impl World {
         link: LinkId,
         mut message: ToExecutor,
     ) {
+        if self.greys.has(Grey::EndingExecutor(machine))
+            && matches!(message, ToExecutor::Order { .. })
+        {
+            return;
+        }
         let bug = self.bug;
         let Some(executor) = self.executor(machine) else {
             return;

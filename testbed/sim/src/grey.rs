@@ -16,7 +16,7 @@ use super::mode::{Faults, Setup};
 use super::network::Cut;
 use super::scenario::{Profile, Scenario};
 use super::script::{Choices, Source};
-use super::world::{Event, MachineId, Part, World, note};
+use super::world::{Event, MachineId, Part, Process, World, note};
 
 /// Runs of the mixed mode with such faults during their trouble, per thousand.
 const SHARE: u64 = 300;
@@ -53,6 +53,8 @@ pub(super) enum Grey {
     Lossy(MachineId),
     /// This machine's executor ends as soon as it starts.
     NoExecutor(MachineId),
+    /// This machine's executor joins, carries out no order, ends, and is started again.
+    EndingExecutor(MachineId),
 }
 
 impl Grey {
@@ -65,7 +67,8 @@ impl Grey {
             | Self::ClosedPort(at)
             | Self::SmallPackets(at)
             | Self::Lossy(at)
-            | Self::NoExecutor(at) => at < machines,
+            | Self::NoExecutor(at)
+            | Self::EndingExecutor(at) => at < machines,
         }
     }
 }
@@ -76,6 +79,7 @@ pub(super) enum GreyEvent {
     /// A lossy machine drops out, or returns.
     Drop(MachineId),
     Return(MachineId),
+    EndExecutor(Process),
 }
 
 pub(super) struct Greys {
@@ -168,7 +172,7 @@ impl World {
         let Greys { random, is_harsh, .. } = &mut self.greys;
         let mut below = |limit: usize| random.below(limit as u64) as usize;
         let machine = below(controllers);
-        match below(6) {
+        match below(7) {
             0 => {
                 let count = 1 + below(controllers);
                 Grey::Frozen { first: machine.min(controllers - count), count }
@@ -179,7 +183,8 @@ impl World {
             3 => Grey::SmallPackets(machine),
             4 => Grey::Lossy(machine),
             _ if self.is_witness(machine) => Grey::ReadOnly(machine),
-            _ => Grey::NoExecutor(machine),
+            5 => Grey::NoExecutor(machine),
+            _ => Grey::EndingExecutor(machine),
         }
     }
 
@@ -224,6 +229,10 @@ impl World {
                 let wait = 800_000 + self.greys.random.below(2_000_000);
                 self.after(wait, Event::Grey(GreyEvent::Drop(machine)));
             }
+            // Also after the fault: this process has missed orders.
+            GreyEvent::EndExecutor(process) if self.lives(process) => {
+                self.cut_executor_short(process.machine);
+            }
             _ => {}
         }
     }
@@ -241,7 +250,23 @@ impl World {
             Grey::ClosedPort(machine) => self.network.close_port(machine, self.now),
             Grey::Lossy(machine) => self.after(1, Event::Grey(GreyEvent::Drop(machine))),
             Grey::NoExecutor(machine) => self.end_process(machine, Part::Executor, true),
+            Grey::EndingExecutor(machine) => self.cut_executor_short(machine),
             Grey::Frozen { .. } | Grey::ReadOnly(_) | Grey::SmallPackets(_) => {}
+        }
+    }
+
+    /// Ends an executor, and starts the next one before its node counts as lost.
+    fn cut_executor_short(&mut self, machine: MachineId) {
+        self.end_process(machine, Part::Executor, true);
+        let wait = 200_000 + self.greys.random.below(500_000);
+        self.after(wait, Event::StartExecutor(machine));
+    }
+
+    /// Sets the end of an executor that has just started, if its machine has that fault.
+    pub(super) fn doom_executor(&mut self, process: Process) {
+        if self.greys.has(Grey::EndingExecutor(process.machine)) {
+            let wait = 100_000 + self.greys.random.below(3_000_000);
+            self.after(wait, Event::Grey(GreyEvent::EndExecutor(process)));
         }
     }
 

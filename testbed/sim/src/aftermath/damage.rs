@@ -103,7 +103,9 @@ impl World {
             Some(Damage::Programs(_)) => &["fix that", "fix the cause"],
             Some(Damage::FullDisk(_)) => &["free some space"],
             Some(Damage::Grey(Grey::Frozen { .. } | Grey::ReadOnly(_))) => &["repair the storage"],
-            Some(Damage::Grey(Grey::NoExecutor(_))) => &["repair the executor"],
+            Some(Damage::Grey(Grey::NoExecutor(_) | Grey::EndingExecutor(_))) => {
+                &["repair the executor"]
+            }
             Some(Damage::Grey(_)) => &["repair the network"],
             None => &[],
         };

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use lockstep_daemon::analysis::problems::Problem;
 
-use super::super::check::STATUS_RULE;
+use super::super::check::{PROGRESS_RULE, STATUS_RULE};
 use super::super::grey::Grey;
 use super::super::members::Membership;
 use super::super::world::{MachineId, ServiceRole, World, note};
@@ -17,6 +17,8 @@ const RULE: &str = "14 (the mildest cure comes first)";
 pub(super) struct Before {
     services: Vec<BTreeMap<String, ServiceRole>>,
     boots: Vec<u64>,
+    /// How often each node had begun a tenure.
+    tenures: Vec<u64>,
     on: Vec<bool>,
     /// The machines whose controllers voted, if all of them ran together with their executors.
     voters: Vec<MachineId>,
@@ -33,9 +35,12 @@ impl World {
                 && machine.controller.is_some()
                 && (machine.executor.is_some() || self.is_witness(*at))
         };
+        let tenures =
+            |node| leader.and_then(|it| it.core.cluster().life(node)).map_or(0, |it| it.count);
         let before = Before {
             services: self.machines.iter().map(|machine| machine.services.clone()).collect(),
             boots: self.machines.iter().map(|machine| machine.boots).collect(),
+            tenures: self.machines.iter().map(|machine| tenures(&machine.name)).collect(),
             on: self.machines.iter().map(|machine| machine.on).collect(),
             voters: if voters.iter().all(works) { voters } else { Vec::new() },
         };
@@ -59,6 +64,7 @@ impl World {
             Grey::SmallPackets(machine) => ("Large packets are lost", vec![machine]),
             Grey::Lossy(machine) => ("keeps dropping out", vec![machine]),
             Grey::NoExecutor(machine) => ("does not start", vec![machine]),
+            Grey::EndingExecutor(machine) => ("keeps ending", vec![machine]),
         };
         // It takes a third controller to tell a broken path from a dead machine, and two to blame a machine.
         let needs_third = matches!(grey, Grey::BrokenPath(..) | Grey::Lossy(_));
@@ -69,6 +75,7 @@ impl World {
         let all_voted = machines.iter().all(|machine| before.voters.contains(machine));
         if all_voted {
             self.check_mildest_cure(grey, &before);
+            self.check_progress_beside(grey, &before);
         }
         let is_steady =
             |at: &MachineId| self.machines[*at].on && self.machines[*at].boots == before.boots[*at];
@@ -95,6 +102,23 @@ impl World {
                     format!("controller {} does not name the cause: {grey:?}", at + 1),
                 );
             }
+        }
+    }
+
+    /// The cluster gives up on an executor that keeps ending. Until then, it carries out no plan to its end.
+    fn check_progress_beside(&mut self, grey: Grey, before: &Before) {
+        let Grey::EndingExecutor(machine) = grey else { return };
+        let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
+        let Some(cluster) = leader.map(|leader| leader.core.cluster()) else { return };
+        let (state, name) = (&self.machines[machine], &self.machines[machine].name);
+        let takes_part = state.boots == before.boots[machine]
+            && cluster.life(name).is_some_and(|life| life.count == before.tenures[machine])
+            && cluster.nodes().get(name).is_some_and(|record| record.online);
+        let is_stuck =
+            cluster.wanted().is_some() || cluster.transition().is_some_and(|it| !it.is_over());
+        if takes_part && is_stuck && cluster.is_guarded(name) {
+            let what = format!("the executor of {name} keeps ending, and still holds up the plans");
+            self.violate(PROGRESS_RULE, what);
         }
     }
 

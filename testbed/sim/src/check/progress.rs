@@ -16,7 +16,7 @@ use super::super::world::{MachineId, Phase, ServiceRole, World, note};
 use super::settled::{goes_round, left_to_do};
 use super::status::is_virtual;
 
-pub(super) const RULE: &str = "13 (it makes progress)";
+pub(crate) const RULE: &str = "13 (it makes progress)";
 
 const SECOND_US: u64 = 1_000_000;
 
