@@ -52,7 +52,7 @@ mod utilization;
 
 pub(crate) use fit::Reason as PackingReason;
 pub(crate) use last_choice::is_last_choice;
-pub use last_choice::{LAST_CHOICE, RELIEVED};
+pub use last_choice::{LAST_CHOICE, NOT_PACKED, RELIEVED};
 pub use node_order::Loads;
 pub(crate) use omitted::OmittedResources;
 #[doc(hidden)]

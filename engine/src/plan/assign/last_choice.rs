@@ -15,6 +15,17 @@ pub const LAST_CHOICE: &str = "#last-choice";
 /// The value of [`LAST_CHOICE`] with which a node also gives away the resources that it has, and gets no promotion.
 pub const RELIEVED: &str = "relieved";
 
+/// The value of [`LAST_CHOICE`] that also holds for `placement-strategy=fit`. The node only gets what fits nowhere else.
+pub const NOT_PACKED: &str = "not-packed";
+
+/// The nodes that the packing gives no further resources.
+pub(super) fn not_packed(state: &State) -> Vec<NodeId> {
+    let has_value = |node: &NodeId| {
+        state.node_states[*node].attributes.get(LAST_CHOICE).is_some_and(|it| **it == *NOT_PACKED)
+    };
+    state.nodes.ids().filter(has_value).collect()
+}
+
 pub(super) fn is_relieved(state: &State, node: NodeId) -> bool {
     state.node_states[node].attributes.get(LAST_CHOICE).is_some_and(|it| **it == *RELIEVED)
 }

@@ -95,6 +95,13 @@ impl Unit {
         })
     }
 
+    /// Forbids a node, unless the unit runs there or prefers it with `INFINITY`.
+    pub(super) fn keep_off(&mut self, node: NodeId) {
+        if self.home != Some(node) && self.score(node).is_some_and(|score| !score.is_infinite()) {
+            self.scores.iter_mut().for_each(|table| table.set(node, Score::MINUS_INFINITY));
+        }
+    }
+
     /// Whether another node may have a better score than this one.
     pub(super) fn may_prefer_another(&self, node: NodeId) -> bool {
         self.scores.iter().any(|table| table.score(node) < Some(table.bound()))

@@ -8,6 +8,7 @@ use crate::base::stack;
 use crate::base::value::Score;
 use crate::plan::assign::assigner::Assigner;
 use crate::plan::assign::colocation::{Link, Side};
+use crate::plan::assign::last_choice::not_packed;
 use crate::plan::config::{PlacementStrategy, Role};
 use crate::plan::task::{Effects, End, Task};
 
@@ -132,6 +133,9 @@ impl Assigner<'_> {
         let units = parts.filter(|members| !members.is_empty());
         let mut problem = self.rooms_for(units.map(|all| self.unit_of(all, &ordered)).collect());
         self.add_relations(&mut problem, &ties);
+        for node in not_packed(self.world.state) {
+            problem.units.iter_mut().for_each(|unit| unit.keep_off(node));
+        }
         problem
     }
 

@@ -137,6 +137,9 @@ pub enum Feature {
     /// An inquiry only counts a failed probe on an uninvolved node if `strict-inquiries` asks for that.
     #[doc(hidden)]
     SparesBystanders,
+    /// `placement-strategy=fit` only gives a half-broken node what fits nowhere else.
+    #[doc(hidden)]
+    PacksAroundBadNodes,
     /// The defaults for failures ban no node that a service needs, and move no running service. Cures can be switched off.
     #[doc(hidden)]
     CuresWithCare,
@@ -207,6 +210,7 @@ impl Feature {
             Self::DoubtsFailedProbes
             | Self::SparesBystanders
             | Self::CuresWithCare
+            | Self::PacksAroundBadNodes
             | Self::KeepsNestedGuests => 7,
         }
     }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_engine::assign::{LAST_CHOICE, RELIEVED};
+use lockstep_engine::assign::{LAST_CHOICE, NOT_PACKED, RELIEVED};
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
@@ -104,6 +104,8 @@ enum Restriction {
     IdleStandby,
     Relief,
     LastChoice,
+    /// The last choice, also for `placement-strategy=fit`.
+    NotPacked,
 }
 
 impl Restriction {
@@ -112,6 +114,7 @@ impl Restriction {
             Self::Standby | Self::IdleStandby => (&[STANDBY, EMPTIED], "true"),
             Self::Relief => (&[LAST_CHOICE], RELIEVED),
             Self::LastChoice => (&[LAST_CHOICE], "true"),
+            Self::NotPacked => (&[LAST_CHOICE], NOT_PACKED),
         };
         for name in names {
             attributes::set_transient(cib, node, name, holds.then_some(value));
@@ -167,13 +170,18 @@ impl Cluster {
         let idle = with_attribute(&self.cib, UNWRITABLE)
             .filter(|it| self.is_idle(it) && self.may_empty(it));
         self.restrict(owned(idle), Restriction::IdleStandby, now);
-        self.restrict(owned(hindered(&self.cib)), Restriction::LastChoice, now);
+        let last_choice = if Feature::PacksAroundBadNodes.is_in(self.versions.level()) {
+            Restriction::NotPacked
+        } else {
+            Restriction::LastChoice
+        };
+        self.restrict(owned(hindered(&self.cib)), last_choice, now);
         let mut unsteady = owned(marked(&self.cib).filter(|it| self.may_empty(it)));
         // A replica that was stopped must not take the place of one that is up to date.
         unsteady.sort_by_key(|node| !emptied.contains(node));
         self.restrict(unsteady.clone(), Restriction::Standby, now);
         self.restrict(unsteady, Restriction::Relief, now);
-        self.restrict(owned(marked(&self.cib)), Restriction::LastChoice, now);
+        self.restrict(owned(marked(&self.cib)), last_choice, now);
     }
 
     /// Whether no operator has a hand on a node. An unmanaged service may need the other services there.
@@ -197,7 +205,7 @@ impl Cluster {
                 // A primary that is only demoted may follow its successor at once, and discard what that has not received.
                 Restriction::Relief => left.kept_primaries < possible.kept_primaries,
                 Restriction::IdleStandby => left.kept < possible.kept,
-                Restriction::Standby | Restriction::LastChoice => false,
+                Restriction::Standby | Restriction::LastChoice | Restriction::NotPacked => false,
             };
             if disturbs || !left.are_as_good_as(&possible) {
                 restriction.set(&mut self.cib, &node, false);
