@@ -104,7 +104,7 @@ fn with_way_to_quorum(problem: Problem, outlook: Outlook) -> Problem {
             .helped_by(format!("lockstep node confirm-down {}", quoted(node)))
             .advised(format!("start Lockstep on {node}, or repair the network or its fencing; or, if {node} is certainly off:")),
         (Outlook::NeedsConfirmation, nodes @ [_, ..]) => problem.helped_by("systemctl start lockstep").advised(format!(
-            "if {} are certainly off, run `lockstep node confirm-down` for each of them, on each remaining node. \
+            "if {} are certainly off, run `lockstep node confirm-down` for each of them. \
              Otherwise repair the network or their fencing, or on the missing machines:",
             listed(nodes)
         )),
