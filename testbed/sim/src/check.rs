@@ -34,8 +34,8 @@ pub(super) use commands::RULE as COMMANDS_RULE;
 pub(super) use lives::LifeChecks;
 pub(super) use log::LogChecks;
 pub(super) use orders::OrderChecks;
-pub(super) use services::primitive_of;
 pub(super) use progress::{ProgressChecks, RULE as PROGRESS_RULE};
+pub(super) use services::primitive_of;
 pub(super) use status::{RULE as STATUS_RULE, StatusChecks};
 pub(super) use time::LatePlan;
 
