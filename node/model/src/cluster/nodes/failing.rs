@@ -58,7 +58,8 @@ impl Cluster {
             let is_preset = |name| is_preset(&self.cib, &read.state, resource, name);
             let (is_soft, is_held) =
                 (is_preset("migration-threshold"), is_preset("failure-timeout"));
-            let ban = match threshold_for_moves(&read.state, resource) {
+            let threshold = threshold_for_moves(&read.state, resource);
+            let ban = match threshold {
                 _ if is_soft && (THRESHOLD..INFINITY).contains(&failures.count) => {
                     Some(failures.ban())
                 }
@@ -67,7 +68,8 @@ impl Cluster {
             };
             let expiry = (is_held && failures.has_expired(now)).then(|| failures.expiry(now));
             ban.iter().chain(&expiry).for_each(|change| change.undo(&mut self.cib));
-            bans.extend(ban.filter(|_| !failures.are_over(&read.state)));
+            // An instance of a clone would only stop, and could take the primary's role when it returns.
+            bans.extend(ban.filter(|_| threshold.is_some() && !failures.are_over(&read.state)));
             expiries.extend(expiry);
         }
         if CurePolicy::of(&self.cib) == CurePolicy::Act {

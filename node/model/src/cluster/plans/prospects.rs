@@ -58,14 +58,20 @@ impl Prospects {
         }
     }
 
-    /// Whether each instance gets the same node as before, and no lower role.
+    /// Whether each instance gets the same node as before, and no lower role. No instance joins a primary, because its
+    /// agent could give it the higher score.
     pub(crate) fn keep_the_places_of(&self, before: &Self) -> bool {
-        before.places.difference(&self.places).all(|(service, node, _)| {
+        let has_primary = |service| {
+            before.services.get(service).is_some_and(|it| it.best_role == Some(Role::Promoted))
+        };
+        let mut ended = before.places.difference(&self.places);
+        let mut begun = self.places.difference(&before.places);
+        ended.all(|(service, node, _)| {
             self.places.contains(&(service.clone(), node.clone(), Role::Promoted))
-        })
+        }) && !begun.any(|(service, ..)| has_primary(service))
     }
 
-    /// Whether each service keeps its roles, and half of its instances. So a failing primary leaves a pair, too.
+    /// Whether each service keeps its roles, and half of its instances.
     pub(crate) fn keep_the_services_of(&self, before: &Self) -> bool {
         before.services.iter().all(|(service, before)| {
             self.services.get(service).is_some_and(|now| {
