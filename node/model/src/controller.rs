@@ -21,6 +21,7 @@ mod delays;
 mod departure;
 mod disk_guard;
 mod dispatch;
+mod ending_executors;
 #[cfg(test)]
 mod engine_tests;
 pub mod fencing;
@@ -68,6 +69,7 @@ use absence::Absence;
 use announcements::Soundings;
 use boot_grace::FollowedTerms;
 use departure::Leaving;
+use ending_executors::Restarts;
 use fencing::last_vote::Postponed;
 use fencing::late_effects::LateEffects;
 use fencing::resets::Countdowns;
@@ -395,6 +397,7 @@ pub struct Controller {
     retries: Retries,
     postponed: Postponed,
     succession: Succession,
+    restarts: Restarts,
     countdowns: Countdowns,
     inspections: u64,
 }
@@ -439,6 +442,7 @@ impl Controller {
             retries: Retries::default(),
             postponed: Postponed::default(),
             succession: Succession::default(),
+            restarts: Restarts::default(),
             countdowns: Countdowns::default(),
             inspections: 0,
         }

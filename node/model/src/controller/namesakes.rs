@@ -59,6 +59,7 @@ impl Controller {
     fn take_place(&mut self, now: Moment, peer: Peer, out: &mut Vec<Effect>) -> Option<Peer> {
         let node = peer.executor.node.clone();
         self.absences.remove(&node);
+        self.restarts.note(&peer, now);
         if let Some(leading) = &mut self.leading {
             leading.executor_changed(&node, &self.cluster, now);
             out.push(tell(peer.connection, ToExecutor::Lead { term: self.term }));

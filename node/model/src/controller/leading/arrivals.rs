@@ -5,13 +5,10 @@
 //! while its fencing is under way: otherwise it would join, lose its power, and be fenced again as a lost node. Waiting is
 //! always safe, because the rest of the cluster cannot tell it from a slow connection.
 
-mod restarts;
-
 use std::collections::BTreeMap;
 
 use lockstep_base::moment::Moment;
 
-use self::restarts::Restarts;
 use super::{Leading, knows};
 use crate::cluster::Cluster;
 use crate::cluster::fencing::self_fencing::is_switching_off;
@@ -25,7 +22,6 @@ use crate::orders::{FromExecutor, OrderKey, ToExecutor};
 pub(in crate::controller) struct Arrivals {
     /// The executors that wait, by node. The leader ignores their reports.
     stages: BTreeMap<String, Stage>,
-    restarts: Restarts,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -92,7 +88,6 @@ impl Controller {
             return;
         };
         for (node, peer) in &self.peers {
-            leading.arrivals.restarts.note(peer, now);
             let has_joined = knows(&self.cluster, &peer.executor);
             let stage = leading.arrivals.stages.get(node).copied();
             let has_services = leading.services_of(node).is_some_and(|all| !all.is_empty());
@@ -120,7 +115,7 @@ impl Controller {
             let has_fencer = fencers.any(|it| self.nodes_by_connection.contains_key(&it));
             // Without a fencing, the services of a lost node would be started a second time.
             let keeps_ending = || {
-                leading.arrivals.restarts.count_as_loss(node, self.settings.node_lost_ms, now)
+                self.restarts.count_as_loss(node, self.settings.node_lost_ms, now)
                     && self.cluster.is_guarded(node)
             };
             if is_unfit

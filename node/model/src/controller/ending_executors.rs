@@ -2,7 +2,7 @@
 //!
 //! Each of its processes is back before the node counts as lost. But no plan is made while it is away, each return
 //! abandons the plan in force, and nothing watches its services. So the leader keeps such an executor waiting, and the
-//! node is lost.
+//! node is lost. Every controller counts, because a leader hands over before its own node is fenced.
 
 use std::collections::BTreeMap;
 
@@ -33,6 +33,8 @@ struct Series {
     latest_ms: u64,
     restarts: u32,
     first_restart_ms: u64,
+    /// Whether the status names the executor. That outlasts a fencing, of which it is the cause.
+    is_named: bool,
 }
 
 impl Series {
@@ -55,7 +57,9 @@ impl Restarts {
             Some(_) => (1, latest_ms),
             None => (0, latest_ms),
         };
-        let series = Series { tenure, process, latest_ms, restarts, first_restart_ms };
+        let was_named = self.0.get(node).is_some_and(|it| it.is_named && it.goes_on(now));
+        let is_named = was_named || restarts >= NAMED_FROM;
+        let series = Series { tenure, process, latest_ms, restarts, first_restart_ms, is_named };
         self.0.insert(node.clone(), series);
     }
 
@@ -71,11 +75,13 @@ impl Restarts {
 }
 
 impl Controller {
-    /// The nodes whose executors keep ending. Only the leader knows.
+    /// The nodes whose executors keep ending.
     #[doc(hidden)]
     pub fn ending_executors(&self, now: Moment) -> impl Iterator<Item = &str> {
-        let all = self.leading.iter().flat_map(|leading| &leading.arrivals.restarts.0);
-        all.filter(move |(_, series)| series.restarts >= NAMED_FROM && series.goes_on(now))
+        self.restarts
+            .0
+            .iter()
+            .filter(move |(_, series)| series.is_named && series.goes_on(now))
             .map(|(node, _)| node.as_str())
     }
 }
