@@ -51,6 +51,8 @@ pub(super) fn calm(seed: u64, random: &mut Random) -> World {
 
 fn settled(seed: u64, random: &mut Random) -> World {
     let mut world = calm(seed, random);
+    // No drill can know the score that an agent will give to an instance that has yet to start.
+    world.agents_have_favourites = false;
     world.run().unwrap_or_else(|finding| panic!("seed {seed}: {finding:?}"));
     world
 }
