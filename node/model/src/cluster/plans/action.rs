@@ -37,8 +37,13 @@ pub fn is_on_connection(action: &GraphAction) -> bool {
 /// The resource of an action, without the number of a clone's instance: it makes no difference
 /// which instance runs where.
 pub fn resource(action: &GraphAction) -> Option<&str> {
-    let id = action.primitive.as_ref()?.id.as_str();
+    let id = instance(action)?;
     Some(id.split_once(':').map_or(id, |(id, _)| id))
+}
+
+/// The name under which histories and executors know the service of an action. In a unique clone, it has a number.
+pub(crate) fn instance(action: &GraphAction) -> Option<&str> {
+    Some(&action.primitive.as_ref()?.id)
 }
 
 /// The node to which an action sends its resource, if it begins a migration.

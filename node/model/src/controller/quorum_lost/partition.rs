@@ -8,7 +8,7 @@ use lockstep_engine::parse::Document;
 
 use super::inquiry::Answer;
 use super::plan::seen_from;
-use crate::cluster::{base_name, status};
+use crate::cluster::status;
 use crate::controller::Controller;
 
 impl Controller {
@@ -47,7 +47,6 @@ impl Controller {
         let changed = self.changed_without_quorum();
         for resource in changed.stopped.iter().chain(&changed.demoted) {
             status::forget_resource(&mut cib, node, resource);
-            status::forget_resource(&mut cib, node, base_name(resource));
         }
         let Some(inquiry) = self.quorum_lost.as_ref().map(|lost| &lost.inquiry) else { return cib };
         let Answer::Given(inventory) = inquiry.answer() else { return cib };

@@ -6,7 +6,7 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
 
 use super::Changed;
-use crate::cluster::plans::action::{interval_ms, is_on, resource};
+use crate::cluster::plans::action::{instance, interval_ms, is_on};
 use crate::cluster::{Cluster, PendingAction, digest_of};
 use crate::controller::assignment::{self, Assignment};
 use crate::orders::{Order, OrderKey, ResultCode, SENT_AS, Work};
@@ -66,7 +66,7 @@ impl Step {
     }
 
     fn resource(&self) -> &str {
-        resource(&self.action).unwrap_or_default()
+        instance(&self.action).unwrap_or_default()
     }
 
     fn is(&self, task: Task) -> bool {
@@ -207,7 +207,7 @@ impl Steps {
     /// The recurring operations of the instances that were demoted, and keep running.
     pub(super) fn monitor_orders(&self, cluster: &Cluster) -> Vec<Order> {
         let keeps_running = |action: &&GraphAction| {
-            let resource = resource(action).unwrap_or_default();
+            let resource = instance(action).unwrap_or_default();
             self.result(resource, Task::Demote) == Some(ResultCode::OK)
                 && self.find(resource, Task::Stop).is_none()
         };

@@ -134,3 +134,28 @@ fn a_blocked_stop_is_tried_again_if_the_executor_never_started_the_service() {
         assert!(!sim.services.contains(&web), "exit code {code}");
     }
 }
+
+#[test]
+fn each_instance_of_a_unique_clone_is_stopped_without_a_probe() {
+    let options = r#"<meta_attributes id="u"><nvpair id="u1" name="globally-unique" value="true"/>
+        <nvpair id="u2" name="clone-max" value="6"/><nvpair id="u3" name="clone-node-max" value="2"/></meta_attributes>"#;
+    let clone = format!(
+        r#"<clone id="c">{options}<primitive id="ip" class="ocf" provider="p" type="T"/></clone></resources>"#
+    );
+    let mut sim = Sim::machines(3);
+    sim.configure_as(&cib("stop", "").replace("</resources>", &clone));
+    sim.run(3_000);
+    let on_n1 = |sim: &Sim| {
+        sim.services.iter().filter(|(node, it)| node == "n1" && it.starts_with("ip")).count()
+    };
+    assert_eq!(on_n1(&sim), 2);
+    sim.forget_operations();
+    sim.cut_power(&[1, 2]);
+    sim.run(20_000);
+    assert_eq!(on_n1(&sim), 0);
+    assert!(
+        sim.operations(0).iter().all(|it| !it.starts_with("monitor ip")),
+        "{:?}",
+        sim.operations(0)
+    );
+}
