@@ -141,7 +141,9 @@ impl Cluster {
                 status::member_is_remote(&mut self.cib, node);
             }
         }
-        let stays = |node: &&String| self.has_to_stay(node) && !self.is_remote(node);
+        let stays = |node: &&String| {
+            self.has_to_stay(node) && !self.is_remote(node) && !self.was_remote(node)
+        };
         let staying: BTreeSet<String> = self.nodes.keys().filter(stays).cloned().collect();
         for (node, record) in &mut self.nodes {
             if staying.contains(node) {

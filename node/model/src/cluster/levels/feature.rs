@@ -143,9 +143,15 @@ pub enum Feature {
     /// The defaults for failures ban no node that a service needs, and move no running service. Cures can be switched off.
     #[doc(hidden)]
     CuresWithCare,
-    /// A member keeps the connection to a guest whose machine runs on a remote node.
+    /// A member keeps the connection to a guest whose machine runs on another node.
     #[doc(hidden)]
     KeepsNestedGuests,
+    /// A stop inside a guest does not wait for the end of that guest's connection.
+    #[doc(hidden)]
+    StopsInsideGuestsFirst,
+    /// A remote node or guest does not become a member by the deletion of its resource.
+    #[doc(hidden)]
+    ForgetsFormerGuests,
 }
 
 impl Feature {
@@ -211,7 +217,9 @@ impl Feature {
             | Self::SparesBystanders
             | Self::CuresWithCare
             | Self::PacksAroundBadNodes
-            | Self::KeepsNestedGuests => 7,
+            | Self::KeepsNestedGuests
+            | Self::StopsInsideGuestsFirst
+            | Self::ForgetsFormerGuests => 7,
         }
     }
 

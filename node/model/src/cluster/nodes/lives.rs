@@ -269,6 +269,8 @@ impl Cluster {
     fn show_arrival(&mut self, node: &str, is_new_tenure: bool) {
         if !self.is_remote(node) {
             status::node_joined(&mut self.cib, &self.nodes[node].id, node, self.clock, false);
+        } else if Feature::ForgetsFormerGuests.is_in(self.versions.level()) {
+            self.show_as_remote(node);
         }
         attributes::take_back(&mut self.cib, node, !is_new_tenure);
         attributes::show_excuses(&mut self.cib, node);
@@ -341,6 +343,9 @@ impl Cluster {
             }
             self.end_leaving(node, news);
             self.leave_out_if_off(node, news);
+            return self.give_up_on(node, news);
+        }
+        if self.was_remote(node) {
             return self.give_up_on(node, news);
         }
         if clean {

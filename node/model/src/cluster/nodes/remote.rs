@@ -51,6 +51,15 @@ impl Cluster {
         self.derived.remote_nodes.contains_key(node)
     }
 
+    /// Whether a node has last joined as a remote node or guest, and is none any more. It is not a member until it joins
+    /// again.
+    pub(in crate::cluster) fn was_remote(&self, node: &str) -> bool {
+        Feature::ForgetsFormerGuests.is_in(self.versions.level())
+            && !self.is_remote(node)
+            && status::is_remote_state(&self.cib, node)
+            && status::listed(&self.cib, node).is_none()
+    }
+
     /// The remote nodes and guests.
     pub(crate) fn remote_names(&self) -> impl Iterator<Item = &String> {
         self.derived.remote_nodes.keys()

@@ -4,10 +4,15 @@
 //! the stops there. A stop in turn waits for some of those actions, for example for the probes of what depends on its
 //! service. Such a plan would do nothing, and so would the next one. The node can already answer, so the actions come
 //! first that only change the status.
+//!
+//! A stop inside a guest can also wait for the stop of the guest's own machine, for example if both are in one group. It
+//! comes first, too, because it needs the connection.
 
 use lockstep_engine::graph::{Graph, GraphAction};
 
 use crate::cluster::Cluster;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::plans::action::{instance, is_on};
 use crate::cluster::plans::kind::Kind;
 
 #[cfg(test)]
@@ -21,10 +26,27 @@ impl Cluster {
     ) -> Vec<&'g GraphAction> {
         let action = |at: usize| &graph.synapses[at].action;
         awaited_by_cycles(graph)
-            .filter(|at| Kind::of(action(*at)).may_come_first() && waits_for_itself(graph, *at))
+            .filter(|at| {
+                Kind::of(action(*at)).may_come_first() && waits_for(graph, *at, |it| it == *at)
+                    || self.waits_for_own_connection(graph, *at)
+            })
             .map(action)
             .filter(|it| it.node.as_ref().is_some_and(|node| self.can_answer(&node.name)))
             .collect()
+    }
+
+    /// Whether a synapse is the next stop inside a guest, and waits for the stop of that guest's connection.
+    fn waits_for_own_connection(&self, graph: &Graph, synapse: usize) -> bool {
+        let action = |at: usize| &graph.synapses[at].action;
+        let is_stop = |at: usize| Kind::of(action(at)) == Kind::Stop;
+        let Some(guest) = action(synapse).node.as_ref().map(|node| node.name.as_str()) else {
+            return false;
+        };
+        Feature::StopsInsideGuestsFirst.is_in(self.versions.level())
+            && self.is_guest(guest)
+            && is_stop(synapse)
+            && !inputs(graph, synapse).any(|at| is_stop(at) && is_on(action(at), guest))
+            && waits_for(graph, synapse, |at| is_stop(at) && instance(action(at)) == Some(guest))
     }
 
     pub(in crate::cluster) fn can_answer(&self, node: &str) -> bool {
@@ -50,7 +72,8 @@ fn awaited_by_cycles(graph: &Graph) -> impl Iterator<Item = usize> {
     all.filter(move |at| followers[*at] > 0)
 }
 
-fn waits_for_itself(graph: &Graph, synapse: usize) -> bool {
+/// Whether a synapse waits for one of some kind, directly or not.
+fn waits_for(graph: &Graph, synapse: usize, is_meant: impl Fn(usize) -> bool) -> bool {
     let mut is_awaited = vec![false; graph.synapses.len()];
     let mut open = Vec::from_iter(inputs(graph, synapse));
     while let Some(at) = open.pop() {
@@ -58,7 +81,7 @@ fn waits_for_itself(graph: &Graph, synapse: usize) -> bool {
             open.extend(inputs(graph, at));
         }
     }
-    is_awaited[synapse]
+    (0..is_awaited.len()).any(|at| is_awaited[at] && is_meant(at))
 }
 
 fn inputs(graph: &Graph, synapse: usize) -> impl Iterator<Item = usize> {

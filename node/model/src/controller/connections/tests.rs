@@ -728,6 +728,41 @@ fn a_container_on_a_remote_node_is_connected_once() {
 }
 
 #[test]
+fn the_containers_of_a_deleted_bundle_do_not_become_members() {
+    let mut sim = bundle(IN_BUNDLE);
+    sim.play();
+    for node in ["web-0", "web-1"] {
+        sim.boot(node, 1);
+        sim.play();
+    }
+    for _ in 0..2 {
+        sim.configure_as(&cib(POWER, ""));
+        sim.play_but("");
+    }
+    ["web-0", "web-1"].into_iter().for_each(|node| sim.power_off(node));
+    sim.pass_time(1_100);
+    sim.play_but("");
+    let cluster = sim.leading().cluster();
+    assert_eq!(status::node_names(cluster.cib()), ["n1", "n2", "n3"]);
+    assert_eq!((cluster.contradiction(), cluster.fencings().iter().count()), (None, 0));
+    assert_eq!(hosts(&sim, "db").len(), 1);
+}
+
+#[test]
+fn a_guest_recovers_after_a_service_that_it_needs_has_failed_inside() {
+    let disk = r#"<primitive id="disk" class="ocf" provider="lockstep" type="Dummy"/>"#;
+    let mut sim = upgraded(&cib(&format!(r#"{POWER}<group id="g">{disk}{GUEST}</group>"#), ""));
+    sim.boot("n4", 1);
+    sim.play_but("");
+    sim.propose(Command::Fail { node: "n4".into(), resource: "disk".into() });
+    sim.play_but("");
+    let cluster = sim.leading().cluster();
+    assert!(!cluster.has_failed("n4", "disk"));
+    assert_eq!(cluster.transition().unwrap().open_actions().count(), 0);
+    assert_eq!([hosts(&sim, "disk").len(), hosts(&sim, "db").len()], [1, 1]);
+}
+
+#[test]
 fn a_bundle_may_be_containers_and_nothing_in_them() {
     let mut sim = bundle("");
     assert_eq!(let_in(&mut sim), BTreeSet::new(), "no container is a node");

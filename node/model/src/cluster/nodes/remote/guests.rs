@@ -124,25 +124,29 @@ impl Cluster {
         }
     }
 
-    /// The guests whose connections are on hosts where a probe has not found their machines, each with that host.
+    /// The guests whose connections are on hosts where a later probe has not found their machines, each with that host.
     pub(in crate::cluster) fn stale_connections(&self) -> Vec<(String, String)> {
         let guests = self.derived.machines.iter().filter(|_| self.has_lives());
         let stale = guests.filter_map(|(guest, machine)| {
             let Connection { host, .. } = self.connection(guest)?;
             let history = status::resource_history(&self.cib, &host, machine)?;
+            let began = self.start_of_connection(&host, guest);
             let is_absent = status::entries(&self.cib, history).all(|entry| {
                 (entry.task(), entry.code()) == ("monitor", Some(ResultCode::NOT_RUNNING.0))
                     && entry.interval_ms() == Some(0)
+                    && entry.transition() > began
             });
-            (is_absent && !self.runs_on_remote_node(machine)).then(|| (guest.clone(), host))
+            is_absent.then(|| (guest.clone(), host))
         });
         stale.collect()
     }
 
-    /// Whether a machine runs on a node that cannot hold its connection. A member then holds it.
-    fn runs_on_remote_node(&self, machine: &str) -> bool {
-        let has_it = |node: &String| self.role_on(&self.cib, node, machine) != Role::Stopped;
-        Feature::KeepsNestedGuests.is_in(self.versions.level()) && self.remote_names().any(has_it)
+    /// The plan that has started a connection on a host. A probe up to that plan does not make it stale: the engine may
+    /// choose another host than that of the machine, and has to if the machine runs on a remote node.
+    fn start_of_connection(&self, host: &str, guest: &str) -> Option<u64> {
+        let history = status::resource_history(&self.cib, host, guest)
+            .filter(|_| Feature::KeepsNestedGuests.is_in(self.versions.level()))?;
+        status::entries(&self.cib, history).find(|entry| entry.task() == "start")?.transition()
     }
 
     /// Before a plan: drops those connections. A machine may now run elsewhere, so its guest's services keep a mark.
