@@ -9,9 +9,10 @@ use lockstep_engine::config::{self, NodeKind};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::state::State;
 use lockstep_engine::time::Timestamp;
+use lockstep_engine::value::boolean;
 
 use super::plans::policy::guarded;
-use crate::edit::{self, meta};
+use crate::edit;
 
 #[doc(hidden)]
 pub mod left_behind;
@@ -117,9 +118,26 @@ pub fn resources_at(cib: &Document, now: Timestamp) -> Vec<Resource> {
 pub fn present(cib: &Document, now: Timestamp) -> (Vec<Resource>, Vec<Node>) {
     // If the engine cannot read the CIB, no resource is known to run.
     let read = || Some(lockstep_engine::Cluster::read(cib, now).ok()?.state);
-    let seen = guarded(|| read().map(|state| (activities(&state), nodes(&state))));
-    let (activities, nodes) = seen.flatten().unwrap_or_default();
-    (resources_with(cib, activities), nodes)
+    let seen = guarded(|| {
+        read().map(|it| (resources_with(cib, activities(&it), &options(&it)), nodes(&it)))
+    });
+    seen.flatten()
+        .unwrap_or_else(|| (resources_with(cib, Activities::new(), &Options::new()), Vec::new()))
+}
+
+/// Whether each primitive is disabled, and whether it is unmanaged.
+type Options<'s> = BTreeMap<&'s str, (bool, bool)>;
+
+/// Takes the engine's word, because an option can come from a parent, a template, a rule or the defaults.
+fn options(state: &State) -> Options<'_> {
+    let primitives = state.resources.iter().filter(|it| it.agent().is_some() && !it.removed);
+    let described = primitives.map(|resource| {
+        let option = |name| resource.meta_text.get(name);
+        let disabled = option("target-role").is_some_and(|it| it.eq_ignore_ascii_case("stopped"));
+        let unmanaged = option("is-managed").is_some_and(|it| boolean(it) == Some(false));
+        (resource.config_id.as_str(), (disabled, unmanaged))
+    });
+    described.collect()
 }
 
 /// All nodes, by name.
@@ -150,30 +168,25 @@ fn nodes(state: &State) -> Vec<Node> {
     described.collect()
 }
 
-fn resources_with(cib: &Document, mut activities: Activities) -> Vec<Resource> {
+fn resources_with(
+    cib: &Document,
+    mut activities: Activities,
+    options: &Options<'_>,
+) -> Vec<Resource> {
     let configuration = cib.child(cib.root(), "configuration");
     let resources = configuration.and_then(|configuration| cib.child(configuration, "resources"));
     let elements = resources.into_iter().flat_map(|e| cib.descendants(e));
     let primitives = elements.filter(|e| cib.name(*e) == "primitive");
-    // Looking up the option of a group passes all of its members.
-    let mut options = BTreeMap::new();
     let described = primitives.filter_map(|primitive| {
         let id = cib.id(primitive)?.to_owned();
-        let with_parents = edit::with_parents(cib, primitive);
-        let with_parents: Vec<_> = with_parents.collect();
-        let mut option = |name| {
-            let of_parent = |e: &ElementId| {
-                *options.entry((*e, name)).or_insert_with(|| meta::get(cib, *e, name))
-            };
-            meta::get(cib, primitive, name).or_else(|| with_parents[1..].iter().find_map(of_parent))
-        };
+        let parents = Vec::from_iter(edit::with_parents(cib, primitive).skip(1));
+        let (disabled, unmanaged) = options.get(id.as_str()).copied().unwrap_or_default();
         Some(Resource {
             agent: agent(cib, primitive),
             active: activities.remove(&id).unwrap_or_default(),
-            parents: with_parents[1..].iter().rev().filter_map(|e| parent(cib, *e)).collect(),
-            disabled: option("target-role")
-                .is_some_and(|role| role.eq_ignore_ascii_case("stopped")),
-            unmanaged: option("is-managed").is_some_and(|text| !edit::is_true(text)),
+            parents: parents.into_iter().rev().filter_map(|e| parent(cib, e)).collect(),
+            disabled,
+            unmanaged,
             id,
         })
     });

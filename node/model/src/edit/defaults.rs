@@ -32,6 +32,12 @@ pub fn all(cib: &Document) -> impl Iterator<Item = (&str, &str)> {
     pairs.filter_map(|pair| nvpairs::name_and_value(cib, pair))
 }
 
+/// The value of a default, if it is set without a rule.
+#[doc(hidden)]
+pub fn get<'c>(cib: &'c Document, name: &str) -> Option<&'c str> {
+    all(cib).find(|(other, _)| *other == name).map(|(_, value)| value)
+}
+
 /// Sets a default. An empty value removes it.
 pub fn set(cib: &mut Document, name: &str, value: &str) {
     let found: Vec<_> = plain_sets(cib).filter_map(|set| nvpairs::find(cib, set, name)).collect();

@@ -275,11 +275,17 @@ fn enable(cib: &mut Document, resource: ElementId) -> Vec<String> {
     let held = edit::with_parents(cib, resource).filter(|e| hold::is_held(cib, *e)).last();
     hold::release(cib, held.unwrap_or(resource));
     meta::remove(cib, resource, ROLE);
+    if edit::defaults::get(cib, ROLE).and_then(Role::parse) == Some(Role::Stopped) {
+        meta::set(cib, resource, ROLE, "Started");
+    }
     lift_around(cib, resource, ROLE, |cib, e| role(cib, e) == Some(Role::Stopped))
 }
 
 fn manage(cib: &mut Document, resource: ElementId) -> Vec<String> {
     meta::manage(cib, resource);
+    if edit::defaults::get(cib, "is-managed").is_some_and(|value| !edit::is_true(value)) {
+        meta::set(cib, resource, "is-managed", "true");
+    }
     lift_around(cib, resource, "is-managed", is_unmanaged_itself)
 }
 

@@ -225,3 +225,21 @@ fn an_operation_has_one_entry_in_the_history_and_a_restart_is_not_undone() {
         assert_eq!(difference::between(&before, &reverted), []);
     }
 }
+
+#[test]
+fn enabling_and_managing_outweigh_the_defaults() {
+    let text = r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes/><resources>
+        <primitive id="db" class="ocf" provider="p" type="T"/></resources><constraints/></configuration></cib>"#;
+    let mut cib = parse(text);
+    crate::edit::defaults::set(&mut cib, "target-role", "Stopped");
+    crate::edit::defaults::set(&mut cib, "is-managed", "false");
+    let is_held = |cib: &Document| {
+        let db = crate::cluster::view::resources(cib).remove(0);
+        (db.disabled, db.unmanaged)
+    };
+    assert_eq!(is_held(&cib), (true, true));
+    for step in [Step::Enable("db".into()), Step::Manage("db".into())] {
+        step.apply(&mut cib, Timestamp::utc(0)).unwrap();
+    }
+    assert_eq!(is_held(&cib), (false, false));
+}

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use lockstep_engine::config::{Role, Variant};
 use lockstep_engine::id::ResourceId;
+use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::{Severity, places};
 use lockstep_model::cluster::fencing::self_fencing::configured_wait_ms;
 use lockstep_model::edit::place::Placed;
@@ -31,7 +32,7 @@ fn problems(seen: &Seen<'_>) -> Vec<Problem> {
         let Some(id) = seen.cib.id(element) else {
             continue;
         };
-        let option = |name| edit::meta::get(seen.cib, element, name);
+        let option = |name| own_or_default(seen.cib, element, name);
         if option("target-role").and_then(Role::parse) == Some(Role::Stopped) {
             found.push(
                 notice(format!("{id} is disabled"), format!("lockstep resource enable {id}"))
@@ -48,6 +49,16 @@ fn problems(seen: &Seen<'_>) -> Vec<Problem> {
         }
     }
     found
+}
+
+/// The option of a resource. A default is shown on the primitives for which nothing else sets it.
+fn own_or_default<'c>(cib: &'c Document, resource: ElementId, name: &str) -> Option<&'c str> {
+    edit::meta::get(cib, resource, name).or_else(|| {
+        let default = edit::defaults::get(cib, name)?;
+        let is_unset = |it| edit::meta::get(cib, it, name).is_none();
+        (cib.name(resource) == "primitive" && edit::with_parents(cib, resource).all(is_unset))
+            .then_some(default)
+    })
 }
 
 /// A resource that the cluster does not manage. If it does not run, it stays so.
