@@ -213,7 +213,7 @@ impl Dispatch<'_> {
             place.is_some_and(|(node, it)| cluster.has_failed(&node.name, &it.id))
         };
         let is_pausing = leading.repeats.is_pausing(action, now.monotonic_ms)
-            || leading.repeats.spares_primary(transition, synapse, now.monotonic_ms)
+            || leading.repeats.spares_service(transition, synapse, now.monotonic_ms)
                 && !has_failed();
         // What depends on the rest of an abandoned plan waits for it.
         if is_pausing && !transition.is_abandoned(synapse) {

@@ -2,8 +2,9 @@
 //!
 //! Only the action waits. It is not under way meanwhile, so any event replaces its plan at once, and actions that do
 //! not depend on it go on. The same pauses hold for the start of a service that keeps failing soon after it, although
-//! the cluster settles in between. Changes by operators, and nodes that come or go, end all pauses. So does a
-//! new recovery for the pause that would hold it up.
+//! the cluster settles in between. What needs that service is only stopped after the pause, as if the crash had been
+//! noticed that late. Changes by operators, and nodes that come or go, end all pauses. So does a new recovery for the
+//! pause that would hold it up.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -105,6 +106,11 @@ impl Series {
         now_ms.saturating_sub(restarted_ms) < STEADY_MS
     }
 
+    fn is_pausing(&self, now_ms: u64) -> bool {
+        let pause_ms = self.pause_ms().filter(|_| !self.is_waived);
+        pause_ms.is_some_and(|pause_ms| now_ms < self.latest_ms.saturating_add(pause_ms))
+    }
+
     fn pause_ms(&self) -> Option<u64> {
         let free = if self.failure.is_some() { FREE_FAILURES } else { FREE_SUCCESSES };
         let doublings = self.count.checked_sub(free)?;
@@ -155,13 +161,16 @@ impl ByResource {
     fn add_crash(&mut self, node: &str, report: &Report, now_ms: u64) {
         let all = self.0.entry(report.resource.clone()).or_default();
         all.retain(|series| series.is_unsteady(now_ms));
+        // The count follows a service to the next node. Otherwise a short fault outside could use up all thresholds.
+        let earlier = all.iter().filter(|it| it.node == node || it.count > 1);
+        let count = earlier.map(|it| it.count).max().unwrap_or(0).saturating_add(1);
         let before =
             all.iter().position(|series| series.node == node).map(|at| all.swap_remove(at));
         all.push(Series {
             node: node.to_owned(),
             task: Task::Start.name().to_owned(),
             interval_ms: 0,
-            count: before.as_ref().map_or(1, |series| series.count.saturating_add(1)),
+            count,
             latest_ms: now_ms,
             longest_pause_ms: report.interval_ms.clamp(CRASH_PAUSE_MS, PAUSE_MAX_MS),
             failure: Some(format!("soon ended with the result: {}", describe(&report.outcome))),
@@ -246,24 +255,35 @@ impl Repeats {
 
     /// Whether an action has to wait before it is repeated.
     pub(super) fn is_pausing(&self, action: &GraphAction, now_ms: u64) -> bool {
-        let pause = self.pause_of(action);
-        pause.is_some_and(|(series, pause_ms)| now_ms < series.latest_ms.saturating_add(pause_ms))
+        self.pause_of(action).is_some_and(|(series, _)| series.is_pausing(now_ms))
     }
 
-    /// Whether a synapse only demotes a primary for a promotion elsewhere that has to wait. Then that primary stays
-    /// during the pause.
-    pub(super) fn spares_primary(&self, plan: &Transition, synapse: u32, now_ms: u64) -> bool {
-        let demotion = plan.action(synapse);
-        if demotion.to_task() != Task::Demote || self.failures.0.is_empty() {
+    /// Whether a synapse only takes a healthy service down for something that has to wait. Then that service stays during
+    /// the pause.
+    pub(super) fn spares_service(&self, plan: &Transition, synapse: u32, now_ms: u64) -> bool {
+        let action = plan.action(synapse);
+        let may_be_spared = match action.to_task() {
+            Task::Demote => !self.failures.0.is_empty() || !self.crashes.0.is_empty(),
+            Task::Stop => self.crashes.0.values().flatten().any(|it| it.is_pausing(now_ms)),
+            _ => false,
+        };
+        if !may_be_spared {
             return false;
         }
         let later = followers(plan, synapse).into_iter().map(|at| plan.action(at));
-        let (own, others): (Vec<_>, Vec<_>) = later
-            .filter(|it| resource(it) == resource(demotion))
-            .partition(|it| it.node == demotion.node);
+        let (same, others): (Vec<_>, Vec<_>) =
+            later.partition(|it| resource(it) == resource(action));
+        let has_here = |task| same.iter().any(|it| it.node == action.node && it.to_task() == task);
         let is_paused =
-            |it: &&GraphAction| it.to_task() == Task::Promote && self.is_pausing(it, now_ms);
-        own.iter().all(|it| it.to_task() != Task::Stop) && others.iter().any(is_paused)
+            |task, it: &GraphAction| it.to_task() == task && self.is_pausing(it, now_ms);
+        let yields_role = action.to_task() == Task::Demote
+            && !has_here(Task::Stop)
+            && same.iter().any(|it| it.node != action.node && is_paused(Task::Promote, it));
+        let follows_crash = (has_here(Task::Start) || has_here(Task::Promote))
+            && others
+                .iter()
+                .any(|it| self.crashes.find(it).is_some_and(|it| it.is_pausing(now_ms)));
+        yields_role || follows_crash
     }
 
     fn pause_of(&self, action: &GraphAction) -> Option<(&Series, u64)> {

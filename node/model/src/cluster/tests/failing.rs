@@ -56,6 +56,16 @@ fn fail_start(sim: &mut Sim) {
 }
 
 #[test]
+fn the_pauses_of_a_crashing_service_go_on_after_its_move() {
+    let mut sim = serving(own("migration-threshold", "3"));
+    assert_eq!(fail(&mut sim, 3), "111");
+    let (resource, failure) = ("web".to_owned(), Some("it answers 503".to_owned()));
+    sim.step_node("n2", Input::Checked { resource, failure });
+    sim.run(1_000);
+    assert_eq!(sim.leading().repeated()[0].pause_s, 2);
+}
+
+#[test]
 fn only_the_threshold_of_an_operator_bans_the_last_node() {
     assert_eq!(fail(&mut serving(|_| {}), 12), "111222333333");
     assert_eq!(fail(&mut serving(own("migration-threshold", "3")), 12), "111222333");

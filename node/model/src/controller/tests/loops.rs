@@ -241,10 +241,27 @@ fn a_pause_only_holds_up_what_fails_together_with_its_service() {
         };
         fail(&mut sim, 40, &["db"]);
         assert_eq!(sim.leading().repeated()[0].pause_s, 32, "{kind}");
+        let (resource, failure) = ("web".to_owned(), Some("it answers 503".to_owned()));
+        let node = runs_on(&sim, "web").remove(0);
+        sim.step_node(&node, crate::executor::Input::Checked { resource, failure });
         fail(&mut sim, 1, &["db", "web"]);
         fail(&mut sim, 2, &["db"]);
         assert_eq!(runs_on(&sim, "web").len(), usize::from(goes_on), "{kind}");
     }
+}
+
+#[test]
+fn what_needs_a_crashing_service_keeps_running_during_the_pause() {
+    let monitor = r#"type="Dummy"><operations><op id="m" name="monitor" interval="60s"/></operations></primitive>"#;
+    let order = r#"<rsc_order id="o" first="db" then="web"/></constraints>"#;
+    let cib = CIB.replacen(r#"type="Dummy"/>"#, monitor, 1).replace("</constraints>", order);
+    let mut sim = started(&cib);
+    for _ in 0..40 {
+        sim.pass_time(1_000);
+        sim.play_failing(|_, operation| operation.interval_ms > 0);
+    }
+    assert_eq!(sim.leading().repeated()[0].pause_s, 32);
+    assert_eq!(runs_on(&sim, "web").len(), 1);
 }
 
 #[test]
