@@ -75,8 +75,12 @@ fn search(cluster: &Cluster, plan: &Transition) -> BTreeMap<u32, u32> {
         let causes = relatives(plan, &running, &former, &present);
         for (at, action) in plan.open_actions().filter(|(_, action)| changes_role(action)) {
             let cause = service(&former, action).and_then(|it| causes.get(it));
-            // The actions of one plan are ordered by its graph.
-            if let Some(cause) = cause.filter(|cause| plan.plan_of(**cause) < plan.plan_of(at))
+            // The actions of one plan are ordered by its graph, unless their resources were deleted.
+            let is_unordered = |cause: &&u32| {
+                plan.plan_of(**cause) < plan.plan_of(at)
+                    || service(&present, plan.action(**cause)).is_none()
+            };
+            if let Some(cause) = cause.filter(is_unordered)
                 && plan.inherited(at).is_none()
             {
                 waiting.insert(at, *cause);
