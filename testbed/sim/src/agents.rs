@@ -42,7 +42,7 @@ fn service_name(resource: &str, agent: &str, version: &str) -> String {
 
 /// Whether this configuration has the resource of a service, with its agent and its parameters.
 pub(super) fn is_described_by(cib: &Document, service: &str) -> bool {
-    let id = service.split(':').next().unwrap_or_default();
+    let id = primitive_of(service);
     edit::resource(cib, id).is_some_and(|resource| {
         let definition = edit::update::template(cib, resource).unwrap_or(resource);
         let agent = cib.attr(definition, "type").unwrap_or_default();

@@ -48,6 +48,8 @@ pub(crate) struct Case {
     pub(super) services: BTreeMap<String, Service>,
     pub(super) tickets: BTreeSet<String>,
     pub(super) fences_storage: bool,
+    /// Whether a failure or a second instance can block a resource until an operator cleans up.
+    pub(super) blocks: bool,
     /// Whether the file has `fencing-enabled=false`.
     is_unfenced: bool,
 }
@@ -82,6 +84,7 @@ impl Case {
             services: services::of(&cib, &roster),
             tickets: tickets(&cib),
             fences_storage,
+            blocks: blocks(&cib),
             is_unfenced: !config.options.fencing_enabled,
             cib,
         };
@@ -165,6 +168,12 @@ fn node_names(roster: &Roster) -> (Vec<String>, Vec<String>) {
         roster.nodes.iter().filter(is_meant).map(|node| node.name.clone()).collect()
     };
     (names(|node| node.kind == NodeKind::Cluster), names(|node| node.connection.is_some()))
+}
+
+fn blocks(cib: &Document) -> bool {
+    let settings =
+        cib.descendants(cib.root()).flat_map(|it| [cib.attr(it, "on-fail"), cib.attr(it, "value")]);
+    settings.flatten().any(|setting| setting == "block")
 }
 
 fn tickets(cib: &Document) -> BTreeSet<String> {

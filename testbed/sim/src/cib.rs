@@ -349,9 +349,6 @@ impl Configuration {
         let a = random.pick(&self.resources)?.id.clone();
         let b = random.pick(&self.resources)?.id.clone();
         let node = random.pick(&self.nodes).cloned().unwrap_or_default();
-        if self.would_nest(&a, &node) || self.would_nest(&b, &node) {
-            return None;
-        }
         let score = ["INFINITY", "-INFINITY", "100", "-100"][random.below(4) as usize];
         let position = |id: &str| self.resources.iter().position(|r| r.id == id);
         // Later ones depend on earlier ones, so that there are no circles.

@@ -305,10 +305,22 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "is_watched",
     ),
     (
-        "In a given configuration, `requires` below `fencing`, or an ignored failure of a stop, allows two instances.",
+        "In a given configuration, an ignored failure of a stop allows two instances.",
         AskedFor,
         "cases/services.rs",
         "may_run_twice",
+    ),
+    (
+        "With `requires` below `fencing`, an instance does not count on a remote node, or on one that was lost or unclean.",
+        AskedFor,
+        "check/lives.rs",
+        "was_given_up",
+    ),
+    (
+        "After the faults, an operator manages all resources if a change is refused because a service may still run.",
+        AskedFor,
+        "operations.rs",
+        "manage_all",
     ),
     (
         "Runs with a given configuration have no aftermath and no broken agents.",
@@ -317,7 +329,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "of_case",
     ),
     (
-        "A guest is not removed, copied, or put into another guest. A container keeps its journal when it moves.",
+        "A guest is not removed or copied. A container keeps its journal when it moves.",
         Gap,
         "cases/guests.rs",
         "is_guest",

@@ -399,10 +399,7 @@ impl World {
         disk.set_read_only(is_read_only);
         let written = executor.journal.record(&effects.records, || executor.core.checkpoint());
         disk.set_read_only(false);
-        // The older version does nothing without a record.
-        let is_older = executor.core.tenancy().is_none();
         if is_read_only && !can_go_on
-            || written.is_err() && is_older
             || written.is_err() && may_wait && executor.failures < DISK_RETRIES
         {
             executor.writing = Some(effects);
@@ -421,7 +418,7 @@ impl World {
         self.pump_executor(machine);
     }
 
-    /// Lets an executor wait for a frozen disk, and then go on without it. The older version only waits.
+    /// Lets an executor wait for a frozen disk, and then go on without it.
     fn journal_hangs(&mut self, process: Process) {
         let (machine, now) = (process.machine, self.now);
         let Machine { executor: Some(executor), tenancy, .. } = &mut self.machines[machine] else {

@@ -115,7 +115,7 @@ impl World {
                 || latest.is_some_and(|fencing| !fencing.succeeded)
                 || cluster.life(node).is_some_and(|life| !life.phase.is_open())
                 || own.group.members().voters.len() < 3;
-            cluster.nodes().values().all(|record| !record.online)
+            cluster.nodes().iter().all(|(name, record)| !record.online || cluster.is_remote(name))
                 || !self.has_fence_devices() && has_no_watchdog
                 || self.configuration.fences_storage && !cluster.may_run_services(node)
         };

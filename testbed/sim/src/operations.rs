@@ -87,7 +87,7 @@ pub(super) const OPERATIONS: &[Operation] = &[
     }),
     operation("move a resource", 3, |w| {
         let node = w.some_node();
-        if let Some(id) = w.some_resource().filter(|id| !w.configuration.would_nest(id, &node)) {
+        if let Some(id) = w.some_resource() {
             let score = w.choices.detail("score", w.random.below(2_000) as i64 - 500);
             w.configuration.preferences.insert(id, (node, score));
         }

@@ -14,7 +14,7 @@ const OPERATOR_US: u64 = 6_000_000;
 const SUPERVISOR_US: u64 = 500_000;
 
 impl World {
-    /// An executor ends by its own decision. One of the older version only does that when it leaves in order.
+    /// An executor ends by its own decision.
     pub(super) fn executor_leaves(&mut self, machine: MachineId) {
         let executor = self.machines[machine].executor.as_ref();
         let end = executor.and_then(|executor| executor.core.tenancy()?.end.clone());

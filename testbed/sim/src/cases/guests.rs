@@ -44,12 +44,15 @@ impl World {
     /// Switches each guest off whose service has ended, or has lost its storage.
     pub(crate) fn end_guests(&mut self) {
         for guest in self.scenario.controllers..self.machines.len() {
-            if self.machines[guest].on && self.is_stopped_guest(guest) {
+            if !self.is_stopped_guest(guest) {
+                continue;
+            }
+            if self.machines[guest].on {
                 note!(self, "guest {} (n{}) ends", self.machines[guest].name, guest + 1);
                 self.power_off(guest);
-                // The rules for its own service see to the fencing of its host.
-                self.machines[guest].died_with.clear();
             }
+            // The rules for its own service see to the fencing of its host.
+            self.machines[guest].died_with.clear();
         }
     }
 

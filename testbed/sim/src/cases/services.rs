@@ -15,6 +15,8 @@ pub(crate) struct Service {
     /// Whether the cluster is to notice its end, in each of its roles.
     pub(crate) is_watched: bool,
     pub(crate) needs_quorum: bool,
+    /// Whether it may start before a node that has it is fenced.
+    pub(crate) starts_early: bool,
 }
 
 pub(super) fn of(cib: &Document, roster: &Roster) -> BTreeMap<String, Service> {
@@ -25,6 +27,7 @@ pub(super) fn of(cib: &Document, roster: &Roster) -> BTreeMap<String, Service> {
             limit: Limit { active: 0, promoted: promoted_max(roster, instance) },
             is_watched: is_watched(cib, instance),
             needs_quorum: instance.meta.requires > Requires::Nothing,
+            starts_early: instance.meta.requires < Requires::Fencing,
         });
         let Limit { active, promoted } = &mut service.limit;
         *active = active.saturating_add(1);
@@ -45,24 +48,23 @@ fn promoted_max(roster: &Roster, instance: &Resource) -> usize {
     most.unwrap_or(0)
 }
 
-/// Whether the configuration lets it start before a fencing, or after a stop that has failed.
+/// Whether the configuration lets it start after a stop that has failed.
 fn may_run_twice(cib: &Document, instance: &Resource) -> bool {
-    instance.meta.requires < Requires::Fencing
-        || ["stop", "demote", "migrate_to"].iter().any(|task| ignores_failures(cib, instance, task))
+    ["stop", "demote", "migrate_to"].iter().any(|task| ignores_failures(cib, instance, task))
 }
 
 fn is_watched(cib: &Document, instance: &Resource) -> bool {
+    let recurring = || instance.operations.iter().filter(|op| op.name == "monitor");
+    // The engine ignores monitors that share their interval.
     let is_frequent = |op: &&Operation| {
-        op.name == "monitor"
-            && op.enabled
+        op.enabled
             && (1..=LONGEST_INTERVAL_S * 1_000).contains(&op.interval_ms.into())
+            && recurring().filter(|other| other.interval_ms == op.interval_ms).count() == 1
     };
     let has_monitor = |is_promoted: bool| {
-        let mut monitors = instance.operations.iter().filter(is_frequent);
-        monitors.any(|op| match op.role {
-            None | Some(Role::Started | Role::Unpromoted) => !is_promoted,
-            Some(role) => is_promoted && role == Role::Promoted,
-        })
+        let lower = if instance.promotable { Role::Unpromoted } else { Role::Started };
+        let role = if is_promoted { Role::Promoted } else { lower };
+        recurring().filter(is_frequent).any(|op| op.role.unwrap_or(lower) == role)
     };
     has_monitor(false)
         && (has_monitor(true) || !instance.promotable)

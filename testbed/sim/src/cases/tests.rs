@@ -56,7 +56,7 @@ fn limits_follow_from_the_configuration() {
     let facts = |id: &str| (services[id].limit, services[id].is_watched);
     assert_eq!(facts("web"), (Limit { active: 1, promoted: 0 }, true));
     assert_eq!(facts("db"), (Limit { active: 2, promoted: 1 }, false));
-    assert_eq!(facts("eager").0.active, usize::MAX);
+    assert!(services["eager"].starts_early && !services["web"].starts_early);
 }
 
 #[test]

@@ -23,9 +23,18 @@ pub(crate) struct LifeChecks {
     ended: BTreeMap<MachineId, (u64, Phase)>,
     /// The journals and processes of executors whose sign-off a controller has taken in.
     heard: BTreeSet<(Process, u64, u64)>,
+    /// In a given configuration: the machines that have been lost or due for a fencing since they last ran nothing.
+    given_up: BTreeSet<MachineId>,
 }
 
 impl World {
+    /// Whether the cluster may have started a machine's services elsewhere, if they need no fencing for that. A remote node
+    /// is also given up with its connection.
+    pub(super) fn was_given_up(&self, machine: MachineId) -> bool {
+        self.checks.lives.given_up.contains(&machine)
+            || self.configuration.is_remote(&self.machines[machine].name)
+    }
+
     /// Compares the tenures that have just ended with their machines, when the first controller applies an entry.
     pub(crate) fn check_lives(&mut self, by: MachineId, index: u64) {
         if index <= self.checks.lives.index {
@@ -42,6 +51,16 @@ impl World {
         let before = std::mem::replace(&mut self.checks.lives.ended, ended.collect());
         // The entry that ends the tenure of a removed node also deletes its life.
         let cluster = controller.core.cluster();
+        for (at, state) in
+            self.machines.iter().enumerate().filter(|_| self.configuration.case.is_some())
+        {
+            let is_up = cluster.life(&state.name).is_some_and(|life| life.phase == Phase::Up);
+            if !is_up || cluster.is_to_be_fenced(&state.name) {
+                self.checks.lives.given_up.insert(at);
+            } else if state.services.is_empty() && state.on_predecessor.is_empty() {
+                self.checks.lives.given_up.remove(&at);
+            }
+        }
         let is_gone = |at: &MachineId| {
             let name = &self.machines[*at].name;
             cluster.is_removed(name) && cluster.life(name).is_none()

@@ -3,14 +3,18 @@
 //! This goes by the agents that really run, and by the constraints in the inputs of both plans. For a resource that was
 //! deleted before either, it goes by the last input that had it. It knows nothing of what the controllers withhold.
 
+mod constraints;
+
 use std::collections::BTreeMap;
 
 use lockstep_daemon::host::agent::Operation;
 use lockstep_engine::parse::{Document, Limits};
-use lockstep_model::edit::{self, meta};
+use lockstep_model::edit;
 
+use self::constraints::must_wait;
 use super::super::agents::RunNumber;
 use super::super::world::{MachineId, World};
+use super::primitive_of;
 
 const RULE: &str = "12 (orders and exclusions hold across plans)";
 
@@ -36,22 +40,19 @@ struct Work<'a> {
     resource: &'a str,
     /// Whether it is an instance of a clone.
     is_instance: bool,
+    /// Its number, in a unique clone.
+    number: Option<&'a str>,
 }
 
 impl<'a> Work<'a> {
     fn of(machine: MachineId, operation: &'a Operation) -> Option<Self> {
         let task = operation.task.as_str();
-        let resource = operation.resource.split(':').next()?;
+        let resource = primitive_of(&operation.resource);
         let changes = matches!(task, "start" | "stop" | "promote" | "demote" | "migrate_to");
         let is_instance = operation.parameter("CRM_meta_clone").is_some();
-        let work = Self { machine, task, resource, is_instance };
+        let number = operation.resource.split_once(':').map(|(_, number)| number);
+        let work = Self { machine, task, resource, is_instance, number };
         (changes && operation.agent.class != "stonith").then_some(work)
-    }
-
-    /// Whether an id is that of its resource, or of a group or clone around that.
-    fn is_part_of(&self, cib: &Document, id: Option<&str>) -> bool {
-        let resource = edit::resource(cib, self.resource).into_iter();
-        resource.flat_map(|it| edit::with_parents(cib, it)).any(|it| cib.id(it) == id)
     }
 }
 
@@ -127,57 +128,4 @@ impl World {
         };
         known.entry(plan).or_insert_with(read).as_ref()
     }
-}
-
-/// Whether one plan with both actions would have to order them.
-fn must_wait(later: Work<'_>, earlier: Work<'_>, cib: &Document) -> bool {
-    if later.resource == earlier.resource || !matches!(earlier.task, "start" | "stop") {
-        return false;
-    }
-    let (first, then) = match later.task {
-        "start" => (earlier, later),
-        "stop" => (later, earlier),
-        _ => return false,
-    };
-    let is_together = later.machine == earlier.machine;
-    // Instances on different nodes need not wait for each other.
-    if first.is_instance && then.is_instance && !is_together {
-        return false;
-    }
-    let constraints = edit::section(cib, "constraints").into_iter().flat_map(|it| cib.children(it));
-    let mut attributes = constraints.map(|constraint| move |name| cib.attr(constraint, name));
-    let is_binding = attributes.any(|attr| {
-        let is_about_starts = ["first-action", "then-action"]
-            .iter()
-            .all(|it| attr(it).is_none_or(|it| it == "start"));
-        let is_symmetrical = attr("symmetrical").is_none_or(edit::is_true);
-        let is_mandatory = attr("kind").map_or(attr("score") != Some("0"), |it| it == "Mandatory");
-        // One instance may stop while a service that needs the clone starts.
-        let needs_first = is_mandatory && is_symmetrical && !first.is_instance;
-        let is_ordered = first.is_part_of(cib, attr("first"))
-            && then.is_part_of(cib, attr("then"))
-            && is_about_starts
-            && attr("kind") != Some("Serialize")
-            && (later.task == earlier.task && (later.task == "start" || is_symmetrical)
-                || needs_first);
-        let is_between =
-            |one, other| first.is_part_of(cib, attr(one)) && then.is_part_of(cib, attr(other));
-        let is_kept_apart = attr("score") == Some("-INFINITY")
-            && ["rsc-role", "with-rsc-role"]
-                .iter()
-                .all(|it| attr(it).is_none_or(|it| it == "Started"))
-            && (is_between("rsc", "with-rsc") || is_between("with-rsc", "rsc"));
-        is_ordered || is_kept_apart && later.task == "start" && is_together
-    });
-    is_binding || precedes_in_group(cib, first.resource, then.resource)
-}
-
-fn precedes_in_group(cib: &Document, first: &str, then: &str) -> bool {
-    let group = edit::resource(cib, first).and_then(|it| edit::parent(cib, it));
-    group.filter(|it| cib.name(*it) == "group").is_some_and(|group| {
-        let mut members = cib.children_named(group, "primitive").filter_map(|it| cib.id(it));
-        meta::get(cib, group, "ordered").is_none_or(edit::is_true)
-            && members.any(|id| id == first)
-            && members.any(|id| id == then)
-    })
 }

@@ -164,7 +164,7 @@ impl World {
         checks.unreported.is_empty() && since_s(checks.step.0) > NOTICE_S && is_calm
     }
 
-    fn count_plans(&mut self) -> u64 {
+    pub(super) fn count_plans(&mut self) -> u64 {
         let controllers = self.machines.iter().filter_map(|machine| machine.controller.as_ref());
         let planned = controllers.map(|own| own.core.cluster().planned()).max().unwrap_or(0);
         let plans = &mut self.checks.progress.plans;

@@ -24,22 +24,21 @@ impl World {
         let id = primitive_of(resource);
         let mut active = Vec::new();
         let mut promoted = 0;
-        for (number, machine) in (1..).zip(&self.machines) {
-            let here = machine
-                .services
-                .iter()
-                .chain(&machine.on_predecessor)
-                .filter(|_| machine.has_storage);
+        let starts_early = self.configuration.starts_early(id);
+        let counted = self.machines.iter().enumerate().filter(|(at, machine)| {
+            machine.has_storage && !(starts_early && self.was_given_up(*at))
+        });
+        for (at, machine) in counted.clone() {
+            let here = machine.services.iter().chain(&machine.on_predecessor);
             for (_, role) in here.filter(|(name, _)| primitive_of(name) == id) {
-                active.push(format!("n{number}"));
+                active.push(format!("n{}", at + 1));
                 promoted += usize::from(*role == ServiceRole::Promoted);
             }
         }
         // The instances of a unique clone have numbers, and each of them runs once.
-        let is_numbered = resource.matches(':').count() > 1 && limit.active < usize::MAX;
-        let copies =
-            self.machines.iter().filter(|it| it.has_storage && it.services.contains_key(resource));
-        let is_doubled = is_numbered && copies.count() > 1;
+        let is_doubled = resource.matches(':').count() > 1
+            && limit.active < usize::MAX
+            && counted.filter(|(_, it)| it.services.contains_key(resource)).count() > 1;
         if is_doubled || active.len() > limit.active || promoted > limit.promoted {
             let what = format!(
                 "{id} is active on {} ({promoted} promoted), and may be on {} ({} promoted)",
@@ -75,9 +74,8 @@ impl World {
         let lost = self.machines.iter().position(|machine| {
             machine.died_with.iter().any(|(name, had)| primitive_of(name) == id && *had >= role)
         });
-        if let Some(lost) =
-            lost.filter(|lost| once && *lost != machine && self.configuration.is_fenced())
-        {
+        let needs_fencing = self.configuration.is_fenced() && !self.configuration.starts_early(id);
+        if let Some(lost) = lost.filter(|lost| once && *lost != machine && needs_fencing) {
             let what = format!(
                 "n{} is to {} {id}, which ran on n{} when that lost its power; n{} was not fenced",
                 machine + 1,

@@ -30,6 +30,7 @@ impl World {
         self.check_returned();
         self.check_status();
         self.check_idle();
+        self.count_plans();
         match self.phase {
             Phase::Aftermath => self.follow_aftermath(),
             Phase::BrokenAgents => self.follow_broken_agents(),

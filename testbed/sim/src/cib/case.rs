@@ -27,7 +27,7 @@ impl Configuration {
         self.constraints.clear();
         self.preferences.clear();
         self.fences_storage = case.fences_storage;
-        self.blocks_stops = cib.to_xml().contains(r#"="block""#);
+        self.blocks_stops = case.blocks;
         self.next_id = FIRST_ID;
         self.case = Some(Arc::clone(case));
     }
@@ -41,6 +41,11 @@ impl Configuration {
         self.given(primitive).is_none_or(|service| service.is_watched)
     }
 
+    /// Whether a primitive may start before a node that has it is fenced.
+    pub(crate) fn starts_early(&self, primitive: &str) -> bool {
+        self.given(primitive).is_some_and(|service| service.starts_early)
+    }
+
     pub(crate) fn needs_quorum(&self, primitive: &str) -> bool {
         self.given(primitive).is_none_or(|service| service.needs_quorum)
     }
@@ -49,17 +54,6 @@ impl Configuration {
     pub(crate) fn is_remote(&self, node: &str) -> bool {
         self.remote.as_deref() == Some(node)
             || self.case.as_ref().is_some_and(|case| case.is_remote(node))
-    }
-
-    /// Whether a resource has a guest, and a node is one. Operators put no guest into another one, or into itself.
-    pub(crate) fn would_nest(&self, resource: &str, node: &str) -> bool {
-        self.case.as_ref().filter(|case| case.launchers.contains_key(node)).is_some_and(|case| {
-            edit::resource(&case.cib, resource).is_some_and(|top| {
-                let primitives = edit::primitives(&case.cib, top);
-                case.cib.name(top) == "bundle"
-                    || case.launchers.values().any(|it| primitives.contains(it.as_str()))
-            })
-        })
     }
 
     pub(crate) fn tickets(&self) -> impl Iterator<Item = &String> {
