@@ -52,12 +52,15 @@ fn search(cluster: &Cluster, plan: &Transition) -> BTreeMap<u32, u32> {
         |action: &GraphAction| changes_role(action) || action.to_task() == Task::MigrateFrom;
     let inherited = plan.open_inherited().filter_map(|order| plan.find(order));
     let mut running = Vec::from_iter(inherited.filter(|at| is_change(plan.action(*at))));
-    running.sort_by_key(|at| plan.plan_of(*at));
-    let Some(oldest) = running.first() else { return BTreeMap::new() };
-    let completed = cluster.endings.completed_before(plan.plan_of(*oldest));
+    if running.is_empty() {
+        return BTreeMap::new();
+    }
+    let present = relations(&cluster.cib);
+    // Only the first cause of each service counts.
+    running.sort_by_key(|at| (plan.plan_of(*at), service(&present, plan.action(*at)).is_some()));
+    let completed = cluster.endings.completed_before(plan.plan_of(running[0]));
     let since = completed.and_then(|it| cluster.history.record(it)).map_or(0, |it| it.head.index);
 
-    let present = relations(&cluster.cib);
     let mut deleted = running.clone();
     deleted.retain(|at| service(&present, plan.action(*at)).is_none());
     let changes = cluster.changelog().iter().rev();
