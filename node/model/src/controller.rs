@@ -8,7 +8,7 @@
 //! - dispatches ready actions with its term. The graph and its progress are replicated, so a new leader sends all ready
 //!   and unconfirmed actions of the *same* graph again, and executors answer with the results of those that they have
 //!   already done;
-//! - proposes the next plan when one is due and nothing of the last one is under way.
+//! - proposes the next plan when one is due. That plan takes the actions along that are still under way.
 
 mod absence;
 mod announcements;

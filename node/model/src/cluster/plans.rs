@@ -3,6 +3,7 @@
 pub mod action;
 pub mod agreement;
 pub(super) mod carried;
+mod corrections;
 mod deletions;
 pub(super) mod dependence;
 pub(crate) mod follow_up;
@@ -15,6 +16,7 @@ mod planning;
 pub mod policy;
 #[doc(hidden)]
 pub mod prospects;
+mod recording;
 mod restarted_primaries;
 pub(super) mod results;
 pub mod running;

@@ -10,6 +10,7 @@ pub mod failures;
 pub(crate) mod fencing_request;
 mod history;
 mod node;
+mod presence;
 pub mod recurring;
 pub mod ticket;
 mod times;
@@ -30,7 +31,7 @@ pub use history::failed_stops;
 pub use history::suspects;
 pub(super) use history::{
     Entry, agent_of, entries, failed_at, final_failure, histories, history_or_trace, is_role_known,
-    is_trace, last_change_failed, leave_trace, remove_entries, renew_failure, role_in, suspect,
+    is_trace, last_change_failed, leave_trace, remove_entries, renew_failure, suspect,
 };
 pub use history::{forget_resource, has_result, resource_history};
 pub use node::has_left_in_order;
@@ -45,6 +46,7 @@ pub use node::{
     find_state, has_history, is_expected, is_missing, member_since, members, node_is_expected_down,
     node_is_gone, node_joined, node_left, renumber_states,
 };
+pub(super) use presence::{FailedStop, Presence};
 pub(super) use times::limit_times;
 pub(super) use transition_key::TransitionKey;
 

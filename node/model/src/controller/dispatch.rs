@@ -3,36 +3,33 @@
 //! `Dispatch::decide` says what to do with an action that is due, or why it has to wait. It changes nothing, so the
 //! status can ask the same question.
 
+mod fencings;
+mod wait;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::moment::Moment;
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 
+use self::fencings::voter_to_be_fenced;
+pub use self::wait::Wait;
 use super::assignment::{self, Assignment};
 use super::fencing::last_vote::Postponed;
 use super::fencing::late_effects::LateEffects;
 use super::fencing::retry::Retries;
-use super::fencing::{self, last_vote, resets};
 use super::leading::Leading;
 use super::limits::{Bounds, Jobs, Limits};
 use super::open_orders::OpenOrder;
 use super::round::Round;
 use super::{Controller, Effect, Peer, connections, propose, tell};
+use crate::cluster::Cluster;
 use crate::cluster::command::Command;
-use crate::cluster::fencing::records::POSTPONED;
-use crate::cluster::fencing::self_fencing::{is_switching_off, is_unfencing};
-use crate::cluster::plans::action::{is_on, is_own, migration_target, resource, waits_for_probes};
+use crate::cluster::fencing::self_fencing::is_unfencing;
+use crate::cluster::plans::action::{is_own, migration_target, resource, waits_for_probes};
 use crate::cluster::plans::obstacles::Obstacle;
 use crate::cluster::plans::transition::Transition;
-use crate::cluster::{Cluster, attributes};
 use crate::orders::{ConnectionId, Order, OrderKey, ToExecutor, Work};
-
-/// Time for which a fencing waits until its target has lost its vote, in milliseconds.
-const VOTE_TAKEN_WITHIN_MS: u64 = 3_000;
-
-/// Longest time for which a plan waits to unfence a node, in milliseconds.
-const UNFENCING_WAITS_MS: u64 = 2_000;
 
 /// What to do with an action that is due.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,96 +44,6 @@ enum Next {
     Nothing,
     /// It has to wait.
     Wait(Wait),
-}
-
-/// Why an action that is due has to wait.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Wait {
-    /// A probe may show that it is unnecessary.
-    Probes,
-    /// The load of this node exceeds `load-threshold`.
-    Load { node: String },
-    /// `batch-limit` actions are under way.
-    BatchLimit,
-    /// `node-action-limit` actions, or twice as many as processors, are under way on this node.
-    NodeLimit { node: String },
-    /// `migration-limit` migrations from or to this node are under way.
-    MigrationLimit { node: String },
-    /// The resource has to stop before its history is deleted.
-    Stop,
-    /// Fencing has just failed, or the device is in use.
-    FenceDevice,
-    /// The node still has something to do before it leaves.
-    NodeIsBusy { node: String },
-    /// The executor of this node is not connected.
-    Disconnected { node: String },
-    /// Earlier plans contained it, too, and did not get further.
-    Repeated,
-    /// The target of a fencing or of a migration is about to join.
-    Arrival { node: String },
-    /// The target of a fencing is one of two voters, and is about to lose its vote.
-    Vote { node: String },
-    /// The target of a migration has yet to record it.
-    #[doc(hidden)]
-    Target { node: String },
-    /// The target of a fencing still answers, and the cluster has no quorum without it.
-    #[doc(hidden)]
-    Quorum { node: String, left_s: Option<u64> },
-    /// This node was fenced during a migration of the resource, and may still send it, or have received it since.
-    #[doc(hidden)]
-    Migration { node: String, resource: String },
-    /// A device may still act on the last fencing or unfencing of this node, and undo the opposite.
-    #[doc(hidden)]
-    LateEffect { node: String },
-    /// This node may have stopped services without a quorum.
-    #[doc(hidden)]
-    News { node: String },
-    /// This node may still run the resource, and has yet to stop it, or to be probed or fenced.
-    #[doc(hidden)]
-    Unseen { node: String, resource: String },
-    /// An earlier plan is still changing this resource, which was related in an earlier configuration.
-    #[doc(hidden)]
-    FormerRelative { resource: String },
-    /// The target of a fencing leads, and hands over to the controller of this node.
-    #[doc(hidden)]
-    Successor { node: String },
-}
-
-impl std::fmt::Display for Wait {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Probes => write!(f, "the state of some resources is being checked"),
-            Self::Load { node } => write!(f, "the load of {node} exceeds load-threshold"),
-            Self::BatchLimit => write!(f, "batch-limit allows no more actions at once"),
-            Self::NodeLimit { node } => {
-                write!(f, "{node} carries out no more actions at once (node-action-limit)")
-            }
-            Self::MigrationLimit { node } => {
-                write!(f, "migration-limit allows no more migrations from or to {node}")
-            }
-            Self::Stop => write!(f, "the resource has to stop first"),
-            Self::FenceDevice => write!(f, "the fence device is in use, or has just failed"),
-            Self::NodeIsBusy { node } => write!(f, "{node} has other actions to carry out first"),
-            Self::Disconnected { node } => write!(f, "the executor of {node} is not connected"),
-            Self::Repeated => write!(f, "it was tried several times, so a pause comes first"),
-            Self::Arrival { node } => write!(f, "{node} is about to join"),
-            Self::Vote { node } => write!(f, "the controller of {node} gives up its vote first"),
-            Self::Target { node } => write!(f, "{node} has yet to record the migration"),
-            Self::Quorum { node, .. } => write!(f, "the cluster has no quorum without {node}"),
-            Self::Migration { node, .. } => write!(f, "{node} may still complete a migration"),
-            Self::Unseen { node, resource } => write!(f, "{node} may still run {resource}"),
-            Self::FormerRelative { resource } => {
-                write!(f, "an action of {resource}, to which it was related, has to end first")
-            }
-            Self::Successor { node } => write!(f, "the controller of {node} takes the lead first"),
-            Self::News { node } => {
-                write!(f, "{node} has yet to report what it did without a leader")
-            }
-            Self::LateEffect { node } => {
-                write!(f, "a device may still act on an earlier order for {node}")
-            }
-        }
-    }
 }
 
 /// A plan in force, and what decides when its actions are sent.
@@ -155,100 +62,95 @@ struct Dispatch<'a> {
 }
 
 impl Dispatch<'_> {
-    /// Decides about an action that is due, while these jobs are under way.
+    /// Decides about an action that is due, while these jobs are under way. The status names the first reason to wait.
     fn decide(&self, synapse: u32, leading: &Leading, jobs: &Jobs, now: Moment) -> Next {
-        let Self { cluster, limits: Limits { transition, .. }, .. } = *self;
-        let action = transition.action(synapse);
-        let key = transition.order_of(synapse);
-        // An order of an earlier plan is never sent again. If it did not arrive, the next plan replaces it.
-        if is_own(action)
-            || transition.inherited(synapse).is_some()
-            || connections::is_about_one(action, cluster)
-            || leading.open_orders.contains_key(&key)
-            || leading.resets.contains_key(&key)
-        {
+        if self.needs_no_order(synapse, leading) {
             return Next::Nothing;
         }
+        let action = self.limits.transition.action(synapse);
+        self.wait_for_results(synapse, leading)
+            .or_else(|| self.limits.hold(action, jobs, &leading.open_orders))
+            .or_else(|| self.wait_for_instances(synapse))
+            .or_else(|| self.wait_for_nodes(action, leading))
+            .or_else(|| self.wait_for_pause(synapse, leading, now))
+            .map(Next::Wait)
+            .or_else(|| self.before_fencing(action, leading, now))
+            .unwrap_or_else(|| self.assign(synapse, leading))
+    }
+
+    /// An order of an earlier plan is never sent again. If it did not arrive, the next plan replaces it.
+    fn needs_no_order(&self, synapse: u32, leading: &Leading) -> bool {
+        let transition = self.limits.transition;
+        let (action, key) = (transition.action(synapse), transition.order_of(synapse));
+        is_own(action)
+            || transition.inherited(synapse).is_some()
+            || connections::is_about_one(action, self.cluster)
+            || leading.open_orders.contains_key(&key)
+            || leading.resets.contains_key(&key)
+    }
+
+    /// Waits for results that the graph does not show as inputs.
+    fn wait_for_results(&self, synapse: u32, leading: &Leading) -> Option<Wait> {
+        let transition = self.limits.transition;
+        let action = transition.action(synapse);
         if waits_for_probes(action) && transition.is_probing_for(synapse) {
-            return Next::Wait(Wait::Probes);
+            return Some(Wait::Probes);
         }
         if let Some(running) = leading.former_relatives.awaited_by(transition, synapse) {
             let resource = resource(transition.action(running)).unwrap_or_default().to_owned();
-            return Next::Wait(Wait::FormerRelative { resource });
+            return Some(Wait::FormerRelative { resource });
         }
         let builds_on_others =
             matches!(action.to_task(), Task::Start | Task::Promote | Task::MigrateTo);
-        if let Some(node) = self.awaited.filter(|_| builds_on_others) {
-            return Next::Wait(Wait::News { node: node.to_owned() });
-        }
-        if let Some(wait) = self.limits.hold(action, jobs, &leading.open_orders) {
-            return Next::Wait(wait);
-        }
+        let node = self.awaited.filter(|_| builds_on_others)?;
+        Some(Wait::News { node: node.to_owned() })
+    }
+
+    /// Waits while an instance of the action's service may run where the plan does not expect it.
+    fn wait_for_instances(&self, synapse: u32) -> Option<Wait> {
+        let transition = self.limits.transition;
         if transition.forgets_too_early(synapse) {
-            return Next::Wait(Wait::Stop);
+            return Some(Wait::Stop);
         }
-        if let Some((obstacle, resource)) = cluster.obstacle_to(action).zip(resource(action)) {
-            let resource = resource.to_owned();
-            return Next::Wait(match obstacle {
-                Obstacle::Rival(node) => Wait::Unseen { node: node.to_owned(), resource },
-                Obstacle::Migration(node) => Wait::Migration { node: node.to_owned(), resource },
-            });
-        }
+        let action = transition.action(synapse);
+        let (obstacle, resource) =
+            (self.cluster.obstacle_to(action)?, resource(action)?.to_owned());
+        Some(match obstacle {
+            Obstacle::Rival(node) => Wait::Unseen { node: node.to_owned(), resource },
+            Obstacle::Migration(node) => Wait::Migration { node: node.to_owned(), resource },
+        })
+    }
+
+    /// Waits for a node that is to leave, or is the target of a migration.
+    fn wait_for_nodes(&self, action: &GraphAction, leading: &Leading) -> Option<Wait> {
+        let cluster = self.cluster;
         if let Some(node) =
             cluster.unclear_leaver(action).or_else(|| cluster.leaver_with_connection(action))
         {
-            return Next::Wait(Wait::NodeIsBusy { node: node.to_owned() });
+            return Some(Wait::NodeIsBusy { node: node.to_owned() });
         }
         // The engine does not order this after the start of that connection. Without one, no plan would fence the target.
         if let Some(node) = migration_target(action)
             .filter(|it| cluster.is_remote(it) && cluster.connection(it).is_none())
         {
-            return Next::Wait(Wait::Arrival { node: node.to_owned() });
+            return Some(Wait::Arrival { node: node.to_owned() });
         }
-        if let Some(node) = leading.unaware_target(action, self.peers) {
-            return Next::Wait(Wait::Target { node: node.to_owned() });
-        }
+        let node = leading.unaware_target(action, self.peers)?;
+        Some(Wait::Target { node: node.to_owned() })
+    }
+
+    /// Waits before an action is repeated. The rest of an abandoned plan has no pauses, because other work depends on it.
+    fn wait_for_pause(&self, synapse: u32, leading: &Leading, now: Moment) -> Option<Wait> {
+        let transition = self.limits.transition;
+        let action = transition.action(synapse);
         let has_failed = || {
             let place = action.node.as_ref().zip(action.primitive.as_ref());
-            place.is_some_and(|(node, it)| cluster.has_failed(&node.name, &it.id))
+            place.is_some_and(|(node, it)| self.cluster.has_failed(&node.name, &it.id))
         };
         let is_pausing = leading.repeats.is_pausing(action, now.monotonic_ms)
             || leading.repeats.spares_service(transition, synapse, now.monotonic_ms)
                 && !has_failed();
-        // What depends on the rest of an abandoned plan waits for it.
-        if is_pausing && !transition.is_abandoned(synapse) {
-            return Next::Wait(Wait::Repeated);
-        }
-        self.before_fencing(action, leading, now).unwrap_or_else(|| self.assign(synapse, leading))
-    }
-
-    /// What has to happen instead, if an action is a fencing that cannot be ordered now.
-    fn before_fencing(&self, action: &GraphAction, leading: &Leading, now: Moment) -> Option<Next> {
-        let cluster = self.cluster;
-        let node = &action.node.as_ref().filter(|_| action.to_task() == Task::Fence)?.name;
-        if let Some(wait) = self.wait_for_target(node, leading, now) {
-            return Some(Next::Wait(wait));
-        }
-        if self.peers.contains_key(node)
-            && last_vote::is_spared(action, cluster, self.voting_nodes, self.answering)
-            && let left_s @ (None | Some(1..)) = self.postponed.left_s(action, now)
-        {
-            return Some(Next::Wait(Wait::Quorum { node: node.clone(), left_s }));
-        }
-        if !self.may_fence(action, leading, now) {
-            return Some(Next::Wait(Wait::FenceDevice));
-        }
-        match self.late_effects.left_ms(action, cluster, now) {
-            // After a failed unfencing, the plans go on without its node.
-            Some(left_ms @ UNFENCING_WAITS_MS..) if is_unfencing(action) => {
-                let left_s = left_ms.div_ceil(1_000);
-                return Some(Next::GiveUp(format!("{POSTPONED}, for {left_s} s more")));
-            }
-            Some(_) => return Some(Next::Wait(Wait::LateEffect { node: node.clone() })),
-            None => {}
-        }
-        let wait_ms = resets::wait_ms(action, cluster, self.retries.lacks_device(node))?;
-        Some(Next::AwaitReset { node: node.clone(), wait_ms })
+        (is_pausing && !transition.is_abandoned(synapse)).then_some(Wait::Repeated)
     }
 
     /// Chooses the executor for an action that may begin.
@@ -301,40 +203,6 @@ impl Dispatch<'_> {
         orders.any(|(key, _)| {
             self.limits.transition.action_of(*key).is_some_and(|it| it.to_task() == task)
         })
-    }
-
-    /// The node whose controller should lead, if an action fences the node of this one. One of two voters loses its vote
-    /// instead.
-    fn successor(&self, action: &GraphAction) -> Option<&String> {
-        let own = self.hands_over.filter(|own| is_switching_off(action) && is_on(action, own))?;
-        let mut voters = self.voting_nodes.intersection(self.answering);
-        let is_fit = |node: &&String| {
-            *node != own
-                && self.peers.contains_key(*node)
-                && !self.cluster.is_to_be_fenced(node)
-                && attributes::shutdown_asked(self.cluster.cib(), node).is_none()
-        };
-        voters.find(is_fit).filter(|_| self.voting_nodes.len() > 2)
-    }
-
-    /// Waits that keep one incident from leading to two fencings.
-    fn wait_for_target(&self, node: &str, leading: &Leading, now: Moment) -> Option<Wait> {
-        if self.peers.contains_key(node) && leading.is_changing(node) {
-            return Some(Wait::Arrival { node: node.to_owned() });
-        }
-        let is_in_time =
-            now.monotonic_ms.saturating_sub(leading.planned_at_ms) < VOTE_TAKEN_WITHIN_MS;
-        (is_in_time && voter_to_be_fenced(self.voting_nodes, self.cluster) == Some(node))
-            .then(|| Wait::Vote { node: node.to_owned() })
-    }
-
-    /// Whether a node may be fenced now: not right after a failure, and not while a device that it
-    /// shares with another node is in use.
-    fn may_fence(&self, action: &GraphAction, leading: &Leading, now: Moment) -> bool {
-        let node = action.node.as_ref().map_or("", |node| node.name.as_str());
-        let under_way = self.limits.under_way(&leading.open_orders);
-        !self.retries.is_pausing(node, now.monotonic_ms)
-            && !fencing::has_to_wait(action, self.cluster, under_way)
     }
 }
 
@@ -470,17 +338,6 @@ impl Controller {
     pub fn voter_to_be_fenced(&self) -> Option<&str> {
         voter_to_be_fenced(&self.voting_nodes, &self.cluster)
     }
-}
-
-fn voter_to_be_fenced<'n>(
-    voting_nodes: &'n BTreeSet<String>,
-    cluster: &Cluster,
-) -> Option<&'n str> {
-    if voting_nodes.len() != 2 {
-        return None;
-    }
-    let mut targets = voting_nodes.iter().filter(|node| cluster.is_to_be_fenced(node));
-    targets.next().filter(|_| targets.next().is_none()).map(String::as_str)
 }
 
 /// The plan that is being carried out, if any.

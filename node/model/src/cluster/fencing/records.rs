@@ -184,9 +184,7 @@ impl Cluster {
 
     /// The same for each fencing that the outgoing plan may have ordered. Its result may be lost with its executor.
     pub(in crate::cluster) fn doubt_unfencing_after_open_fencings(&mut self) {
-        let Some(plan) = self.transition.as_ref().filter(|_| self.has_lives()) else {
-            return;
-        };
+        let Some(plan) = &self.transition else { return };
         let open = plan.ready().map(|it| plan.action(it)).filter(|it| is_switching_off(it));
         for target in open.filter_map(|action| action.node.as_ref()) {
             attributes::set_transient(&mut self.cib, &target.name, UNFENCED, None);

@@ -1,7 +1,7 @@
 //! Applies the events of a node's [life], and writes what follows from them.
 //!
-//! A node's record and its `node_state` are outputs: the engine and the tools read them, and no decision about the life
-//! does.
+//! A node's record and its `node_state` are outputs: the engine and the tools read them. Only two inputs of
+//! [`life::next`] come from the CIB: whether the node is idle, and whether it would be fenced.
 
 use std::borrow::Cow;
 

@@ -43,9 +43,6 @@ impl Cluster {
 
     /// Makes sure that no attribute keeps a lost node from being fenced. Such attributes apply again if the node returns.
     pub(in crate::cluster) fn hide_excuses_of_lost_nodes(&mut self) {
-        if !Feature::FencesDespiteAttributes.is_in(self.versions.level()) {
-            return;
-        }
         let cib = &self.cib;
         let absent = status::states(cib).filter(|(_, state)| !status::is_member(cib, *state));
         let lost = absent.map(|(node, _)| node).filter(|node| {

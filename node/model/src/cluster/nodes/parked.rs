@@ -10,7 +10,6 @@ use lockstep_engine::time::Timestamp;
 
 use crate::cluster::life::Phase;
 use crate::cluster::plans::policy::Reached;
-use crate::cluster::probes::unasked::is_doubtful;
 use crate::cluster::view::left_behind::unmanaged_on;
 use crate::cluster::view::left_behind::{self, Fate, LeftBehind};
 use crate::cluster::view::{is_in_maintenance, unstoppable};
@@ -38,7 +37,7 @@ impl Cluster {
         let state = status::find_state(cib, node).into_iter();
         let histories = state.flat_map(|state| status::histories(cib, state));
         let services = histories
-            .filter(|(_, history)| is_doubtful(cib, *history))
+            .filter(|(_, history)| self.presence_in(*history).is_doubtful())
             .filter_map(|(name, history)| Some((name.to_owned(), service_of(cib, history)?)));
         services.filter(|(_, service)| !service.is_device()).collect()
     }
@@ -52,12 +51,12 @@ impl Cluster {
     }
 
     fn active_resources(&self, node: &str) -> Services {
-        let (cib, level) = (&self.cib, self.versions.level());
+        let cib = &self.cib;
         let histories = status::find_state(cib, node)
             .into_iter()
             .flat_map(|state| status::histories(cib, state));
         let active =
-            histories.filter(|(_, history)| status::role_in(cib, *history, level) != Role::Stopped);
+            histories.filter(|(_, history)| self.presence_in(*history).role() != Role::Stopped);
         active
             .filter_map(|(name, history)| Some((name.to_owned(), service_of(cib, history)?)))
             .collect()

@@ -93,8 +93,9 @@ impl Cluster {
         let members = status::states(cib).filter(|(_, state)| status::is_member(cib, *state));
         members.filter_map(move |(host, _)| {
             let history = status::resource_history(cib, host, node)?;
-            (status::role_in(cib, history, self.versions.level()) != Role::Stopped).then(|| {
-                Connection { host: host.to_owned(), monitor: recurring_monitor(cib, history) }
+            (self.presence_in(history).role() != Role::Stopped).then(|| Connection {
+                host: host.to_owned(),
+                monitor: recurring_monitor(cib, history),
             })
         })
     }

@@ -5,12 +5,12 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use lockstep_engine::action::Task;
-use lockstep_engine::assign::COUNTS_PRIMARIES;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::time::Timestamp;
 
 use super::action::{carry_out_here, guest_that_goes_down, is_own, resource};
 use super::carried::Carried;
+use super::corrections::NextPlan;
 use super::dependence::Input;
 use super::follow_up::EARLIER_ENDED;
 use super::history::{Record, SavedPlan};
@@ -19,13 +19,11 @@ use super::transition::Transition;
 use crate::cluster::command::Running;
 use crate::cluster::event::What;
 use crate::cluster::fencing::self_fencing::is_switching_off;
-use crate::cluster::fencing::shut_out;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::{Life, Phase};
-use crate::cluster::nodes::cure_policy::CurePolicy;
 use crate::cluster::nodes::journals::MAX_SKIP;
 use crate::cluster::probes::duplicates;
-use crate::cluster::{Cluster, Refusal, status};
+use crate::cluster::{Cluster, Refusal};
 use crate::orders::OrderKey;
 
 /// A CIB is compacted when it has more unused bytes than its text is long, but within these bounds.
@@ -105,7 +103,7 @@ impl Cluster {
         &mut self,
         number: u64,
         utc_offset: i32,
-        mut carried: Vec<Carried>,
+        carried: Vec<Carried>,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
         // The numbers of lost plans are not used again.
@@ -115,118 +113,67 @@ impl Cluster {
         }
         self.planned = number;
         let reason = self.wanted.take().unwrap_or_else(|| "periodic recheck".into());
-        self.doubt_unfencing_after_open_fencings();
-        self.suspect_removed_arrivals();
-        self.hide_excuses_of_lost_nodes();
         let now = Timestamp { seconds: self.clock, offset: utc_offset };
-        if self.has_lives() {
-            self.count_all_primaries();
-            self.pass_tickets_on(news);
-            self.drop_stale_connections();
-            self.settle_connections(news);
-            self.settle_senders(news);
-            self.suspect_unasked();
-            self.renew_unhandled(now, &carried);
-            self.show_removed_as_down();
-            self.show_all_parked_services();
-            self.assume_unprobed_run(now);
-        }
-        self.avoid_sick_nodes(now);
-        let ahead = |action| Carried::ahead_of(number, action);
-        carried.extend(self.inquire(now, &carried).into_iter().map(ahead));
-        if self.has_lives() {
-            self.show_unfinished_arrivals(&carried);
-        }
-        self.retire_marks(now);
-        let level = self.versions.level();
-        let unfencings = self.failed_unfencings();
-        let hidden = self.shut_out(&unfencings);
-        let (input, planned) = self.with_suspects_running(|this| {
-            let mut cib = shut_out::hide(&this.cib, &hidden);
-            this.hide_removed_in_maintenance(&mut cib, now);
-            (this.derived.inputs.share(&cib), this.policy.plan(&cib, number, now, level))
-        });
-        for unfencing in unfencings {
-            if carried.iter().all(|it| it.action().key != unfencing.key) {
-                carried.push(ahead(unfencing));
-            }
-        }
-        let digest = planned.as_ref().ok().map(|planned| planned.digest);
-        let index = self.index;
+        let mut next = NextPlan { number, now, carried, news };
+        self.correct_state(&mut next);
+        let (input, planned) = self.run_engine(&mut next);
         let saved = SavedPlan {
             transition: number,
-            index,
+            index: self.index,
             now: now.seconds,
             utc_offset,
             reason,
-            digest,
+            digest: planned.as_ref().ok().map(|planned| planned.digest),
             cib: Arc::default(),
         };
         let reason = saved.told_reason().to_owned();
-        if let Some(transition) = &self.transition {
-            self.endings.note(transition, self.clock);
-        }
-        let drops_routine = Feature::DropsRoutinePlans.is_in(level);
-        let is_routine = |plan| drops_routine && self.endings.is_routine(plan);
-        self.history.add_record(Record::new(saved, input), is_routine);
-        self.endings.keep_saved(&self.history);
-        self.previous = self.transition.take();
+        self.retire_plan(Record::new(saved, input));
         match planned {
-            Ok(planned) => {
-                let digest = planned.digest;
-                if Feature::MarksDuplicates.is_in(level) {
-                    duplicates::mark(&mut self.cib, &planned.graph, &self.inquiries);
-                }
-                let kinds = planned.graph.synapses.iter().map(|synapse| synapse.action.kind);
-                let actions = kinds.filter(|kind| *kind != GraphActionKind::Pseudo).count();
-                if self.doubt_absences(&planned.graph) {
-                    carried.extend(self.inquire(now, &carried).into_iter().map(ahead));
-                }
-                let input = Input { cib: &self.cib, now, policy: &*self.policy };
-                carried.extend(self.preparations(&planned, &carried, input).into_iter().map(ahead));
-                let mut transition =
-                    Transition::of_plan(number, index, now, planned, Some(input), carried)
-                        .at_level(level);
-                if self.has_lives() {
-                    self.drop_half_migrations(&mut transition);
-                    for deletion in self.deletions_without_stop(&transition) {
-                        transition.confirm(deletion, true);
-                    }
-                }
-                news.push(What::Planned { transition: number, digest, actions, reason });
-                self.transition = Some(transition);
-                self.note_planned_fencings();
-                self.advance(news);
-            }
-            Err(error) => news.push(What::NotPlanned { transition: number, error }),
+            Ok(planned) => self.begin_plan(planned, reason, next),
+            Err(error) => next.news.push(What::NotPlanned { transition: number, error }),
         }
         Ok(())
     }
 
-    /// Lets the engine count every primary that it may not demote. Plans of earlier levels have to stay as they were.
-    fn count_all_primaries(&mut self) {
-        let states = status::states(&self.cib).map(|(_, state)| state);
-        let unmarked = states.filter(|state| self.cib.attr(*state, COUNTS_PRIMARIES).is_none());
-        for state in Vec::from_iter(unmarked) {
-            self.cib.set_attr(state, COUNTS_PRIMARIES, "true");
+    /// Ends the present plan, and saves the input of its successor.
+    fn retire_plan(&mut self, successor: Record) {
+        if let Some(transition) = &self.transition {
+            self.endings.note(transition, self.clock);
         }
+        let drops_routine = Feature::DropsRoutinePlans.is_in(self.versions.level());
+        let is_routine = |plan| drops_routine && self.endings.is_routine(plan);
+        self.history.add_record(successor, is_routine);
+        self.endings.keep_saved(&self.history);
+        self.previous = self.transition.take();
     }
 
-    /// Keeps services off the nodes that are bad for them, as far as they can do without these.
-    pub(in crate::cluster) fn avoid_sick_nodes(&mut self, now: Timestamp) {
-        let unanswered = if self.has_lives() { self.forgive_unanswered() } else { Vec::new() };
-        let emptied = self.lift_restrictions();
-        if !Feature::CuresWithCare.is_in(self.versions.level()) {
-            self.avoid_marked_nodes(&emptied, now);
-            return self.avoid_unanswered(&unanswered, now);
+    /// Puts the engine's graph into force, behind the actions that have to come first.
+    fn begin_plan(&mut self, planned: Planned, reason: String, mut next: NextPlan<'_>) {
+        let (level, digest) = (self.versions.level(), planned.digest);
+        if Feature::MarksDuplicates.is_in(level) {
+            duplicates::mark(&mut self.cib, &planned.graph, &self.inquiries);
         }
-        self.forget_answered(&unanswered);
-        // Failures come first, so that no node is emptied onto one on which its services keep failing.
-        let expiries = self.avoid_failures(now);
-        if CurePolicy::of(&self.cib) == CurePolicy::Act {
-            self.avoid_marked_nodes(&emptied, now);
+        let kinds = planned.graph.synapses.iter().map(|synapse| synapse.action.kind);
+        let actions = kinds.filter(|kind| *kind != GraphActionKind::Pseudo).count();
+        if self.doubt_absences(&planned.graph) {
+            next.put_first(self.inquire(next.now, &next.carried));
         }
-        self.expire_failures(&expiries, now);
+        let input = Input { cib: &self.cib, now: next.now, policy: &*self.policy };
+        next.put_first(self.preparations(&planned, &next.carried, input));
+        let NextPlan { number, now, carried, news } = next;
+        let mut transition =
+            Transition::of_plan(number, self.index, now, planned, Some(input), carried)
+                .at_level(level);
+        if self.has_lives() {
+            self.drop_half_migrations(&mut transition);
+            for deletion in self.deletions_without_stop(&transition) {
+                transition.confirm(deletion, true);
+            }
+        }
+        news.push(What::Planned { transition: number, digest, actions, reason });
+        self.transition = Some(transition);
+        self.note_planned_fencings();
+        self.advance(news);
     }
 
     /// The actions that have to come before a graph, although the engine does not order them so.

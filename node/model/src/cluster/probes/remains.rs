@@ -7,12 +7,13 @@
 
 use lockstep_engine::config::Role;
 use lockstep_engine::graph::{GraphAction, GraphActionKind, GraphPrimitive, NodeRef};
-use lockstep_engine::parse::Document;
+use lockstep_engine::parse::{Document, ElementId};
 
 use super::migrations;
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::policy::ActionResult;
+use crate::cluster::status::Presence;
 use crate::cluster::{Cluster, base_name, status};
 use crate::edit;
 use crate::orders::{AgentName, KnownRole, OrderKey, Remains, Report, ResultCode};
@@ -159,9 +160,14 @@ impl Cluster {
         status::failed_at(&self.cib, node, resource).is_some()
     }
 
+    /// What may run of a service, by one of the histories in the present state.
+    pub(in crate::cluster) fn presence_in(&self, history: ElementId) -> Presence {
+        Presence::of(&self.cib, history, self.versions.level())
+    }
+
     pub(in crate::cluster) fn role_on(&self, cib: &Document, node: &str, resource: &str) -> Role {
-        let history = status::resource_history(cib, node, resource);
-        history.map_or(Role::Stopped, |it| status::role_in(cib, it, self.versions.level()))
+        let history = status::history_or_trace(cib, node, resource);
+        history.map_or(Role::Stopped, |it| Presence::of(cib, it, self.versions.level()).role())
     }
 
     /// Replaces the history of a resource by one successful operation.

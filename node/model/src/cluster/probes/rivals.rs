@@ -14,17 +14,10 @@ use std::collections::BTreeSet;
 use lockstep_engine::action::Task;
 use lockstep_engine::config::Role;
 use lockstep_engine::graph::{Graph, GraphAction};
-use lockstep_engine::parse::ElementId;
 
-use super::unasked::{is_unknown, says_absent};
 use crate::cluster::plans::action::{is_on, is_probe, meta, resource};
+use crate::cluster::status::{FailedStop, Presence};
 use crate::cluster::{Cluster, base_name, status};
-
-/// The attribute of a history whose instance may have been promoted when its latest stop failed.
-const MAY_BE_PROMOTED: &str = "lockstep-may-be-promoted";
-
-/// The attribute of a history whose latest failed stop has `on-fail=ignore`.
-const IS_IGNORED: &str = "lockstep-stop-is-ignored";
 
 /// What a failed probe on a member says about the role of its instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,27 +59,12 @@ impl Cluster {
         (rivals.len() + due.count() >= limit).then_some(first)
     }
 
-    fn is_unseen(&self, node: &str, history: ElementId) -> bool {
-        let is_misread =
-            self.is_guest(node) || self.is_remote(node) && is_unknown(&self.cib, history);
-        status::is_trace(&self.cib, history)
+    /// Whether the engine overlooks an instance, or its role.
+    fn is_unseen(&self, node: &str, presence: Presence) -> bool {
+        let is_misread = self.is_guest(node) || self.is_remote(node) && presence.is_unknown();
+        presence == Presence::Unprobed
             || is_misread && !self.can_answer(node)
-            || self.is_stuck_primary(history)
-    }
-
-    /// Whether only probes and monitors tell the role of an instance, and the latest one has failed to find it out.
-    fn has_failed_to_look(&self, history: ElementId) -> bool {
-        let failure = status::final_failure(&self.cib, history);
-        failure.is_some_and(|it| it.task() == "monitor" && !says_absent(it))
-            && status::role_in(&self.cib, history, self.versions.level()) == Role::Stopped
-    }
-
-    fn is_stuck_primary(&self, history: ElementId) -> bool {
-        self.cib.attr(history, MAY_BE_PROMOTED).is_some() && self.has_failed_stop(history)
-    }
-
-    fn has_failed_stop(&self, history: ElementId) -> bool {
-        status::final_failure(&self.cib, history).is_some_and(|it| it.task() == "stop")
+            || presence.failed_stop().is_some_and(|stop| stop.may_be_promoted)
     }
 
     /// Before a failed stop is recorded: keeps on record what may be left of its instance.
@@ -98,45 +76,22 @@ impl Cluster {
     ) {
         let history = status::history_or_trace(&self.cib, node, resource);
         let Some(history) = history.filter(|_| self.has_lives()) else { return };
-        let has_failed_probe = status::final_failure(&self.cib, history)
-            .is_some_and(|it| (it.task(), it.interval_ms()) == ("monitor", Some(0)));
+        let before = self.presence_in(history);
         let may_be_promoted = !is_ignored
             && self.is_promotable(resource)
-            && (self.may_be_promoted(history)
-                || status::is_trace(&self.cib, history)
-                || has_failed_probe);
-        for (name, holds) in [(MAY_BE_PROMOTED, may_be_promoted), (IS_IGNORED, is_ignored)] {
-            if holds {
-                self.cib.set_attr(history, name, "true");
-            } else if let Some(name) = self.cib.find_name(name) {
-                self.cib.remove_attr(history, name);
-            }
-        }
+            && (before.may_be_promoted()
+                || before == Presence::Unprobed
+                || before.has_failed_probe());
+        FailedStop { may_be_promoted, is_ignored }.record(&mut self.cib, history);
     }
 
-    /// After a failed stop, only its mark tells: the entry of an earlier monitor may be left, and that of a demotion gone.
-    fn may_be_promoted(&self, history: ElementId) -> bool {
-        if self.has_failed_stop(history) {
-            return self.is_stuck_primary(history);
-        }
-        status::role_in(&self.cib, history, self.versions.level()) == Role::Promoted
-    }
-
-    fn may_be_active(&self, history: ElementId) -> bool {
-        if self.has_failed_stop(history) {
-            return self.cib.attr(history, IS_IGNORED).is_none();
-        }
-        status::role_in(&self.cib, history, self.versions.level()) != Role::Stopped
-            || is_unknown(&self.cib, history)
-    }
-
-    /// The histories of the instances on a node that may already have the role that an action gives.
+    /// The instances on a node that may already have the role that an action gives.
     fn rivals_on(
         &self,
         node: &str,
         action: &GraphAction,
         failed_probes: FailedProbes,
-    ) -> impl Iterator<Item = ElementId> {
+    ) -> impl Iterator<Item = Presence> {
         let (cib, is_start) = (&self.cib, action.to_task() == Task::Start);
         // Without fencing, a node that is silent counts as empty.
         let counts = self.may_run_services(node)
@@ -144,19 +99,17 @@ impl Cluster {
             && !(is_start && is_on(action, node));
         let state = status::find_state(cib, node).filter(|_| counts).into_iter();
         let histories = state.flat_map(|state| status::histories(cib, state));
-        histories.filter(|(name, _)| competes(name, action)).map(|(_, it)| it).filter(move |it| {
+        let competing = histories.filter(|(name, _)| competes(name, action));
+        competing.map(|(_, history)| self.presence_in(history)).filter(move |it| {
             let is_unseen = self.is_unseen(node, *it)
                 || failed_probes == FailedProbes::ProveNothing
                     && !is_start
-                    && self.has_failed_to_look(*it);
-            let has_unknown_role = || {
-                status::role_in(cib, *it, self.versions.level()) == Role::Stopped
-                    && self.may_be_active(*it)
-            };
+                    && it.has_failed_to_look();
+            let has_unknown_role = it.role() == Role::Stopped && it.may_be_active();
             let may_have_role = if is_start {
-                self.may_be_active(*it)
+                it.may_be_active()
             } else {
-                self.may_be_promoted(*it) || is_unseen && has_unknown_role()
+                it.may_be_promoted() || is_unseen && has_unknown_role
             };
             // For an instance that the engine sees, `requires` decides whether anything waits for its fencing.
             may_have_role && (is_unseen || !self.is_to_be_fenced(node))

@@ -25,10 +25,6 @@ use crate::orders::{AgentName, OrderKey, Remains, ResultCode};
 const REMOVED: (ResultCode, &str) =
     (ResultCode::UNKNOWN_ERROR, "it was removed before it was probed");
 
-/// The failures after which the engine takes a service for stopped.
-const ABSENT: [ResultCode; 3] =
-    [ResultCode::NOT_RUNNING, ResultCode::NOT_INSTALLED, ResultCode::INVALID_PARAMETER];
-
 /// Deletes the entries of a resource's history, but keeps the mark that it may be running there.
 pub(in crate::cluster) fn forget(cib: &mut Document, node: &str, resource: &str, level: u16) {
     let Some(history) = status::resource_history(cib, node, resource) else {
@@ -50,24 +46,6 @@ pub(in crate::cluster) fn may_run(cib: &Document, history: ElementId, level: u16
         let is_in_doubt = last.interval_ms() != Some(0) && Feature::DoubtsMonitors.is_in(level);
         !has_stopped && (last.code() != Some(7) || is_in_doubt)
     })
-}
-
-/// Whether the latest operation of a resource has failed without showing that it is stopped.
-pub(in crate::cluster) fn is_doubtful(cib: &Document, history: ElementId) -> bool {
-    status::final_failure(cib, history).is_some_and(|entry| {
-        // A recurring monitor asks with the configured parameters. An unmanaged service keeps its earlier ones.
-        entry.interval_ms() != Some(0) || !says_absent(entry)
-    })
-}
-
-/// Whether the engine takes a service for stopped after this failure.
-pub(super) fn says_absent(failure: status::Entry<'_>) -> bool {
-    failure.code().is_none_or(|code| ABSENT.contains(&ResultCode(code)))
-}
-
-/// Whether a resource may run, in any role, although no result says so.
-pub(in crate::cluster) fn is_unknown(cib: &Document, history: ElementId) -> bool {
-    status::is_trace(cib, history) || is_doubtful(cib, history)
 }
 
 impl Cluster {
@@ -130,7 +108,8 @@ impl Cluster {
         let is_service = |agent: Option<AgentName>| agent.is_none_or(|it| it.class != "stonith");
         let is_suspected = |(resource, history): (&str, ElementId)| {
             is_service(status::agent_of(cib, history))
-                && (is_unknown(cib, history) || status::last_change_failed(cib, node, resource))
+                && (self.presence_in(history).is_unknown()
+                    || status::last_change_failed(cib, node, resource))
         };
         let state = status::find_state(cib, node).into_iter();
         self.known_services(node).is_empty()

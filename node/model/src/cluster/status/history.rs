@@ -3,13 +3,11 @@
 //! It has one `lrm_resource` for each resource that was active or probed on a node, and in it one
 //! `lrm_rsc_op` for each [`Entry`].
 
-use lockstep_engine::config::Role;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
 
 use super::{TransitionKey, find_state};
-use crate::cluster::levels::feature::Feature;
-use crate::orders::{AgentName, OrderKey, ResultCode};
+use crate::orders::{AgentName, OrderKey};
 
 /// The latest result of an operation.
 #[derive(Clone, Copy)]
@@ -229,24 +227,6 @@ pub(in crate::cluster) fn last_change_failed(cib: &Document, node: &str, resourc
         entry.interval_ms() == Some(0) && !matches!(entry.task(), "monitor" | "notify")
     });
     changes.max_by_key(|entry| entry.call()).is_some_and(Entry::has_failed)
-}
-
-/// The role in which the results of one history leave a resource, one after the other, as a group of this level
-/// understands them. Where a resource is takes more than that: [`super::super::view`].
-pub(in crate::cluster) fn role_in(cib: &Document, history: ElementId, level: u16) -> Role {
-    let mut entries: Vec<_> = entries(cib, history).collect();
-    entries.sort_by_key(|entry| entry.call().unwrap_or(0));
-    let meaning = |entry: &Entry<'_>| Some(Feature::meaning(ResultCode(entry.code()?), level).0);
-    entries.into_iter().fold(Role::Stopped, |role, entry| match (entry.task(), meaning(&entry)) {
-        ("start" | "migrate_from" | "demote" | "monitor", Some(0)) => Role::Started,
-        ("promote", Some(0)) | ("monitor", Some(8)) => Role::Promoted,
-        ("stop" | "migrate_to", Some(0)) | ("monitor", Some(7)) => Role::Stopped,
-        // Such a failure replaces the entry of the start, and may have left the instance promoted.
-        ("promote" | "demote", Some(code)) if code != 7 && Feature::HasLives.is_in(level) => {
-            Role::Promoted
-        }
-        _ => role,
-    })
 }
 
 /// The latest entry of a history, apart from notifications, if that is a failure.

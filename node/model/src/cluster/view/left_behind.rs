@@ -43,7 +43,7 @@ pub fn all(cib: &Document) -> Vec<LeftBehind<'_>> {
     });
     let of_node = |(node, state)| {
         let running = status::histories(cib, state).filter(|(_, history)| {
-            status::role_in(cib, *history, VERSION) != Role::Stopped
+            status::Presence::of(cib, *history, VERSION).role() != Role::Stopped
                 && cib.attr(*history, "class") != Some("stonith")
         });
         running.map(move |(name, _)| LeftBehind { node, service: base_name(name) })

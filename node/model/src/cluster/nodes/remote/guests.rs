@@ -12,7 +12,6 @@ use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Phase;
 use crate::cluster::plans::action::resource;
 use crate::cluster::plans::policy::{Reached, guarded};
-use crate::cluster::probes::unasked::is_unknown;
 use crate::cluster::{Cluster, status, upkeep};
 use crate::edit;
 use crate::orders::ResultCode;
@@ -70,8 +69,9 @@ impl Cluster {
         };
         self.lives.keys().filter(|host| self.may_run_services(host)).any(|host| {
             status::history_or_trace(cib, host, machine).is_some_and(|history| {
-                is_unknown(cib, history)
-                    || self.role_on(cib, host, machine) != Role::Stopped
+                let presence = self.presence_in(history);
+                presence.is_unknown()
+                    || presence.role() != Role::Stopped
                     || status::last_change_failed(cib, host, machine)
             }) && (self.can_answer(host) || self.is_guarded(host))
         })

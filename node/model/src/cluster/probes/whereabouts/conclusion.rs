@@ -62,10 +62,9 @@ impl Cluster {
         status::remove_entries(&mut self.cib, target, name, |entry| {
             entry.came_from() == Some(source) && entry.has_failed()
         });
-        let (cib, level) = (&self.cib, self.versions.level());
         // Without the entries from before the migration, only a probe can tell the engine the rest.
-        if let Some(history) = status::resource_history(cib, source, name)
-            && status::role_in(cib, history, level) == Role::Stopped
+        if let Some(history) = status::resource_history(&self.cib, source, name)
+            && self.presence_in(history).role() == Role::Stopped
         {
             status::leave_trace(&mut self.cib, history);
         }

@@ -143,7 +143,7 @@ impl Cluster {
     /// Whether a resource runs on a node, or is yet to be probed there.
     fn has_running(&self, node: &str, resource: &str) -> bool {
         status::resource_history(&self.cib, node, resource).is_none_or(|history| {
-            status::role_in(&self.cib, history, self.versions.level()) != Role::Stopped
+            self.presence_in(history).role() != Role::Stopped
                 && !status::last_change_failed(&self.cib, node, resource)
         })
     }
