@@ -157,6 +157,13 @@ impl ByResource {
         Some(all.swap_remove(at))
     }
 
+    /// Forgets the recurring operations of an action's resource.
+    fn remove_recurring(&mut self, action: &GraphAction) {
+        if let Some(all) = resource(action).and_then(|resource| self.0.get_mut(resource)) {
+            all.retain(|series| series.interval_ms == 0);
+        }
+    }
+
     /// Counts a failure of a service that was running.
     fn add_crash(&mut self, node: &str, report: &Report, now_ms: u64) {
         let all = self.0.entry(report.resource.clone()).or_default();
@@ -222,6 +229,12 @@ impl Repeats {
                 } else if *expected {
                     self.failures.remove(action);
                     self.successes.add(action, None, now_ms);
+                    if action.to_task() == Task::Start
+                        && CurePolicy::of(cluster.cib()) == CurePolicy::Warn
+                    {
+                        // Otherwise the first monitor after each restart would get the pause.
+                        self.failures.remove_recurring(action);
+                    }
                 } else {
                     self.successes.0.clear();
                     self.failures.add(action, Some(describe(outcome)), now_ms);
@@ -270,20 +283,34 @@ impl Repeats {
         if !may_be_spared {
             return false;
         }
-        let later = followers(plan, synapse).into_iter().map(|at| plan.action(at));
-        let (same, others): (Vec<_>, Vec<_>) =
-            later.partition(|it| resource(it) == resource(action));
-        let has_here = |task| same.iter().any(|it| it.node == action.node && it.to_task() == task);
-        let is_paused =
-            |task, it: &GraphAction| it.to_task() == task && self.is_pausing(it, now_ms);
+        let later = followers(plan, synapse);
+        let same = || {
+            later.iter().map(|at| plan.action(*at)).filter(|it| resource(it) == resource(action))
+        };
+        let has_here = |task| same().any(|it| it.node == action.node && it.to_task() == task);
+        let is_paused_promotion =
+            |it: &GraphAction| it.to_task() == Task::Promote && self.is_pausing(it, now_ms);
         let yields_role = action.to_task() == Task::Demote
             && !has_here(Task::Stop)
-            && same.iter().any(|it| it.node != action.node && is_paused(Task::Promote, it));
-        let follows_crash = (has_here(Task::Start) || has_here(Task::Promote))
-            && others
-                .iter()
-                .any(|it| self.crashes.find(it).is_some_and(|it| it.is_pausing(now_ms)));
-        yields_role || follows_crash
+            && same().any(|it| it.node != action.node && is_paused_promotion(it));
+        let restarts = has_here(Task::Start) || has_here(Task::Promote);
+        yields_role || restarts && self.only_recover_after_pauses(plan, later, now_ms)
+    }
+
+    /// Whether each start and promotion among these synapses waits for the pause after a crash in any case.
+    fn only_recover_after_pauses(
+        &self,
+        plan: &Transition,
+        mut synapses: BTreeSet<u32>,
+        now_ms: u64,
+    ) -> bool {
+        let is_paused =
+            |at: &u32| self.crashes.find(plan.action(*at)).is_some_and(|it| it.is_pausing(now_ms));
+        for paused in Vec::from_iter(synapses.iter().copied().filter(is_paused)) {
+            synapses.remove(&paused);
+            synapses = &synapses - &followers(plan, paused);
+        }
+        synapses.iter().all(|at| !is_recovery(plan.action(*at)))
     }
 
     fn pause_of(&self, action: &GraphAction) -> Option<(&Series, u64)> {
@@ -326,10 +353,14 @@ fn followers(plan: &Transition, synapse: u32) -> BTreeSet<u32> {
     found
 }
 
+fn is_recovery(action: &GraphAction) -> bool {
+    action.primitive.is_some() && matches!(action.to_task(), Task::Start | Task::Promote)
+}
+
 /// The starts and promotions among them.
 pub(super) fn recoveries_after(plan: &Transition, synapse: u32) -> BTreeSet<Recovery> {
     let actions = followers(plan, synapse).into_iter().map(|at| plan.action(at));
-    let recoveries = actions.filter(|it| matches!(it.to_task(), Task::Start | Task::Promote));
+    let recoveries = actions.filter(|it| is_recovery(it));
     let described = recoveries.filter_map(|action| {
         let resource = base_name(resource(action)?).to_owned();
         Some(Recovery {

@@ -1,5 +1,7 @@
 //! Loops end: actions that keep failing, and nodes that are fenced whenever they return.
 
+use lockstep_engine::parse::{Document, Limits};
+
 use super::*;
 use crate::controller::testing::loops::*;
 use crate::policy::Engine;
@@ -220,7 +222,7 @@ fn a_restart_pauses_no_longer_than_a_monitor_would_take_to_notice_the_crash() {
 }
 
 #[test]
-fn a_pause_only_holds_up_what_fails_together_with_its_service() {
+fn a_pause_keeps_no_service_down_that_is_ordered_after_it() {
     let monitor = |id| {
         format!(
             r#"type="Dummy"><operations><op id="{id}" name="monitor" interval="60s"/></operations></primitive>"#
@@ -229,7 +231,7 @@ fn a_pause_only_holds_up_what_fails_together_with_its_service() {
     let monitored = ["m1", "m2"]
         .iter()
         .fold(CIB.to_owned(), |cib, id| cib.replacen(r#"type="Dummy"/>"#, &monitor(id), 1));
-    for (kind, goes_on) in [("Optional", true), ("Mandatory", false)] {
+    for kind in ["Optional", "Mandatory"] {
         let order =
             format!(r#"<rsc_order id="o" first="db" then="web" kind="{kind}"/></constraints>"#);
         let mut sim = started(&monitored.replace("</constraints>", &order));
@@ -241,27 +243,59 @@ fn a_pause_only_holds_up_what_fails_together_with_its_service() {
         };
         fail(&mut sim, 40, &["db"]);
         assert_eq!(sim.leading().repeated()[0].pause_s, 32, "{kind}");
-        let (resource, failure) = ("web".to_owned(), Some("it answers 503".to_owned()));
-        let node = runs_on(&sim, "web").remove(0);
-        sim.step_node(&node, crate::executor::Input::Checked { resource, failure });
         fail(&mut sim, 1, &["db", "web"]);
         fail(&mut sim, 2, &["db"]);
-        assert_eq!(runs_on(&sim, "web").len(), usize::from(goes_on), "{kind}");
+        assert_eq!(runs_on(&sim, "web").len(), 1, "{kind}");
     }
 }
 
 #[test]
-fn what_needs_a_crashing_service_keeps_running_during_the_pause() {
+fn a_pause_stops_no_later_member_of_a_group_and_holds_up_no_earlier_one() {
+    let member = |id| {
+        format!(
+            r#"<primitive id="{id}" class="ocf" provider="lockstep" type="Dummy">
+            <operations><op id="{id}-m" name="monitor" interval="60s"/></operations></primitive>"#
+        )
+    };
+    let group =
+        format!(r#"<group id="g">{}</group></resources>"#, ["a", "b", "c"].map(member).concat());
+    let mut sim = started(&CIB.replace("</resources>", &group));
+    let crash = |sim: &mut Sim, resource: &str| {
+        let (resource, failure) = (resource.to_owned(), Some("it answers 503".to_owned()));
+        let node = runs_on(sim, &resource).remove(0);
+        sim.step_node(&node, crate::executor::Input::Checked { resource, failure });
+    };
+    let pass = |sim: &mut Sim, seconds| {
+        for _ in 0..seconds {
+            sim.play_failing(|_, it| it.interval_ms > 0 && it.resource == "b");
+            sim.pass_time(1_000);
+        }
+    };
+    sim.play();
+    crash(&mut sim, "b");
+    pass(&mut sim, 40);
+    assert!(sim.leading().repeated().iter().any(|it| it.resource == "b" && it.pause_s >= 16));
+    assert_eq!(runs_on(&sim, "c").len(), 1);
+    crash(&mut sim, "a");
+    pass(&mut sim, 2);
+    let node = runs_on(&sim, "a").remove(0);
+    assert!(!sim.leading().cluster().has_failed(&node, "a"));
+}
+
+#[test]
+fn a_crashing_service_gets_no_pause_while_the_cures_only_warn() {
     let monitor = r#"type="Dummy"><operations><op id="m" name="monitor" interval="60s"/></operations></primitive>"#;
-    let order = r#"<rsc_order id="o" first="db" then="web"/></constraints>"#;
-    let cib = CIB.replacen(r#"type="Dummy"/>"#, monitor, 1).replace("</constraints>", order);
-    let mut sim = started(&cib);
-    for _ in 0..40 {
-        sim.pass_time(1_000);
-        sim.play_failing(|_, operation| operation.interval_ms > 0);
-    }
-    assert_eq!(sim.leading().repeated()[0].pause_s, 32);
-    assert_eq!(runs_on(&sim, "web").len(), 1);
+    let mut cib = Document::parse(
+        CIB.replacen(r#"type="Dummy"/>"#, monitor, 1).as_bytes(),
+        &Limits::default(),
+    )
+    .unwrap();
+    crate::edit::option::set(&mut cib, "cure-policy", "warn");
+    let mut sim = started(&cib.to_xml());
+    let left = std::cell::Cell::new(20_u32);
+    let failed = sim
+        .play_failing(|_, it| it.interval_ms > 0 && left.replace(left.get().saturating_sub(1)) > 0);
+    assert_eq!(failed, 20);
 }
 
 #[test]
