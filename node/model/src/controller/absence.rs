@@ -18,9 +18,10 @@ const ASK_AFTER_MS: u64 = 400;
 const ASK_AGAIN_MS: u64 = 1_000;
 /// No device is asked with less time for its answer. The question would only get in the way of the fencing.
 const LEAST_ANSWER_MS: u64 = 1_000;
-/// The least time for an executor whose machine is known to run.
-const STALLED_EXECUTOR_MS: u64 = 5_000;
-/// The longest time for which a pausing disk explains an executor's silence. A blocked executor ends by itself then.
+/// The least time for an executor after the pause of its disk.
+const AFTER_PAUSE_MS: u64 = 5_000;
+/// The longest pause of an executor or its disk that is sat out. The services of a machine that runs go on meanwhile, so a
+/// fencing would only interrupt them. A blocked executor ends by itself after this time.
 const PAUSE_MS: u64 = 30_000;
 
 /// An executor whose connection has ended.
@@ -96,11 +97,12 @@ impl Absence {
     }
 
     pub(super) fn lost_at_ms(self, node_lost_ms: u64) -> u64 {
-        let after_pause_ms = node_lost_ms.max(STALLED_EXECUTOR_MS).saturating_add(self.paused_ms);
+        let after_pause_ms = node_lost_ms.max(AFTER_PAUSE_MS).saturating_add(self.paused_ms);
         self.since_ms.saturating_add(match (self.has_controller, self.power) {
             (false, Power::Off) => 0,
             (false, _) if self.paused_ms == 0 => node_lost_ms,
-            _ => after_pause_ms,
+            (false, _) => after_pause_ms,
+            (true, _) => after_pause_ms.max(PAUSE_MS),
         })
     }
 }

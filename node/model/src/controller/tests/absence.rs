@@ -102,7 +102,7 @@ fn an_executor_gets_more_time_while_its_controller_answers() {
     let mut sim = silent("fence_ipmilan", 1_000);
     sim.deliver(0, Input::Answering { nodes: ["n3".to_owned()].into() });
     assert!(queries_after(&mut sim, 500).is_empty());
-    assert!(!is_lost_after(&mut sim, 4_000) && is_lost_after(&mut sim, 1_000));
+    assert!(!is_lost_after(&mut sim, 29_000) && is_lost_after(&mut sim, 1_000));
 }
 
 /// A fence device for all nodes, with one more parameter, and the operator's word on its status.
